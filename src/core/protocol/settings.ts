@@ -160,8 +160,8 @@ export const DEFAULT_SETTINGS: Settings = settings({});
 
 /** The defaults with `changes` over them. Throws INVALID_SETTING for an unknown name or a value out of bounds. */
 export function settings(changes: Partial<Record<string, number>>): Settings {
-  const all: Record<string, number> = {};
-  for (const name of SETTING_NAMES) all[name] = CONSTANTS[name].value;
+  // Made at once: V8 turns an object that gets so many keys one by one into a hash table, and nodes read settings for every datagram.
+  const all: Record<string, number> = Object.fromEntries(SETTING_NAMES.map((name) => [name, CONSTANTS[name].value]));
   for (const [name, value] of Object.entries(changes)) {
     if (value === undefined) continue;
     const constant: Constant | undefined = Object.hasOwn(CONSTANTS, name) ? CONSTANTS[name as SettingName] : undefined;
