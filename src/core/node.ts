@@ -47,19 +47,19 @@ export class Node {
   /** Finds out whether the node was here before; undefined once that is known. */
   sequenceRecovery: SequenceRecovery | undefined;
   /** Ms of the first Status of a peer; undefined: none came. */
-  metAt: number | undefined;
+  metAt: number | undefined = undefined;
   /** Made when there is something to spread, but for a user's rule: of a large network, most nodes are idle. */
-  dissemination: Dissemination | undefined;
+  dissemination: Dissemination | undefined = undefined;
   /** Made when a vector is too large to be sent again and again. */
-  private vectorReconciliation: Reconciliation | undefined;
-  private knownCopies: Copies | undefined;
+  private vectorReconciliation: Reconciliation | undefined = undefined;
+  private knownCopies: Copies | undefined = undefined;
   private readonly simpleMode: SimpleMode | undefined;
-  private rumorReceiver: RumorReceiver | undefined;
-  private unicastServices: UnicastServices | undefined;
-  private routeRumors: RouteRumors | undefined;
+  private rumorReceiver: RumorReceiver | undefined = undefined;
+  private unicastServices: UnicastServices | undefined = undefined;
+  private routeRumors: RouteRumors | undefined = undefined;
   private readonly spreadingRule: DisseminationFactory;
   private readonly fileHost: NodeOptions['fileHost'];
-  private readonly signer: RumorSigner | undefined;
+  private readonly signer: RumorSigner | undefined = undefined;
 
   constructor(options: NodeOptions) {
     const { settings, simple } = options;
@@ -300,7 +300,7 @@ export class Node {
   /** Issues the next own rumor and begins to spread it. Returns its position in the log. */
   private issue(text: string): number {
     this.checkSignatures(); // rumors of an earlier incarnation may be among those that have just come
-    const { rumor, position } = this.parts.rumors.issue(text, this.signer?.sign);
+    const { rumor, position } = this.parts.rumors.issue(text, this.signer);
     this.sequenceRecovery?.onIssued(rumor.id);
     this.rule.onOwn(rumor);
     return position;

@@ -28,6 +28,17 @@ function largeFolders(paths: readonly string[]): readonly string[] {
   return [...folders].filter((folder) => parents.filter((parent) => parent === folder).length > LARGEST_FOLDER);
 }
 
+const CLASS = /^(?:export )?(?:abstract )?class .*?^\}/gms;
+
+/** The fields of a class that get no value when an object is made, or a function. */
+function slowFields(code: string): readonly string[] {
+  const made = /^ {2}(?:private )?constructor\(.*?^ {2}(\}|\) \{\})$/ms.exec(code)?.[0] ?? '';
+  const fields = [...code.matchAll(/^ {2}(?:private |protected |readonly )*(\w+)[?!]?(?:: .*?)?(?: = (.*)|;)$/gm)];
+  const isSlow = ([, name, value]: RegExpMatchArray) =>
+    value === undefined ? !made.includes(`\n    this.${name} =`) : /^\(.*=>/.test(value);
+  return fields.filter(isSlow).map(([, name]) => name as string);
+}
+
 describe('the style of the house', () => {
   test('the type checker is never silenced', () => {
     expect(found([...SOURCES, ...TESTS], /\bas any\b|: any\b|<any>/g)).toEqual([]);
@@ -37,6 +48,15 @@ describe('the style of the house', () => {
 
   test('no test is left out and none runs alone', () => {
     expect(found(TESTS, /\b(test|it|describe)\.(only|skip|todo)\b/g)).toEqual([]);
+  });
+
+  // Why: src/core/tsconfig.json.
+  test('each field in the core has a value once its object is made, and none is a function', () => {
+    const classes = SOURCES.filter(({ path }) => path.startsWith('src/core/')).flatMap(({ code }) => code.match(CLASS) ?? []);
+    expect(classes.length).toBeGreaterThan(50);
+    expect(classes.flatMap(slowFields)).toEqual([]);
+    const body = ['a: A | undefined;', 'b = () => 1;', 'c = 0;', 'd: D;', 'constructor() {', '  this.d = d;', '}'];
+    expect(slowFields(`class {\n  ${body.join('\n  ')}\n}`)).toEqual(['a', 'b']);
   });
 
   test('nothing is left for later in the sources', () => {

@@ -15,9 +15,9 @@ export class Acknowledgements implements Timer {
   private pending: Map<Peer, PendingAck> = NONE_PENDING;
   deadline = 0;
   isArmed = false;
-  next: Timer | undefined;
+  next: Timer | undefined = undefined;
   /** When peers that read no differences last got a Status; only where the vector is large. */
-  private acknowledgedAt: Map<Peer, number> | undefined;
+  private acknowledgedAt: Map<Peer, number> | undefined = undefined;
 
   constructor(
     private readonly parts: Parts,
@@ -143,7 +143,7 @@ const RECENT_MS = 1_000;
 /** A Status that is still to be sent for rumors of one peer. */
 class PendingAck {
   /** Entries for origins not known here, for a peer that reads differences. A refused rumor is listed as held, or it would come again. */
-  unknownWants: Want[] | undefined;
+  unknownWants: Want[] | undefined = undefined;
   rumorCount = 0;
   /** How many of them found no room. */
   refusedCount = 0;
@@ -152,8 +152,8 @@ class PendingAck {
   /** When the Status is due at the latest: ms; −1 while that is not decided. */
   dueAt = -1;
   /** Origins of these rumors: mostly one, and a Set costs more than all the rest. */
-  private firstOrigin: Origin | undefined;
-  private otherOrigins: Set<Origin> | undefined;
+  private firstOrigin: Origin | undefined = undefined;
+  private otherOrigins: Set<Origin> | undefined = undefined;
 
   constructor(readonly peer: Peer) {}
 

@@ -15,9 +15,9 @@ import { type Dissemination, type Parts, wholeVector } from './dissemination.js'
 export class AntiEntropy implements Timer {
   deadline = 0;
   isArmed = false;
-  next: Timer | undefined;
+  next: Timer | undefined = undefined;
   /** Not picked twice in a row: of two neighbours, each gets the vector within two periods. */
-  private lastPeer: Peer | undefined;
+  private lastPeer: Peer | undefined = undefined;
 
   constructor(
     private readonly parts: Parts,

@@ -10,7 +10,7 @@ import { type Dissemination, type Parts, QUESTION, questionFor } from './dissemi
 export class Copies implements Timer {
   deadline = 0;
   isArmed = false;
-  next: Timer | undefined;
+  next: Timer | undefined = undefined;
   /** Grows with every change of what neighbours are known to hold, and now and then while somebody waits. */
   version = 0;
   /** For each neighbour the first own id that it lacks, by its last Status. */

@@ -19,8 +19,8 @@ import { Replicator, type StatusPolicy } from './replicator.js';
  * It extends the replicator because a large network has one of each for every node that spreads something: apart they take a tenth more time.
  */
 export class Mongering extends Replicator implements Dissemination {
-  private coin: Random | undefined;
-  private earlyStatuses: EarlyStatuses | undefined;
+  private coin: Random | undefined = undefined;
+  private earlyStatuses: EarlyStatuses | undefined = undefined;
   /** When the whole vector was last sent early: ms; −1 for never. */
   private vectorSentAt = -1;
 
@@ -147,11 +147,11 @@ export interface MongeringPeers {
 class EarlyStatuses implements Timer {
   deadline = 0;
   isArmed = false;
-  next: Timer | undefined;
+  next: Timer | undefined = undefined;
   /** Neighbours heard after that time know what ended here: ms. */
   private since = -1;
   /** Who brought the last rumor that ended here, at that very time. */
-  private bringer: Peer | undefined;
+  private bringer: Peer | undefined = undefined;
   /** Who had a turn since no new rumor came. */
   private done: Peer[] = [];
   /** When the first of them got a Status: ms; −1 for none yet. */

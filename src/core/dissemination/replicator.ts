@@ -26,7 +26,7 @@ export abstract class Replicator implements Coin {
   readonly sessions: PeerSessions;
   private readonly acknowledgements: Acknowledgements;
   /** Undefined until there are many origins. */
-  private unlisted: UnlistedOrigins | undefined;
+  private unlisted: UnlistedOrigins | undefined = undefined;
 
   constructor(protected readonly parts: Parts) {
     this.sessions = new PeerSessions(parts, this);
@@ -333,7 +333,7 @@ class VectorComparison {
   /** How many rumors the peer lacks over all origins. */
   behindCount = 0;
   /** One of which the peer lacks something, and cannot be sent it: see `Origin.vouched`. */
-  withheld: Origin | undefined;
+  withheld: Origin | undefined = undefined;
   /** The Status speaks of the origins in it only. */
   readonly isOfListed: boolean;
   /** Of many origins only some were compared. */

@@ -218,7 +218,7 @@ interface PlannedAction {
 class RuleTimers implements Timer {
   deadline = 0;
   isArmed = false;
-  next: Timer | undefined;
+  next: Timer | undefined = undefined;
   /** The next one last; equal times in the order in which they were planned. */
   private readonly planned: PlannedAction[] = [];
 

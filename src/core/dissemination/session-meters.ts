@@ -70,7 +70,7 @@ export class RttEstimator {
   private backoffUntil = 0;
   /** Waits with a retransmission since the last sample. */
   private waitsWithoutSample = 0;
-  private timedOrigin: Origin | undefined;
+  private timedOrigin: Origin | undefined = undefined;
   private isStuck = false;
   private timedId = 0;
   private timedAt = 0;

@@ -202,7 +202,7 @@ export class PeerSessions implements Timer {
   private sessions: Map<Peer, PeerSession> = NO_SESSIONS;
   deadline = 0;
   isArmed = false;
-  next: Timer | undefined;
+  next: Timer | undefined = undefined;
   /** Rumors that were sent to a peer again before it had acknowledged them. */
   retransmissionCount = 0;
   /** Ms for which a peer gathers acknowledgements: nothing is sent again before that (`max_ack_delay` in RFC 9002). */
@@ -210,8 +210,8 @@ export class PeerSessions implements Timer {
   /** The sessions that the timer checks: those with something in flight or to be sent. */
   private tracked: PeerSession[] = [];
   private readonly load = new LoadMeter();
-  private catchUpPacer: Pacer | undefined;
-  private redundantPacer: Pacer | undefined;
+  private catchUpPacer: Pacer | undefined = undefined;
+  private redundantPacer: Pacer | undefined = undefined;
 
   constructor(
     private readonly parts: Parts,
@@ -675,7 +675,7 @@ class Progress {
   /** Ms: until when nothing of this origin is sent. See `isRefused`. */
   restsUntil = 0;
   /** An array with a single id is kept for the next one. */
-  private inFlight: number[] | undefined;
+  private inFlight: number[] | undefined = undefined;
   private head = 0;
   private end = 0;
 

@@ -38,19 +38,19 @@ export class Branch {
  * becomes the parent only by being first. So no claim can cut a node off.
  */
 class ParentChoice {
-  private parent: Peer | undefined;
+  private parent: Peer | undefined = undefined;
   private extraParents: readonly Peer[] = NOBODY;
   /** Rumors of this origin that came. */
   private count = 0;
   private lastId = 0;
   /** Ms at which the last one came first or would have come first, and by whom. */
   private earliestAt = 0;
-  private earliest: Peer | undefined;
+  private earliest: Peer | undefined = undefined;
   /** Ms at which the parent brought it or would have brought it; NaN for not yet. */
   private parentAt = Number.NaN;
   private hasParentBrought = false;
   /** The neighbour that would have been quicker than the parent: for how many rumors in a row, and the id of the last of them. */
-  private rival: Peer | undefined;
+  private rival: Peer | undefined = undefined;
   private lead = 0;
   private lastLeadId = 0;
 

@@ -24,7 +24,7 @@ interface PeerUpdates {
 export class TreeUpdates implements Timer {
   deadline = 0;
   isArmed = false;
-  next: Timer | undefined;
+  next: Timer | undefined = undefined;
   private readonly byPeer = new Map<Peer, PeerUpdates>();
   /** Those that have a time: of ten thousand neighbours, few at a moment. */
   private readonly waiting = new Set<PeerUpdates>();
@@ -156,7 +156,7 @@ interface Missing {
 export class MissingRumors implements Timer {
   deadline = 0;
   isArmed = false;
-  next: Timer | undefined;
+  next: Timer | undefined = undefined;
   private readonly byOrigin = new Map<string, Missing>();
 
   /** `request`: asks a holder for what it has of an origin. */

@@ -29,9 +29,9 @@ const PARTS_PER_STEP = 4;
 export class Download implements BlockReceiver {
   state: DownloadState = 'running';
   /** Why it failed. */
-  error: PeersterError | undefined;
+  error: PeersterError | undefined = undefined;
   /** Undefined until its metafile is there. */
-  file: OwnFile | undefined;
+  file: OwnFile | undefined = undefined;
   bytesHeld = 0;
   readonly scheduler: RequestScheduler;
   private readonly hashTree: HashTree;

@@ -27,7 +27,7 @@ export interface SharedFile {
 export class Files implements Timer {
   deadline = 0;
   isArmed = false;
-  next: Timer | undefined;
+  next: Timer | undefined = undefined;
   private readonly shared: DownloadContext;
   private readonly requestHandler: DataRequestHandler;
   private lastId = 0;

@@ -20,7 +20,7 @@ export class FilePart {
   private missingCount: number;
   /** No chunk before it is missing. */
   private cursor = 0;
-  private hex: readonly string[] | undefined;
+  private hex: readonly string[] | undefined = undefined;
 
   constructor(
     private readonly block: HashBlock,
@@ -112,7 +112,7 @@ export class HashTree {
   /** Metafiles of which chunks are missing. */
   readonly parts: FilePart[] = [];
   private readonly path: Branch[] = [];
-  private root: HashBlock | undefined;
+  private root: HashBlock | undefined = undefined;
   private current: BlockRef | undefined;
 
   constructor(metahash: Uint8Array) {

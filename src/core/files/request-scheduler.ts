@@ -245,7 +245,7 @@ class Source {
   private timeoutsInRow = 0;
   private windowReducedAt = Number.NEGATIVE_INFINITY;
   private noRouteUntil = Number.NEGATIVE_INFINITY;
-  private chunks: ReadonlySet<number> | undefined;
+  private chunks: ReadonlySet<number> | undefined = undefined;
 
   constructor(
     readonly name: string,
@@ -399,7 +399,7 @@ export class BlockRequest {
   /** The same block may be several chunks of a file, or of several files. */
   readonly targets: BlockTarget[] = [];
   /** Name of the node that was asked last. */
-  source: string | undefined;
+  source: string | undefined = undefined;
   sentAt = 0;
   dueAt = Number.POSITIVE_INFINITY;
   attempts = 0;

@@ -19,9 +19,9 @@ import { RoutingTable } from '../unicast/routing-table.js';
 export class RumorReceiver {
   readonly routes: RoutingTable;
   private readonly signedRumors: SignedRumors | undefined;
-  private namesakeDetector: NamesakeDetector | undefined;
+  private namesakeDetector: NamesakeDetector | undefined = undefined;
   /** The last route rumor of which it was not clear whether it has an id of its own, and how often it has come in a row. */
-  private doubtful: Rumor | undefined;
+  private doubtful: Rumor | undefined = undefined;
   private doubtfulCount = 0;
 
   constructor(

@@ -17,7 +17,7 @@ interface HeldPacket {
  */
 export class SaveGate implements DurableLog {
   /** What waits for the newest message of this node; undefined once that is saved. */
-  private held: HeldPacket[] | undefined;
+  private held: HeldPacket[] | undefined = undefined;
   /** The first id of this node that is not saved, while something waits. */
   private unsavedId = Number.POSITIVE_INFINITY;
 

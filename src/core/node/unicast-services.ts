@@ -24,7 +24,7 @@ export class UnicastServices {
   private readonly ownSearches: Searches;
   private readonly searchRequestHandler: SearchRequestHandler;
   /** Made when the node is told to share or to get something, or begins with chunks of an earlier run: who has no files opens no store. */
-  private fileSharing: Files | undefined;
+  private fileSharing: Files | undefined = undefined;
 
   constructor(
     private readonly parts: Parts,

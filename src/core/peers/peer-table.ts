@@ -10,7 +10,7 @@ export class PeerTable {
   protected list: PeerList;
   protected configured: number;
   /** Places by peer, once there are many. */
-  private indexes: Map<Peer, number> | undefined;
+  private indexes: Map<Peer, number> | undefined = undefined;
 
   constructor(configured: PeerList, isSelf: (peer: Peer) => boolean) {
     this.list = isArray(configured) ? [...new Set(configured)].filter((peer) => !isSelf(peer)) : configured;

@@ -19,12 +19,12 @@ import { Strangers } from './strangers.js';
  */
 export class Peers extends PeerTable {
   /** None while nobody was heard. */
-  private states: PeerStates | undefined;
-  private random: Random | undefined;
+  private states: PeerStates | undefined = undefined;
+  private random: Random | undefined = undefined;
   /** Made with the first learnt peer. */
-  private strangers: Strangers | undefined;
+  private strangers: Strangers | undefined = undefined;
   /** See `validated`; undefined once that changes. */
-  private validatedPeers: PeerList | undefined;
+  private validatedPeers: PeerList | undefined = undefined;
 
   constructor(
     private readonly context: Context,

@@ -42,7 +42,7 @@ export class Strangers {
   private readonly allowances = new Map<Peer, Allowance>();
   private readonly blocks = new RateLimiter(BOUNDS.strangerBlocks, BOUNDS.strangerBlocks * BURST);
   private readonly greetings = new RateLimiter(BOUNDS.greetings, BOUNDS.greetings);
-  private random: Random | undefined;
+  private random: Random | undefined = undefined;
 
   constructor(
     private readonly context: Context,

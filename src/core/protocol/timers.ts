@@ -12,7 +12,7 @@ export interface Timer {
 
 /** The few armed timers of one node, linked through themselves: earliest first, equal deadlines in the order in which they were armed. */
 export class Timers {
-  private first: Timer | undefined;
+  private first: Timer | undefined = undefined;
   /** The deadline of the first: a node is asked for it in every turn, and timers are objects of many classes. */
   private earliest = 0;
 

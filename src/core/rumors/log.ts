@@ -13,20 +13,20 @@ import { type Rumor, rumor } from '../protocol/packet.js';
  */
 export class Log {
   /** Where the entries are kept for the next start of the node; undefined: they end with it. */
-  durable: DurableLog | undefined;
+  durable: DurableLog | undefined = undefined;
   /** The oldest position still kept. */
   oldest = 0;
   private entries: Entry[] = [];
   /** Of the first of `entries`. Evicted ones stay at the front, and are cut off when they are half of it. */
   private firstPosition = 0;
   /** What an earlier run has left, as long as any of it is kept: all that comes before `entries`. */
-  private restored: RestoredEntries | undefined;
+  private restored: RestoredEntries | undefined = undefined;
   /** Of private messages: they are few among many rumors, and are read separately. */
-  private privatePositions: Positions | undefined;
+  private privatePositions: Positions | undefined = undefined;
   /** Of the texts of the entries that are kept, and of what else is kept with them; a character counts as one. */
   bytes = 0;
   /** By position, for the few entries that have more than a text. */
-  private extraBytes: Map<number, number> | undefined;
+  private extraBytes: Map<number, number> | undefined = undefined;
 
   constructor(
     private readonly capacity: number = BOUNDS.logEntries,

@@ -42,7 +42,7 @@ export class Origin {
   private restored: RestoredTexts | undefined = undefined;
   /** Texts at the front of `texts` that were forgotten; they are cut off when they are half of it. */
   private forgottenCount = 0;
-  private cachedWant: Want | undefined;
+  private cachedWant: Want | undefined = undefined;
 
   constructor(
     readonly name: string,

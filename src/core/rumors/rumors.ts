@@ -21,22 +21,22 @@ export class Rumors {
   /** In order of first appearance; not to be changed by others. */
   readonly origins: Origin[] = [];
   /** Undefined while there are few: most of a million nodes know one. */
-  private byName: Map<string, Origin> | undefined;
+  private byName: Map<string, Origin> | undefined = undefined;
   /** The origin that was last looked for: within a turn most questions are about the same. */
-  private lastFound: Origin | undefined;
+  private lastFound: Origin | undefined = undefined;
   /** Grows with every change of the vector. */
   version = 0;
   /** The first origin that a peer was not sent for its `vouched` ids. */
-  withheld: Withheld | undefined;
+  withheld: Withheld | undefined = undefined;
   /** Which origins may have `lost` ids: this node itself, or others, too. */
-  losses: Losses | undefined;
-  private reorderBuffer: ReorderBuffer | undefined;
+  losses: Losses | undefined = undefined;
+  private reorderBuffer: ReorderBuffer | undefined = undefined;
   /** Of the rumors that a rule has got before their turn. */
   private earlyBytes = 0;
-  private messageLog: Log | undefined;
+  private messageLog: Log | undefined = undefined;
   private sortedCache: readonly Origin[] = [];
   /** How many origins each peer introduced; counted once the table is half full, because it does not matter before. */
-  private countByIntroducer: Map<Peer, number> | undefined;
+  private countByIntroducer: Map<Peer, number> | undefined = undefined;
   /** Origins that learnt peers introduced. */
   private countByLearntPeers = 0;
 
@@ -103,13 +103,13 @@ export class Rumors {
     return { ...vector, want: wants };
   }
 
-  /** Issues the next own rumor, as `sign` makes it. Throws IDS_EXHAUSTED. */
-  issue(text: string, sign?: (rumor: Rumor) => Rumor): { rumor: Rumor; position: number } {
+  /** Issues the next own rumor, signed where there is a `signer`. Throws IDS_EXHAUSTED. */
+  issue(text: string, signer?: { sign(rumor: Rumor): Rumor }): { rumor: Rumor; position: number } {
     const own = this.find(this.context.name) ?? this.admit(this.context.name, undefined, true);
     if (own.nextId > BOUNDS.lastId)
       throw new PeersterError('IDS_EXHAUSTED', `every id of "${own.name}" has been used; start under another name`);
     const plain = rumor(own.name, own.nextId, text);
-    const next = sign === undefined ? plain : sign(plain);
+    const next = signer?.sign(plain) ?? plain;
     const position = this.log.next;
     own.passesLost = true;
     this.accept(own, next, undefined);

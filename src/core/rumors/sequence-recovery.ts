@@ -30,7 +30,7 @@ interface RecoveryStart {
 export class SequenceRecovery implements Timer {
   deadline = 0;
   isArmed = false;
-  next: Timer | undefined;
+  next: Timer | undefined = undefined;
   isSettled: boolean;
   private readonly startedAt: number;
   /** The highest next id of our name in a peer's Status, or in what the node's own disk shows. */
@@ -39,14 +39,14 @@ export class SequenceRecovery implements Timer {
   private unconfirmedFrom = 0;
   private unconfirmedTo = 0;
   /** Ms until which ids are unconfirmed; undefined before a Status came. */
-  private unconfirmedUntil: number | undefined;
+  private unconfirmedUntil: number | undefined = undefined;
   private isConfirmed = false;
   /** Unconfirmed ids under which peers hold another text. */
-  private conflictingIds: Set<number> | 'all' | undefined;
+  private conflictingIds: Set<number> | 'all' | undefined = undefined;
   /** Ids of earlier texts that have come since the first unconfirmed id: some stand between those of this incarnation, or took one of a route rumor. */
-  private earlierIds: Set<number> | undefined;
+  private earlierIds: Set<number> | undefined = undefined;
   /** Ms until which the node waits for the rest of an earlier incarnation's rumors. */
-  private reissueDeadline: number | undefined;
+  private reissueDeadline: number | undefined = undefined;
 
   constructor(
     private readonly context: Context,

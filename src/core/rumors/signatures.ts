@@ -83,7 +83,7 @@ export class RumorSigner {
   }
 
   /** The next rumor of this node. What stands for it is complete when the turn ends. */
-  readonly sign = (rumor: Rumor): Rumor => {
+  sign(rumor: Rumor): Rumor {
     const last = this.series[this.series.length - 1];
     if (last !== undefined && last.id === rumor.id - 1 && rumor.text !== '' && this.series.length < LONGEST_SERIES)
       return this.prepare(rumor, undefined);
@@ -95,7 +95,7 @@ export class RumorSigner {
     const signed = signatures.sign(rumor, signature);
     this.chains.extend(signed, signature);
     return signed;
-  };
+  }
 
   /** Completes what this turn has issued. To be called before anything of it leaves, or is compared. */
   endTurn(): void {

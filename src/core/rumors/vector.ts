@@ -9,7 +9,7 @@ import type { Rumors } from './rumors.js';
  * can be cached too.
  */
 export class Vector {
-  private fullStatus: Status | undefined;
+  private fullStatus: Status | undefined = undefined;
   private fullVersion = -1;
   private fullBytes = 0;
 

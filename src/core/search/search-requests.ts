@@ -137,7 +137,7 @@ function contains(name: string, keyword: string): boolean {
 
 /** Sends search requests on to the neighbours, each with its share of the budget. Strangers that may be sent next to nothing now get none: anybody can invent any number of them. */
 export class SearchFlood {
-  private random: Random | undefined;
+  private random: Random | undefined = undefined;
 
   constructor(
     private readonly context: Context,

@@ -13,7 +13,7 @@ import { isSoughtBy, type SearchFlood } from './search-requests.js';
 export class Searches implements Timer {
   deadline = 0;
   isArmed = false;
-  next: Timer | undefined;
+  next: Timer | undefined = undefined;
   /** The oldest first; those that are over stay for the replies that come late. */
   private searches: readonly Search[] = [];
   private lastId = 0;
@@ -160,7 +160,7 @@ function checkQuery(keywords: readonly string[], budget: number): void {
 /** A search of this node, with its matches so far. */
 export class Search {
   /** Undefined while it goes on. */
-  verdict: SearchVerdict | undefined;
+  verdict: SearchVerdict | undefined = undefined;
   /** Enough full matches have been told of, be it after the search was over. */
   isFinished = false;
   /** Of the next round; 0 when there is none. */

@@ -15,8 +15,8 @@ interface MessageRouter extends PacketRouter {
 
 /** Private messages: texts for one node (docs/protocol.md, M). Both sides keep them in their logs. */
 export class PrivateMessages {
-  private duplicates: DuplicateFilter | undefined;
-  private idRandom: Random | undefined;
+  private duplicates: DuplicateFilter | undefined = undefined;
+  private idRandom: Random | undefined = undefined;
 
   constructor(
     private readonly context: Context,

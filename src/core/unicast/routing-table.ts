@@ -42,7 +42,7 @@ export interface Route {
  * chain of next hops entries thus get newer, or equally new ones were made earlier; neither leads back to the beginning.
  */
 export class RoutingTable {
-  private returnRoutes: ReturnRoutes | undefined;
+  private returnRoutes: ReturnRoutes | undefined = undefined;
 
   /** `returnSilence`: see `ReturnRoutes`. */
   constructor(
@@ -162,7 +162,7 @@ interface Issuer {
 export class RouteRumors implements Timer {
   deadline = 0;
   isArmed = false;
-  next: Timer | undefined;
+  next: Timer | undefined = undefined;
   private isAlone = true;
 
   /** `period`: ms, above 0. */
