@@ -11,9 +11,12 @@ export class PeerTable {
   protected configured: number;
   /** Places by peer, once there are many. */
   private indexes: Map<Peer, number> | undefined = undefined;
+  /** The peer that was last looked for, and its place: within one turn nearly all questions are about the same. */
+  private lastSought: Peer | undefined = undefined;
+  private lastIndex = -1;
 
   constructor(configured: PeerList, isSelf: (peer: Peer) => boolean) {
-    this.list = isArray(configured) ? [...new Set(configured)].filter((peer) => !isSelf(peer)) : configured;
+    this.list = isArray(configured) ? [...new Set(configured.filter((peer) => !isSelf(peer)))] : configured;
     this.configured = this.list.length;
   }
 
@@ -55,14 +58,9 @@ export class PeerTable {
   }
 
   protected indexOf(peer: Peer): number {
-    if (lastLookup.table !== this || lastLookup.peer !== peer) this.lookUp(peer);
-    return lastLookup.index;
-  }
-
-  private lookUp(peer: Peer): void {
-    lastLookup.index = this.findIndex(peer);
-    lastLookup.table = this;
-    lastLookup.peer = peer;
+    if (peer === this.lastSought) return this.lastIndex;
+    this.lastSought = peer;
+    return (this.lastIndex = this.findIndex(peer));
   }
 
   private findIndex(peer: Peer): number {
@@ -74,7 +72,7 @@ export class PeerTable {
 
   /** Called before every change. */
   private writableList(): Peer[] {
-    lastLookup.table = undefined;
+    this.lastSought = undefined;
     if (this.isView) this.list = [...this.list];
     return this.list as Peer[];
   }
@@ -89,7 +87,7 @@ export class PeerTable {
     this.indexes = undefined;
     const shorter = this.isView ? this.list.without?.(index) : undefined;
     this.list = shorter ?? this.writableList().filter((_, at) => at !== index); // another list: somebody may be walking through this one
-    lastLookup.table = undefined;
+    this.lastSought = undefined;
   }
 
   protected replaceAt(index: number, peer: Peer): void {
@@ -99,13 +97,6 @@ export class PeerTable {
     list[index] = peer;
   }
 }
-
-/** The last question of any node: within one turn nearly all are about the same peer. */
-const lastLookup: { table: PeerTable | undefined; peer: Peer | undefined; index: number } = {
-  table: undefined,
-  peer: undefined,
-  index: -1,
-};
 
 /** Peers up to which looking through the list is quicker than a Map, and smaller. */
 const LINEAR_SEARCH_MAX = 16;
