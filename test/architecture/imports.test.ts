@@ -11,7 +11,7 @@ const PACKAGE = 'index.ts';
 
 /** Inside the core each folder imports only what stands on a lower floor, or itself. */
 const CORE_FLOORS = [
-  /^(protocol|hashing|collections)\/.*$/,
+  /^((protocol|hashing)\/.*|collections\.ts)$/,
   /^(rumors|peers)\/.*$/,
   /^(dissemination|unicast|files|search)\/.*$/,
   /^node\/.*$/,

@@ -1,6 +1,7 @@
 import { createHash } from 'node:crypto';
 import fc from 'fast-check';
 import { describe, expect, it, test } from 'vitest';
+import { LinkedMap } from '../../src/core/collections.js';
 import { VectorSums } from '../../src/core/dissemination/anti-entropy.js';
 import { Sha256 } from '../../src/core/hashing/sha256.js';
 import { checkName } from '../../src/core/protocol/node-name.js';
@@ -124,6 +125,29 @@ it('the digest of any bytes, in any pieces, is that of the library', () => {
         theirs.update(piece);
       }
       expect(ours.hex()).toBe(theirs.digest('hex'));
+    }),
+  );
+});
+
+interface Item {
+  readonly key: number;
+  previous: Item | undefined;
+  next: Item | undefined;
+}
+
+test('a linked map holds what a Map holds, in its order, with few values and with many', () => {
+  fc.assert(
+    fc.property(fc.array(fc.nat(17), { maxLength: 200, size: 'max' }), (keys) => {
+      const [map, model] = [new LinkedMap<number, Item>(), new Map<number, Item>()];
+      for (const key of keys) {
+        const known = map.get(key);
+        expect(known).toBe(model.get(key));
+        if (known === undefined) model.set(key, map.add({ key, previous: undefined, next: undefined }));
+        else if (model.delete(key)) map.delete(known);
+        expect([map.size, Array.from(map, (item) => item.key)]).toEqual([model.size, [...model.keys()]]);
+      }
+      for (const item of map) map.delete(item);
+      expect([map.size, map.first]).toEqual([0, undefined]);
     }),
   );
 });

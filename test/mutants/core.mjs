@@ -4,13 +4,13 @@ export const CORE = [
   [
     'status-compared-one-way-only',
     'dissemination/replicator.ts',
-    'if (nextId > origin.nextId) this.ahead.push(origin.want);',
+    'if (nextId > origin.nextId) this.addAhead(origin.want);',
     'if (nextId > origin.nextId) return;',
   ],
   [
     'unknown-origin-of-a-status-is-overlooked',
     'dissemination/replicator.ts',
-    'if (nextId > 1 && rumors.hasRoomFor(this.from) && utf8Length(name) <= BOUNDS.nameBytes) this.ahead.push(want(name, 1));',
+    'if (nextId > 1 && rumors.hasRoomFor(this.from) && utf8Length(name) <= BOUNDS.nameBytes) this.addAhead(want(name, 1));',
     '',
   ],
   [
@@ -29,10 +29,10 @@ export const CORE = [
   [
     'lack-begins-one-too-high',
     'dissemination/replicator.ts',
-    'this.behind.push({ origin, from });',
-    'this.behind.push({ origin, from: from + 1 });',
+    'withAnother(this.behind, { origin, from })',
+    'withAnother(this.behind, { origin, from: from + 1 })',
   ],
-  ['lost-acknowledgement-ends-mongering', 'dissemination/session.ts', 'this.coin.flip(rumor, session.peer);', 'void rumor;'],
+  ['lost-acknowledgement-ends-mongering', 'dissemination/session.ts', 'this.rule.flip(rumor, session.peer);', 'void rumor;'],
   [
     'acknowledgement-one-id-too-far',
     'dissemination/session.ts',
@@ -356,4 +356,11 @@ export const CORE = [
     'if (bucket.tokens < 1) return false;\n    bucket.at = now;',
   ],
   ['doubtful-log-waits-no-longer', 'rumors/sequence-recovery.ts', 'this.isBehind || start.isDoubtful ?', 'this.isBehind ?'],
+  ['deleted-value-is-found-among-many', 'collections.ts', 'this.byKey?.delete(key);', 'void key;'],
+  [
+    'origin-in-flight-again-is-not-timed',
+    'dissemination/session.ts',
+    'progress.isFlying = progress.inFlightCount > 0;\n      if (progress.isFlying)',
+    'if (progress.inFlightCount > 0)',
+  ],
 ];

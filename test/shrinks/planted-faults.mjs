@@ -49,14 +49,14 @@ export const PLANTED_FAULTS = [
   planted(
     'the first rumor that a peer lacks is not sent to it',
     'dissemination/replicator.ts',
-    'this.behind.push({ origin, from });',
-    'this.behind.push({ origin, from: count > 1 && acts() ? from + 1 : from });',
+    'withAnother(this.behind, { origin, from })',
+    'withAnother(this.behind, { origin, from: count > 1 && acts() ? from + 1 : from })',
   ),
   planted(
     'a peer gets only the newest rumor of those that it lacks',
     'dissemination/replicator.ts',
-    'this.behind.push({ origin, from });',
-    'this.behind.push({ origin, from: count > 2 && acts() ? from + count - 1 : from });',
+    'withAnother(this.behind, { origin, from })',
+    'withAnother(this.behind, { origin, from: count > 2 && acts() ? from + count - 1 : from })',
   ),
   planted(
     'the third rumor of an origin is not counted',

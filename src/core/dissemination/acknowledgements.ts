@@ -1,3 +1,4 @@
+import { LinkedMap } from '../collections.js';
 import { BOUNDS } from '../protocol/bounds.js';
 import { Ability, type Rumor, type Want, want } from '../protocol/packet.js';
 import type { Peer } from '../protocol/peer.js';
@@ -12,7 +13,7 @@ import type { PeerSessions } from './session.js';
  * so its Status may wait a little for more and names only the origins concerned.
  */
 export class Acknowledgements implements Timer {
-  private pending: Map<Peer, PendingAck> = NONE_PENDING;
+  private readonly pending = new LinkedMap<Peer, PendingAck>();
   deadline = 0;
   isArmed = false;
   next: Timer | undefined = undefined;
@@ -26,7 +27,7 @@ export class Acknowledgements implements Timer {
 
   /** A rumor came from the peer. */
   add(peer: Peer, rumor: Rumor, isNew: boolean): void {
-    const pending = this.pendingFor(peer);
+    const pending = this.pending.get(peer) ?? this.pending.add(new PendingAck(peer));
     pending.rumorCount++;
     if (isNew) pending.hasNewRumor = true;
     const origin = this.parts.rumors.find(rumor.origin);
@@ -38,11 +39,9 @@ export class Acknowledgements implements Timer {
   endTurn(): void {
     if (this.pending.size === 0) return;
     const { now } = this.parts.context;
-    for (const pending of this.pending.values()) {
+    for (let pending = this.pending.first; pending !== undefined; pending = pending.next) {
       if (this.tryDefer(pending, now)) continue;
-      // As with sessions, the last one goes with the Map.
-      if (this.pending.size === 1) this.pending = NONE_PENDING;
-      else this.pending.delete(pending.peer);
+      this.pending.delete(pending);
       this.acknowledge(pending, now);
     }
     if (this.pending.size === 0) this.parts.context.timers.disarm(this);
@@ -54,15 +53,9 @@ export class Acknowledgements implements Timer {
 
   /** The peer has gone: nothing is pending for it. */
   forget(peer: Peer): void {
-    this.pending.delete(peer);
+    const pending = this.pending.get(peer);
+    if (pending !== undefined) this.pending.delete(pending);
     this.acknowledgedAt?.delete(peer);
-  }
-
-  private pendingFor(peer: Peer): PendingAck {
-    if (this.pending === NONE_PENDING) this.pending = new Map();
-    let pending = this.pending.get(peer);
-    if (pending === undefined) this.pending.set(peer, (pending = new PendingAck(peer)));
-    return pending;
   }
 
   /** An origin that is still unknown after its first rumor was refused: there is no room for it. */
@@ -134,14 +127,13 @@ export class Acknowledgements implements Timer {
   }
 }
 
-/** Shared by all nodes that owe no acknowledgement; never written to. */
-const NONE_PENDING = new Map<Peer, PendingAck>();
-
 /** Ms for which a change of a large vector goes with each acknowledgement. */
 const RECENT_MS = 1_000;
 
 /** A Status that is still to be sent for rumors of one peer. */
 class PendingAck {
+  previous: PendingAck | undefined = undefined;
+  next: PendingAck | undefined = undefined;
   /** Entries for origins not known here, for a peer that reads differences. A refused rumor is listed as held, or it would come again. */
   unknownWants: Want[] | undefined = undefined;
   rumorCount = 0;
@@ -156,6 +148,10 @@ class PendingAck {
   private otherOrigins: Set<Origin> | undefined = undefined;
 
   constructor(readonly peer: Peer) {}
+
+  get key(): Peer {
+    return this.peer;
+  }
 
   addOrigin(origin: Origin): void {
     if (this.firstOrigin === undefined) this.firstOrigin = origin;

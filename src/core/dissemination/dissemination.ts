@@ -1,3 +1,4 @@
+import { NOTHING } from '../collections.js';
 import type { Peers } from '../peers/peers.js';
 import { QUESTION_BYTES } from '../peers/strangers.js';
 import type { Connections, Context, Peer } from '../protocol/context.js';
@@ -21,7 +22,7 @@ export interface Parts {
 }
 
 /** The vector as a Status for a peer of any kind; where not all of it fits, these origins first. */
-export function wholeVector(parts: Parts, peer: Peer, first: readonly Origin[] = []): Status {
+export function wholeVector(parts: Parts, peer: Peer, first: readonly Origin[] = NOTHING): Status {
   return parts.vector.whole(first, statusBytesFor(parts, peer), parts.peers.dialect(peer) === 'reference');
 }
 

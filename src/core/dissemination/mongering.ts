@@ -1,3 +1,4 @@
+import { NOTHING, withAnother } from '../collections.js';
 import type { Peer } from '../protocol/context.js';
 import { Ability, type Rumor, type Status } from '../protocol/packet.js';
 import type { Random } from '../protocol/random.js';
@@ -95,6 +96,10 @@ export class Mongering extends Replicator implements Dissemination {
     if (outbox.wants('coin')) outbox.emit({ kind: 'coin', heads, rumor, to: isSent ? to : undefined });
   }
 
+  ackDelayOf(peer: Peer): number {
+    return this.only?.ackDelayOf(peer) ?? 0;
+  }
+
   hasSentVectorSince(since: number): boolean {
     return this.vectorSentAt >= 0 && this.vectorSentAt >= since;
   }
@@ -137,6 +142,8 @@ export interface MongeringPeers {
   readonly hasUnmet: boolean;
   /** A random one other than `except`; undefined where there is none. */
   pick(except: Peer | undefined): Peer | undefined;
+  /** See `SessionRule`; of any peer. */
+  ackDelayOf(peer: Peer): number;
 }
 
 /**
@@ -153,7 +160,7 @@ class EarlyStatuses implements Timer {
   /** Who brought the last rumor that ended here, at that very time. */
   private bringer: Peer | undefined = undefined;
   /** Who had a turn since no new rumor came. */
-  private done: Peer[] = [];
+  private done: readonly Peer[] = NOTHING;
   /** When the first of them got a Status: ms; −1 for none yet. */
   private startedAt = -1;
   /** The longest wait between two Statuses: ms. */
@@ -175,7 +182,7 @@ class EarlyStatuses implements Timer {
   add({ at, receivedFrom }: Entry): void {
     const { context, peers, settings } = this.parts;
     if (this.startedAt >= 0 && at > this.startedAt) {
-      this.done = []; // their Statuses do not show this rumor
+      this.done = NOTHING; // their Statuses do not show this rumor
       this.startedAt = -1;
     }
     if (at > this.since) {
@@ -196,7 +203,7 @@ class EarlyStatuses implements Timer {
     this.allowance--;
     this.left--;
     this.at++;
-    this.done.push(peer);
+    this.done = withAnother(this.done, peer);
     if (this.send(peer) && this.startedAt < 0) this.startedAt = now;
     this.wait();
   }

@@ -1,3 +1,4 @@
+import { NOTHING, withAnother } from '../collections.js';
 import { BOUNDS } from '../protocol/bounds.js';
 import type { Peer } from '../protocol/context.js';
 import { Ability, type Rumor, type Scope, type Status, type Want, want } from '../protocol/packet.js';
@@ -6,7 +7,7 @@ import type { Origin } from '../rumors/origin.js';
 import { indexAfter, MAX_WANTS } from '../rumors/vector.js';
 import { Acknowledgements } from './acknowledgements.js';
 import { askStranger, endFor, type Parts, wholeVector } from './dissemination.js';
-import { type Coin, type PeerSession, PeerSessions } from './session.js';
+import { type PeerSession, PeerSessions, type SessionRule } from './session.js';
 
 /** The part of a spreading rule that does by itself what else the answer to a Status does. */
 export interface StatusPolicy {
@@ -22,7 +23,7 @@ export interface StatusPolicy {
  *
  * Invariant: a Status is answered by a Status only where that makes progress.
  */
-export abstract class Replicator implements Coin {
+export abstract class Replicator implements SessionRule {
   readonly sessions: PeerSessions;
   private readonly acknowledgements: Acknowledgements;
   /** Undefined until there are many origins. */
@@ -80,7 +81,7 @@ export abstract class Replicator implements Coin {
 
   /** A configured peer that does not answer. */
   missed(): Peer | undefined {
-    return this.sessions.findSilent((peer) => this.parts.peers.isConfigured(peer));
+    return this.sessions.findMissed();
   }
 
   /** Sends what a Status shows to be missing, either way, but for what `policy` sees to. Returns the rumors that it acknowledges. */
@@ -107,7 +108,7 @@ export abstract class Replicator implements Coin {
     if (existing === undefined && unlisted === undefined && vector.isWhole(status) && !peers.wasAway(from)) return this.emitInSync(from);
     const comparison = new VectorComparison(this.parts, status, from, unlisted);
     if (comparison.withheld !== undefined) rumors.withheld ??= { origin: comparison.withheld.name, peer: from };
-    const acknowledged = existing === undefined ? [] : this.onHeard(existing, comparison);
+    const acknowledged = existing === undefined ? NOTHING : this.onHeard(existing, comparison);
     const wasAway = peers.wasAway(from);
     const wasMissing = wasAway && peers.wasMissing(from);
     if (wasAway) peers.isBack(from);
@@ -127,21 +128,30 @@ export abstract class Replicator implements Coin {
 
   /** Returns the rumors that are acknowledged. */
   private onHeard(session: PeerSession, comparison: VectorComparison): readonly Rumor[] {
-    const acknowledged: Rumor[] = [];
     session.onHeard(this.parts.context.now);
     const { want } = comparison.status;
-    const { rumors } = this.parts;
     // From the shorter side: a small Status must not cost a walk through thousands of origins.
-    const some = want.length < session.originCount ? want.map(({ identifier }) => session.find(rumors.find(identifier))) : session.all();
-    for (const progress of some) {
-      if (progress === undefined) continue;
+    if (want.length < session.progress.size) return this.acknowledgeListed(session, comparison);
+    let acknowledged: readonly Rumor[] = NOTHING;
+    for (let progress = session.progress.first; progress !== undefined; progress = progress.next) {
       const nextId = comparison.nextIdOf(progress.origin);
-      if (nextId !== undefined) this.sessions.acknowledge(session, progress, nextId, acknowledged);
+      if (nextId !== undefined) acknowledged = this.sessions.acknowledge(session, progress, nextId, acknowledged);
+    }
+    return acknowledged;
+  }
+
+  private acknowledgeListed(session: PeerSession, comparison: VectorComparison): readonly Rumor[] {
+    let acknowledged: readonly Rumor[] = NOTHING;
+    for (const { identifier } of comparison.status.want) {
+      const progress = session.find(this.parts.rumors.find(identifier));
+      if (progress !== undefined)
+        acknowledged = this.sessions.acknowledge(session, progress, comparison.nextIdOf(progress.origin) as number, acknowledged);
     }
     return acknowledged;
   }
 
   private addAllBehind(session: PeerSession, comparison: VectorComparison, policy: StatusPolicy | undefined): void {
+    if (comparison.behind.length === 0) return;
     const isCheap = this.sessions.count > MANY_SESSIONS || this.parts.peers.isStranger(session.peer);
     const maxBehind = isCheap ? MAX_BEHIND_OF_MANY : MAX_BEHIND;
     const { listedCount, behind, unlistedFrom } = comparison;
@@ -223,7 +233,7 @@ export abstract class Replicator implements Coin {
   private emitInSync(peer: Peer): readonly Rumor[] {
     const { outbox } = this.parts.context;
     if (outbox.wants('in-sync')) outbox.emit({ kind: 'in-sync', with: peer });
-    return [];
+    return NOTHING;
   }
 }
 
@@ -325,9 +335,9 @@ class VectorComparison {
   /** How many of this node's origins the Status listed. */
   listedCount = 0;
   /** First those that the Status listed. */
-  readonly behind: Lack[] = [];
+  behind: readonly Lack[] = NOTHING;
   /** Entries of our vector for origins of which we lack something. */
-  readonly ahead: Want[] = [];
+  ahead: readonly Want[] = NOTHING;
   /** Where those in `behind` begin that the Status did not list. */
   readonly unlistedFrom: number = 0;
   /** How many rumors the peer lacks over all origins. */
@@ -378,15 +388,19 @@ class VectorComparison {
     const near = rumors.origins[place];
     const origin = near?.name === name ? near : rumors.find(name);
     if (origin === undefined) {
-      if (nextId > 1 && rumors.hasRoomFor(this.from) && utf8Length(name) <= BOUNDS.nameBytes) this.ahead.push(want(name, 1));
+      if (nextId > 1 && rumors.hasRoomFor(this.from) && utf8Length(name) <= BOUNDS.nameBytes) this.addAhead(want(name, 1));
       return;
     }
     if (origin.stamp === this.stamp) return;
     origin.stamp = this.stamp;
     origin.statedNextId = nextId;
     this.listedCount++;
-    if (nextId > origin.nextId) this.ahead.push(origin.want);
+    if (nextId > origin.nextId) this.addAhead(origin.want);
     else if (nextId < origin.nextId) this.addBehind(origin, nextId);
+  }
+
+  private addAhead(own: Want): void {
+    this.ahead = withAnother(this.ahead, own);
   }
 
   private addUnlisted(origin: Origin): void {
@@ -398,7 +412,7 @@ class VectorComparison {
     const count = endFor(this.parts, origin, from, this.from) - from;
     if (count <= 0 && origin.vouched !== undefined && from < origin.vouched.to) this.withheld = origin;
     if (count <= 0 || from < origin.keptFrom) return;
-    this.behind.push({ origin, from });
+    this.behind = withAnother(this.behind, { origin, from });
     this.behindCount += origin.vouched === undefined ? count : 1;
   }
 }

@@ -1,4 +1,4 @@
-import { lowerBound } from '../collections/lower-bound.js';
+import { lowerBound } from '../collections.js';
 import { formatAddress } from '../protocol/address.js';
 import { BOUNDS } from '../protocol/bounds.js';
 import type { Context, Peer, PeerList } from '../protocol/context.js';

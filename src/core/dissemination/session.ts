@@ -1,4 +1,4 @@
-import { lowerBound } from '../collections/lower-bound.js';
+import { LinkedMap, lowerBound, withAnother } from '../collections.js';
 import { Ability, type Rumor } from '../protocol/packet.js';
 import type { Peer } from '../protocol/peer.js';
 import type { Timer } from '../protocol/timers.js';
@@ -32,7 +32,10 @@ type SessionState = 'replicate' | 'catch-up' | 'silent';
 
 /** The exchange between a node and one peer: the progress by origin, and what concerns all origins. Transitions are the methods that begin with `on`. */
 export class PeerSession {
-  private readonly progress = new Map<Origin, Progress>();
+  previous: PeerSession | undefined = undefined;
+  next: PeerSession | undefined = undefined;
+  /** On the origins of which something has gone either way. */
+  readonly progress = new LinkedMap<Origin, Progress>();
   readonly rtt = new RttEstimator();
   /** Progress on the origins on which the peer is behind, in the order in which it goes; some may have caught up meanwhile. */
   behind: Progress[] = [];
@@ -59,8 +62,14 @@ export class PeerSession {
   requestedAt = -1;
   /** When something was last sent or heard: ms. */
   lastUsedAt = 0;
+  /** A list of all progress with rumors in flight: the timer looks at few of many origins. Some may have none any more, and leave it then. */
+  private firstFlying: Progress | undefined = undefined;
 
   constructor(readonly peer: Peer) {}
+
+  get key(): Peer {
+    return this.peer;
+  }
 
   /** A Status came. */
   onHeard(now: number): void {
@@ -78,7 +87,7 @@ export class PeerSession {
 
   /** A first Status came after an absence. What was in flight to a silent peer is lost. */
   onReturned(lacksMuch: boolean): void {
-    if (this.state === 'silent') for (const progress of this.progress.values()) this.inFlightCount -= progress.clearInFlight();
+    if (this.state === 'silent') for (const progress of this.progress) this.inFlightCount -= progress.clearInFlight();
     this.state = lacksMuch ? 'catch-up' : 'replicate';
   }
 
@@ -105,7 +114,7 @@ export class PeerSession {
   dropBehind(at: number): void {
     const [progress] = this.behind.splice(at, 1) as [Progress];
     progress.isBehind = progress.isQueued = false;
-    if (progress.inFlightCount === 0) this.progress.delete(progress.origin);
+    if (progress.inFlightCount === 0) this.progress.delete(progress);
   }
 
   /** The same of all origins. */
@@ -133,13 +142,24 @@ export class PeerSession {
   /** The earliest time at which the first rumor in flight of an origin was last sent: ms; Infinity when nothing is in flight. */
   get oldestSentAt(): number {
     let oldest = Number.POSITIVE_INFINITY;
-    let left = this.inFlightCount;
-    for (const progress of this.progress.values()) {
-      if (left === 0) break;
-      left -= progress.inFlightCount;
+    let before: Progress | undefined;
+    for (let progress = this.firstFlying; progress !== undefined; progress = progress.nextFlying) {
       oldest = Math.min(oldest, progress.firstSentAt);
+      progress.isFlying = progress.inFlightCount > 0;
+      if (progress.isFlying) before = progress;
+      else if (before === undefined) this.firstFlying = progress.nextFlying;
+      else before.nextFlying = progress.nextFlying;
     }
     return oldest;
+  }
+
+  /** A rumor was sent that was not in flight. */
+  onFirstSent(progress: Progress): void {
+    this.maxInFlight = Math.max(this.maxInFlight, ++this.inFlightCount);
+    if (progress.isFlying) return;
+    progress.isFlying = true;
+    progress.nextFlying = this.firstFlying;
+    this.firstFlying = progress;
   }
 
   /** On an origin; undefined where nothing of it has gone either way. */
@@ -153,27 +173,15 @@ export class PeerSession {
     return progress !== undefined && (progress.inFlightCount > 0 || progress.isBehind);
   }
 
-  get originCount(): number {
-    return this.progress.size;
-  }
-
   /** `nextId`: for an origin of which nothing has gone either way yet. */
   progressOf(origin: Origin, nextId: number): Progress {
-    let progress = this.progress.get(origin);
-    if (progress === undefined) this.progress.set(origin, (progress = new Progress(origin, nextId)));
-    return progress;
-  }
-
-  /** Of all origins. */
-  all(): Iterable<Progress> {
-    return this.progress.values();
+    return this.progress.get(origin) ?? this.progress.add(new Progress(origin, nextId));
   }
 
   /** Forgets where the peer is up to date, if origins are many: all that is kept takes memory, and is walked through by the timer. */
   tidy(): void {
     if (this.progress.size <= KEPT_PROGRESS) return;
-    for (const { origin, inFlightCount, isQueued } of this.progress.values())
-      if (inFlightCount === 0 && !isQueued) this.progress.delete(origin);
+    for (const progress of this.progress) if (progress.inFlightCount === 0 && !progress.isQueued) this.progress.delete(progress);
   }
 }
 
@@ -189,9 +197,12 @@ const PAUSES_OF_TURN = 128;
 /** Origins up to which their progress stays. */
 const KEPT_PROGRESS = 64;
 
-/** Decides whether a rumor goes on to another peer. */
-export interface Coin {
+/** What sessions ask of their spreading rule. */
+export interface SessionRule {
+  /** Decides whether a rumor goes on to another peer. */
   flip(rumor: Rumor, after: Peer): void;
+  /** Ms for which a peer gathers acknowledgements: nothing is sent again before that (`max_ack_delay` in RFC 9002). */
+  ackDelayOf?(peer: Peer): number;
 }
 
 /**
@@ -199,14 +210,12 @@ export interface Coin {
  * peer, and rate limits for peers that are catching up and for what a peer holds already.
  */
 export class PeerSessions implements Timer {
-  private sessions: Map<Peer, PeerSession> = NO_SESSIONS;
+  private readonly sessions = new LinkedMap<Peer, PeerSession>();
   deadline = 0;
   isArmed = false;
   next: Timer | undefined = undefined;
   /** Rumors that were sent to a peer again before it had acknowledged them. */
   retransmissionCount = 0;
-  /** Ms for which a peer gathers acknowledgements: nothing is sent again before that (`max_ack_delay` in RFC 9002). */
-  ackDelayOf: (peer: Peer) => number = withoutDelay;
   /** The sessions that the timer checks: those with something in flight or to be sent. */
   private tracked: PeerSession[] = [];
   private readonly load = new LoadMeter();
@@ -215,7 +224,7 @@ export class PeerSessions implements Timer {
 
   constructor(
     private readonly parts: Parts,
-    private readonly coin: Coin,
+    private readonly rule: SessionRule,
   ) {}
 
   /** How many are open. */
@@ -241,9 +250,7 @@ export class PeerSessions implements Timer {
 
   /** The session with a peer, opened if there is none. */
   getOrOpen(peer: Peer): PeerSession {
-    let session = this.sessions.get(peer);
-    if (this.sessions === NO_SESSIONS) this.sessions = new Map();
-    if (session === undefined) this.sessions.set(peer, (session = new PeerSession(peer)));
+    const session = this.sessions.get(peer) ?? this.sessions.add(new PeerSession(peer));
     session.lastUsedAt = this.parts.context.now;
     return session;
   }
@@ -265,24 +272,23 @@ export class PeerSessions implements Timer {
   /** Closes sessions that have not been used for long, and shortens the others. */
   tidy(): void {
     const { now } = this.parts.context;
-    for (const session of this.sessions.values()) {
+    for (let session = this.sessions.first; session !== undefined; session = session.next) {
       const limit = session.state === 'silent' ? SILENT_IDLE_MS : IDLE_MS;
       if (session.lastUsedAt < now - limit && session.isIdle) this.close(session);
       else session.tidy();
     }
   }
 
-  /** A silent peer for which `isWanted` returns true. */
-  findSilent(isWanted: (peer: Peer) => boolean): Peer | undefined {
-    for (const { state, peer } of this.sessions.values()) if (state === 'silent' && isWanted(peer)) return peer;
+  /** A configured peer that is silent. */
+  findMissed(): Peer | undefined {
+    for (let session = this.sessions.first; session !== undefined; session = session.next)
+      if (session.state === 'silent' && this.parts.peers.isConfigured(session.peer)) return session.peer;
     return undefined;
   }
 
   private close(session: PeerSession): void {
     this.untrack(session);
-    // The last one goes with the Map: V8 builds two new tables for one that is emptied and filled again, which happens with most rumors.
-    if (this.sessions.size === 1) this.sessions = NO_SESSIONS;
-    else this.sessions.delete(session.peer);
+    this.sessions.delete(session);
   }
 
   // Sending.
@@ -345,7 +351,7 @@ export class PeerSessions implements Timer {
     const sentBefore = progress.markSent(rumor.id, now);
     const isFirst = sentBefore === Number.NEGATIVE_INFINITY;
     if (session.inFlightCount === 0) session.inFlightSince = now;
-    if (isFirst) session.maxInFlight = Math.max(session.maxInFlight, ++session.inFlightCount);
+    if (isFirst) session.onFirstSent(progress);
     else this.retransmissionCount++;
     if (!isFirst && session.heardAt >= sentBefore && rumor.id === progress.nextId) progress.onRepeated(now);
     session.rtt.onSent(progress.origin, rumor.id, now, isFirst, this.parts.settings.ackTimeout);
@@ -484,22 +490,24 @@ export class PeerSessions implements Timer {
 
   // What peers hold.
 
-  /** A Status shows that a peer holds all rumors of an origin below `nextId`. What was in flight of them is added to `acknowledged`. */
-  acknowledge(session: PeerSession, progress: Progress, nextId: number, acknowledged: Rumor[]): void {
+  /** A Status shows that a peer holds all rumors of an origin below `nextId`. Returns `earlier` with what was in flight of them. */
+  acknowledge(session: PeerSession, progress: Progress, nextId: number, earlier: readonly Rumor[]): readonly Rumor[] {
     const { origin } = progress;
     const { now } = this.parts.context;
     const gained = nextId - progress.nextId;
     if (gained > 0) progress.onGained();
     if (gained > 0) session.rtt.onAcknowledged(origin, nextId, now, this.parts.settings.ackTimeout);
     else if (progress.inFlightCount > 0) session.rtt.onStuck();
-    const before = acknowledged.length;
+    const before = earlier.length;
+    let acknowledged = earlier;
     while (progress.firstInFlightId < nextId) {
       const rumor = session.land(progress);
-      if (rumor !== undefined) acknowledged.push(rumor);
+      if (rumor !== undefined) acknowledged = withAnother(acknowledged, rumor);
     }
     if (gained > 0 && (acknowledged.length - before) * 3 < gained * 2) progress.fedByOthersAt = now;
     progress.nextId = nextId;
     if (nextId >= origin.nextId) progress.isBehind = false;
+    return acknowledged;
   }
 
   /** A peer has brought a rumor, and so holds it and all before it of that origin, unless its rule takes rumors in any order. */
@@ -573,13 +581,13 @@ export class PeerSessions implements Timer {
     const isUnanswered = session.unansweredSince >= 0 && session.unansweredSince <= longAgo;
     if (isUnanswered) session.onUnanswered();
     if (!isUnanswered && session.oldestSentAt > longAgo) return;
-    for (const progress of session.all()) this.expireProgress(session, progress, isUnanswered ? now : longAgo);
+    for (const progress of session.progress) this.expireProgress(session, progress, isUnanswered ? now : longAgo);
   }
 
   private expireProgress(session: PeerSession, progress: Progress, sentBefore: number): void {
     while (progress.firstSentAt <= sentBefore) {
       const rumor = session.land(progress);
-      if (rumor !== undefined) this.coin.flip(rumor, session.peer);
+      if (rumor !== undefined) this.rule.flip(rumor, session.peer);
     }
   }
 
@@ -591,7 +599,7 @@ export class PeerSessions implements Timer {
   /** Sends the first rumor in flight again: the Status that answers it shows what the peer holds. */
   private probe(session: PeerSession, now: number): void {
     session.probeCount++;
-    for (const progress of session.all()) {
+    for (const progress of session.progress) {
       if (progress.inFlightCount === 0) continue;
       const rumor = progress.origin.get(progress.firstInFlightId);
       if (rumor !== undefined && progress.firstSentAt < now) this.monger(session, progress, rumor);
@@ -603,7 +611,7 @@ export class PeerSessions implements Timer {
   /** Ms after which a rumor in flight is sent again. */
   private retransmitTimeout(session: PeerSession): number {
     const { retransmitMin, retransmitStart, ackTimeout } = this.parts.settings;
-    return Math.min(ackTimeout, session.rtt.timeout(retransmitMin + this.ackDelayOf(session.peer), retransmitStart));
+    return Math.min(ackTimeout, session.rtt.timeout(retransmitMin + (this.rule.ackDelayOf?.(session.peer) ?? 0), retransmitStart));
   }
 
   /** Ms at which the next probe is due: the wait doubles with each. */
@@ -633,13 +641,6 @@ export class PeerSessions implements Timer {
   }
 }
 
-function withoutDelay(): number {
-  return 0;
-}
-
-/** Shared by all nodes without a session, as most of a million are at any time; never written to. */
-const NO_SESSIONS = new Map<Peer, PeerSession>();
-
 /** Times that a rumor is sent again at least, over `ackTimeout` or longer, before its origin rests. */
 const MOST_REPETITIONS = 3;
 /** How long, in periods of `ackTimeout`: not longer, since the way there may work again. */
@@ -660,6 +661,8 @@ const SIGNED_SHARE = 0.4;
  * Invariant: `inFlight` from `head` to `end` are ids, ascending, each followed by the time at which it was last sent.
  */
 class Progress {
+  previous: Progress | undefined = undefined;
+  next: Progress | undefined = undefined;
   /** The first id that the peer may lack, by its Statuses and rumors. */
   nextId: number;
   /** The peer lacks something that has not been sent yet. */
@@ -674,6 +677,9 @@ class Progress {
   repeatedSince = 0;
   /** Ms: until when nothing of this origin is sent. See `isRefused`. */
   restsUntil = 0;
+  /** It is in the list `firstFlying` of its session, and the next one there. */
+  isFlying = false;
+  nextFlying: Progress | undefined = undefined;
   /** An array with a single id is kept for the next one. */
   private inFlight: number[] | undefined = undefined;
   private head = 0;
@@ -684,6 +690,10 @@ class Progress {
     nextId: number,
   ) {
     this.nextId = nextId;
+  }
+
+  get key(): Origin {
+    return this.origin;
   }
 
   /** The peer has got something. */
@@ -767,7 +777,10 @@ class Progress {
 
   /** Place of the first id in flight that is at least `id`. */
   private lowerBound(inFlight: readonly number[], id: number): number {
-    if (this.lastInFlightId < id) return this.end;
+    return this.lastInFlightId < id ? this.end : this.search(inFlight, id);
+  }
+
+  private search(inFlight: readonly number[], id: number): number {
     return 2 * lowerBound(this.head / 2, this.end / 2, (index) => (inFlight[2 * index] as number) < id);
   }
 }

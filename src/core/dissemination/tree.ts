@@ -50,7 +50,6 @@ export class Tree implements Dissemination, StatusPolicy {
     const { context, peers, rumors, settings } = parts;
     this.mongeredPeers = new MongeredPeers(peers);
     this.mongering = new Mongering(parts, this.mongeredPeers);
-    this.mongering.sessions.ackDelayOf = (peer) => (this.knowsTrees(peer) ? ACK_DELAY : 0);
     this.updates = new TreeUpdates(context, settings, (origin, peer) => this.describe(origin, peer));
     this.missing = new MissingRumors(context, rumors, (origin, holder) => this.request(origin, holder));
     this.random = context.random.fork('tree');
@@ -337,6 +336,10 @@ class MongeredPeers implements MongeringPeers {
 
   includes(peer: Peer): boolean {
     return !this.peers.can(peer, Ability.trees) || this.peers.isStranger(peer);
+  }
+
+  ackDelayOf(peer: Peer): number {
+    return this.includes(peer) ? 0 : ACK_DELAY;
   }
 
   pick(except: Peer | undefined): Peer | undefined {

@@ -1,4 +1,4 @@
-import { lowerBound } from '../collections/lower-bound.js';
+import { lowerBound } from '../collections.js';
 import { BOUNDS } from '../protocol/bounds.js';
 import type { Peer } from '../protocol/context.js';
 import { PeersterError } from '../protocol/errors.js';

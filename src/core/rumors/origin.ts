@@ -1,4 +1,4 @@
-import { lowerBound } from '../collections/lower-bound.js';
+import { lowerBound } from '../collections.js';
 import { BOUNDS } from '../protocol/bounds.js';
 import type { Peer } from '../protocol/context.js';
 import { type Dialect, type Rumor, rumor, type Want, want } from '../protocol/packet.js';
@@ -214,7 +214,9 @@ export class Origin {
   }
 
   private insertText(at: number, text: Rumor): void {
-    if (at === this.texts.length) this.texts.push(text);
+    if (this.texts.length === 0)
+      this.texts = [text]; // most origins have one, and `push` would make room for 17
+    else if (at === this.texts.length) this.texts.push(text);
     else this.texts.splice(at, 0, text);
   }
 
@@ -225,10 +227,11 @@ export class Origin {
   }
 
   private textAt(id: number): Rumor | undefined {
+    const fromEnd = this.texts.length - (this.nextId - id); // where it stands unless route rumors follow
+    const guess = fromEnd < this.forgottenCount ? undefined : this.texts[fromEnd];
+    if (guess !== undefined && guess.id === id) return guess;
     const first = this.texts[this.forgottenCount];
     if (first === undefined || id < first.id) return this.restored?.find(id);
-    const guess = this.texts[this.forgottenCount + id - first.id];
-    if (guess !== undefined && guess.id === id) return guess;
     const found = this.texts[this.lowerBound(id)];
     return found !== undefined && found.id === id ? found : undefined;
   }

@@ -1,3 +1,4 @@
+import { NOTHING } from '../collections.js';
 import { areEqual } from '../hashing/hash.js';
 import { BOUNDS } from '../protocol/bounds.js';
 import type { Context, Peer } from '../protocol/context.js';
@@ -34,7 +35,7 @@ export class Rumors {
   /** Of the rumors that a rule has got before their turn. */
   private earlyBytes = 0;
   private messageLog: Log | undefined = undefined;
-  private sortedCache: readonly Origin[] = [];
+  private sortedCache: readonly Origin[] = NOTHING;
   /** How many origins each peer introduced; counted once the table is half full, because it does not matter before. */
   private countByIntroducer: Map<Peer, number> | undefined = undefined;
   /** Origins that learnt peers introduced. */
@@ -50,7 +51,12 @@ export class Rumors {
 
   find(name: string): Origin | undefined {
     if (this.lastFound?.name === name) return this.lastFound;
-    return (this.lastFound = this.byName === undefined ? this.origins.find((origin) => origin.name === name) : this.byName.get(name));
+    return (this.lastFound = this.byName === undefined ? this.findAmongFew(name) : this.byName.get(name));
+  }
+
+  private findAmongFew(name: string): Origin | undefined {
+    for (const origin of this.origins) if (origin.name === name) return origin;
+    return undefined;
   }
 
   /** The origins in code-unit order of their names. */

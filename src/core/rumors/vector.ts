@@ -1,4 +1,4 @@
-import { lowerBound } from '../collections/lower-bound.js';
+import { lowerBound } from '../collections.js';
 import { ALL_ORIGINS, LISTED_ORIGINS, type Scope, type Status, status, type Want, want } from '../protocol/packet.js';
 import { utf8Length } from '../protocol/utf8.js';
 import type { Origin } from './origin.js';

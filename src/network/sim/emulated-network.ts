@@ -1,4 +1,5 @@
 // The engine `emulated`: what callers do to a network in virtual time, and what they see of it. The simulator below plays it.
+import { NOTHING, withAnother } from '../../core/collections.js';
 import { Node, type NodeOptions } from '../../core/node.js';
 import type { Connections, Peer } from '../../core/protocol/context.js';
 import { PeersterError } from '../../core/protocol/errors.js';
@@ -17,7 +18,7 @@ import { EVENT_LOOP } from '../engine/time-slicing.js';
 import type { ExternalNode } from '../inferred/external-node.js';
 import type { EmulatedPrograms, ProgramNetwork } from '../lines/program-nodes.js';
 import { MemoryDisk } from './disks.js';
-import { NOTHING, type Step, withAnother } from './emulated-node.js';
+import type { Step } from './emulated-node.js';
 import { NodeAddresses } from './node-addresses.js';
 import { EmulatedSignatures, peersOf } from './node-options.js';
 import { type EmulatedOptions, Simulator } from './simulator.js';

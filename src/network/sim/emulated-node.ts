@@ -1,4 +1,5 @@
 // The nodes of an emulated network by number and by name: the present instance of each, and what outlives it.
+import { NOTHING } from '../../core/collections.js';
 import type { Node } from '../../core/node.js';
 import type { Peer } from '../../core/protocol/context.js';
 import { PeersterError } from '../../core/protocol/errors.js';
@@ -44,14 +45,6 @@ export class VirtualPeer implements Peer {
 
 /** No wake-up is asked for. A small number, for an Infinity would be an object of its own in every node. */
 export const NEVER = -1;
-export const NOTHING: readonly never[] = [];
-
-/** All nodes share the list of nothing; one that has something has a list of its own, which grows. */
-export function withAnother<T>(list: readonly T[], item: T): readonly T[] {
-  if (list.length === 0) return [item];
-  (list as T[]).push(item);
-  return list;
-}
 
 export class EmulatedNode {
   state: NodeState = 'up';

@@ -6,6 +6,7 @@
 // where somebody looks at datagrams, as programs do: the run is the same.
 //
 // Must hold: the next deadline of a node that is up is on the queue. One that is not up has no turns: what happens to it waits, or is lost.
+import { withAnother } from '../../core/collections.js';
 import type { Node } from '../../core/node.js';
 import type { Outbox, Peer } from '../../core/protocol/context.js';
 import type { EventKind, NodeEvent } from '../../core/protocol/events.js';
@@ -24,7 +25,7 @@ import type { EngineOptions } from '../engine/options.js';
 import { TimeQueue } from '../engine/time-queue.js';
 import type { OpenedPrograms } from '../lines/program-nodes.js';
 import type { Datagram, DatagramInTransit, EmulatedNode, Step } from './emulated-node.js';
-import { EmulatedNodes, encodeDatagram, NEVER, withAnother } from './emulated-node.js';
+import { EmulatedNodes, encodeDatagram, NEVER } from './emulated-node.js';
 import { Invariants } from './invariants.js';
 import { LinkTable } from './links.js';
 import { LogDisks } from './log-disks.js';

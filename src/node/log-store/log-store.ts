@@ -1,4 +1,3 @@
-import { enlarge } from '../../core/collections/enlarge.js';
 import { isFullDisk, PeersterError } from '../../core/protocol/errors.js';
 import type { LogDisk, LogFile, SyncMode } from './log-disk.js';
 import { CLOSED, DOUBT, type LogContents, type LogReader, type LogState, RUN_KEY, readLog, type SegmentFacts } from './read-log.js';
@@ -334,10 +333,16 @@ class Group {
   add(kind: number, body: Uint8Array): void {
     if (body.length > MAX_BODY_BYTES) throw new RangeError(`a record of the log has more than ${MAX_BODY_BYTES} bytes`);
     const [at, end] = [this.used, this.used + FRAME_BYTES + body.length];
-    if (end > this.bytes.length) this.bytes = enlarge(this.bytes, new Uint8Array(2 * end));
+    if (end > this.bytes.length) this.enlarge(2 * end);
     this.bytes.set(body, at + FRAME_BYTES);
     this.frame(at, end, kind);
     this.used = end;
+  }
+
+  private enlarge(size: number): void {
+    const old = this.bytes;
+    this.bytes = new Uint8Array(size);
+    this.bytes.set(old);
   }
 
   /** The bytes to write, with the record that the group begins with. `isSynced`: whether all that stands before them in the log is. */

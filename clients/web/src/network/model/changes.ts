@@ -1,4 +1,4 @@
-import { lowerBound } from '../../../../../src/core/collections/lower-bound.js';
+import { lowerBound } from '../../../../../src/core/collections.js';
 import { isNamed } from '../../../../../src/scenario/node-patterns.js';
 import type { Fault, LinkSelection, NodeSelection } from '../../../gen/peerster/v1alpha/network_pb.js';
 
