@@ -210,7 +210,7 @@ describe('fingerprints of a vector', () => {
   }
 
   function originsOf(vector: Readonly<Record<string, number>>): readonly Origin[] {
-    return Object.entries(vector).map(([name, nextId]) => Object.assign(new Origin(name, undefined), { nextId }));
+    return Object.entries(vector).map(([name, nextId], at) => Object.assign(new Origin(name, undefined, at), { nextId }));
   }
 
   test('a fingerprint is the sum of the hashes of the entries, as the protocol defines them', () => {

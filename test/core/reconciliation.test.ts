@@ -140,7 +140,7 @@ describe('fingerprints that are false', () => {
   test('are compared for a peer some thirty times a period, and for an address that is not validated never: each new salt costs hashes', () => {
     const compared = (settings: { readonly strangerFactor: number }, time = 0) => {
       const node = new NodeHarness({ settings: { ...SETTINGS, ...settings } }).receive(source, rumor('Ann', 1, 'x')).skip();
-      const entry = new VectorSums({ sorted: [Object.assign(new Origin('Ann', undefined), { nextId: 2 })], version: 1 });
+      const entry = new VectorSums({ sorted: [Object.assign(new Origin('Ann', undefined, 0), { nextId: 2 })], version: 1 });
       for (let salt = 0; salt < 1_000; salt++) {
         const fingerprint = entry.fingerprint(entry.find('', undefined), salt);
         node.wait(time).receive(b, fingerprintStatus({ salt, ranges: [{ after: '', upTo: undefined, fingerprint }] }, Ability.bundles));

@@ -5,20 +5,20 @@ export class Branch {
   readonly parents = new ParentChoice();
   /** Links between the origin and this node, by the way that the first rumor took; 0: not known. */
   hops = 0;
-  /** Neighbours that want the rumors from this node, and those that get them elsewhere. The others have not said what they want. */
-  private children: readonly Peer[] = NOBODY;
-  private served: readonly Peer[] = NOBODY;
+  /** The neighbours that have said what they want: first those that want the rumors from this node, then those that get them elsewhere. */
+  private wishers: readonly Peer[] = NOBODY;
+  private childCount = 0;
 
   /** Whether a neighbour wants the rumors from this node; undefined: it has not said. */
   wish(peer: Peer): boolean | undefined {
-    if (this.children.includes(peer)) return true;
-    return this.served.includes(peer) ? false : undefined;
+    const at = this.wishers.indexOf(peer);
+    return at < 0 ? undefined : at < this.childCount;
   }
 
   setWish(peer: Peer, isWanted: boolean): void {
     this.forgetWish(peer);
-    if (isWanted) this.children = [...this.children, peer];
-    else this.served = [...this.served, peer];
+    this.wishers = isWanted ? [peer].concat(this.wishers) : this.wishers.concat(peer);
+    if (isWanted) this.childCount++;
   }
 
   forget(peer: Peer): void {
@@ -27,8 +27,8 @@ export class Branch {
   }
 
   private forgetWish(peer: Peer): void {
-    this.children = without(this.children, peer);
-    this.served = without(this.served, peer);
+    if (this.wish(peer) === true) this.childCount--;
+    this.wishers = without(this.wishers, peer);
   }
 }
 

@@ -121,9 +121,13 @@ export class TreeUpdates implements Timer {
     this.waiting.delete(updates);
     if (origins === undefined || origins.size === 0) return;
     updates.sentAt = this.context.now;
-    const entries = Array.from(origins.keys(), (origin) => this.describe(origin, peer));
-    for (let from = 0; from < entries.length; from += MOST_ENTRIES)
-      this.context.outbox.send(treeStatus(entries.slice(from, from + MOST_ENTRIES)), peer);
+    let entries: TreeEntry[] = [];
+    for (const origin of origins.keys()) {
+      if (entries.push(this.describe(origin, peer)) < MOST_ENTRIES) continue;
+      this.context.outbox.send(treeStatus(entries), peer);
+      entries = [];
+    }
+    if (entries.length > 0) this.context.outbox.send(treeStatus(entries), peer);
   }
 }
 

@@ -39,7 +39,8 @@ export class Tree implements Dissemination, StatusPolicy {
   private readonly servedElsewhere = new Set<Peer>();
   private readonly firstRumors: FirstRumors;
   private readonly losses = new LossEstimate();
-  private readonly branches = new Map<string, Branch>();
+  /** By the index of the origin. */
+  private readonly branches: (Branch | undefined)[] = [];
   /** Over all branches. */
   private wishCount = 0;
   /** New rumors of this turn. They go on at its end: the entries that came with them show how far away their origins are. */
@@ -82,7 +83,7 @@ export class Tree implements Dissemination, StatusPolicy {
   }
 
   onKnown(rumor: Rumor, from: Peer): void {
-    const branch = this.branches.get(rumor.origin);
+    const branch = this.findBranch(rumor.origin);
     if (this.knowsTrees(from)) {
       const { now, name } = this.parts.context;
       if (rumor.origin !== name) this.announceTrial(rumor.origin, branch?.parents.onBrought(rumor.id, from, now));
@@ -102,12 +103,10 @@ export class Tree implements Dissemination, StatusPolicy {
   onTreeStatus({ entries }: TreeStatus, from: Peer): void {
     this.parts.peers.noteAbility(from, Ability.trees);
     if (!this.knowsTrees(from)) return this.mongering.onStatus(statusOf(entries), from); // a stranger has no place in trees
-    const wanted = new Set<string>();
-    for (const entry of entries) if (this.onEntry(entry, from) && entry.isWanted) wanted.add(entry.origin);
+    for (const entry of entries) this.onEntry(entry, from);
     const session = this.mongering.sessions.get(from);
     const answered = entries.filter(({ origin, isWanted }) => isWanted || session?.isOwed(this.parts.rumors.find(origin)));
-    // What is not wanted comes to the peer by another way, and what this node lacks is asked for in its time.
-    this.mongering.onStatus(statusOf(answered), from, { isServed: ({ name }) => !wanted.has(name), onAhead: () => true });
+    this.mongering.onStatus(statusOf(answered), from, new WantedOnly(answered));
   }
 
   onRemoved(peer: Peer): void {
@@ -116,9 +115,9 @@ export class Tree implements Dissemination, StatusPolicy {
     if (this.parts.peers.isStranger(peer)) return; // strangers come and go with every datagram, and have no place in trees
     this.servedElsewhere.delete(peer);
     this.missing.forget(peer);
-    for (const branch of this.branches.values()) {
-      if (branch.wish(peer) !== undefined) this.wishCount--;
-      branch.forget(peer);
+    for (const branch of this.branches) {
+      if (branch?.wish(peer) !== undefined) this.wishCount--;
+      branch?.forget(peer);
     }
   }
 
@@ -138,8 +137,8 @@ export class Tree implements Dissemination, StatusPolicy {
   }
 
   /** After a Status of anti-entropy: what has just come here is on its way to the peer, too. If it is not, the peer will ask for it. */
-  isServed({ name }: Origin, peer: Peer): boolean {
-    const branch = this.branches.get(name);
+  isServed({ name, index }: Origin, peer: Peer): boolean {
+    const branch = this.branches[index];
     if (branch === undefined || branch.parents.ageAt(this.parts.context.now) >= UNDER_WAY) return false;
     this.updates.add(peer, name, false);
     return true;
@@ -152,20 +151,18 @@ export class Tree implements Dissemination, StatusPolicy {
     return true;
   }
 
-  /** Handles an entry of a neighbour. Returns whether this node holds anything of the origin. */
-  private onEntry(entry: TreeEntry, from: Peer): boolean {
+  private onEntry(entry: TreeEntry, from: Peer): void {
     const { origin, nextId, age } = entry;
     const { context } = this.parts;
     const at = context.now - age;
     const heldNextId = this.noteHolder(origin, { peer: from, nextId, at });
-    if (heldNextId === 1) return false;
+    if (heldNextId === 1) return;
     const branch = this.branchOf(origin);
     this.noteWish(entry, branch, from);
     if (nextId >= heldNextId) this.updates.cancel(from, origin);
-    if (origin === context.name) return true;
+    if (origin === context.name) return;
     if (branch.parents.adopt(from)) this.updates.add(from, origin, true);
     if (nextId === heldNextId) this.compare(origin, branch, nextId - 1, from, at);
-    return true;
   }
 
   /** Notes whether a neighbour wants the rumors of an origin from here, and how far away that origin is. */
@@ -270,7 +267,7 @@ export class Tree implements Dissemination, StatusPolicy {
 
   private describe(origin: string, peer: Peer): TreeEntry {
     const nextId = this.parts.rumors.find(origin)?.nextId ?? 1;
-    const branch = this.branches.get(origin);
+    const branch = this.findBranch(origin);
     if (branch === undefined) return { origin, nextId, age: 0, isWanted: true, hops: 0 };
     const { parents } = branch;
     return {
@@ -290,7 +287,7 @@ export class Tree implements Dissemination, StatusPolicy {
 
   /** The parent has not brought what others hold. One of these is asked for it, and tried. */
   private request(origin: string, { peer, nextId }: RumorHolder): void {
-    this.branches.get(origin)?.parents.try(peer, nextId - 1);
+    this.findBranch(origin)?.parents.try(peer, nextId - 1);
     this.updates.addAtOnce(peer, origin);
   }
 
@@ -298,10 +295,31 @@ export class Tree implements Dissemination, StatusPolicy {
     return !this.mongeredPeers.includes(peer);
   }
 
-  private branchOf(origin: string): Branch {
-    let branch = this.branches.get(origin);
-    if (branch === undefined) this.branches.set(origin, (branch = new Branch()));
-    return branch;
+  private findBranch(name: string): Branch | undefined {
+    const origin = this.parts.rumors.find(name);
+    return origin && this.branches[origin.index];
+  }
+
+  /** Of an origin of which something is held. */
+  private branchOf(name: string): Branch {
+    return (this.branches[(this.parts.rumors.find(name) as Origin).index] ??= new Branch());
+  }
+}
+
+/** How entries are answered: what is not wanted comes to the peer by another way, and what this node lacks is asked for in its time. */
+class WantedOnly implements StatusPolicy {
+  /** Made once the peer lacks something, which it mostly does not. */
+  private wanted: ReadonlySet<string> | undefined = undefined;
+
+  constructor(private readonly entries: readonly TreeEntry[]) {}
+
+  isServed({ name }: Origin): boolean {
+    this.wanted ??= new Set(this.entries.filter(({ isWanted }) => isWanted).map(({ origin }) => origin));
+    return !this.wanted.has(name);
+  }
+
+  onAhead(): boolean {
+    return true;
   }
 }
 

@@ -48,6 +48,8 @@ export class Origin {
     readonly name: string,
     /** The peer that delivered its first rumor; undefined for this node's own. */
     readonly introducedBy: Peer | undefined,
+    /** Its place among the origins of the node, for good: other parts keep what they know of it in arrays. */
+    readonly index: number,
   ) {}
 
   /** The entry of this origin in a vector: the same object until it changes. */

@@ -170,7 +170,7 @@ export class Rumors {
   private admit(name: string, from: Peer | undefined, isNamed: boolean): Origin {
     if (!isNamed) this.countByLearntPeers++;
     if (from !== undefined) this.countByIntroducer?.set(from, (this.countByIntroducer.get(from) ?? 0) + 1);
-    const origin = new Origin(name, from);
+    const origin = new Origin(name, from, this.origins.length);
     this.origins.push(origin);
     if (this.byName !== undefined) this.byName.set(name, origin);
     else if (this.origins.length > FEW_ORIGINS) this.byName = new Map(this.origins.map((each) => [each.name, each]));
