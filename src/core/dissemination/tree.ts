@@ -212,7 +212,7 @@ export class Tree implements Dissemination, StatusPolicy {
     if (rumor.origin !== this.parts.context.name) branch.parents.addExtra(from, this.extraParents);
     this.updates.add(from, rumor.origin, true);
     if (!this.mongering.sessions.isLoaded) return;
-    this.mongering.sessions.noteHeld(rumor, from);
+    if (branch.wish(from) !== false) this.mongering.sessions.noteHeld(rumor, from); // only who may be sent some needs a progress
     this.updates.acknowledgeSoon(from);
   }
 
