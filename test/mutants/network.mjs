@@ -120,4 +120,5 @@ export const NETWORK = [
     'return Object.fromEntries(values);',
   ],
   ['node-that-held-all-is-not-looked-at-again', 'engine/convergence.ts', 'index + 1 < all ? index + 1 : 0', 'Math.min(index + 1, all - 1)'],
+  ['event-a-round-ahead-comes-at-once', 'sim/timing-wheel.ts', 'time >= this.start + SLOTS', 'time > this.start + SLOTS'],
 ];

@@ -22,13 +22,13 @@ import { COUNTED_AS, type PacketCounters } from '../../wire/packet-counters.js';
 import type { Digest } from '../engine/digest.js';
 import { type DatagramObserver, NetworkObservers } from '../engine/network-observer.js';
 import type { EngineOptions } from '../engine/options.js';
-import { TimeQueue } from '../engine/time-queue.js';
 import type { OpenedPrograms } from '../lines/program-nodes.js';
 import type { Datagram, DatagramInTransit, EmulatedNode, Step } from './emulated-node.js';
 import { EmulatedNodes, encodeDatagram, NEVER } from './emulated-node.js';
 import { Invariants } from './invariants.js';
 import { LinkTable } from './links.js';
 import { LogDisks } from './log-disks.js';
+import { TimingWheel } from './timing-wheel.js';
 
 /** A wake-up is only the number of its node: half of all events are such, and an object for each would take a tenth of the time. */
 type SimulatedEvent = number | DatagramInTransit | (() => void);
@@ -57,7 +57,7 @@ export abstract class Simulator implements Outbox {
   protected readonly nodes: EmulatedNodes;
   protected readonly links: LinkTable;
   protected readonly invariants: Invariants | undefined;
-  private readonly queue = new TimeQueue<SimulatedEvent>();
+  private readonly queue = new TimingWheel<SimulatedEvent>();
   /** The node whose turn it is, and what it has sent in this turn. */
   protected current = 0;
   private readonly outgoing = new TurnQueue();

@@ -1,6 +1,7 @@
 import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { TimeQueue } from '../../../src/network/engine/time-queue.js';
+import { TimingWheel } from '../../../src/network/sim/timing-wheel.js';
 import { ActionQueue } from '../../../src/network/sim/virtual-time.js';
 
 const item = fc.record({ time: fc.integer({ min: 0, max: 40 }), later: fc.option(fc.integer({ min: 0, max: 20 })) });
@@ -38,6 +39,24 @@ test('something earlier may be put while others of a time are taken', () => {
   queue.put(5, 'd');
   expect([queue.next, queue.take(2)]).toEqual([3, undefined]);
   expect([1, 2, 3, 4, 5].map(() => queue.take(5))).toEqual(['early', 'b', 'c', 'd', undefined]);
+});
+
+test('a timing wheel has the order of a queue: at whole ms and between them, a round ahead and long ago', () => {
+  const ahead = fc.constantFrom(-3, 0, 0.25, 0.75, 1, 2, 1_024, 2_047, 2_048, 2_049, 4_096, 2 ** 31);
+  const step = fc.record({ kind: fc.constantFrom('put', 'put', 'take', 'wait'), ms: ahead });
+  fc.assert(
+    fc.property(fc.array(step, { maxLength: 300, size: 'max' }), (steps) => {
+      const [wheel, queue] = [new TimingWheel<number>(), new TimeQueue<number>()];
+      let now = 0;
+      for (const [name, { kind, ms }] of steps.entries()) {
+        if (kind === 'put') for (const each of [wheel, queue]) each.put(now + ms, name);
+        if (kind === 'wait') now = Math.max(now, Math.min(now + ms, queue.next));
+        const [seen, wanted] = [wheel, queue].map((each) => [kind === 'take' && each.take(now), each.next, each.size]);
+        expect(seen).toEqual(wanted);
+      }
+      while (queue.size > 0) expect(wheel.take(wheel.next)).toBe(queue.take(queue.next));
+    }),
+  );
 });
 
 test('acts come in the order of their times and then of asking, without those that were called off', () => {

@@ -1,0 +1,81 @@
+import { TimeQueue } from '../engine/time-queue.js';
+
+/** Whole ms ahead for which the wheel has a slot: more than links take, and than the usual period of anti-entropy. A power of two. */
+const SLOTS = 2_048;
+
+/** An item in a list of its ms. */
+interface Entry<T> {
+  readonly item: T;
+  next: Entry<T> | undefined;
+}
+
+/**
+ * The events of a simulator, in the order of a `TimeQueue`: by time, and at one time in the order of putting. Most happen soon and at a whole
+ * ms. These stand in a ring with a slot for each ms (Varghese and Lauck 1987, "Hashed and hierarchical timing wheels"), which needs neither a heap nor a
+ * hash table. All others stand in a `TimeQueue`.
+ *
+ * Must hold: the ring has only times from `start` to below `start + SLOTS`, and `start` never goes back. So what both have of one time was put into
+ * the queue first.
+ */
+export class TimingWheel<T> {
+  size = 0;
+  /** Time of the first item; Infinity for none. */
+  next = Number.POSITIVE_INFINITY;
+  /** By slot, the item that was put last, and through it those before. */
+  private readonly slots = new Array<Entry<T> | undefined>(SLOTS).fill(undefined);
+  /** What has left the slot of `start` and is not taken yet, in its order. */
+  private due: Entry<T> | undefined;
+  private readonly others = new TimeQueue<T>();
+  private start = 0;
+
+  put(time: number, item: T): void {
+    this.size++;
+    if (time < this.next) this.next = time;
+    if (!Number.isInteger(time) || time < this.start || time >= this.start + SLOTS) return this.others.put(time, item);
+    this.slots[slotOf(time)] = { item, next: this.slots[slotOf(time)] };
+  }
+
+  /** Takes the first item if it is due by `now`. */
+  take(now: number): T | undefined {
+    const time = this.next;
+    if (time > now) return undefined;
+    this.size--;
+    if (time > this.start) this.start = Math.ceil(time);
+    const item = this.others.take(time) ?? this.takeOfStart();
+    this.next = this.findNext();
+    return item;
+  }
+
+  private findNext(): number {
+    const { next, size } = this.others;
+    if (size === this.size) return next;
+    let time = this.start;
+    if (this.due === undefined) while (time < next && this.slots[slotOf(time)] === undefined) time++;
+    return Math.min(time, next);
+  }
+
+  /** There must be an item. */
+  private takeOfStart(): T {
+    const entry = this.due ?? this.emptySlot(slotOf(this.start));
+    this.due = entry.next;
+    entry.next = undefined; // the collector would keep what follows an old entry
+    return entry.item;
+  }
+
+  /** Turns the list of a slot round, and returns the entry that was put first. */
+  private emptySlot(slot: number): Entry<T> {
+    let first: Entry<T> | undefined;
+    for (let entry = this.slots[slot]; entry !== undefined; ) {
+      const before = entry.next;
+      entry.next = first;
+      first = entry;
+      entry = before;
+    }
+    this.slots[slot] = undefined;
+    return first as Entry<T>;
+  }
+}
+
+function slotOf(time: number): number {
+  return time & (SLOTS - 1);
+}
