@@ -5,6 +5,7 @@ import { definitionOf, type Fault, loss } from '../../src/scenario/faults/fault.
 import { DescribedLinks, faultsOfLink } from '../../src/scenario/links/described-links.js';
 import { CurrentDatagram, LinkRandom, threefry } from '../../src/scenario/links/link-random.js';
 import { DROP, type LinkRule, PASS } from '../../src/scenario/links/link-rule.js';
+import { PairTable } from '../../src/scenario/links/pair-table.js';
 import { EXPONENTIAL, exp, ln, NORMAL } from '../../src/scenario/links/quantiles.js';
 
 /** Bytes of a datagram that takes 100 of a link, with its headers. */
@@ -14,6 +15,17 @@ const SEED = 11;
 const ruleOf = (fault: Fault, random: Random): LinkRule =>
   definitionOf(fault).effect(fault, random, { isSender: () => true, isReceiver: () => true }).rule as LinkRule;
 const sample = (rule: LinkRule, count: number) => Array.from({ length: count }, () => rule(0, 1, 100, 0));
+
+it('each directed pair of nodes keeps numbers of its own, however many pairs come', () => {
+  const table = new PairTable(2);
+  const pairs = Array.from({ length: 10_000 }, (_, at) => [(at % 100) * 1_024, Math.floor(at / 100) * 1_024] as const);
+  for (const round of ['new', 'known'])
+    expect(
+      pairs.findIndex(([from, to], at) => table.offsetOf(from, to) !== 2 * at),
+      round,
+    ).toBe(-1);
+  expect([table.size, table.values.length, new Set(table.values)]).toEqual([10_000, 20_000, new Set([0])]);
+});
 
 describe('link rules', () => {
   it('loss of 0 drops nothing and of 1 everything', () => {
