@@ -280,7 +280,7 @@ export class Network {
   }
 
   private living(): number[] {
-    return this.engine.names.flatMap((_, node) => (this.engine.state(node) === 'up' ? [node] : []));
+    return this.engine.names.map((_, node) => node).filter((node) => this.engine.state(node) === 'up');
   }
 }
 

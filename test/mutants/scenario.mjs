@@ -75,4 +75,6 @@ export const SCENARIO = [
     '[scenario.overrides, scenario.nodes].flatMap((parts) =>',
   ],
   ['comment-defines-a-flag', 'programs/recipes/course-programs.ts', "text.replace(WORDS, '$1')", 'text'],
+  ['pairs-of-one-sender-share-numbers', 'links/pair-table.ts', '(cells[at] !== from || cells[at + 1] !== to)', 'cells[at] !== from'],
+  ['radius-is-that-of-the-last-source', 'topology/measures.ts', 'this.count(next, hops) < sources.length', 'this.count(next, hops) === 0'],
 ];

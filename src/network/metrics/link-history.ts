@@ -57,21 +57,27 @@ export class LinkHistory implements NetworkObserver {
   }
 
   private search(source: number, start: number, cross: Crossing): Float64Array {
-    const { links } = this;
+    const { links, isComplete } = this;
     const costs = new Float64Array(this.nodes).fill(Number.POSITIVE_INFINITY);
     costs[source] = start;
-    const queue = new Set([source]);
+    const queue = [source];
+    const isQueued = new Uint8Array(this.nodes);
+    const reach = (node: number, other: number, changes: Changes, isUpAtFirst: boolean): void => {
+      const cost = cross(costs[node] as number, changes, isUpAtFirst);
+      if (cost >= (costs[other] as number)) return;
+      costs[other] = cost;
+      if (isQueued[other] === 0 && !isComplete) queue.push(other);
+      isQueued[other] = 1;
+    };
     for (const node of queue) {
-      queue.delete(node); // it comes again if a lower cost is found
-      const changed = this.changes.get(node);
-      const reach = (other: number, isUpAtFirst: boolean): void => {
-        const cost = cross(costs[node] as number, changed?.get(other) ?? NO_CHANGES, isUpAtFirst);
-        if (cost >= (costs[other] as number)) return;
-        costs[other] = cost;
-        if (!this.isComplete) queue.add(other);
-      };
-      for (let at = 0; node < links.nodes && at < links.degree(node); at++) reach(links.neighbour(node, at), true);
-      for (const other of changed?.keys() ?? []) if (!this.isUpAtFirst(node, other)) reach(other, false);
+      isQueued[node] = 0; // it comes again if a lower cost is found
+      const changed = this.changes.size === 0 ? undefined : this.changes.get(node);
+      for (let at = 0, degree = node < links.nodes ? links.degree(node) : 0; at < degree; at++) {
+        const other = links.neighbour(node, at);
+        reach(node, other, changed?.get(other) ?? NO_CHANGES, true);
+      }
+      if (changed !== undefined)
+        for (const [other, changes] of changed) if (!this.isUpAtFirst(node, other)) reach(node, other, changes, false);
     }
     return costs;
   }
@@ -128,7 +134,8 @@ export class TrafficLoad {
   payloadsArrived = 0;
   /** Datagrams that links lost. */
   lost = 0;
-  private readonly kinds = new Map<string, { packets: number; bytes: number }>();
+  /** A handful, the frequent ones early: looking through them is quicker than a Map. */
+  private readonly kinds: { readonly kind: string; packets: number; bytes: number }[] = [];
   /** By node. */
   private readonly packets: number[];
   private readonly bytes: number[];
@@ -140,8 +147,8 @@ export class TrafficLoad {
 
   /** Counts a datagram. `bytes`: without headers. `delay`: ms, or DROP. `rumors`: how many it holds. */
   add(from: number, kind: string, bytes: number, delay: number, rumors: number): void {
-    let tally = this.kinds.get(kind);
-    if (tally === undefined) this.kinds.set(kind, (tally = { packets: 0, bytes: 0 }));
+    let tally = this.kinds.find((each) => each.kind === kind);
+    if (tally === undefined) this.kinds.push((tally = { kind, packets: 0, bytes: 0 }));
     tally.packets++;
     tally.bytes += bytes;
     this.packets[from] = (this.packets[from] ?? 0) + 1;
@@ -153,7 +160,7 @@ export class TrafficLoad {
 
   /** Most packets first. */
   traffic(): Traffic[] {
-    return [...this.kinds].map(([kind, tally]) => ({ kind, ...tally })).sort((a, b) => b.packets - a.packets);
+    return this.kinds.map((tally) => ({ ...tally })).sort((a, b) => b.packets - a.packets);
   }
 
   /** Datagrams of a node, and their bytes with headers. */

@@ -161,7 +161,7 @@ export function deliveryTimes(recorder: Recorder, upNodes: readonly number[]): D
     completion: ages.length < published.length * upNodes.length ? undefined : duration,
     lastDelivery: recorder.deliveries === 0 ? undefined : duration,
     meanDelay: ages.length === own ? undefined : ages.reduce((sum, age) => sum + age, 0) / (ages.length - own),
-    ages: Float64Array.from(ages).sort(),
+    ages: new Float64Array(ages).sort(),
   };
 }
 

@@ -289,7 +289,7 @@ export class RumorRecord {
 
   /** By node, the links on the path from the source at the time of delivery; 0 where the rumor is not held, NaN: not known. */
   hops(): readonly number[] {
-    return Array.from(this.hopCounts, (_, node) => (this.holds(node) ? this.countHops(node) : 0));
+    return this.hopCounts.map((_, node) => (this.holds(node) ? this.countHops(node) : 0));
   }
 
   /** For acceptances reported before that of their deliverer: on real sockets reports overtake one another. */

@@ -1,4 +1,4 @@
-import { type Incremental, runToCompletion } from './incremental.js';
+import type { Incremental } from './incremental.js';
 
 /** A graph in its compact form: the neighbours of each node, by place. */
 export interface Links {
@@ -86,11 +86,7 @@ export function countLinks(links: Links): number {
 }
 
 /** The hops from one node to each node over the shortest path; −1 for those that cannot be reached. */
-export function distances(links: Links, from: number): Int32Array {
-  return runToCompletion(distancesIncrementally(links, from));
-}
-
-function* distancesIncrementally(links: Links, from: number): Incremental<Int32Array> {
+export function* distancesIncrementally(links: Links, from: number): Incremental<Int32Array> {
   const hops = new Int32Array(links.nodes).fill(-1);
   const queue = new Uint32Array(links.nodes);
   hops[from] = 0;
@@ -107,12 +103,6 @@ function* distancesIncrementally(links: Links, from: number): Incremental<Int32A
     }
   }
   return hops;
-}
-
-/** Hops from a node to the farthest one that it reaches. */
-export function eccentricity(links: Links, from: number): number {
-  if (links instanceof CompleteGraph) return links.nodes > 1 ? 1 : 0;
-  return distances(links, from).reduce((most, hops) => Math.max(most, hops), 0);
 }
 
 /** Whether every node can be reached from every other. */

@@ -1,5 +1,5 @@
 import { Random } from '../../core/protocol/random.js';
-import { CompleteGraph, distances, type Links, neighbours, type Topology } from './links.js';
+import { CompleteGraph, type Links, neighbours, type Topology } from './links.js';
 
 /** A number, and whether it is that of the graph or comes from a sample of its nodes. */
 export interface Measure {
@@ -94,28 +94,98 @@ function completeHopMeasures(nodes: number): HopMeasures {
   return { diameter: hop, radius: hop, meanDistance: hop };
 }
 
-/** From every node, or from `most`: one at random, then by turns the node farthest from the last and another random one. */
+/** From every node where there may be as many sources, otherwise from a sample. */
 function measureHops(links: Links, mostSources: number, random: Random): HopMeasures {
-  const { nodes } = links;
-  const isExact = nodes <= mostSources;
-  let [diameter, radius, sum, pairs] = [0, nodes === 0 ? 0 : Number.POSITIVE_INFINITY, 0, 0];
-  let from = 0;
-  for (let turn = 0; turn < Math.min(nodes, mostSources); turn++) {
-    const distanceTo = distances(links, isExact ? turn : from);
-    let farthest = isExact ? turn : from;
-    for (let node = 0; node < nodes; node++) {
-      const distance = distanceTo[node] as number;
-      if (distance <= 0) continue;
-      sum += distance;
-      pairs++;
-      if (distance > (distanceTo[farthest] as number)) farthest = node;
-    }
-    diameter = Math.max(diameter, distanceTo[farthest] as number);
-    radius = Math.min(radius, distanceTo[farthest] as number);
-    from = turn % 2 === 0 ? farthest : random.below(nodes);
+  const isExact = links.nodes <= mostSources;
+  const tally = new HopTally();
+  if (isExact) for (let first = 0; first < links.nodes; first += WORD) tally.search(links, numbersFrom(first, links.nodes));
+  // By turns from the node farthest from the last source, and from a random one.
+  for (let turn = 0, from = 0; !isExact && turn < mostSources; turn++) {
+    const farthest = tally.search(links, [from]);
+    from = turn % 2 === 0 ? farthest : random.below(links.nodes);
   }
   const measured = (value: number): Measure => ({ value, isExact });
-  return { diameter: measured(diameter), radius: measured(radius), meanDistance: measured(pairs === 0 ? 0 : sum / pairs) };
+  const { diameter, radius, sum, pairs } = tally;
+  return {
+    diameter: measured(diameter),
+    radius: measured(Math.min(radius, diameter)),
+    meanDistance: measured(pairs === 0 ? 0 : sum / pairs),
+  };
+}
+
+/** Sources of one search: the bits of a word. */
+const WORD = 32;
+
+function numbersFrom(first: number, end: number): number[] {
+  return Array.from({ length: Math.min(WORD, end - first) }, (_, at) => first + at);
+}
+
+/** What searches have found of the hops from their sources to the nodes that these reach. */
+class HopTally {
+  diameter = 0;
+  radius = Number.POSITIVE_INFINITY;
+  sum = 0;
+  pairs = 0;
+
+  /**
+   * A breadth-first search from up to 32 sources at once, a bit for each (Then et al. 2014, "The more the merrier"): where their ways meet, a link
+   * is walked once for all. Returns the lowest of the nodes that were reached last.
+   */
+  search(links: Links, sources: readonly number[]): number {
+    let level: Level = { nodes: [...sources], bits: new Int32Array(links.nodes) };
+    for (const [bit, source] of sources.entries()) level.bits[source] = 1 << bit;
+    const seen = level.bits.slice();
+    let spare: Int32Array = new Int32Array(links.nodes);
+    for (let hops = 1; ; hops++) {
+      const next = stepFrom(links, level, seen, spare);
+      if (this.count(next, hops) < sources.length) this.radius = Math.min(this.radius, hops - 1);
+      if (next.nodes.length === 0) return level.nodes.reduce((least, node) => Math.min(least, node));
+      [level, spare] = [next, level.bits];
+    }
+  }
+
+  /** Returns how many sources have reached a node with so many hops. */
+  private count({ nodes, bits }: Level, hops: number): number {
+    let [pairs, sources] = [0, 0];
+    for (const node of nodes) {
+      pairs += countBits(bits[node] as number);
+      sources |= bits[node] as number;
+    }
+    this.pairs += pairs;
+    this.sum += pairs * hops;
+    if (pairs > 0) this.diameter = Math.max(this.diameter, hops);
+    return countBits(sources);
+  }
+}
+
+/** The nodes that sources have reached with the same number of hops, and by node which sources these are. */
+interface Level {
+  readonly nodes: number[];
+  readonly bits: Int32Array;
+}
+
+/** The level after one, whose bits are zeros afterwards. `seen`: by node, the sources that have reached it. `bits`: zeros, for the new level. */
+function stepFrom(links: Links, level: Level, seen: Int32Array, bits: Int32Array): Level {
+  const nodes: number[] = [];
+  for (const node of level.nodes) {
+    for (let at = links.degree(node) - 1; at >= 0; at--) {
+      const other = links.neighbour(node, at);
+      const fresh = (level.bits[node] as number) & ~(seen[other] as number);
+      if (fresh === 0) continue;
+      if (bits[other] === 0) nodes.push(other);
+      bits[other]! |= fresh;
+      seen[other]! |= fresh;
+    }
+    level.bits[node] = 0;
+  }
+  return { nodes, bits };
+}
+
+/** Of a word of 32 bits, those that are set (Warren, "Hacker's Delight", 5-1). */
+function countBits(word: number): number {
+  const pairs = (word - ((word >>> 1) & 0x55555555)) | 0;
+  const nibbles = (pairs & 0x33333333) + ((pairs >>> 2) & 0x33333333);
+  return Math.imul((nibbles + (nibbles >>> 4)) & 0x0f0f0f0f, 0x01010101) >>> 24;
 }
 
 /**

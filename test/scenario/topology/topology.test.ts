@@ -2,21 +2,13 @@ import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { Random } from '../../../src/core/protocol/random.js';
 import { mean } from '../../../src/network/metrics/statistics.js';
-import {
-  CompleteGraph,
-  distances,
-  type Edge,
-  eccentricity,
-  type Links,
-  neighbours,
-  type Topology,
-  toTopology,
-} from '../../../src/scenario/topology/links.js';
+import { CompleteGraph, type Edge, type Links, neighbours, type Topology, toTopology } from '../../../src/scenario/topology/links.js';
 import { bisect, measure } from '../../../src/scenario/topology/measures.js';
 import { describeTopologies, makeLinks, makeTopology } from '../../../src/scenario/topology/registry.js';
-import { areConnected, toLinks } from '../../support/graphs.js';
+import { areConnected, distances, toLinks } from '../../support/graphs.js';
 
 const make = (spec: string, nodes: number, seed = 1) => makeTopology(spec, nodes, new Random(seed));
+const eccentricity = (links: Links, from: number) => Math.max(...distances(links, from));
 const specs = [
   'line',
   'ring',
@@ -230,7 +222,6 @@ describe('compact graphs', () => {
     const complete = makeCompact('complete', 1_000_000);
     expect(complete).toBeInstanceOf(CompleteGraph);
     expect([0, 5, 6].map((at) => complete.neighbour(5, at))).toEqual([0, 6, 7]);
-    expect(eccentricity(complete, 3)).toBe(1);
     expect([...distances(makeCompact('line', 5), 1)]).toEqual([1, 0, 1, 2, 3]);
   });
 });
@@ -250,6 +241,20 @@ describe('the measures of a graph', () => {
     const measured = measuresOf(spec, nodes);
     expect([measured.diameter, measured.radius, measured.meanDistance.isExact]).toEqual([exact(diameter), exact(radius), true]);
     expect(measured.meanDistance.value).toBeCloseTo(mean, 10);
+  });
+
+  it('hops are those of a search from each node by itself, in graphs of any number of parts', () => {
+    const pairs = fc.array(fc.tuple(fc.nat(99), fc.nat(99)), { maxLength: 200, size: 'max' });
+    fc.assert(
+      fc.property(fc.integer({ min: 1, max: 100 }), pairs, (nodes, ends) => {
+        const links = toLinks({ nodes, edges: ends.map(([a, b]): Edge => [a % nodes, b % nodes]).filter(([a, b]) => a !== b) });
+        const all = Array.from({ length: nodes }, (_, from) => [...distances(links, from)]);
+        const farthest = all.map((hops) => Math.max(...hops));
+        const wanted = [Math.max(...farthest), Math.min(...farthest), mean(all.flat().filter((hops) => hops > 0)) || 0];
+        const { diameter, radius, meanDistance } = measure(links);
+        expect([diameter, radius, meanDistance]).toEqual(wanted.map(exact));
+      }),
+    );
   });
 
   it('degrees are counted', () => {
