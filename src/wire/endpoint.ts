@@ -3,7 +3,7 @@ import type { Outbox, Peer } from '../core/protocol/context.js';
 import type { DropReason, EventKind, NodeEvent } from '../core/protocol/events.js';
 import { Ability, type Dialect, type Packet, type Rumor, type TreeStatus } from '../core/protocol/packet.js';
 import { type Bundle, bundle, decode, encode, encodedSize, rumorSizeInBundle, unbundle } from './codec.js';
-import { COUNTED_AS, type PacketCounters } from './packet-counters.js';
+import { countedKind, type PacketCounters } from './packet-counters.js';
 
 /**
  * A node that speaks bytes. A host calls any number of `onDatagram`, `act` and `wake`, and `flush` at the end of the turn: only
@@ -26,7 +26,7 @@ export class Endpoint implements Outbox {
     if (this.options.isSelf(from)) return this.drop('own-address', from, bytes.length);
     const packet = this.read(bytes, this.node.peerDialect(from));
     if (typeof packet === 'string') return this.drop(packet, from, bytes.length);
-    this.options.counters.countIn(COUNTED_AS[packet.kind], bytes.length);
+    this.options.counters.countIn(countedKind(packet), bytes.length);
     this.node.at(now);
     receiveDatagram(this.node, packet, from, bytes.length);
   }
@@ -169,7 +169,7 @@ export class SendQueue {
   }
 
   private send(packet: Packet | Bundle, bytes: Uint8Array, to: Peer): void {
-    this.counters.countOut(COUNTED_AS[packet.kind], bytes.length);
+    this.counters.countOut(countedKind(packet), bytes.length);
     this.host.send(bytes, to);
   }
 

@@ -16,6 +16,11 @@ export const COUNTED_AS = {
   ruleMessage: 'rule_message',
 } as const satisfies Record<Packet['kind'] | 'bundle', string>;
 
+/** That of a packet. The two frequent kinds are their own names, and are not looked up: by a key that varies that is slow. */
+export function countedKind({ kind }: { readonly kind: keyof typeof COUNTED_AS }): CountedKind {
+  return kind === 'status' || kind === 'rumor' ? kind : COUNTED_AS[kind];
+}
+
 export type CountedKind = (typeof COUNTED_AS)[keyof typeof COUNTED_AS];
 export const COUNTED_KINDS: readonly CountedKind[] = Object.values(COUNTED_AS);
 

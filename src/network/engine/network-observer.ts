@@ -61,6 +61,10 @@ export class NetworkObservers {
     return this.kinds;
   }
 
+  wants(kind: EventKind): boolean {
+    return this.kinds.size > 0 && this.kinds.has(kind);
+  }
+
   onPacket(at: number, from: number, to: number, kind: PacketKind, bytes: number, delay: number, rumors: number): void {
     for (const observer of this.ofPackets) observer.onPacket?.(at, from, to, kind, bytes, delay, rumors);
     this.notifyListeners();

@@ -12,7 +12,7 @@ import type { Route } from '../../core/unicast/routing-table.js';
 import { type ParsedLine, parseLine } from '../../node/logging/line-reader.js';
 import { parseAddress } from '../../node/udp/addresses/address.js';
 import type { ClientCall, ClientPlaceholder } from '../../scenario/programs/commands.js';
-import { COUNTED_AS, PacketCounters } from '../../wire/packet-counters.js';
+import { countedKind, PacketCounters } from '../../wire/packet-counters.js';
 import type { Time } from '../engine/time.js';
 import type { ExternalState } from './inferred-node.js';
 
@@ -207,7 +207,7 @@ export class ExternalNodeRecord {
 
   /** A datagram of so many bytes brought the node a packet. `name`: its own. */
   addArrived(packet: Packet, name: string, via: Peer, at: number, bytes: number): void {
-    this.counters.countIn(COUNTED_AS[packet.kind], bytes);
+    this.counters.countIn(countedKind(packet), bytes);
     this.heardFrom(via, at);
     if (packet.kind === 'private' && packet.destination === name) this.acceptPrivate(packet, via, at);
     if (packet.kind === 'searchReply' && packet.destination === name) this.addSearchReply(packet);

@@ -5,7 +5,7 @@ import type { DropReason, Match, NodeEvent } from '../../core/protocol/events.js
 import { type Dialect, isVector, type Packet, type Rumor, rumor, type SearchReply } from '../../core/protocol/packet.js';
 import { NO_PEER, type Peer } from '../../core/protocol/peer.js';
 import { type Bundle, decode, unbundle } from '../../wire/codec.js';
-import { COUNTED_AS } from '../../wire/packet-counters.js';
+import { countedKind } from '../../wire/packet-counters.js';
 import type { Engine } from '../engine/engine.js';
 import type { DatagramObserver, NetworkObservers, ObservedDatagram, PacketObserver } from '../engine/network-observer.js';
 import type { UdpProxy } from '../proxy/udp-proxy.js';
@@ -71,7 +71,7 @@ export class TrafficInference implements PacketObserver {
     if (packet.kind === 'rumor') this.texts.add(packet, packet.origin === this.nameOf(from));
     const { state, record } = this.senders.get(from) ?? {};
     if (state === undefined || record === undefined) return;
-    record.counters.countOut(COUNTED_AS[packet.kind], bytes.length);
+    record.counters.countOut(countedKind(packet), bytes.length);
     if (packet.kind === 'private' && packet.origin === state.name) record.acceptPrivate(packet, undefined, at);
     if (isVector(packet)) state.sentStatus(packet, at);
     const isFirst = packet.kind === 'rumor' && this.isKept(packet, from) && state.sent(packet, at);

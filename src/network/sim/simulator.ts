@@ -18,7 +18,7 @@ import { courseOfAll } from '../../scenario/programs/external-program.js';
 import { type Bundle, countRumors, encode, encodedSize } from '../../wire/codec.js';
 import { DecodeCache } from '../../wire/decode-cache.js';
 import { isDataPacket, receiveDatagram, TurnQueue } from '../../wire/endpoint.js';
-import { COUNTED_AS, type PacketCounters } from '../../wire/packet-counters.js';
+import { countedKind, type PacketCounters } from '../../wire/packet-counters.js';
 import type { Digest } from '../engine/digest.js';
 import { type DatagramObserver, NetworkObservers } from '../engine/network-observer.js';
 import type { EngineOptions } from '../engine/options.js';
@@ -62,8 +62,8 @@ export abstract class Simulator implements Outbox {
   protected current = 0;
   private readonly outgoing = new TurnQueue();
   /** A rumor is the same object in the whole network, as is a vector that several nodes have. They take turns, so each has a place. */
-  private readonly lastStatus = { packet: undefined as Packet | Bundle | undefined, bytes: 0 };
-  private readonly lastOther = { ...this.lastStatus };
+  private readonly lastStatus = new LastSize();
+  private readonly lastOther = new LastSize();
   private readonly decoded = new DecodeCache();
   private readonly digest: Digest | undefined;
   /** As those of the proxy between real sockets. Where there are any, datagrams are bytes. */
@@ -253,10 +253,7 @@ export abstract class Simulator implements Outbox {
   }
 
   sizeOf(packet: Packet | Bundle): number {
-    const last = packet.kind === 'status' ? this.lastStatus : this.lastOther;
-    if (packet !== last.packet) last.bytes = encodedSize(packet);
-    last.packet = packet;
-    return last.bytes;
+    return (packet.kind === 'status' ? this.lastStatus : this.lastOther).of(packet);
   }
 
   private readonly transmitPacket = (packet: Packet | Bundle, to: Peer): void => {
@@ -282,7 +279,7 @@ export abstract class Simulator implements Outbox {
     this.digest?.packet(now, from, to, delay, encodeDatagram(datagram));
     if (observers.wantsPackets) {
       const isBytes = datagram instanceof Uint8Array;
-      const kind = isBytes ? this.format.kindOf(datagram) : COUNTED_AS[datagram.kind];
+      const kind = isBytes ? this.format.kindOf(datagram) : countedKind(datagram);
       observers.onPacket(now, from, to, kind, bytes, delay, isBytes ? this.format.rumorsIn(datagram) : countRumors(datagram));
     }
     if (delay === DROP) return;
@@ -297,7 +294,7 @@ export abstract class Simulator implements Outbox {
   }
 
   wants(kind: EventKind): boolean {
-    if (this.digest !== undefined || kind === 'peer-learnt' || this.observers.wantedKinds().has(kind)) return true;
+    if (this.digest !== undefined || kind === 'peer-learnt' || this.observers.wants(kind)) return true;
     return (kind === 'client' && this.invariants !== undefined) || this.nodes.at(this.current).control?.wants(kind) === true;
   }
 
@@ -309,7 +306,7 @@ export abstract class Simulator implements Outbox {
     if (event.kind === 'dropped') counters?.countDrop(event.reason);
     if (event.kind === 'peer-learnt') this.onPeerLearnt(current, event.peer);
     if (event.kind === 'client') this.invariants?.onPublish(this.nodes.names[current] as string, event.text, event.destination);
-    if (observers.wantedKinds().has(event.kind)) observers.onEvent(now, current, event);
+    if (observers.wants(event.kind)) observers.onEvent(now, current, event);
     control?.emit(event);
   }
 
@@ -325,8 +322,20 @@ export abstract class Simulator implements Outbox {
   }
 }
 
+/** The size of the packet that was measured last. */
+class LastSize {
+  private packet: Packet | Bundle | undefined;
+  private bytes = 0;
+
+  of(packet: Packet | Bundle): number {
+    if (packet !== this.packet) this.bytes = encodedSize(packet);
+    this.packet = packet;
+    return this.bytes;
+  }
+}
+
 function countPacket(counters: PacketCounters | undefined, way: 'countIn' | 'countOut', datagram: Datagram, bytes: number): void {
   if (counters === undefined) return;
-  const kind = datagram instanceof Uint8Array ? datagramKind(datagram) : COUNTED_AS[datagram.kind];
+  const kind = datagram instanceof Uint8Array ? datagramKind(datagram) : countedKind(datagram);
   if (kind !== 'unknown') counters[way](kind, bytes); // what no node would understand
 }

@@ -1,13 +1,14 @@
 import type { Node } from '../../core/node.js';
 import { PeersterError } from '../../core/protocol/errors.js';
-import { EVENT_KINDS, type EventKind, type NodeEvent } from '../../core/protocol/events.js';
+import type { EventKind, NodeEvent } from '../../core/protocol/events.js';
 
 /**
  * A `NodeControl` in what it holds beside its node: the callers that listen to the node or wait for it, until it closes. Events are passed on as they happen,
  * and are built only if they have a listener; a change of the log or the vector is reported once, at the end of the turn.
  */
 export abstract class ListenedNode {
-  private readonly byKind = new Map<EventKind, Set<(event: NodeEvent) => void>>(EVENT_KINDS.map((kind) => [kind, new Set()]));
+  /** Only the kinds that have listeners. */
+  private readonly byKind = new Map<EventKind, Set<(event: NodeEvent) => void>>();
   private readonly changeListeners = new Set<() => void>();
   /** End the waits of callers until the node may issue its first own id, with an error or without. */
   private readonly waiting = new Set<(reason?: Error) => void>();
@@ -47,14 +48,14 @@ export abstract class ListenedNode {
   /** Calls `listener` with every event of these kinds. Returns the way to stop it. */
   onEvent(kinds: ReadonlySet<EventKind>, listener: (event: NodeEvent) => void): () => void {
     const registered = (event: NodeEvent): void => listener(event);
-    for (const kind of kinds) this.byKind.get(kind)?.add(registered);
+    for (const kind of kinds) this.byKind.set(kind, (this.byKind.get(kind) ?? new Set()).add(registered));
     return () => {
-      for (const kind of kinds) this.byKind.get(kind)?.delete(registered);
+      for (const [kind, listeners] of this.byKind) if (listeners.delete(registered) && listeners.size === 0) this.byKind.delete(kind);
     };
   }
 
   wants(kind: EventKind): boolean {
-    return this.byKind.get(kind)?.size !== 0;
+    return this.byKind.has(kind);
   }
 
   emit(event: NodeEvent): void {

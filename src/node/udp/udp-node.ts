@@ -38,6 +38,8 @@ export class UdpNode extends ListenedNode implements NodeControl {
   failure: PeersterError | undefined;
   /** After `close`: resolves when its data folder is free for another node. */
   closed: Promise<void> = Promise.resolve();
+  readonly storage: NodeStorage | undefined;
+  private readonly book: AddressBook;
   private readonly endpoint: Endpoint;
   private readonly flushScheduler = new FlushScheduler(
     () => this.flush(),
@@ -59,6 +61,8 @@ export class UdpNode extends ListenedNode implements NodeControl {
   constructor(private readonly parts: UdpNodeParts) {
     super();
     this.info = { ...parts.info };
+    this.storage = parts.storage;
+    this.book = parts.book;
     this.socket = parts.socket;
     this.disk = new Disk(
       parts.folders,
@@ -73,10 +77,6 @@ export class UdpNode extends ListenedNode implements NodeControl {
     parts.storage?.attach(this.storedNode());
     this.path = this.listen();
     this.flushScheduler.requestFlush(); // arms the first timers
-  }
-
-  get storage(): NodeStorage | undefined {
-    return this.parts.storage;
   }
 
   get logDisk(): ObservedDisk | undefined {
@@ -179,7 +179,7 @@ export class UdpNode extends ListenedNode implements NodeControl {
   private listen(): DatagramPath {
     const { socket, parts } = this;
     const path = parts.wrapSocket?.(socket) ?? socket;
-    socket.onSendError = (host, port) => this.hostnames.suspect(parts.book.intern(host, port));
+    socket.onSendError = (host, port) => this.hostnames.suspect(this.book.intern(host, port));
     path.receive((bytes, host, port) => this.onDatagram(bytes, host, port));
     return path;
   }
@@ -187,7 +187,7 @@ export class UdpNode extends ListenedNode implements NodeControl {
   private onDatagram(bytes: Uint8Array, host: string, port: number): void {
     if (this.backlog !== undefined) return this.backlog.put({ bytes, host, port });
     if (port === 0) return this.counters.countDrop('malformed'); // forged: nothing can be answered
-    this.endpoint.onDatagram(bytes, this.parts.book.intern(host, port), this.clock.now());
+    this.endpoint.onDatagram(bytes, this.book.intern(host, port), this.clock.now());
     this.flushScheduler.requestFlush();
   }
 
@@ -220,11 +220,11 @@ export class UdpNode extends ListenedNode implements NodeControl {
   }
 
   private async lookUp(address: Address): Promise<UdpPeer> {
-    return this.parts.book.intern(await resolveHost(address, this.socket.address), address.port);
+    return this.book.intern(await resolveHost(address, this.socket.address), address.port);
   }
 
   private intern(peer: Peer | undefined): UdpPeer | undefined {
-    return peer && this.parts.book.intern(peer.host, peer.port);
+    return peer && this.book.intern(peer.host, peer.port);
   }
 
   private storedNode(): StoredNode {
