@@ -59,7 +59,7 @@ const THRESHOLDS: Readonly<Record<string, Threshold>> = {
   // Networks in virtual time, beside a binary heap of events without a protocol.
   'emulated.objects.*.ratio': { atLeast: 0.6 },
   'emulated.encoded.*.ratio': { atLeast: 0.4 },
-  'emulated.small.ratio': { atLeast: 0.06 },
+  'emulated.small.ratio': { atLeast: 0.12 },
   'emulated.*.missing': { atMost: 0 },
   'emulated.crowd.1000.seconds': { atMost: 5 },
   'emulated.crowd.10000.seconds': { atMost: 45 },

@@ -1,5 +1,6 @@
 import { spawnSync } from 'node:child_process';
-import { type Figures, figureRow, type Job, type Measurement, type Row, ratioRow } from '../harness/measurement.js';
+import { mean } from '../../../src/network/metrics/statistics.js';
+import { type Figures, figure, figureRow, type Job, type Measurement, type Round, type Row, ratioRow } from '../harness/measurement.js';
 import { askOnce } from '../harness/process.js';
 
 /** js-libp2p, which is no package of Peerster. */
@@ -19,10 +20,18 @@ const NETWORKS: readonly { readonly nodes: number; readonly programs: readonly P
   { nodes: 50, programs: ['bare', 'tree', 'gossipsub'] },
 ];
 
-function jobOf(program: Program, nodes: number): Job {
+/** Bare sockets and trees run twice more in each round, by turns: each takes a second, and a shared machine is half as fast again in one as in the next. */
+const TURNS = ['', '.2', '.3'];
+
+function jobsOf(nodes: number, programs: readonly Program[]): Job[] {
+  const again = TURNS.slice(1).flatMap((turn) => [jobOf('bare', nodes, turn), jobOf('tree', nodes, turn)]);
+  return [...again, ...programs.map((program) => jobOf(program, nodes))];
+}
+
+function jobOf(program: Program, nodes: number, turn = ''): Job {
   const facts = { ...PROGRAMS[program], nodes, topology: 'regular:4', extensions: 1, texts: 1_000, seed: 5 };
   const run = (): Promise<Figures> => askOnce('latency', 'run', facts);
-  return program === 'gossipsub' ? { name: `${nodes}.${program}`, hasNoDatagrams: true, run } : { name: `${nodes}.${program}`, run };
+  return program === 'gossipsub' ? { name: `${nodes}.${program}`, hasNoDatagrams: true, run } : { name: `${nodes}.${program}${turn}`, run };
 }
 
 function timesOf(program: Program, nodes: number): Row[] {
@@ -38,7 +47,9 @@ function ratiosOf(nodes: number): Row[] {
       `${nodes}.tree`,
       `${nodes}.${yardstick}`,
     ]);
-  return [row('bare', 'median', 'median'), row('gossipsub', 'median', 'median'), row('gossipsub', 'p99', '99th percentile')];
+  const ms = (round: Round, program: Program): number => mean(TURNS.map((turn) => figure(round, `${nodes}.${program}${turn}`, 'median')));
+  const toBare = { ...row('bare', 'median', 'median'), value: (round: Round) => ms(round, 'tree') / ms(round, 'bare') };
+  return [toBare, row('gossipsub', 'median', 'median'), row('gossipsub', 'p99', '99th percentile')];
 }
 
 function datagramsOf(program: Program, nodes: number): Row {
@@ -60,7 +71,7 @@ export const latency: Measurement = {
     '1,000 texts of 100 bytes, one at a time and in turn from all nodes of one process in a random 4-regular graph: from publication until the last node has it',
   repetitions: 3,
   lacks,
-  jobs: NETWORKS.flatMap(({ nodes, programs }) => programs.map((program) => jobOf(program, nodes))),
+  jobs: NETWORKS.flatMap(({ nodes, programs }) => jobsOf(nodes, programs)),
   rows: NETWORKS.flatMap(({ nodes, programs }) => [
     ...ratiosOf(nodes),
     ...programs.flatMap((program) => timesOf(program, nodes)),
