@@ -26,10 +26,15 @@ const GRAPHS: readonly Form[] = [
 
 const METIS = '{str(node): line.split() for node, line in enumerate(line for line in open("FILE") if line[0] != "%") if node}';
 
+const LGL =
+  '{node.strip(): [line.split()[0] for line in lines if line.strip()] for node, *lines in map(str.splitlines, open("FILE").read().split("# ")[1:])}';
+
 /** Throws INVALID_REQUEST for a text that is no graph that is read here, by how it begins. */
-export function checkGraphForm(head: string): void {
-  const form = GRAPHS.find(([begin]) => begin.test(head));
-  if (form !== undefined) throw refusedGraph(form[1], form[2]);
+export function checkGraphForm(text: string): void {
+  const head = text.slice(0, HEAD_LENGTH);
+  const [, name, python] = GRAPHS.find(([begin]) => begin.test(head)) ?? [];
+  // Of a list of neighbours in Pajek, NetworkX reads the first one alone.
+  if (name !== undefined) throw refusedGraph(name, /^\*(?:edges|arcs)list/im.test(text) ? undefined : python);
 }
 
 function refusedGraph(name: string, python?: string): PeersterError {
@@ -63,6 +68,7 @@ export function checkLinkRows(text: string, rows: readonly TextRow[], addNote: A
   checkMatrix(first, others);
   checkContacts(rows);
   if (isTgf(text)) throw refusedGraph('TGF');
+  if (isLgl(text, rows)) throw refusedGraph('LGL', LGL);
   checkCounts(first, others, addNote);
 }
 
@@ -111,6 +117,20 @@ function isTgf(text: string): boolean {
   return (
     links.length > 0 && links.every(({ fields: [a, b] }) => ids.has(a) && ids.has(b)) && !nodes.some(({ fields }) => ids.has(fields[1]))
   );
+}
+
+/**
+ * Lines as `# ann`, each with the neighbours of that node below it, a line for each, maybe with a weight. Links under comments look the same where
+ * there are weights: then a node with such a line must be among the neighbours, and none among its own.
+ */
+function isLgl(text: string, rows: readonly TextRow[]): boolean {
+  const [before = '', ...parts] = text.split(/^#[ \t]+(\S+)[ \t]*\r?$/m);
+  if (before.trim() !== '' || !rows.every(({ fields }) => fields.length === 1 || (fields.length === 2 && isNumber(fields[1]))))
+    return false;
+  if (rows.every(({ fields }) => fields.length === 1)) return true;
+  const neighbours = new Set(rows.map(({ fields }) => fields[0]));
+  const lists = parts.flatMap((node, at) => (at % 2 === 0 ? [{ node, below: parseRows(parts[at + 1] ?? '') }] : []));
+  return lists.some(({ node }) => neighbours.has(node)) && !lists.some(({ node, below }) => below.some(({ fields }) => fields[0] === node));
 }
 
 /** Whether each neighbour of a node has this node among its own, too: so it is in full lists of neighbours, and hardly ever in lists of links. */

@@ -141,6 +141,9 @@ describe('an edge list', () => {
     ['graph G {\n a -- b;\n}', 'this is DOT, which is not read; save the graph as GraphML, as GML or as an edge list'],
     ['{"nodes": []}', 'this is JSON'],
     ['*Vertices 2\n1 "a"\n2 "b"', 'this is Pajek'],
+    ['*Vertices 3\n*Edgeslist\n1 2 3', /this is Pajek.* edge list$/],
+    ['# hub\na\nb', 'this is LGL'],
+    ['# 1\n2 7\n3 1\n# 2\n3 4', 'this is LGL'],
     ['%%MatrixMarket matrix coordinate\n2 2 1\n1 2', 'this is Matrix Market'],
     ['c a road\np edge 3 2\ne 1 2\ne 2 3', 'this is DIMACS'],
     [

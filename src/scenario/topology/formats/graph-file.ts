@@ -8,7 +8,7 @@ import { countLines, GraphBuilder, type NamedGraph } from './named-graph.js';
 export function parseGraph(text: string, addNote?: AddNote): NamedGraph {
   const head = text.slice(0, HEAD_LENGTH);
   if (/^\s*graph\s*\[/im.test(head)) return parseGml(text, addNote);
-  checkGraphForm(head);
+  checkGraphForm(text);
   return /^\s*</.test(head) ? parseGraphml(text, addNote) : parseEdgeList(text, addNote);
 }
 
