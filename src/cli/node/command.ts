@@ -1,5 +1,7 @@
+import { isRuleName } from '../../core/dissemination/spreading-rules.js';
 import { formatAddress } from '../../core/protocol/address.js';
 import { PeersterError } from '../../core/protocol/errors.js';
+import { CONSTANTS, type Constant, SETTING_NAMES } from '../../core/protocol/settings.js';
 import type { AttachableNode } from '../../network/attached/node/attachable-node.js';
 import type { AttachableServer } from '../../network/attached/node/attachment-service.js';
 import { findSpreadingRule } from '../../network/plugins/spreading-rule.js';
@@ -209,6 +211,7 @@ async function startNode(
   try {
     checkBindHost(options.ui);
     const spreading = await findSpreadingRule(options.spreading, onFailure);
+    warnOfIdleSettings(options, logger);
     return await openUdpNode({ ...options, spreading, report: (level, message, facts) => logger.log(level, message, facts) });
   } catch (error) {
     throw error instanceof PeersterError ? toStartError(error) : error;
@@ -259,4 +262,14 @@ function formatRunning(node: string, output: Output): string {
 function formatReady(name: string, facts: object, output: Output): string {
   const common = output === 'json' ? lineFields({ node: name, level: 'info', message: 'ready' }) : {};
   return `${JSON.stringify({ ready: true, name, ...facts, pid: process.pid, ...common })}\n`;
+}
+
+/** Beside a rule of the user's own, settings of other rules do nothing. They are not refused: a network gives its settings to all its nodes. */
+function warnOfIdleSettings({ spreading, settings }: NodeArguments, logger: Logger): void {
+  for (const name of SETTING_NAMES) {
+    const { spreading: needed }: Constant = CONSTANTS[name];
+    if (isRuleName(spreading) || needed === undefined || settings[name] === undefined) continue;
+    const advice = `a parameter of that rule follows its path, as -spreading='./my-rule.ts?${name}=${settings[name]}'`;
+    logger.log('warn', `${name} is a setting of ${needed}, and does nothing with a rule of your own; ${advice}`);
+  }
 }
