@@ -2,7 +2,6 @@ import { runToCompletion } from '../../src/scenario/topology/incremental.js';
 import {
   Adjacency,
   areConnectedIncrementally,
-  distancesIncrementally,
   type Links,
   type Topology,
   toLinksIncrementally,
@@ -10,6 +9,5 @@ import {
 
 export const toLinks = (topology: Topology): Links => runToCompletion(toLinksIncrementally(topology));
 export const areConnected = (links: Links): boolean => runToCompletion(areConnectedIncrementally(links));
-export const distances = (links: Links, from: number): Int32Array => runToCompletion(distancesIncrementally(links, from));
 /** `ends`: two of each link. */
 export const linksBetween = (nodes: number, ends: readonly number[]): Links => runToCompletion(Adjacency.buildIncrementally(nodes, ends));

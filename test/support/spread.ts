@@ -3,9 +3,8 @@ import type { NodeEvent } from '../../src/core/protocol/events.js';
 import { Random } from '../../src/core/protocol/random.js';
 import { settings } from '../../src/core/protocol/settings.js';
 import { DROP } from '../../src/scenario/links/link-rule.js';
-import type { Links } from '../../src/scenario/topology/links.js';
+import { distances, type Links } from '../../src/scenario/topology/links.js';
 import { makeLinks } from '../../src/scenario/topology/registry.js';
-import { distances } from './graphs.js';
 import { openSimulator, type Simulator } from './simulator.js';
 
 export interface SpreadOptions {

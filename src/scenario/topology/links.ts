@@ -1,4 +1,4 @@
-import type { Incremental } from './incremental.js';
+import { type Incremental, runToCompletion } from './incremental.js';
 
 /** A graph in its compact form: the neighbours of each node, by place. */
 export interface Links {
@@ -86,7 +86,11 @@ export function countLinks(links: Links): number {
 }
 
 /** The hops from one node to each node over the shortest path; −1 for those that cannot be reached. */
-export function* distancesIncrementally(links: Links, from: number): Incremental<Int32Array> {
+export function distances(links: Links, from: number): Int32Array {
+  return runToCompletion(distancesIncrementally(links, from));
+}
+
+function* distancesIncrementally(links: Links, from: number): Incremental<Int32Array> {
   const hops = new Int32Array(links.nodes).fill(-1);
   const queue = new Uint32Array(links.nodes);
   hops[from] = 0;

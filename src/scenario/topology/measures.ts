@@ -1,5 +1,5 @@
 import { Random } from '../../core/protocol/random.js';
-import { CompleteGraph, type Links, neighbours, type Topology } from './links.js';
+import { CompleteGraph, distances, type Links, neighbours, type Topology } from './links.js';
 
 /** A number, and whether it is that of the graph or comes from a sample of its nodes. */
 export interface Measure {
@@ -97,20 +97,29 @@ function completeHopMeasures(nodes: number): HopMeasures {
 /** From every node where there may be as many sources, otherwise from a sample. */
 function measureHops(links: Links, mostSources: number, random: Random): HopMeasures {
   const isExact = links.nodes <= mostSources;
-  const tally = new HopTally();
-  if (isExact) for (let first = 0; first < links.nodes; first += WORD) tally.search(links, numbersFrom(first, links.nodes));
-  // By turns from the node farthest from the last source, and from a random one.
-  for (let turn = 0, from = 0; !isExact && turn < mostSources; turn++) {
-    const farthest = tally.search(links, [from]);
-    from = turn % 2 === 0 ? farthest : random.below(links.nodes);
-  }
+  const { diameter, radius, sum, pairs } = isExact ? searchFromAll(links) : searchFromSome(links, mostSources, random);
   const measured = (value: number): Measure => ({ value, isExact });
-  const { diameter, radius, sum, pairs } = tally;
   return {
     diameter: measured(diameter),
-    radius: measured(Math.min(radius, diameter)),
+    radius: measured(links.nodes === 0 ? 0 : radius),
     meanDistance: measured(pairs === 0 ? 0 : sum / pairs),
   };
+}
+
+function searchFromAll(links: Links): HopTally {
+  const tally = new HopTally();
+  for (let first = 0; first < links.nodes; first += WORD) tally.searchFromMany(links, numbersFrom(first, links.nodes));
+  return tally;
+}
+
+/** By turns from the node farthest from the last source, and from a random one. */
+function searchFromSome(links: Links, sources: number, random: Random): HopTally {
+  const tally = new HopTally();
+  for (let turn = 0, from = 0; turn < sources; turn++) {
+    const farthest = tally.searchFromOne(links, from);
+    from = turn % 2 === 0 ? farthest : random.below(links.nodes);
+  }
+  return tally;
 }
 
 /** Sources of one search: the bits of a word. */
@@ -127,11 +136,26 @@ class HopTally {
   sum = 0;
   pairs = 0;
 
+  /** Returns the node that is farthest from the source. */
+  searchFromOne(links: Links, source: number): number {
+    const hops = distances(links, source);
+    let farthest = source;
+    for (let node = 0; node < hops.length; node++) {
+      if ((hops[node] as number) <= 0) continue;
+      this.sum += hops[node] as number;
+      this.pairs++;
+      if ((hops[node] as number) > (hops[farthest] as number)) farthest = node;
+    }
+    this.diameter = Math.max(this.diameter, hops[farthest] as number);
+    this.radius = Math.min(this.radius, hops[farthest] as number);
+    return farthest;
+  }
+
   /**
    * A breadth-first search from up to 32 sources at once, a bit for each (Then et al. 2014, "The more the merrier"): where their ways meet, a link
-   * is walked once for all. Returns the lowest of the nodes that were reached last.
+   * is walked once for all.
    */
-  search(links: Links, sources: readonly number[]): number {
+  searchFromMany(links: Links, sources: readonly number[]): void {
     let level: Level = { nodes: [...sources], bits: new Int32Array(links.nodes) };
     for (const [bit, source] of sources.entries()) level.bits[source] = 1 << bit;
     const seen = level.bits.slice();
@@ -139,7 +163,7 @@ class HopTally {
     for (let hops = 1; ; hops++) {
       const next = stepFrom(links, level, seen, spare);
       if (this.count(next, hops) < sources.length) this.radius = Math.min(this.radius, hops - 1);
-      if (next.nodes.length === 0) return level.nodes.reduce((least, node) => Math.min(least, node));
+      if (next.nodes.length === 0) return;
       [level, spare] = [next, level.bits];
     }
   }

@@ -2,10 +2,18 @@ import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { Random } from '../../../src/core/protocol/random.js';
 import { mean } from '../../../src/network/metrics/statistics.js';
-import { CompleteGraph, type Edge, type Links, neighbours, type Topology, toTopology } from '../../../src/scenario/topology/links.js';
+import {
+  CompleteGraph,
+  distances,
+  type Edge,
+  type Links,
+  neighbours,
+  type Topology,
+  toTopology,
+} from '../../../src/scenario/topology/links.js';
 import { bisect, measure } from '../../../src/scenario/topology/measures.js';
 import { describeTopologies, makeLinks, makeTopology } from '../../../src/scenario/topology/registry.js';
-import { areConnected, distances, toLinks } from '../../support/graphs.js';
+import { areConnected, toLinks } from '../../support/graphs.js';
 
 const make = (spec: string, nodes: number, seed = 1) => makeTopology(spec, nodes, new Random(seed));
 const eccentricity = (links: Links, from: number) => Math.max(...distances(links, from));
