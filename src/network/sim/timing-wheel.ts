@@ -3,10 +3,10 @@ import { TimeQueue } from '../engine/time-queue.js';
 /** Whole ms ahead for which the wheel has a slot: more than links take, and than the usual period of anti-entropy. A power of two. */
 const SLOTS = 2_048;
 
-/** An item in a list of its ms. */
+/** An item, and the one that was put before it for the same ms. */
 interface Entry<T> {
   readonly item: T;
-  next: Entry<T> | undefined;
+  readonly before: Entry<T> | undefined;
 }
 
 /**
@@ -23,8 +23,8 @@ export class TimingWheel<T> {
   next = Number.POSITIVE_INFINITY;
   /** By slot, the item that was put last, and through it those before. */
   private readonly slots = new Array<Entry<T> | undefined>(SLOTS).fill(undefined);
-  /** What has left the slot of `start` and is not taken yet, in its order. */
-  private due: Entry<T> | undefined;
+  /** What has left the slot of `start` and is not taken yet; the next one last. */
+  private readonly due: T[] = [];
   private readonly others = new TimeQueue<T>();
   private start = 0;
 
@@ -32,7 +32,7 @@ export class TimingWheel<T> {
     this.size++;
     if (time < this.next) this.next = time;
     if (!Number.isInteger(time) || time < this.start || time >= this.start + SLOTS) return this.others.put(time, item);
-    this.slots[slotOf(time)] = { item, next: this.slots[slotOf(time)] };
+    this.slots[slotOf(time)] = { item, before: this.slots[slotOf(time)] };
   }
 
   /** Takes the first item if it is due by `now`. */
@@ -50,29 +50,19 @@ export class TimingWheel<T> {
     const { next, size } = this.others;
     if (size === this.size) return next;
     let time = this.start;
-    if (this.due === undefined) while (time < next && this.slots[slotOf(time)] === undefined) time++;
+    if (this.due.length === 0) while (time < next && this.slots[slotOf(time)] === undefined) time++;
     return Math.min(time, next);
   }
 
   /** There must be an item. */
   private takeOfStart(): T {
-    const entry = this.due ?? this.emptySlot(slotOf(this.start));
-    this.due = entry.next;
-    entry.next = undefined; // the collector would keep what follows an old entry
-    return entry.item;
+    if (this.due.length === 0) this.emptySlot(slotOf(this.start));
+    return this.due.pop() as T;
   }
 
-  /** Turns the list of a slot round, and returns the entry that was put first. */
-  private emptySlot(slot: number): Entry<T> {
-    let first: Entry<T> | undefined;
-    for (let entry = this.slots[slot]; entry !== undefined; ) {
-      const before = entry.next;
-      entry.next = first;
-      first = entry;
-      entry = before;
-    }
+  private emptySlot(slot: number): void {
+    for (let entry = this.slots[slot]; entry !== undefined; entry = entry.before) this.due.push(entry.item);
     this.slots[slot] = undefined;
-    return first as Entry<T>;
   }
 }
 

@@ -1,5 +1,9 @@
 /** Words of a cell: the two nodes, and the number of their pair, from 1. 0: the cell is free. */
 const CELL = 3;
+/** Odd, so that no two first nodes are the same after it. */
+const FROM_MULTIPLIER = 0x85ebca6b;
+/** 2³² over the golden ratio: neighbouring numbers land far apart (Knuth, "multiplicative hashing"). */
+const GOLDEN = 0x9e3779b1;
 
 /**
  * Some numbers for each directed pair of nodes that was ever asked for, all 0 at first. It is asked for every datagram, and so is one hash table with
@@ -26,7 +30,7 @@ export class PairTable {
   /** Where the cell of a pair begins, or the free one that it would take. */
   private find(from: number, to: number): number {
     const { cells } = this;
-    let at = CELL * (Math.imul(Math.imul(from, 0x85ebca6b) ^ to, 0x9e3779b1) >>> (32 - this.bits));
+    let at = CELL * (Math.imul(Math.imul(from, FROM_MULTIPLIER) ^ to, GOLDEN) >>> (32 - this.bits));
     while (cells[at + 2] !== 0 && (cells[at] !== from || cells[at + 1] !== to)) at = at + CELL < cells.length ? at + CELL : 0;
     return at;
   }
