@@ -35,7 +35,8 @@ const FEW = 8;
  * Values by their keys, in the order in which they were added, and linked through themselves: adding and deleting allocate nothing. For what
  * comes and goes with every rumor, mostly alone. A Map builds a hash table for that each time, a tenth of the time of a small emulated network.
  *
- * A value that was deleted keeps its `next`, so a walk from `first` may delete the value at which it stands.
+ * A value that was deleted keeps its links, so a walk from `first` may delete the value at which it stands, and no other. Whoever keeps such a value keeps
+ * all that it leads to.
  */
 export class LinkedMap<K, V extends Linked<K, V>> implements Iterable<V> {
   first: V | undefined = undefined;
@@ -62,7 +63,7 @@ export class LinkedMap<K, V extends Linked<K, V>> implements Iterable<V> {
     return value;
   }
 
-  /** The value must be there. */
+  /** The value must be there: not deleted before. */
   delete({ key, previous, next }: V): void {
     if (previous === undefined) this.first = next;
     else previous.next = next;

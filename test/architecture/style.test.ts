@@ -35,8 +35,9 @@ function slowFields(code: string): readonly string[] {
   const made = /^ {2}(?:private )?constructor\(.*?^ {2}(\}|\) \{\})$/ms.exec(code)?.[0] ?? '';
   const fields = [...code.matchAll(/^ {2}(?:private |protected |readonly )*(\w+)[?!]?(?:: .*?)?(?: = (.*)|;)$/gm)];
   const isSlow = ([, name, value]: RegExpMatchArray) =>
-    value === undefined ? !made.includes(`\n    this.${name} =`) : /^\(.*=>/.test(value);
-  return fields.filter(isSlow).map(([, name]) => name as string);
+    value === undefined ? !made.includes(`\n    this.${name} =`) : /^(function|[(<].*=>)/.test(value);
+  const assigned = code.matchAll(/\.(\w+) = (?:function|(?:<.*>)?\([^()]*\)(?:: [^=]*)? =>)/g);
+  return [...fields.filter(isSlow), ...assigned].map(([, name]) => name as string);
 }
 
 describe('the style of the house', () => {
@@ -55,8 +56,8 @@ describe('the style of the house', () => {
     const classes = SOURCES.filter(({ path }) => path.startsWith('src/core/')).flatMap(({ code }) => code.match(CLASS) ?? []);
     expect(classes.length).toBeGreaterThan(50);
     expect(classes.flatMap(slowFields)).toEqual([]);
-    const body = ['a: A | undefined;', 'b = () => 1;', 'c = 0;', 'd: D;', 'constructor() {', '  this.d = d;', '}'];
-    expect(slowFields(`class {\n  ${body.join('\n  ')}\n}`)).toEqual(['a', 'b']);
+    const body = ['a: A | undefined;', 'b = () => 1;', 'c = 0;', 'd: D;', 'constructor() {', '  this.d = d;', '  d.e = (x) => x;', '}'];
+    expect(slowFields(`class {\n  ${body.join('\n  ')}\n}`)).toEqual(['a', 'b', 'e']);
   });
 
   test('nothing is left for later in the sources', () => {

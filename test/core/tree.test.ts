@@ -163,6 +163,21 @@ describe('a rumor in a tree', () => {
     expect(new Set(bring(0).map((entry) => entry.at(-1))).size).toBe(1);
   });
 
+  test('goes under load to a former parent that wants it now, though nothing was noted of what that one holds', () => {
+    const node = inTree(a, b, c);
+    for (let id = 1; id <= 100; id++) node.receive(a, rumor('Ann', id, 'x'));
+    node
+      .receive(a, says('Ann', 101))
+      .receive(b, says('Ann', 101, true))
+      .receive(c, says('Ann', 101));
+    const wanted = (id: number) => node.takeRumors().flatMap((sent) => (sent.rumor.id === id ? [sent.to] : []));
+    node
+      .receive(a, rumor('Ann', 101, 'x'))
+      .receive(a, says('Ann', 102, true))
+      .receive(c, rumor('Ann', 102, 'x'));
+    expect(wanted(102)).toEqual([a, b]);
+  });
+
   test('that comes back to its origin is not wanted there', () => {
     const node = inTree(a, b)
       .publish('x')

@@ -357,10 +357,5 @@ export const CORE = [
   ],
   ['doubtful-log-waits-no-longer', 'rumors/sequence-recovery.ts', 'this.isBehind || start.isDoubtful ?', 'this.isBehind ?'],
   ['deleted-value-is-found-among-many', 'collections.ts', 'this.byKey?.delete(key);', 'void key;'],
-  [
-    'origin-in-flight-again-is-not-timed',
-    'dissemination/session.ts',
-    'progress.isFlying = progress.inFlightCount > 0;\n      if (progress.isFlying)',
-    'if (progress.inFlightCount > 0)',
-  ],
+  ['origin-in-flight-again-is-not-timed', 'dissemination/session.ts', 'progress.isFlying = false;', ''],
 ];

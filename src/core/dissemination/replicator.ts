@@ -144,8 +144,9 @@ export abstract class Replicator implements SessionRule {
     let acknowledged: readonly Rumor[] = NOTHING;
     for (const { identifier } of comparison.status.want) {
       const progress = session.find(this.parts.rumors.find(identifier));
-      if (progress !== undefined)
-        acknowledged = this.sessions.acknowledge(session, progress, comparison.nextIdOf(progress.origin) as number, acknowledged);
+      if (progress === undefined) continue;
+      const nextId = comparison.nextIdOf(progress.origin);
+      if (nextId !== undefined) acknowledged = this.sessions.acknowledge(session, progress, nextId, acknowledged);
     }
     return acknowledged;
   }

@@ -139,16 +139,21 @@ export class PeerSession {
     return this.inFlightCount === 0 && this.behind.length === 0;
   }
 
-  /** The earliest time at which the first rumor in flight of an origin was last sent: ms; Infinity when nothing is in flight. */
-  get oldestSentAt(): number {
+  /**
+   * Returns the earliest time at which the first rumor in flight of an origin was last sent: ms; Infinity when nothing is in flight. On the way, what has
+   * nothing in flight any more leaves the list.
+   */
+  findOldestSentAt(): number {
     let oldest = Number.POSITIVE_INFINITY;
-    let before: Progress | undefined;
-    for (let progress = this.firstFlying; progress !== undefined; progress = progress.nextFlying) {
+    let progress = this.firstFlying;
+    this.firstFlying = undefined;
+    while (progress !== undefined) {
+      const { nextFlying } = progress;
       oldest = Math.min(oldest, progress.firstSentAt);
-      progress.isFlying = progress.inFlightCount > 0;
-      if (progress.isFlying) before = progress;
-      else if (before === undefined) this.firstFlying = progress.nextFlying;
-      else before.nextFlying = progress.nextFlying;
+      progress.isFlying = false;
+      progress.nextFlying = undefined;
+      if (progress.inFlightCount > 0) this.addFlying(progress);
+      progress = nextFlying;
     }
     return oldest;
   }
@@ -156,7 +161,10 @@ export class PeerSession {
   /** A rumor was sent that was not in flight. */
   onFirstSent(progress: Progress): void {
     this.maxInFlight = Math.max(this.maxInFlight, ++this.inFlightCount);
-    if (progress.isFlying) return;
+    if (!progress.isFlying) this.addFlying(progress);
+  }
+
+  private addFlying(progress: Progress): void {
     progress.isFlying = true;
     progress.nextFlying = this.firstFlying;
     this.firstFlying = progress;
@@ -178,7 +186,7 @@ export class PeerSession {
     return this.progress.get(origin) ?? this.progress.add(new Progress(origin, nextId));
   }
 
-  /** Forgets where the peer is up to date, if origins are many: all that is kept takes memory, and is walked through by the timer. */
+  /** Forgets where the peer is up to date, if origins are many: all that is kept takes memory. */
   tidy(): void {
     if (this.progress.size <= KEPT_PROGRESS) return;
     for (const progress of this.progress) if (progress.inFlightCount === 0 && !progress.isQueued) this.progress.delete(progress);
@@ -580,7 +588,7 @@ export class PeerSessions implements Timer {
     const longAgo = now - this.parts.settings.ackTimeout;
     const isUnanswered = session.unansweredSince >= 0 && session.unansweredSince <= longAgo;
     if (isUnanswered) session.onUnanswered();
-    if (!isUnanswered && session.oldestSentAt > longAgo) return;
+    if (!isUnanswered && session.findOldestSentAt() > longAgo) return;
     for (const progress of session.progress) this.expireProgress(session, progress, isUnanswered ? now : longAgo);
   }
 
@@ -616,7 +624,7 @@ export class PeerSessions implements Timer {
 
   /** Ms at which the next probe is due: the wait doubles with each. */
   private probeAt(session: PeerSession): number {
-    const since = Math.max(session.heardAt, session.inFlightCount > 0 ? session.oldestSentAt : session.lastUsedAt);
+    const since = Math.max(session.heardAt, session.inFlightCount > 0 ? session.findOldestSentAt() : session.lastUsedAt);
     return since + this.retransmitTimeout(session) * 2 ** session.probeCount;
   }
 
@@ -636,7 +644,8 @@ export class PeerSessions implements Timer {
   }
 
   private dueAt(session: PeerSession): number {
-    const waitsSince = session.unansweredSince < 0 ? session.oldestSentAt : Math.min(session.unansweredSince, session.oldestSentAt);
+    const oldest = session.findOldestSentAt();
+    const waitsSince = session.unansweredSince < 0 ? oldest : Math.min(session.unansweredSince, oldest);
     return Math.min(waitsSince + this.parts.settings.ackTimeout, this.resumeAt(session));
   }
 }

@@ -212,7 +212,8 @@ export class Tree implements Dissemination, StatusPolicy {
     if (rumor.origin !== this.parts.context.name) branch.parents.addExtra(from, this.extraParents);
     this.updates.add(from, rumor.origin, true);
     if (!this.mongering.sessions.isLoaded) return;
-    if (branch.wish(from) !== false) this.mongering.sessions.noteHeld(rumor, from); // only who may be sent some needs a progress
+    // `spread` leaves out who gets the origin elsewhere, as a parent does: what that one holds need not be noted.
+    if (branch.wish(from) !== false) this.mongering.sessions.noteHeld(rumor, from);
     this.updates.acknowledgeSoon(from);
   }
 
