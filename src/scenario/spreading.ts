@@ -1,6 +1,6 @@
 import { DEFAULT_RULE, isRuleName } from '../core/dissemination/spreading-rules.js';
 import { invalidSetting } from '../core/protocol/errors.js';
-import { CONSTANTS, type Constant, checkSettingsOfRule, SETTING_NAMES, type Settings } from '../core/protocol/settings.js';
+import { checkSettingsOfRule, describeIdleSetting, type Settings } from '../core/protocol/settings.js';
 import { parseRuleReference } from './rule-reference.js';
 import { addedNodes, hasExternalNodes, type Scenario } from './scenario.js';
 
@@ -54,12 +54,9 @@ export function idleSettings(scenario: Scenario): Partial<Settings>[] {
 export function checkSettingsOfNodes(changes: Partial<Settings>, rule: string): void {
   if (isRuleName(rule)) return checkSettingsOfRule(changes, rule);
   const { path } = parseRuleReference(rule);
-  for (const name of SETTING_NAMES) {
-    const { spreading }: Constant = CONSTANTS[name];
-    if (changes[name] === undefined || spreading === undefined) continue;
-    const advice = `a parameter of that rule is spreading.parameters.${name}, and after --spreading it follows the path: '${path}?${name}=2'`;
-    throw invalidSetting(`${name} is a setting of ${spreading}, and nodes spread by ${path}; ${advice}`);
-  }
+  const advise = (name: string) => `is spreading.parameters.${name}, and after --spreading it follows the path: '${path}?${name}=2'`;
+  const problem = describeIdleSetting(changes, path, advise);
+  if (problem !== undefined) throw invalidSetting(problem);
 }
 
 function ownSettings(parts: readonly Ruled[]): Partial<Settings>[] {

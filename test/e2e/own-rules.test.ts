@@ -62,7 +62,8 @@ test('a node whose own rule is refused ends without having said that it is ready
 test('a node says that a setting of mongering does nothing with its own rule, and how a parameter is written', async () => {
   writeNetwork('export default () => ({ onRumor() {} });\n');
   const node = await programs.localNode(`-spreading=${join(folder, 'my-rule.ts')}`, '-set=fanOut=3,ackTimeout=500');
-  await expect.poll(() => node.stderr).toMatch(/fanOut is a setting of mongering, and does nothing .*my-rule\.ts\?fanOut=3'/);
+  await expect.poll(() => node.stderr).toContain('fanOut is a setting of mongering');
+  expect(node.stderr).toContain(`-spreading='${join(folder, 'my-rule.ts')}?fanOut=3'`);
   expect(node.stderr).not.toContain('ackTimeout');
 });
 

@@ -1,7 +1,7 @@
 import { isRuleName } from '../../core/dissemination/spreading-rules.js';
 import { formatAddress } from '../../core/protocol/address.js';
 import { PeersterError } from '../../core/protocol/errors.js';
-import { CONSTANTS, type Constant, SETTING_NAMES } from '../../core/protocol/settings.js';
+import { describeIdleSetting } from '../../core/protocol/settings.js';
 import type { AttachableNode } from '../../network/attached/node/attachable-node.js';
 import type { AttachableServer } from '../../network/attached/node/attachment-service.js';
 import { findSpreadingRule } from '../../network/plugins/spreading-rule.js';
@@ -19,6 +19,7 @@ import type { NodeMetricsServer } from '../../node/metrics/node-metrics.js';
 import { openUdpNode, type UdpNodeOptions } from '../../node/udp/open-udp-node.js';
 import type { UdpNode } from '../../node/udp/udp-node.js';
 import { whenAborted } from '../../node/when-aborted.js';
+import { parseRuleReference } from '../../scenario/rule-reference.js';
 import { VERSION } from '../../version.js';
 import { type FlagValues, goCommand } from '../go-flags.js';
 import { type Io, UsageError } from '../io.js';
@@ -266,10 +267,8 @@ function formatReady(name: string, facts: object, output: Output): string {
 
 /** Beside a rule of the user's own, settings of other rules do nothing. They are not refused: a network gives its settings to all its nodes. */
 function warnOfIdleSettings({ spreading, settings }: NodeArguments, logger: Logger): void {
-  for (const name of SETTING_NAMES) {
-    const { spreading: needed }: Constant = CONSTANTS[name];
-    if (isRuleName(spreading) || needed === undefined || settings[name] === undefined) continue;
-    const advice = `a parameter of that rule follows its path, as -spreading='./my-rule.ts?${name}=${settings[name]}'`;
-    logger.log('warn', `${name} is a setting of ${needed}, and does nothing with a rule of your own; ${advice}`);
-  }
+  if (isRuleName(spreading)) return;
+  const { path } = parseRuleReference(spreading);
+  const problem = describeIdleSetting(settings, path, (name) => `follows its path: -spreading='${path}?${name}=${settings[name]}'`);
+  if (problem !== undefined) logger.log('warn', problem);
 }

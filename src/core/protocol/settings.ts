@@ -180,6 +180,16 @@ export function checkSettingsOfSimpleMode({ signatures }: Partial<Settings>): vo
   if (signatures === 1) throw invalidSetting('signatures is 1: simple mode has no rumors that could be signed');
 }
 
+/** Returns why one of these settings does nothing beside the user's own rule at `path`; undefined: all count. `advise`: how a parameter of that name is written. */
+export function describeIdleSetting(changes: Partial<Settings>, path: string, advise: (name: string) => string): string | undefined {
+  for (const name of SETTING_NAMES) {
+    const { spreading }: Constant = CONSTANTS[name];
+    if (changes[name] !== undefined && spreading !== undefined)
+      return `${name} is a setting of ${spreading}, and nodes spread by ${path}; a parameter of that rule ${advise(name)}`;
+  }
+  return undefined;
+}
+
 /**
  * Throws INVALID_SETTING for a setting that only another spreading rule has, unless it has its default: it would do nothing. For users who have
  * chosen no rule and get `rule`; `advise` says how to choose the other one.
