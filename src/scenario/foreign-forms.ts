@@ -12,7 +12,7 @@ type Form = readonly [begin: RegExp, name: string, python?: string];
 const GRAPHS: readonly Form[] = [
   [/^\s*(?:strict\s+)?(?:di)?graph\b[^[\]\n]*\{/im, 'DOT', 'nx.to_dict_of_lists(nx.nx_pydot.read_dot("FILE"))'],
   [/^\s*[{[]/, 'JSON'],
-  [/^\s*\*(?:vertices|network)/i, 'Pajek', 'nx.read_pajek("FILE")'],
+  [/^[ \t]*\*(?:vertices|network)/im, 'Pajek', 'nx.read_pajek("FILE")'],
   [/^\s*%%MatrixMarket/i, 'Matrix Market', 'nx.from_scipy_sparse_array(scipy.io.mmread("FILE"))'],
   [/^p (?:edge|col|sp) \d/m, 'DIMACS', 'line.split()[1:3] for line in open("FILE") if line[0] in "ea"'],
   [/<gexf\b/, 'GEXF', 'nx.to_dict_of_lists(nx.read_gexf("FILE", relabel=True))'],
@@ -27,14 +27,14 @@ const GRAPHS: readonly Form[] = [
 const METIS = '{str(node): line.split() for node, line in enumerate(line for line in open("FILE") if line[0] != "%") if node}';
 
 const LGL =
-  '{node.strip(): [line.split()[0] for line in lines if line.strip()] for node, *lines in map(str.splitlines, open("FILE").read().split("# ")[1:])}';
+  '{node.strip(): [line.split()[0] for line in lines if line.strip()] for node, *lines in map(str.splitlines, open("FILE").read().split("#")[1:])}';
 
 /** Throws INVALID_REQUEST for a text that is no graph that is read here, by how it begins. */
 export function checkGraphForm(text: string): void {
   const head = text.slice(0, HEAD_LENGTH);
   const [, name, python] = GRAPHS.find(([begin]) => begin.test(head)) ?? [];
-  // Of a list of neighbours in Pajek, NetworkX reads the first one alone.
-  if (name !== undefined) throw refusedGraph(name, /^\*(?:edges|arcs)list/im.test(text) ? undefined : python);
+  if (name === 'Pajek' && /^\*(?:edges|arcs)list/im.test(text)) throw refusedGraph(name); // of each list NetworkX reads one neighbour
+  if (name !== undefined) throw refusedGraph(name, python);
 }
 
 function refusedGraph(name: string, python?: string): PeersterError {
@@ -68,7 +68,7 @@ export function checkLinkRows(text: string, rows: readonly TextRow[], addNote: A
   checkMatrix(first, others);
   checkContacts(rows);
   if (isTgf(text)) throw refusedGraph('TGF');
-  if (isLgl(text, rows)) throw refusedGraph('LGL', LGL);
+  checkLgl(text, rows, addNote);
   checkCounts(first, others, addNote);
 }
 
@@ -120,17 +120,16 @@ function isTgf(text: string): boolean {
 }
 
 /**
- * Lines as `# ann`, each with the neighbours of that node below it, a line for each, maybe with a weight. Links under comments look the same where
- * there are weights: then a node with such a line must be among the neighbours, and none among its own.
+ * Throws INVALID_REQUEST for lines as `# ann`, each with the neighbours of that node below it, a line for each, maybe with a weight. Where names and weights
+ * are numbers, these may as well be links under comments, and a note says so.
  */
-function isLgl(text: string, rows: readonly TextRow[]): boolean {
-  const [before = '', ...parts] = text.split(/^#[ \t]+(\S+)[ \t]*\r?$/m);
-  if (before.trim() !== '' || !rows.every(({ fields }) => fields.length === 1 || (fields.length === 2 && isNumber(fields[1]))))
-    return false;
-  if (rows.every(({ fields }) => fields.length === 1)) return true;
-  const neighbours = new Set(rows.map(({ fields }) => fields[0]));
-  const lists = parts.flatMap((node, at) => (at % 2 === 0 ? [{ node, below: parseRows(parts[at + 1] ?? '') }] : []));
-  return lists.some(({ node }) => neighbours.has(node)) && !lists.some(({ node, below }) => below.some(({ fields }) => fields[0] === node));
+function checkLgl(text: string, rows: readonly TextRow[], addNote: AddNote): void {
+  const isNeighbour = ({ fields, separator }: TextRow): boolean =>
+    fields.length === 1 || (fields.length === 2 && separator === ' ' && isNumber(fields[1]));
+  if (rows.length < 2 || !/^\s*#[ \t]+\S+[ \t]*[\r\n]/.test(text) || !rows.every(isNeighbour)) return;
+  if (!rows.some(({ fields }) => fields.length === 2 && isNumber(fields[0])))
+    throw refusedGraph('LGL (if its lines with # are comments, leave them out)', LGL);
+  if (/^\s*#\s+\d+\s/.test(text)) addNote('lines as "# 1" are read as comments; if this is LGL, save the graph as an edge list');
 }
 
 /** Whether each neighbour of a node has this node among its own, too: so it is in full lists of neighbours, and hardly ever in lists of links. */

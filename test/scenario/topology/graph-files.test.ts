@@ -113,6 +113,14 @@ describe('an edge list', () => {
     expect(notes.map((each) => each.slice(0, note?.length))).toEqual(note === undefined ? [] : [note]);
   });
 
+  it.each([
+    ['# 1\n2 3\n# 2\n3 4', [expect.stringContaining('if this is LGL')]],
+    ['# north\n1 2\n# south\n2 4', []],
+    ['# links\na,1\nb,1', []],
+  ])('reads links under comments that are not surely LGL: %j', (text, notes) => {
+    expect(read(text)).toMatchObject({ links: { length: 2 }, notes });
+  });
+
   it('tells which loops it leaves out, and links that contradict one another', () => {
     expect(read('a b\na a\nb b').notes).toEqual(['left out: 2 lines (the first is line 2) that link a node with itself']);
     expect(read('source,target,delay\na,b,5\nb,a,7').notes).toContain(
@@ -143,7 +151,8 @@ describe('an edge list', () => {
     ['*Vertices 2\n1 "a"\n2 "b"', 'this is Pajek'],
     ['*Vertices 3\n*Edgeslist\n1 2 3', /this is Pajek.* edge list$/],
     ['# hub\na\nb', 'this is LGL'],
-    ['# 1\n2 7\n3 1\n# 2\n3 4', 'this is LGL'],
+    ['# a\nb 0.5\nc 2', 'this is LGL'],
+    ['% a comment\n*Vertices 2\n*Edges\n1 2', 'this is Pajek'],
     ['%%MatrixMarket matrix coordinate\n2 2 1\n1 2', 'this is Matrix Market'],
     ['c a road\np edge 3 2\ne 1 2\ne 2 3', 'this is DIMACS'],
     [
