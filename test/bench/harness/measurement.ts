@@ -45,6 +45,20 @@ export function figureRow(id: string, about: string, unit: string, [job, name]: 
   return { id, about, unit, value: (round) => figure(round, job, name) };
 }
 
+/** What takes a second or two runs three times in a round: a shared machine may be half as fast again in one second as in the next. */
+const TURNS = ['', '.2', '.3'];
+
+/** These jobs one after another, and again twice. Rows of single figures have those of the first turn. */
+export function byTurns(...jobs: readonly Job[]): Job[] {
+  return TURNS.flatMap((turn) => jobs.map((job) => ({ ...job, name: job.name + turn })));
+}
+
+/** As `ratioRow`, of the sums over all turns. */
+export function ratioOfTurns(id: string, about: string, name: string, [job, yardstick]: readonly [job: string, yardstick: string]): Row {
+  const sum = (round: Round, of: string): number => TURNS.reduce((all, turn) => all + figure(round, of + turn, name), 0);
+  return { id, about: `${about}, over three turns`, unit: '×', value: (round) => sum(round, job) / sum(round, yardstick) };
+}
+
 /** One that says how many times as large a figure of a job is as that of its yardstick. */
 export function ratioRow(id: string, about: string, name: string, [job, yardstick]: readonly [job: string, yardstick: string]): Row {
   return { id, about, unit: '×', value: (round) => figure(round, job, name) / figure(round, yardstick, name) };

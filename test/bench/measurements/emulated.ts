@@ -1,4 +1,14 @@
-import { type Figures, figure, figureRow, type Job, type Measurement, type Row, ratioRow } from '../harness/measurement.js';
+import {
+  byTurns,
+  type Figures,
+  figure,
+  figureRow,
+  type Job,
+  type Measurement,
+  type Row,
+  ratioOfTurns,
+  ratioRow,
+} from '../harness/measurement.js';
 import { askOnce } from '../harness/process.js';
 
 const SIZES = [10_000, 100_000];
@@ -21,8 +31,10 @@ const jobs: readonly Job[] = [
       run: () => emulate('warm', { nodes, rumors: 1, encoded: WAYS[way] }),
     })),
   ]),
-  { name: 'loop.100', run: () => askOnce('agenda-loop', 'run', { nodes: 100, rumors: 10 }) },
-  { name: 'small', run: () => emulate('small', { runs: 200 }) },
+  ...byTurns(
+    { name: 'loop.100', run: () => askOnce('agenda-loop', 'run', { nodes: 100, rumors: 10 }) },
+    { name: 'small', run: () => emulate('small', { runs: 200 }) },
+  ),
   ...CROWDS.map(({ nodes, rumors }) => ({ name: `crowd.${nodes}`, run: () => emulate('cold', { nodes, rumors, encoded: false }) })),
 ];
 
@@ -51,7 +63,7 @@ export const emulated: Measurement = {
       value: (round: Parameters<Row['value']>[0]) => figure(round, `loop.${nodes}`, 'eventsPerSecond'),
     })),
     ...SIZES.flatMap((nodes) => (Object.keys(WAYS) as Way[]).flatMap((way) => rowsOf(way, nodes))),
-    ratioRow(
+    ratioOfTurns(
       'emulated.small.ratio',
       "100 nodes, ten texts by mongering, set-up and report included: datagrams/s of the bare loop's",
       'eventsPerSecond',

@@ -1,6 +1,5 @@
 import { spawnSync } from 'node:child_process';
-import { mean } from '../../../src/network/metrics/statistics.js';
-import { type Figures, figure, figureRow, type Job, type Measurement, type Round, type Row, ratioRow } from '../harness/measurement.js';
+import { byTurns, type Figures, figureRow, type Job, type Measurement, type Row, ratioOfTurns, ratioRow } from '../harness/measurement.js';
 import { askOnce } from '../harness/process.js';
 
 /** js-libp2p, which is no package of Peerster. */
@@ -15,23 +14,19 @@ const PROGRAMS = {
 type Program = keyof typeof PROGRAMS;
 
 /** What is measured with how many nodes. */
-const NETWORKS: readonly { readonly nodes: number; readonly programs: readonly Program[] }[] = [
+const NETWORKS: readonly { readonly nodes: number; readonly programs: readonly ['bare', 'tree', ...Program[]] }[] = [
   { nodes: 10, programs: ['bare', 'tree', 'mongering', 'gossipsub'] },
   { nodes: 50, programs: ['bare', 'tree', 'gossipsub'] },
 ];
 
-/** Bare sockets and trees run twice more in each round, by turns: each takes a second, and a shared machine is half as fast again in one as in the next. */
-const TURNS = ['', '.2', '.3'];
-
-function jobsOf(nodes: number, programs: readonly Program[]): Job[] {
-  const again = TURNS.slice(1).flatMap((turn) => [jobOf('bare', nodes, turn), jobOf('tree', nodes, turn)]);
-  return [...again, ...programs.map((program) => jobOf(program, nodes))];
-}
-
-function jobOf(program: Program, nodes: number, turn = ''): Job {
+function jobOf(program: Program, nodes: number): Job {
   const facts = { ...PROGRAMS[program], nodes, topology: 'regular:4', extensions: 1, texts: 1_000, seed: 5 };
   const run = (): Promise<Figures> => askOnce('latency', 'run', facts);
-  return program === 'gossipsub' ? { name: `${nodes}.${program}`, hasNoDatagrams: true, run } : { name: `${nodes}.${program}${turn}`, run };
+  return program === 'gossipsub' ? { name: `${nodes}.${program}`, hasNoDatagrams: true, run } : { name: `${nodes}.${program}`, run };
+}
+
+function jobsOf(nodes: number, [bare, tree, ...others]: (typeof NETWORKS)[number]['programs']): Job[] {
+  return [...byTurns(jobOf(bare, nodes), jobOf(tree, nodes)), ...others.map((program) => jobOf(program, nodes))];
 }
 
 function timesOf(program: Program, nodes: number): Row[] {
@@ -42,14 +37,12 @@ function timesOf(program: Program, nodes: number): Row[] {
 }
 
 function ratiosOf(nodes: number): Row[] {
-  const row = (yardstick: Program, name: string, about: string): Row =>
-    ratioRow(`latency.${nodes}.tree.${yardstick}-${name}-ratio`, `${nodes} nodes, tree: ${about} ÷ ${yardstick}'s`, name, [
+  const row = (yardstick: Program, name: string, about: string, ratio = ratioRow): Row =>
+    ratio(`latency.${nodes}.tree.${yardstick}-${name}-ratio`, `${nodes} nodes, tree: ${about} ÷ ${yardstick}'s`, name, [
       `${nodes}.tree`,
       `${nodes}.${yardstick}`,
     ]);
-  const ms = (round: Round, program: Program): number => mean(TURNS.map((turn) => figure(round, `${nodes}.${program}${turn}`, 'median')));
-  const toBare = { ...row('bare', 'median', 'median'), value: (round: Round) => ms(round, 'tree') / ms(round, 'bare') };
-  return [toBare, row('gossipsub', 'median', 'median'), row('gossipsub', 'p99', '99th percentile')];
+  return [row('bare', 'median', 'median', ratioOfTurns), row('gossipsub', 'median', 'median'), row('gossipsub', 'p99', '99th percentile')];
 }
 
 function datagramsOf(program: Program, nodes: number): Row {
