@@ -92,7 +92,10 @@ describe('peerster network run --compare', () => {
 
   test('the report has what a rule with parameters imports, and the command has quotes around them', async () => {
     file('helper.ts', 'export const all = (node) => node.peers;\n');
-    const rule = file('own-rule.ts', "import { all } from './helper.js';\nexport default (node) => ({ onRumor: () => void all(node) });\n");
+    const rule = file(
+      'own-rule.ts',
+      "import { all } from './helper.js';\nexport default (node) => ({ onRumor: () => void all(node.parameters) });\n",
+    );
     const { io } = await run(file('parameters.yaml', NETWORK), '--spreading', `${rule}?fanOut=3&eager=true`, '--json', '-');
     const { spreading, provenance } = JSON.parse(io.stdout) as {
       spreading: unknown;
@@ -110,6 +113,15 @@ describe('peerster network run --compare', () => {
     const { status, io } = await run(file('set.yaml', NETWORK), '--spreading', 'examples/rules/flood.ts', '--set', set);
     expect([status, io.stdout]).toEqual([2, '']);
     expect(io.stderr).toMatch(new RegExp(message));
+  });
+
+  test('an option that names the rule of the file keeps its parameters, and a rule that reads none takes none', async () => {
+    const rule = file('reads.ts', 'export default (node) => ({ onRumor: () => void node.parameters });\n');
+    const network = file('tuned.yaml', `${NETWORK}\nspreading: { rule: ./reads.ts, parameters: { a: 1, b: 2 } }\n`);
+    const { io } = await run(network, '--spreading', `${rule}?b=3`, '--json', '-');
+    expect(JSON.parse(io.stdout)).toMatchObject({ spreading: { rule, parameters: { a: '1', b: '3' } } });
+    const refused = await run(network, '--spreading', 'examples/rules/flood.ts?a=1');
+    expect([refused.status, refused.io.stderr]).toEqual([2, expect.stringContaining('has no parameter "a"; it has: none')]);
   });
 
   test('rows, JUnit XML and the page have every rule', async () => {

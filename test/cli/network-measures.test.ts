@@ -100,3 +100,11 @@ describe('what a spreading rule records', () => {
     expect([status, io.stderr]).toEqual([1, expect.stringContaining(`wrong.ts:2: TypeError: ${message}`)]);
   });
 });
+
+test('a measure with the name of a column of sweeps gets another one', async () => {
+  write('residue.js', RULE.replaceAll('estimate', 'residue'));
+  const to = join(folder, 'namesake');
+  await run('network', 'sweep', write('residue.yaml', network('residue.js')), '--vary', 'loss=0', '--runs', '1', '--to', to);
+  const heads = readFileSync(join(to, 'medians.csv'), 'utf8').split(/[,\n]/);
+  expect(heads.filter((head) => head.endsWith('residue_mean'))).toEqual(['residue_mean', 'recorded_residue_mean']);
+});

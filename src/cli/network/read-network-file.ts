@@ -12,7 +12,7 @@ import { hasOwnNodes, sizeProblem } from '../../scenario/checks/scenario.js';
 import { decodeText } from '../../scenario/decode-text.js';
 import { formatOptions, formatShellWord } from '../../scenario/programs/commands.js';
 import { engineFor } from '../../scenario/programs/external-program.js';
-import { parseRuleReference } from '../../scenario/rule-reference.js';
+import { formatRuleReference, parseRuleReference } from '../../scenario/rule-reference.js';
 import type { Scenario } from '../../scenario/scenario.js';
 import type { EngineKind } from '../../scenario/scenario-node.js';
 import { checkSettingsOfNodes, checkSettingsWithoutRule, mapRules, rulesOf, spreadingOf } from '../../scenario/spreading.js';
@@ -195,7 +195,7 @@ export async function variantsOf(scenario: Scenario, flags: RuleFlags, { sources
   await readRules(titles, '.', sources);
   const [first = { title: spreadingOf(scenario), scenario }, ...others] = titles.map((title) => ({
     title,
-    scenario: { ...scenario, spreading: isRuleName(title) ? title : resolve(title) },
+    scenario: { ...scenario, spreading: isRuleName(title) ? title : withParametersOf(spreadingOf(scenario), resolve(title)) },
   }));
   const variants: Variants = [first, ...others];
   if (new Set(variants.map((variant) => variant.scenario.spreading)).size < variants.length)
@@ -204,6 +204,12 @@ export async function variantsOf(scenario: Scenario, flags: RuleFlags, { sources
   if (!variants.some((variant) => rulesOf(variant.scenario).some(isRuleName)))
     withUsageErrors(() => checkSettingsOfNodes(parseChangedValues(flags.set).settings, relative('.', first.title)));
   return variants;
+}
+
+/** An option that names the module of the file keeps the parameters of the file, but for those that follow its own path. */
+function withParametersOf(ofFile: string, chosen: string): string {
+  const [known, { path, parameters }] = [parseRuleReference(ofFile), parseRuleReference(chosen)];
+  return known.path === path ? formatRuleReference(path, { ...known.parameters, ...parameters }) : chosen;
 }
 
 function chosenRules({ compare, spreading }: RuleFlags, scenario: Scenario): readonly string[] {

@@ -60,7 +60,7 @@ export async function playRun({ scenario, engine, seed }: SweepRunRequest, signa
   const broken = assertionResults.filter(({ isKept }) => !isKept).map(({ assertion }) => assertion);
   const measures = SWEEP_MEASURES.map(({ column, number }) => [column, numberOf(report, number)]);
   const recorded = Object.entries(summariseMeasures([{ report }])).flatMap(([name, over]) =>
-    (['mean', 'variance'] as const).map((part) => [`${name}_${part}`, over?.[part]]),
+    (['mean', 'variance'] as const).map((part) => [`${columnOf(name)}_${part}`, over?.[part]]),
   );
   return {
     seed,
@@ -157,4 +157,9 @@ export class RunErrors {
   isGivenUp({ combination }: PlannedRun): boolean {
     return (this.counts.get(combination) ?? 0) >= MOST_ERRORS && !this.playable.has(combination);
   }
+}
+
+/** Of a measure that a rule records. The table of medians has a column as `residue_mean` for each of the sweep's own, too. */
+function columnOf(name: string): string {
+  return SWEEP_MEASURES.some(({ column }) => column === name) ? `recorded_${name}` : name;
 }

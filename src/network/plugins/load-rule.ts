@@ -39,6 +39,7 @@ export async function loadRule(
     throw invalidRequest(
       `${displayPath(path)} has no rule: write "export default (node) => ({ onRumor(rumor, from) { … } })"; docs/rules.md`,
     );
+  const defaults = /\bparameters\b/.test(compiled.code) ? module['parameters'] : {}; // a module without the word reads none
   const factory = userRuleFactory({
     create: (node) => {
       const rule = (create as CreateRule)(node);
@@ -46,7 +47,7 @@ export async function loadRule(
       return checkRule(rule, displayPath(path));
     },
     hash: compiled.hash,
-    parameters: chooseParameters(displayPath(path), module['parameters'], parameters),
+    parameters: chooseParameters(displayPath(path), defaults, parameters),
     takesAnyOrder: readOrder(displayPath(path), module['order']),
     run: guardCalls(path, compiled, onFailure),
   });

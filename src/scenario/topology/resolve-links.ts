@@ -40,5 +40,6 @@ function numberOf(name: string, numbers: ReadonlyMap<string, number>): number {
   const node = numbers.get(name) ?? numbers.get(findSpelling(name, numbers.keys()) ?? name);
   if (node !== undefined) return node;
   const near = suggestSpelling(name, [...numbers.keys()].slice(0, 1_000));
-  throw new PeersterError('UNKNOWN_NODE', `no node is called "${name}"${near === undefined ? '' : `; did you mean ${near}?`}`);
+  const advice = near === undefined ? 'name it in "nodes"; a graph from a file needs no "nodes"' : `did you mean ${near}?`;
+  throw new PeersterError('UNKNOWN_NODE', `no node is called "${name}"; ${advice}`);
 }

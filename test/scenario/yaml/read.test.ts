@@ -46,6 +46,8 @@ assert: {coverage: {at: 1 s, atLeast: 1, to: [007]}}`);
       expect.stringMatching(/has no effect, for no link leads between ann and eve$/),
     ]);
     expect(notes('links: {loss: 20%, on: {between: [ann, bob]}}')).toEqual([]);
+    const idle = (end: string) => read(`nodes: 2\ntopology: line\nspreading: ./my-rule.ts\n${end}`).notes;
+    expect([idle(''), idle('end: 10 s')]).toEqual([[expect.stringContaining('a run ends with its warm-up')], []]);
     const files: Record<string, string> = {
       'places.txt': 'time_s node x y\n1700000000 a 0 0\n1700000030 a 9 0\n1700000090 a 5 0\n1700000120 a 6 0',
       'churn.txt': 'time_s node state\n1 a down\n70 a up',
