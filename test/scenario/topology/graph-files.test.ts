@@ -52,7 +52,7 @@ describe('an edge list', () => {
       ],
       notes: [
         'links have the delay of "delay_ms", in ms',
-        'links have the bandwidth of "Bandwidth (Mbps)", in mbps',
+        'links have the bandwidth of "Bandwidth (Mbps)", in mbps; it is missing for 1 of 2',
         expect.stringMatching(/^of links this is not used: km; /),
       ],
     });
@@ -215,7 +215,7 @@ describe('a GraphML document', () => {
       ],
       notes: [
         'of nodes this is not used: Latitude',
-        'links have the bandwidth of "LinkSpeedRaw", in bits per second',
+        'links have the bandwidth of "LinkSpeedRaw", in bits per second; it is missing for 1 of 2',
         'links have the delay of "delay", in ms',
         'nodes are called by their labels: 0 is Geneva',
       ],

@@ -103,8 +103,9 @@ export class GraphBuilder {
     if (loops.length > 0) addNote(`left out: ${countLines(loops)} that link a node with itself`);
     if (contradictions.length > 0)
       addNote(`left out: ${countLines(contradictions)} with another delay or bandwidth than an earlier line has for the link`);
-    properties.report(addNote);
-    return [...links.values()];
+    const read = [...links.values()];
+    properties.report(read, addNote);
+    return read;
   }
 }
 
@@ -201,12 +202,14 @@ class LinkAttributes {
   }
 
   /** Throws INVALID_REQUEST for an attribute of which only some values have a unit: the other links would do without. */
-  report(addNote: AddNote): void {
+  report(links: readonly LinkProperties[], addNote: AddNote): void {
     const used = [...this.used.values()];
-    for (const name of used) {
+    for (const [property, name] of this.used) {
       const error = this.unclear.get(name);
       if (error !== undefined) throw error;
-      addNote(`links have the ${this.meaningOf(name)?.quantity.title} of "${name}", ${this.describeUnit(name)}`);
+      const lacking = links.filter((link) => link[property] === undefined).length;
+      const exception = lacking === 0 ? '' : `; it is missing for ${lacking} of ${links.length}`;
+      addNote(`links have the ${this.meaningOf(name)?.quantity.title} of "${name}", ${this.describeUnit(name)}${exception}`);
     }
     const unused = [...this.unused].filter((name) => !used.includes(name));
     if (unused.length > 0)
