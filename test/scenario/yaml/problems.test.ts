@@ -83,6 +83,7 @@ describe('what cannot be', () => {
   test.each([
     ['no topology', 'nodes: 3', '1: nobody is linked with anybody: say topology, as ring, or mobility'],
     ['no nodes', 'topology: ring', '1: there are no nodes: say nodes, as 20 or as [ann, bob]'],
+    ['a file as the name of a topology', 'topology: as.csv', /as topology: \{ file: as.csv \}$/],
     ['an impossible topology', 'nodes: 5\ntopology: regular:3', '1: 5 nodes with 3 links each: one of the two must be even'],
     ['a topology that is none', 'nodes: 5\ntopology: rng', /there is no topology "rng"/],
     ['a link of nobody', 'nodes: [ann, bob]\ntopology: [[ann, bob], [bbob, ann]]', '2: no node is called "bbob"; did you mean bob?'],
