@@ -1,6 +1,6 @@
 import { DEFAULT_RULE, isRuleName } from '../core/dissemination/spreading-rules.js';
 import { invalidSetting } from '../core/protocol/errors.js';
-import { checkSettingsOfRule, describeIdleSetting, type Settings } from '../core/protocol/settings.js';
+import { checkSettingsOfRule, describeForeignSettings, describeIdleSetting, type Settings } from '../core/protocol/settings.js';
 import { parseRuleReference } from './rule-reference.js';
 import { addedNodes, hasExternalNodes, type Scenario } from './scenario.js';
 
@@ -48,6 +48,12 @@ export function idleSettings(scenario: Scenario): Partial<Settings>[] {
   if (spreading !== undefined && rulesOf(scenario).some(isRuleName)) return [];
   const own = [overrides, nodes, addedNodes(scenario)].flatMap(ownSettings);
   return spreading === undefined && overrides.some((each) => each.spreading !== undefined) ? own : [settings, ...own];
+}
+
+/** Returns a sentence on each setting that belongs to a rule which the scenario has not chosen for any node. */
+export function foreignSettings(scenario: Scenario): ReadonlySet<string> {
+  const [rules, parts] = [rulesOf(scenario), [scenario, ...scenario.overrides, ...scenario.nodes, ...addedNodes(scenario)]];
+  return new Set(parts.flatMap(({ settings }) => (settings === undefined ? [] : describeForeignSettings(settings, rules))));
 }
 
 /** Throws INVALID_SETTING for a setting that would do nothing. With a rule of the user's own one of its parameters may have been meant. */

@@ -180,6 +180,16 @@ export function checkSettingsOfSimpleMode({ signatures }: Partial<Settings>): vo
   if (signatures === 1) throw invalidSetting('signatures is 1: simple mode has no rumors that could be signed');
 }
 
+/** Returns a sentence on each of these settings that belongs to none of `rules`, the spreading rules in use. */
+export function describeForeignSettings(changes: Partial<Settings>, rules: readonly string[]): string[] {
+  const used = rules.includes('tree') ? [...rules, 'mongering'] : rules; // trees monger to peers that have no place in them
+  return SETTING_NAMES.flatMap((name) => {
+    const { spreading, value }: Constant = CONSTANTS[name];
+    const isIdle = (changes[name] ?? value) !== value && spreading !== undefined && !used.includes(spreading);
+    return isIdle ? [`${name} has no effect with ${rules.join(' and ')}: it is a setting of ${spreading}`] : [];
+  });
+}
+
 /** Returns why one of these settings does nothing beside the user's own rule at `path`; undefined: all count. `advise`: how a parameter of that name is written. */
 export function describeIdleSetting(changes: Partial<Settings>, path: string, advise: (name: string) => string): string | undefined {
   for (const name of SETTING_NAMES) {

@@ -18,7 +18,7 @@ import { courseOf, courseOfAll, needsRecipe, programFor } from '../programs/exte
 import { checkEngine, checkProgram, ONE_PROTOCOL } from '../programs/program-check.js';
 import { addedNodes, latestEnd, type Scenario } from '../scenario.js';
 import type { EngineKind } from '../scenario-node.js';
-import { checkSettingsOfNodes, idleSettings, isOfCourse, spreadingOf } from '../spreading.js';
+import { checkSettingsOfNodes, foreignSettings, idleSettings, isOfCourse, spreadingOf } from '../spreading.js';
 import type { AddNote } from '../text-rows.js';
 import { type InitialState, planTimeline } from '../timeline/plan-timeline.js';
 import type { TimelineEntry } from '../timeline/timeline-entry.js';
@@ -306,7 +306,8 @@ export function hasOwnNodes({ programs, nodes }: Scenario): boolean {
  * something. `links`: of the network at the beginning; undefined: not known.
  */
 function* notePartsWithoutEffect(scenario: Scenario, links: Links | undefined, addNote: AddNote): Incremental<void> {
-  for (const note of [...lateMovement(scenario), ...lateChurn(scenario), ...earlyEnd(scenario)]) addNote(note);
+  for (const note of [...lateMovement(scenario), ...lateChurn(scenario), ...earlyEnd(scenario), ...foreignSettings(scenario)])
+    addNote(note);
   if (links === undefined || changesLinks(scenario)) return;
   const faults = [...scenario.links, ...scenario.timeline.flatMap(({ action }) => (action.do === 'fault' ? [action.fault] : []))];
   for (const [at, fault] of faults.entries()) {

@@ -46,6 +46,11 @@ assert: {coverage: {at: 1 s, atLeast: 1, to: [007]}}`);
       expect.stringMatching(/has no effect, for no link leads between ann and eve$/),
     ]);
     expect(notes('links: {loss: 20%, on: {between: [ann, bob]}}')).toEqual([]);
+    expect(['simple', 'tree', 'mongering'].map((rule) => notes(`spreading: ${rule}\nsettings: {fanOut: 3}`))).toEqual([
+      ['fanOut has no effect with simple: it is a setting of mongering'],
+      [],
+      [],
+    ]);
     const idle = (end: string) => read(`nodes: 2\ntopology: line\nspreading: ./my-rule.ts\n${end}`).notes;
     expect([idle(''), idle('end: 10 s')]).toEqual([[expect.stringContaining('a run ends with its warm-up')], []]);
     const files: Record<string, string> = {
