@@ -73,7 +73,6 @@ export class Node {
     const mustWait = !simple && this.parts.peers.count > 0;
     this.sequenceRecovery = new SequenceRecovery(
       this.parts,
-      settings,
       this.parts.rumors,
       { mustWait, nextOwnId: options.storage?.restored.nextOwnId ?? 1, isDoubtful: options.storage?.restored.isDoubtful ?? false },
       this,

@@ -33,6 +33,8 @@ export class SequenceRecovery implements Timer {
   next: Timer | undefined = undefined;
   isSettled: boolean;
   private readonly startedAt: number;
+  /** `RecoveryStart.nextOwnId`. */
+  private readonly restoredNextId: number;
   /** The highest next id of our name in a peer's Status, or in what the node's own disk shows. */
   private claimedNextId: number;
   /** The ids of this incarnation that may turn out to be taken: from the first to this one. 0: none is unconfirmed. */
@@ -49,14 +51,15 @@ export class SequenceRecovery implements Timer {
   private reissueDeadline: number | undefined = undefined;
 
   constructor(
-    private readonly context: Context,
-    private readonly settings: Settings,
+    private readonly context: Context & { readonly settings: Settings },
     private readonly rumors: Rumors,
-    private readonly start: RecoveryStart,
+    start: RecoveryStart,
     private readonly publisher: Publisher,
   ) {
+    const { settings } = context;
     this.isSettled = !start.mustWait || settings.settleTime === 0;
     this.startedAt = context.now;
+    this.restoredNextId = start.nextOwnId;
     this.claimedNextId = start.nextOwnId;
     if (this.isSettled) rumors.skipOwnIds(start.nextOwnId);
     else context.timers.arm(this, context.now + settings.settleTime * (this.isBehind || start.isDoubtful ? MAX_SETTLE_TIMES : 1));
@@ -86,7 +89,7 @@ export class SequenceRecovery implements Timer {
   /** A peer's vector came. `isNamed`: the user named the peer, so its vector is trusted. */
   onStatus(status: Status, isNamed: boolean): void {
     const { name, now } = this.context;
-    this.unconfirmedUntil ??= now + MAX_SETTLE_TIMES * this.settings.settleTime;
+    this.unconfirmedUntil ??= now + MAX_SETTLE_TIMES * this.context.settings.settleTime;
     let reportedNextId = 1;
     for (const { identifier, nextId } of status.want) if (identifier === name && nextId > reportedNextId) reportedNextId = nextId;
     if (reportedNextId > this.claimedNextId) this.claimedNextId = reportedNextId;
@@ -124,7 +127,7 @@ export class SequenceRecovery implements Timer {
 
   private settle(): void {
     this.isSettled = true;
-    this.rumors.skipOwnIds(this.start.nextOwnId);
+    this.rumors.skipOwnIds(this.restoredNextId);
     this.context.timers.disarm(this);
     this.publisher.onSettled();
   }
@@ -139,14 +142,14 @@ export class SequenceRecovery implements Timer {
 
   /** Waits longer for rumors of an earlier incarnation, up to a limit. */
   private extendWait(): void {
-    const { settleTime } = this.settings;
+    const { settleTime } = this.context.settings;
     this.context.timers.arm(this, Math.min(this.context.now + settleTime, this.startedAt + MAX_SETTLE_TIMES * settleTime));
   }
 
   /** Waits for further conflicts, up to a limit: a peer may claim rumors that it never sends. */
   private reissueSoon(): void {
     const { now, timers } = this.context;
-    const { settleTime } = this.settings;
+    const { settleTime } = this.context.settings;
     if (settleTime === 0 && !this.isBehind) return this.reissue();
     this.reissueDeadline ??= now + MAX_SETTLE_TIMES * settleTime;
     timers.arm(this, Math.min(now + settleTime, this.reissueDeadline));
