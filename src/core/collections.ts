@@ -15,10 +15,11 @@ export function lowerBound(low: number, high: number, isBelow: (index: number) =
 export const NOTHING: readonly never[] = [];
 
 /** Returns a list with one more item: a new one for an empty list, and else the same, which must be the caller's own. */
-export function withAnother<T>(list: readonly T[], item: T): readonly T[] {
+export function withAnother<T>(list: readonly T[], item: T): T[] {
   if (list.length === 0) return [item];
-  (list as T[]).push(item);
-  return list;
+  const own = list as T[];
+  own.push(item);
+  return own;
 }
 
 /** A value of a `LinkedMap`. The links are set by the map; undefined before. */

@@ -538,7 +538,7 @@ export class PeerSessions implements Timer {
   private track(session: PeerSession): void {
     if (session.isTracked) return;
     session.isTracked = true;
-    this.tracked.push(session);
+    this.tracked = withAnother(this.tracked, session);
   }
 
   private untrack(session: PeerSession): void {

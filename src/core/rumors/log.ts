@@ -1,4 +1,4 @@
-import { lowerBound } from '../collections.js';
+import { lowerBound, withAnother } from '../collections.js';
 import { BOUNDS } from '../protocol/bounds.js';
 import type { Peer } from '../protocol/context.js';
 import { PeersterError } from '../protocol/errors.js';
@@ -65,7 +65,7 @@ export class Log {
     const extraBytes = raw === undefined ? 0 : raw.length + RAW_OVERHEAD;
     this.durable?.append(entry, raw);
     if (extraBytes > 0) (this.extraBytes ??= new Map()).set(position, extraBytes);
-    this.entries.push(entry);
+    this.entries = withAnother(this.entries, entry);
     this.bytes += entry.text.length + extraBytes;
     if (entry.kind === 'private') (this.privatePositions ??= new Positions()).add(position);
     this.forgetSurplus();

@@ -1,4 +1,4 @@
-import { lowerBound } from '../collections.js';
+import { lowerBound, withAnother } from '../collections.js';
 import { BOUNDS } from '../protocol/bounds.js';
 import type { Peer } from '../protocol/context.js';
 import { type Dialect, type Rumor, rumor, type Want, want } from '../protocol/packet.js';
@@ -216,9 +216,7 @@ export class Origin {
   }
 
   private insertText(at: number, text: Rumor): void {
-    if (this.texts.length === 0)
-      this.texts = [text]; // most origins have one, and `push` would make room for 17
-    else if (at === this.texts.length) this.texts.push(text);
+    if (at === this.texts.length) this.texts = withAnother(this.texts, text);
     else this.texts.splice(at, 0, text);
   }
 

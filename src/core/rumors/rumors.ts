@@ -1,4 +1,4 @@
-import { NOTHING } from '../collections.js';
+import { NOTHING, withAnother } from '../collections.js';
 import { areEqual } from '../hashing/hash.js';
 import { BOUNDS } from '../protocol/bounds.js';
 import type { Context, Peer } from '../protocol/context.js';
@@ -20,7 +20,7 @@ import { Origin } from './origin.js';
  */
 export class Rumors {
   /** In order of first appearance; not to be changed by others. */
-  readonly origins: Origin[] = [];
+  origins: readonly Origin[] = NOTHING;
   /** Undefined while there are few: most of a million nodes know one. */
   private byName: Map<string, Origin> | undefined = undefined;
   /** The origin that was last looked for: within a turn most questions are about the same. */
@@ -171,7 +171,7 @@ export class Rumors {
     if (!isNamed) this.countByLearntPeers++;
     if (from !== undefined) this.countByIntroducer?.set(from, (this.countByIntroducer.get(from) ?? 0) + 1);
     const origin = new Origin(name, from, this.origins.length);
-    this.origins.push(origin);
+    this.origins = withAnother(this.origins, origin);
     if (this.byName !== undefined) this.byName.set(name, origin);
     else if (this.origins.length > FEW_ORIGINS) this.byName = new Map(this.origins.map((each) => [each.name, each]));
     return origin;
