@@ -6,7 +6,7 @@ import { openNetwork, withProgramPool } from '../../src/experiment/open-network.
 import { runAll } from '../../src/experiment/run-all.js';
 import { type ShrinkResult, shrink } from '../../src/experiment/shrink/shrink.js';
 import { type Story, type StoryStep, tellStory } from '../../src/experiment/shrink/story.js';
-import type { ProgramEvent, ProgramProcess } from '../../src/network/lines/program-node.js';
+import type { ProgramEvent } from '../../src/network/lines/program-node.js';
 import type { ProgramPool } from '../../src/network/lines/program-pool.js';
 import type { ScenarioRun } from '../../src/report/results.js';
 import { DEFAULT_PROGRAM_LIMITS } from '../../src/scenario/programs/external-program.js';
@@ -15,6 +15,7 @@ import { parseNetworkFile } from '../../src/scenario/yaml/network-file.js';
 import { formatNetworkFile } from '../../src/scenario/yaml/write/network-file.js';
 import { ROOT } from '../architecture/sources.js';
 import { GO_MUTANTS } from '../foreign/mutants.js';
+import { fakePrograms } from '../support/fake-programs.js';
 import { isMissing } from './tools.js';
 
 const NODE = `node ${ROOT}test/foreign/lines-node/node.mjs`;
@@ -177,9 +178,7 @@ describe('programs that answer by lines of JSON', () => {
       asked.push(event.event === 'start' ? event.name : '');
       throw new PeersterError('PROGRAM_FAILED', 'it did not end its turn');
     };
-    const start = (): ProgramProcess => ({ begin: () => true, answer, end: () => {} });
-    const programStarter = { start, prepare: async () => {}, folderOf: () => '.' } as unknown as ProgramPool;
-    const opening = openNetwork(parseNetworkFile(withPrograms(FAIR, 'cat'), 'file'), { programStarter });
+    const opening = openNetwork(parseNetworkFile(withPrograms(FAIR, 'cat'), 'file'), { programStarter: fakePrograms(answer) });
     await expect(opening).rejects.toThrow('it did not end its turn');
     expect(asked).toEqual(['n1']);
   });

@@ -3,16 +3,14 @@ import { PeersterError } from '../../../src/core/protocol/errors.js';
 import { rumor, status } from '../../../src/core/protocol/packet.js';
 import { type Story, tellStory } from '../../../src/experiment/shrink/story.js';
 import type { ProgramAnswer, ProgramEvent, ProgramProcess } from '../../../src/network/lines/program-node.js';
-import type { ProgramPool } from '../../../src/network/lines/program-pool.js';
 import type { Scenario } from '../../../src/scenario/scenario.js';
 import { decode, encode } from '../../../src/wire/codec.js';
 import { read } from '../../scenario/yaml/files.js';
+import { fakePrograms, poolOf } from '../../support/fake-programs.js';
 
 /** All programs answer in the same way. */
 function tell(scenario: Scenario, answer: ProgramProcess['answer']): Promise<Story | undefined> {
-  const start = (): ProgramProcess => ({ begin: () => true, answer, end: () => {} });
-  const programStarter = { start, prepare: async () => {}, folderOf: () => '.' } as unknown as ProgramPool;
-  return tellStory(scenario, { seed: 1, invariants: false, programStarter });
+  return tellStory(scenario, { seed: 1, invariants: false, programStarter: fakePrograms(answer) });
 }
 
 const stepsOf = (story: Story | undefined) => story?.steps.map(({ kind, from, to = '', text }) => `${kind} ${from} ${to}: ${text}`);
@@ -38,8 +36,7 @@ timeline:
   - { at: 600 ms, say: { from: n1, text: a } }
 end: 1 s
 `);
-  const programStarter = { start, prepare: async () => {}, folderOf: () => '.' } as unknown as ProgramPool;
-  await tellStory(scenario, { seed: 1, invariants: false, programStarter });
+  await tellStory(scenario, { seed: 1, invariants: false, programStarter: poolOf(start) });
   expect(times.length).toBeGreaterThan(3); // the three instances of the run, and those that are played again
   expect(times).toEqual(times.map((ofProcess) => ofProcess.toSorted((a, b) => a - b)));
 });

@@ -1,0 +1,12 @@
+import type { ProgramProcess } from '../../src/network/lines/program-node.js';
+import type { ProgramPool } from '../../src/network/lines/program-pool.js';
+
+/** Starts no process: a function answers in the place of each program by lines. */
+export function fakePrograms(answer: ProgramProcess['answer'], end = (): void => {}): ProgramPool {
+  return poolOf(() => ({ begin: () => true, answer, end }));
+}
+
+/** The same where each instance is another one. */
+export function poolOf(start: () => ProgramProcess): ProgramPool {
+  return { start, prepare: async () => {}, folderOf: () => '.' } as unknown as ProgramPool;
+}
