@@ -6,16 +6,13 @@ import { basename, join } from 'node:path';
 import { createChannel, createClient } from 'nice-grpc';
 import { afterAll, beforeAll, describe, expect, onTestFinished, test, vi } from 'vitest';
 import type { Network } from '../../src/experiment/network.js';
-import { openNetwork } from '../../src/experiment/open-network.js';
 import { runAll } from '../../src/experiment/run-all.js';
 import { MessageKind } from '../../src/gen/peerster/v1/node.js';
 import { NetworkEngine, NetworkServiceDefinition, NewNode, NodeMemory } from '../../src/gen/peerster/v1alpha/network.js';
 import type { EngineOptions } from '../../src/network/engine/options.js';
 import { FreePorts } from '../../src/network/processes/external/external-programs.js';
 import { ProcessNetwork } from '../../src/network/processes/process-network.js';
-import type { CheckedReport } from '../../src/report/results.js';
 import { DEFAULT_PROGRAM_LIMITS, type ExternalProgram } from '../../src/scenario/programs/external-program.js';
-import type { Scenario } from '../../src/scenario/scenario.js';
 import { parseNetworkFile } from '../../src/scenario/yaml/network-file.js';
 import { networkRequest, openTestServer, startTestServer, type TestServer } from '../experiment/service/test-server.js';
 import { lateLinkStatement } from '../network/engine/socket-statements.js';
@@ -25,6 +22,7 @@ import { PEERSTER_AS_EXTERNAL, shellProgram } from '../support/external-program.
 import { descendantsOf, HAS_PROC, running } from '../support/process-tree.js';
 import { refusal } from '../support/refusal.js';
 import { runCommand } from '../support/run-command.js';
+import { playOnce } from '../support/scenarios.js';
 import { TestProcesses } from './test-processes.js';
 import { buildGoNode, isMissing } from './tools.js';
 
@@ -33,15 +31,6 @@ const seconds = (count: number) => ({ seconds: BigInt(count), nanos: 0 });
 
 const open = (program: ExternalProgram) => (options: EngineOptions) =>
   ProcessNetwork.open({ ...options, programs: [{ nodes: ['*'], program }] });
-
-async function playOnce(scenario: Scenario): Promise<CheckedReport> {
-  const played = await openNetwork(scenario);
-  try {
-    return await played.run();
-  } finally {
-    await played.close();
-  }
-}
 
 /** The Go node of the tests, or ours where there is no Go: a process of Node takes thirty times as long to start, and a client is one for each message. */
 const EXTERNAL: ExternalProgram = isMissing('go', 'version') ? PEERSTER_AS_EXTERNAL : goExternal(buildGoNode());

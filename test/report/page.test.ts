@@ -1,5 +1,4 @@
 import { expect, test } from 'vitest';
-import { openNetwork } from '../../src/experiment/open-network.js';
 import { runAll } from '../../src/experiment/run-all.js';
 import { mean } from '../../src/network/metrics/statistics.js';
 import { type ChartData, collectChartData } from '../../src/report/chart-data.js';
@@ -12,6 +11,7 @@ import type { RecordedNetwork, ScenarioRun } from '../../src/report/results.js';
 import { curveOf, numberOf, summarise } from '../../src/report/results.js';
 import { EMPTY_SCENARIO, type Scenario } from '../../src/scenario/scenario.js';
 import type { Workload } from '../../src/scenario/workload.js';
+import { openScenario } from '../support/scenarios.js';
 
 /** So many messages of n1, one after another. */
 function messagesOf(messages: number, text?: string): Workload {
@@ -127,10 +127,9 @@ test('the page has a curve and an infection tree of each rule, and needs no othe
 test('a node that lacks something is marked on the map, and a row of CSV has the way and the times of a delivery', async () => {
   const { chartData } = await play({ ...SCENARIO, ...SILENT });
   expect(chartData?.map?.nodes.map(({ reached }) => reached)).toEqual([0, ...new Array<undefined>(11).fill(undefined)]);
-  const network = await openNetwork(SCENARIO, { seed: 7 });
+  const network = await openScenario(SCENARIO, { seed: 7 });
   await network.run();
   const rows = [...csvRowsOf(network, { seed: 7 } as ScenarioRun, true)];
-  await network.close();
   expect(rows).toHaveLength(1 + 12);
   expect(rows[0]).toMatch(/^# peerster .*\nseed,engine,spreading,origin,id,node,from,published_ms,accepted_ms,age_ms,hops\n$/);
   expect(rows.slice(1, 4)).toEqual([
@@ -145,10 +144,9 @@ test('rows of CSV have the ages of which the report has the mean, also of a node
     { at: 1_000, action: { do: 'crash', nodes: ['n2', 'n3'] } },
     { at: 2_000, action: { do: 'restart', nodes: ['n2'], memory: 'lost' } },
   ];
-  const network = await openNetwork({ ...SCENARIO, timeline, end: { kind: 'at', ms: 4_000 } }, { seed: 7 });
+  const network = await openScenario({ ...SCENARIO, timeline, end: { kind: 'at', ms: 4_000 } }, { seed: 7 });
   const { report } = await network.run();
   const rows = [...csvRowsOf(network, { seed: 7 } as ScenarioRun, false)].map((row) => row.split(','));
-  await network.close();
   const ages = rows.flatMap(([, , , , , , from, , , age]) => (from === '' || age === '' ? [] : [Number(age)]));
   expect([rows.length, ages.length]).toEqual([12, 10]);
   expect(mean(ages)).toBeCloseTo(report.meanDelay as number);

@@ -1,10 +1,10 @@
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, test, vi } from 'vitest';
-import { openNetwork } from '../../src/experiment/open-network.js';
 import { ClockLog, isDescribed } from '../../src/network/engine/capture/clock-log.js';
 import { Digest } from '../../src/network/engine/digest.js';
 import { parseNetworkFile } from '../../src/scenario/yaml/network-file.js';
+import { playOnce } from '../support/scenarios.js';
 import { makeTestFolder } from '../support/test-folder.js';
 
 const { path: folder } = makeTestFolder();
@@ -95,9 +95,7 @@ describe('the log with vector clocks', () => {
     const digest = new Digest();
     vi.spyOn(digest, 'packet').mockImplementation((at, from, to, delay) => causality.transit(at, from, to, delay));
     const observers = [log.observerOf('rough'), () => causality];
-    const network = await openNetwork(parseNetworkFile(ROUGH, 'rough'), { observers, audit: { invariants: false, digest } });
-    await network.run();
-    await network.close();
+    await playOnce(parseNetworkFile(ROUGH, 'rough'), { observers, audit: { invariants: false, digest } });
     log.close();
     const { rough = [] } = readLog(readFileSync(path, 'utf8'));
     expect(rough.length).toBeGreaterThan(200);
@@ -114,11 +112,7 @@ describe('the log with vector clocks', () => {
   test('has several runs, of which each begins to count at 1, as ShiViz asks for', async () => {
     const path = join(folder, 'two.log');
     const log = new ClockLog(path);
-    for (const seed of [1, 2]) {
-      const network = await openNetwork(parseNetworkFile(ROUGH, 'rough'), { seed, observers: [log.observerOf(`seed ${seed}`)] });
-      await network.run();
-      await network.close();
-    }
+    for (const seed of [1, 2]) await playOnce(parseNetworkFile(ROUGH, 'rough'), { seed, observers: [log.observerOf(`seed ${seed}`)] });
     log.close();
     const text = readFileSync(path, 'utf8');
     const runs = readLog(text);

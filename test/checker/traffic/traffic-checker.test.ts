@@ -2,11 +2,11 @@ import { describe, expect, test } from 'vitest';
 import { LastLines, TrafficChecker } from '../../../src/checker/traffic/traffic-checker.js';
 import { type Packet, privateMessage, rumor, status, want } from '../../../src/core/protocol/packet.js';
 import { settings } from '../../../src/core/protocol/settings.js';
-import { openNetwork } from '../../../src/experiment/open-network.js';
 import type { Engine } from '../../../src/network/engine/engine.js';
 import type { UdpNode } from '../../../src/node/udp/udp-node.js';
 import { parseNetworkFile } from '../../../src/scenario/yaml/network-file.js';
 import { encode } from '../../../src/wire/codec.js';
+import { openScenario } from '../../support/scenarios.js';
 
 const NODE = 0;
 const NEIGHBOUR = 1;
@@ -142,20 +142,16 @@ test('a node of this process that is accused comes with the lines that it would 
     'nodes: 2\ntopology: line\nengine: local\nspreading: mongering\nsettings: { antiEntropy: 50 ms, ackTimeout: 1 s }\n',
     'file',
   );
-  const network = await openNetwork(scenario);
+  const network = await openScenario(scenario);
   const broken = async () => (await network.evaluate()).result.violations;
-  try {
-    await network.engine.publish(1, 'my last words');
-    (network.engine.control(1) as UdpNode).pause(); // nobody else knows, so it owes its Statuses
-    const requirements = async () => (await broken()).map(({ requirement }) => requirement);
-    await expect.poll(requirements).toContain('A1');
-    const [accused] = (await broken()).filter(({ requirement, node }) => requirement === 'A1' && node === 'n2');
-    const lines = accused?.printed.map(({ text }) => text) ?? [];
-    expect(lines).toContain('CLIENT MESSAGE my last words');
-    expect(lines).toContainEqual(expect.stringMatching(/^PEERS 127\.0\.0\.1:\d+$/));
-  } finally {
-    await network.close();
-  }
+  await network.engine.publish(1, 'my last words');
+  (network.engine.control(1) as UdpNode).pause(); // nobody else knows, so it owes its Statuses
+  const requirements = async () => (await broken()).map(({ requirement }) => requirement);
+  await expect.poll(requirements).toContain('A1');
+  const [accused] = (await broken()).filter(({ requirement, node }) => requirement === 'A1' && node === 'n2');
+  const lines = accused?.printed.map(({ text }) => text) ?? [];
+  expect(lines).toContain('CLIENT MESSAGE my last words');
+  expect(lines).toContainEqual(expect.stringMatching(/^PEERS 127\.0\.0\.1:\d+$/));
 });
 
 test('a few lines around the moment are told, and what they hold cannot drive a terminal', async () => {

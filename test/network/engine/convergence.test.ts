@@ -1,9 +1,9 @@
-import { expect, onTestFinished, test } from 'vitest';
+import { expect, test } from 'vitest';
 import type { Network } from '../../../src/experiment/network.js';
-import { openNetwork } from '../../../src/experiment/open-network.js';
 import { ConvergenceTarget, makeConvergenceCheck } from '../../../src/network/engine/convergence.js';
 import type { Engine } from '../../../src/network/engine/engine.js';
 import { EMPTY_SCENARIO } from '../../../src/scenario/scenario.js';
+import { openScenario } from '../../support/scenarios.js';
 
 const NODES = 8;
 
@@ -12,9 +12,7 @@ async function line(): Promise<Network> {
   const nodes = Array.from({ length: NODES }, (_, at) => ({ name: `n${at}` }));
   const links = [{ on: { links: 'all' }, fault: { kind: 'delay', distribution: 'constant', ms: 200 } }] as const;
   const scenario = { ...EMPTY_SCENARIO, nodes, topology: 'line', links, settings: { routeRumors: 100, antiEntropy: 500 } };
-  const network = await openNetwork(scenario, { seed: 1 });
-  onTestFinished(() => network.close());
-  return network;
+  return openScenario(scenario, { seed: 1 });
 }
 
 function haveTheSameVector(engine: Engine): boolean {

@@ -1,9 +1,9 @@
 import { expect, test } from 'vitest';
 import { findMissing, type MissingRumor, ObstacleFinder } from '../../../src/checker/missing-rumors.js';
-import { openNetwork } from '../../../src/experiment/open-network.js';
 import type { RunObserverFactory } from '../../../src/network/engine/network-observer.js';
 import { decode } from '../../../src/wire/codec.js';
 import { read } from '../../scenario/yaml/files.js';
+import { openScenario } from '../../support/scenarios.js';
 import { makeTestFolder } from '../../support/test-folder.js';
 
 const { write } = makeTestFolder();
@@ -47,18 +47,14 @@ workload: { from: n1, every: 10 ms, messages: ${TEXTS} }
 end: 15 s
 `);
   const { ids, observer } = makeArrivals();
-  const network = await openNetwork({ ...scenario, spreading: rule }, { seed: 1, observers: [observer] });
-  try {
-    const { report } = await network.run();
-    const given = report.measures['given']?.values.reduce((sum, each) => sum + each, 0);
-    const logs = network.engine.names.map((_, node) => network.engine.nextId(node, 'n1') - 1);
-    const { missing } = findMissing(network, Number.POSITIVE_INFINITY);
-    const finder = new ObstacleFinder(network, () => []);
-    const obstacles = missing.map((each) => finder.find(each));
-    return { report, given, logs, others: ids.slice(1), missing, obstacles };
-  } finally {
-    await network.close();
-  }
+  const network = await openScenario({ ...scenario, spreading: rule }, { seed: 1, observers: [observer] });
+  const { report } = await network.run();
+  const given = report.measures['given']?.values.reduce((sum, each) => sum + each, 0);
+  const logs = network.engine.names.map((_, node) => network.engine.nextId(node, 'n1') - 1);
+  const { missing } = findMissing(network, Number.POSITIVE_INFINITY);
+  const finder = new ObstacleFinder(network, () => []);
+  const obstacles = missing.map((each) => finder.find(each));
+  return { report, given, logs, others: ids.slice(1), missing, obstacles };
 }
 
 /** How many ids from 1 on there are without a gap. */

@@ -1,7 +1,6 @@
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, test } from 'vitest';
-import { openNetwork } from '../../../src/experiment/open-network.js';
 import { chooseParameters, loadRule } from '../../../src/network/plugins/load-rule.js';
 import type { CheckedReport } from '../../../src/report/results.js';
 import { formatRuleReference, parseRuleReference } from '../../../src/scenario/rule-reference.js';
@@ -9,6 +8,7 @@ import type { Scenario } from '../../../src/scenario/scenario.js';
 import { ROOT } from '../../architecture/sources.js';
 import { read } from '../../scenario/yaml/files.js';
 import { refusal } from '../../support/refusal.js';
+import { playOnce } from '../../support/scenarios.js';
 import { makeTestFolder } from '../../support/test-folder.js';
 
 const { path: folder, write } = makeTestFolder();
@@ -49,12 +49,7 @@ links: {delay: 20 ms}
 workload: {from: n1, once: 0}
 within: 5 s
 `);
-  const network = await openNetwork({ ...scenario, spreading, ...changes }, { seed: 1 });
-  try {
-    return await network.run();
-  } finally {
-    await network.close();
-  }
+  return playOnce({ ...scenario, spreading, ...changes }, { seed: 1 });
 }
 
 describe("a rule of the user's own", () => {

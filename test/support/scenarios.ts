@@ -1,0 +1,21 @@
+import { onTestFinished } from 'vitest';
+import type { Network } from '../../src/experiment/network.js';
+import { openNetwork } from '../../src/experiment/open-network.js';
+import type { CheckedReport } from '../../src/report/results.js';
+
+/** Plays a scenario to its end, and closes its network. */
+export async function playOnce(...request: Parameters<typeof openNetwork>): Promise<CheckedReport> {
+  const network = await openNetwork(...request);
+  try {
+    return await network.run();
+  } finally {
+    await network.close();
+  }
+}
+
+/** Opens the network of a scenario, which ends with its test. */
+export async function openScenario(...request: Parameters<typeof openNetwork>): Promise<Network> {
+  const network = await openNetwork(...request);
+  onTestFinished(() => network.close());
+  return network;
+}
