@@ -3,21 +3,14 @@ import { PeersterError } from '../../src/core/protocol/errors.js';
 import { Random } from '../../src/core/protocol/random.js';
 import { openNetwork } from '../../src/experiment/open-network.js';
 import { NodeDraw } from '../../src/experiment/timeline-player.js';
-import type { ProgramAnswer, ProgramEvent, ProgramProcess } from '../../src/network/lines/program-node.js';
-import type { ProgramPool } from '../../src/network/lines/program-pool.js';
-import type { CheckedReport } from '../../src/report/results.js';
+import type { ProgramAnswer, ProgramEvent } from '../../src/network/lines/program-node.js';
 import type { EngineKind } from '../../src/scenario/scenario-node.js';
 import { read } from '../scenario/yaml/files.js';
+import { fakePrograms } from '../support/fake-programs.js';
 import { refusal } from '../support/refusal.js';
+import { openScenario, playOnce } from '../support/scenarios.js';
 
-async function run(text: string, engine: EngineKind = 'emulated', seed = 1): Promise<CheckedReport> {
-  const network = await openNetwork(read(text), { engine, seed });
-  try {
-    return await network.run();
-  } finally {
-    await network.close();
-  }
-}
+const run = (text: string, engine: EngineKind = 'emulated') => playOnce(read(text), { engine, seed: 1 });
 
 const RING = `
 nodes: 6
@@ -85,8 +78,6 @@ timeline:
       if (++texts === 2) throw new PeersterError('PROGRAM_FAILED', 'n1 has ended: killed');
       return { actions: [{ kind: 'print', text: `HAVE ${event.text}` }], lines: [] };
     };
-    const start = (): ProgramProcess => ({ begin: () => true, answer, end: () => {} });
-    const programStarter = { start, prepare: async () => {}, folderOf: () => '.' } as unknown as ProgramPool;
     const scenario = read(`
 nodes: 3
 topology: line
@@ -94,10 +85,9 @@ programs: { node: cat, interface: lines, holds: ^HAVE (.*) }
 workload: { from: n1, every: 100 ms, messages: 4 }
 timeline: { at: 0, crash: n3 }
 end: 3 s`);
-    const network = await openNetwork(scenario, { engine: 'emulated', seed: 1, programStarter });
+    const network = await openScenario(scenario, { engine: 'emulated', seed: 1, programStarter: fakePrograms(answer) });
     await network.run();
     expect(network.arrivedShare).toBe(1 / (4 * 2)); // the first of four texts, at its sender alone
-    await network.close();
   });
 
   test('goes on though a node crashes before it could publish its message', async () => {
@@ -119,34 +109,28 @@ assert: [noneLost]`);
   });
 
   test.each([1, 2, 3, 4])('goes on without the nodes that a failing disk stops, whatever is planned for them: seed %s', async (seed) => {
-    const { report, result } = await run(
-      `
+    const scenario = read(`
 nodes: 4
 topology: complete
 data: {syncErrors: 20%}
 warmUp: 1 s
 workload: {every: 100 ms, messages: 20}
 timeline: [{at: 1 s, crash: [n1, n2]}, {at: 1 s, say: {from: n3, text: here}}, {at: 2 s, restart: [n1, n2]}]
-assert: [inOrder]`,
-      'emulated',
-      seed,
-    );
+assert: [inOrder]`);
+    const { report, result } = await playOnce(scenario, { seed });
     expect(result).toMatchObject({ outcome: 'PASS', reasons: [] });
     expect(report.actions.at(-1)).toMatchObject({ at: 2_000 });
   });
 
   test.each([2, 3])('goes on where the disk fails under a text that was just published: seed %s', async (seed) => {
-    const { result } = await run(
-      `
+    const scenario = read(`
 nodes: 4
 topology: complete
 data: {syncErrors: 20%}
 warmUp: 1 s
 timeline: [{at: 1 s, say: {from: n3, text: here}}]
-assert: [inOrder]`,
-      'emulated',
-      seed,
-    );
+assert: [inOrder]`);
+    const { result } = await playOnce(scenario, { seed });
     expect(result.failures).toEqual([]);
   });
 
@@ -186,9 +170,7 @@ const scenarioOf = (topology: string, spreading = 'simple') =>
 test.each(['line', 'star', 'ring', 'tree', '[[a, b], [b, c], [c, a], [d, e]]'])(
   'texts of simple mode come to rest in a network: %s',
   async (topology) => {
-    const network = await openNetwork(scenarioOf(topology));
-    const { report } = await network.run();
-    await network.close();
+    const { report } = await playOnce(scenarioOf(topology));
     expect(report.traffic.find(({ kind }) => kind === 'simple')?.packets).toBeGreaterThan(0);
   },
 );

@@ -1,15 +1,15 @@
 import { describe, expect, test } from 'vitest';
 import { PeersterError } from '../../../src/core/protocol/errors.js';
-import { openNetwork } from '../../../src/experiment/open-network.js';
 import { type Failure, playScenario } from '../../../src/experiment/shrink/play.js';
 import { bridgeLinks, ShrinkSearch, shrinkList, withoutNodes, withPlayableTimeline } from '../../../src/experiment/shrink/search.js';
 import { findLostMoment, makeExplicit, type ShrinkResult, shrink, sizeOf } from '../../../src/experiment/shrink/shrink.js';
 import { Digest } from '../../../src/network/engine/digest.js';
-import type { ProgramAnswer, ProgramEvent, ProgramProcess } from '../../../src/network/lines/program-node.js';
-import type { ProgramPool } from '../../../src/network/lines/program-pool.js';
+import type { ProgramAnswer, ProgramEvent } from '../../../src/network/lines/program-node.js';
 import type { Scenario } from '../../../src/scenario/scenario.js';
 import { formatNetworkFile } from '../../../src/scenario/yaml/write/network-file.js';
 import { read } from '../../scenario/yaml/files.js';
+import { fakePrograms } from '../../support/fake-programs.js';
+import { playOnce } from '../../support/scenarios.js';
 import { sampleOf } from '../../support/thorough.js';
 
 const NETWORK = `
@@ -20,14 +20,20 @@ links: { delay: 10-40 ms }
 workload: { every: 200 ms, messages: 15 }
 `;
 
-async function shrinkAll(text: string, signal = new AbortController().signal): Promise<ShrinkResult | undefined> {
-  const options = { seed: 3, invariants: false, within: 60_000, signal, onPlayed: () => {} };
-  return shrink(read(`${NETWORK}${text}`), options);
-}
+const SEED = 3;
+const OPTIONS = { seed: SEED, invariants: false, within: 60_000, signal: new AbortController().signal, onPlayed: () => {} };
+
+const shrinkAll = (text: string): Promise<ShrinkResult | undefined> => shrink(read(`${NETWORK}${text}`), OPTIONS);
 
 async function smallestOf(text: string): Promise<Scenario> {
   return ((await shrinkAll(text)) as ShrinkResult).smallest.scenario;
 }
+
+/** A program that says that it has the texts of its user, and sends them to nobody. */
+const keepsTexts = (event: ProgramEvent): ProgramAnswer => ({
+  actions: event.event === 'send' ? [{ kind: 'print', text: `HAVE ${event.text}` }] : [],
+  lines: [],
+});
 
 describe('the smallest case that fails', () => {
   test('of a cut that lasts too long is two nodes, the cut and a message', async () => {
@@ -79,8 +85,7 @@ assert: noneLost`);
     const scenario = read(
       'nodes: [ann, bob]\ntopology: [[ann, bob]]\nworkload: {from: ann, once: 500 ms}\nend: 2 s\nassert: {delivered: {within: 1 s}}',
     );
-    const options = { seed: 3, invariants: false, within: 60_000, signal: new AbortController().signal, onPlayed: () => {} };
-    const result = await shrink({ ...scenario, topology: [] }, options);
+    const result = await shrink({ ...scenario, topology: [] }, OPTIONS);
     expect(result?.moment?.reason).toMatch(/^ann published a message/);
   });
 
@@ -95,8 +100,7 @@ timeline:
   - { at: 2 s, restart: n1, memory: lost }
 end: 5 s
 assert: noneLost`);
-    const options = { seed: 3, invariants: false, within: 60_000, signal: new AbortController().signal, onPlayed: () => {} };
-    const { smallest } = (await shrink(scenario, options)) as ShrinkResult;
+    const { smallest } = (await shrink(scenario, OPTIONS)) as ShrinkResult;
     expect(smallest.failure.openTime).toBeGreaterThan(0);
     expect(smallest.scenario.topology).not.toEqual([]);
   });
@@ -117,12 +121,6 @@ assert: noneLost`);
   });
 
   test('of programs is none in which nodes of this one would fail, too', async () => {
-    const answer = (event: ProgramEvent): ProgramAnswer => ({
-      actions: event.event === 'send' ? [{ kind: 'print', text: `HAVE ${event.text}` }] : [],
-      lines: [],
-    });
-    const start = (): ProgramProcess => ({ begin: () => true, answer, end: () => {} });
-    const programStarter = { start, prepare: async () => {}, folderOf: () => '.' } as unknown as ProgramPool;
     const scenario = read(`
 nodes: 2
 topology: line
@@ -130,7 +128,7 @@ programs: { node: cat, interface: lines, holds: ^HAVE (.*) }
 workload: { from: n1, once: 0 }
 end: 3 s
 assert: noneLost`);
-    const options = { seed: 3, invariants: false, signal: new AbortController().signal, onPlayed: () => {}, programStarter };
+    const options = { ...OPTIONS, programStarter: fakePrograms(keepsTexts) };
     const search = new ShrinkSearch({ scenario, failure: (await playScenario(scenario, options)) as Failure }, options);
     const withLoss = (probability: number): Scenario => ({
       ...scenario,
@@ -144,23 +142,16 @@ assert: noneLost`);
       if (event === 'send') throw new PeersterError('PROGRAM_FAILED', 'n1 has ended: killed');
       return { actions: [], lines: [] };
     };
-    const start = (): ProgramProcess => ({ begin: () => true, answer, end: () => {} });
-    const programStarter = { start, prepare: async () => {}, folderOf: () => '.' } as unknown as ProgramPool;
     const scenario = read(
       'nodes: 2\ntopology: line\nprograms: { node: cat, interface: lines }\nworkload: { from: n1, once: 0 }\nend: 3 s\nassert: noneLost',
     );
-    expect((await makeExplicit(scenario, { seed: 3, invariants: false, programStarter })).workload).toHaveLength(1);
+    expect((await makeExplicit(scenario, { ...OPTIONS, programStarter: fakePrograms(answer) })).workload).toHaveLength(1);
   });
 
   test('of programs is none that was not compared with nodes of this one, because the search was ended', async () => {
     const stop = new AbortController();
     let isSearching = false;
-    const answer = (event: ProgramEvent): ProgramAnswer => ({
-      actions: event.event === 'send' ? [{ kind: 'print', text: `HAVE ${event.text}` }] : [],
-      lines: [],
-    });
-    const start = (): ProgramProcess => ({ begin: () => true, answer, end: () => isSearching && stop.abort() });
-    const programStarter = { start, prepare: async () => {}, folderOf: () => '.' } as unknown as ProgramPool;
+    const programStarter = fakePrograms(keepsTexts, () => isSearching && stop.abort());
     const scenario = read(`
 nodes: 3
 topology: line
@@ -168,7 +159,7 @@ programs: { node: cat, interface: lines, holds: ^HAVE (.*) }
 workload: { from: n1, once: 0 }
 end: 3 s
 assert: noneLost`);
-    const options = { seed: 3, invariants: false, signal: stop.signal, onPlayed: () => {}, programStarter };
+    const options = { ...OPTIONS, signal: stop.signal, programStarter };
     const search = new ShrinkSearch({ scenario, failure: (await playScenario(scenario, options)) as Failure }, options);
     isSearching = true;
     expect([await search.accepts({ ...scenario, end: { kind: 'at', ms: 2_900 } }), search.best]).toEqual([false, scenario]);
@@ -180,7 +171,7 @@ assert: noneLost`);
 
   test('is the best so far where the search is ended', async () => {
     const stop = new AbortController();
-    const options = { seed: 3, invariants: false, within: 60_000, signal: stop.signal, onPlayed: () => stop.abort() };
+    const options = { ...OPTIONS, signal: stop.signal, onPlayed: () => stop.abort() };
     const scenario = read(`${NETWORK}timeline: [{at: 1 s, partition: [n4, "*"], for: 4 s}]\nassert: {delivered: {within: 1 s}}`);
     const result = (await shrink(scenario, options)) as ShrinkResult;
     expect([result.isDone, result.played]).toEqual([false, 1]);
@@ -191,7 +182,7 @@ assert: noneLost`);
     const shrinkUntil = async (last: number): Promise<ShrinkResult> => {
       const stop = new AbortController();
       const onPlayed = ({ played }: { readonly played: number }): void => void (played === last && setImmediate(() => stop.abort()));
-      return (await shrink(scenario, { seed: 3, invariants: false, within: 60_000, signal: stop.signal, onPlayed })) as ShrinkResult;
+      return (await shrink(scenario, { ...OPTIONS, signal: stop.signal, onPlayed })) as ShrinkResult;
     };
     const whole = await shrinkUntil(Number.POSITIVE_INFINITY);
     const ended = await shrinkUntil(whole.played);
@@ -200,16 +191,9 @@ assert: noneLost`);
   });
 });
 
-const SEED = 3;
-
 async function fails(scenario: Scenario): Promise<boolean> {
-  const network = await openNetwork(scenario, { seed: SEED });
-  try {
-    const { assertionResults } = await network.run();
-    return assertionResults.some(({ isKept }) => !isKept);
-  } finally {
-    await network.close();
-  }
+  const { assertionResults } = await playOnce(scenario, { seed: SEED });
+  return assertionResults.some(({ isKept }) => !isKept);
 }
 
 const momentOf = (text: string) => findLostMoment(read(text), { seed: SEED, invariants: false }, fails);
@@ -284,9 +268,7 @@ workload: [{ from: n1, once: 2 s }, { from: n1, once: 2 s }, { from: n2, once: 4
 
 async function digestOf(scenario: Scenario, seed: number): Promise<string> {
   const digest = new Digest();
-  const network = await openNetwork(scenario, { seed, audit: { invariants: false, digest } });
-  await network.run();
-  await network.close();
+  await playOnce(scenario, { seed, audit: { invariants: false, digest } });
   return digest.hex();
 }
 
