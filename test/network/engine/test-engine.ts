@@ -8,7 +8,7 @@ import { type LinkBehaviour, PASS } from '../../../src/scenario/links/link-rule.
 import { makeLinks } from '../../../src/scenario/topology/registry.js';
 
 /** Makes the engine that the statements are about. */
-export type OpenEngine = (options: EngineOptions) => Engine | Promise<Engine>;
+export type OpenEngine<Opened extends Engine = Engine> = (options: EngineOptions) => Opened | Promise<Opened>;
 
 /** Datagrams pass untouched. */
 export const IDEAL_LINKS: LinkBehaviour = {
@@ -26,7 +26,10 @@ interface TestEngineOptions extends Partial<Omit<EngineOptions, 'links' | 'nodes
 }
 
 /** n0, n1, … in a ring, closed at the end of the test. */
-export async function openTestEngine(open: OpenEngine, { nodes = 4, topology = 'ring', ...rest }: TestEngineOptions = {}): Promise<Engine> {
+export async function openTestEngine<Opened extends Engine>(
+  open: OpenEngine<Opened>,
+  { nodes = 4, topology = 'ring', ...rest }: TestEngineOptions = {},
+): Promise<Opened> {
   const nodeSpecs = Array.from({ length: nodes }, (_, at) => ({ name: `n${at}` }));
   const links = makeLinks(topology, nodes, new Random(1));
   const engine = await open({ seed: 1, settings: settings({}), behaviour: IDEAL_LINKS, ...rest, nodes: nodeSpecs, links });

@@ -1,32 +1,18 @@
 import { Status } from 'nice-grpc';
-import { expect, onTestFinished, test } from 'vitest';
-import { Random } from '../../../src/core/protocol/random.js';
-import { settings } from '../../../src/core/protocol/settings.js';
+import { expect, test } from 'vitest';
 import { EmulatedNetwork } from '../../../src/network/sim/emulated-network.js';
-import { makeLinks } from '../../../src/scenario/topology/registry.js';
 import { callError, messagesOf, startTestServer, stepReader } from '../../node/grpc/test-server.js';
-import { IDEAL_LINKS } from '../engine/test-engine.js';
+import { IDEAL_LINKS, openTestEngine } from '../engine/test-engine.js';
 
-function open(): EmulatedNetwork {
-  const links = makeLinks('ring', 5, new Random(1));
-  const nodes = [0, 1, 2, 3, 4].map((at) => ({ name: `n${at}` }));
-  const network = EmulatedNetwork.open({
-    seed: 1,
-    settings: settings({}),
-    behaviour: { ...IDEAL_LINKS, transitTime: () => 20 },
-    links,
-    nodes,
-  });
-  onTestFinished(() => network.close());
-  return network;
-}
+const SLOW_LINKS = { ...IDEAL_LINKS, transitTime: () => 20 };
+const open = () => openTestEngine((options) => EmulatedNetwork.open(options), { nodes: 5, behaviour: SLOW_LINKS });
 
 const clientOf = async (network: EmulatedNetwork, node: number) => (await startTestServer(network.control(node))).client;
 const seconds = (count: number) => ({ seconds: BigInt(count), nanos: 0 });
 const all = { origins: [{ origin: 'n0', lastId: 1 }] };
 
 test('a timeout is one of virtual ms, and exact', async () => {
-  const network = open();
+  const network = await open();
   const client = await clientOf(network, 2);
   const { code, reason } = await callError(client.awaitRumors({ ...all, timeout: seconds(3_600) }));
   expect({ code, reason }).toEqual({ code: Status.DEADLINE_EXCEEDED, reason: 'TIMED_OUT' });
@@ -34,7 +20,7 @@ test('a timeout is one of virtual ms, and exact', async () => {
 });
 
 test('a watcher hears of texts as time passes, and does not make it pass', async () => {
-  const network = open();
+  const network = await open();
   const client = await clientOf(network, 2);
   const stream = stepReader(client.watchRumors({}));
   await stream.next();
@@ -49,7 +35,7 @@ test('a watcher hears of texts as time passes, and does not make it pass', async
 });
 
 test('peers are nodes of the network, by name or number, and a new one gets a link', async () => {
-  const network = open();
+  const network = await open();
   const client = await clientOf(network, 0);
   expect((await client.addPeer({ address: 'n2' })).peer?.address).toBe('virtual:2');
   expect([network.areLinked(0, 2), network.areLinked(0, 3)]).toEqual([true, false]);
@@ -61,7 +47,7 @@ test('peers are nodes of the network, by name or number, and a new one gets a li
 });
 
 test('a node that is shut down is down; with its memory kept, readers of its log go on', async () => {
-  const network = open();
+  const network = await open();
   const { client } = await startTestServer(network.control(0));
   const { next } = await client.sendMessage({ text: 'hello' });
   await client.shutdown({});
@@ -77,7 +63,7 @@ test('a node that is shut down is down; with its memory kept, readers of its log
 });
 
 test('a paused node answers questions, and refuses commands', async () => {
-  const network = open();
+  const network = await open();
   const client = await clientOf(network, 0);
   await network.time.until(() => false, 1_000);
   await network.pause(0);
@@ -86,7 +72,7 @@ test('a paused node answers questions, and refuses commands', async () => {
 });
 
 test('a search takes as much virtual time as its rounds, and hardly any real time', async () => {
-  const network = open();
+  const network = await open();
   const responses = stepReader((await clientOf(network, 0)).searchFiles({ keywords: ['holiday'] }));
   const last = (await responses.rest()).at(-1);
   expect(last?.event).toMatchObject({ $case: 'ended', value: { fullMatches: 0 } });
