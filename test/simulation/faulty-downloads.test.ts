@@ -25,7 +25,6 @@ interface Shared {
 interface Begun {
   readonly at: number;
   readonly file: Shared;
-  readonly saved: string;
   readonly download: Download;
 }
 
@@ -91,7 +90,7 @@ class Run {
     if (this.random.chance(0.2)) from.push(`n${this.node() + 1}`, 'nobody');
     if (this.downloads.some((one) => one.at === at && one.file === file)) return;
     const download = this.simulator.act(at, ({ files }) => files.download(file.metahash, file.name, from));
-    this.downloads.push({ at, file, saved: file.name, download });
+    this.downloads.push({ at, file, download });
   }
 
   private halves(): ReturnType<typeof cut> {
@@ -102,12 +101,12 @@ class Run {
 }
 
 /** What is wrong with the end of a download, if anything. */
-function faultOf({ at, file, saved, download }: Begun, simulator: Simulator): string | undefined {
+function faultOf({ at, file: { name, bytes }, download }: Begun, simulator: Simulator): string | undefined {
   if (download.state === 'done')
-    return isEqual(simulator.network.fileDisk(at)?.results.get(saved), file.bytes) ? undefined : `${saved} has other bytes`;
-  if (download.state !== 'failed') return `${saved} is still ${download.state}`;
+    return isEqual(simulator.network.fileDisk(at)?.results.get(name), bytes) ? undefined : `${name} has other bytes`;
+  if (download.state !== 'failed') return `${name} is still ${download.state}`;
   const why = download.error?.message ?? '';
-  return /^nothing of .* has come for 20 s: (there is no route to|.*not answer)/.test(why) ? undefined : `${saved} failed: ${why}`;
+  return /^nothing of .* has come for 20 s: (there is no route to|.*not answer)/.test(why) ? undefined : `${name} failed: ${why}`;
 }
 
 describe('downloads in a network that fails and heals', () => {

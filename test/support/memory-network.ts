@@ -118,13 +118,10 @@ interface MemoryNodeOptions {
   /** Its address is the network's peer of this number. */
   readonly index: number;
   readonly peers?: readonly number[];
-  readonly simple?: boolean;
   readonly settings?: Partial<Settings>;
   /** How often it was started before, from 0: its random choices are others each time. Unset: it never starts again, and so signs the texts of a turn together. */
   readonly start?: number;
   readonly rule?: NodeOptions['rule'];
-  /** A quicker SHA-256 than the core's own. */
-  readonly sha256?: (bytes: Uint8Array) => Uint8Array;
 }
 
 /** A node of a memory network: the endpoint, with a virtual host around it. */
@@ -210,11 +207,11 @@ export class MemoryNode {
     this.scheduleFlush();
   }
 
-  private makeEndpoint({ name, index, simple, peers, settings: changes, rule, sha256, start }: MemoryNodeOptions): Endpoint {
+  private makeEndpoint({ name, index, peers, settings: changes, rule, start }: MemoryNodeOptions): Endpoint {
     const { network, address } = this;
     return new Endpoint({
       name,
-      simple: simple ?? false,
+      simple: false,
       settings: settings(changes ?? {}),
       peers: (peers ?? []).map((peer) => network.peer(peer)),
       random: new Random(network.seed + 1_000 * (start ?? 0), index + 1),
@@ -226,7 +223,7 @@ export class MemoryNode {
       emit: (event) => this.onEvent?.(event),
       host: { send: (bytes, to) => network.send(bytes, address, to as MemoryPeer), wakeAt: (deadline) => this.wakeAt(deadline) },
       signing: start === undefined ? network.signatures.openNew : network.signatures.open,
-      fileHost: () => (this.disk = new MemoryDisk((command) => this.runLater(command), sha256)),
+      fileHost: () => (this.disk = new MemoryDisk((command) => this.runLater(command))),
       ...(rule === undefined ? {} : { rule }),
     });
   }

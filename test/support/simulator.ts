@@ -31,7 +31,7 @@ export class Simulator {
   /** What the nodes have sent since the first ms. */
   readonly counters = new PacketCounters();
 
-  constructor(private readonly options: SimulatorOptions) {
+  constructor(options: SimulatorOptions) {
     const { links, seed, settings, spreadingRule, linkRule = () => PASS, copies = () => 0, encoded, digest, invariants = false } = options;
     this.network = EmulatedNetwork.open({
       links,
@@ -52,16 +52,8 @@ export class Simulator {
     return this.network.now;
   }
 
-  get events(): number {
-    return this.network.events;
-  }
-
   get isQuiet(): boolean {
     return this.network.isQuiet;
-  }
-
-  get isInterrupted(): boolean {
-    return this.network.isInterrupted;
   }
 
   get size(): number {

@@ -9,8 +9,6 @@ export interface CapturedPacket {
   readonly seconds: number;
   readonly fraction: number;
   readonly frame: readonly number[];
-  /** Of the frame on the wire, where the capture cut it. */
-  readonly originalLength?: number;
 }
 
 export function createCapture(
@@ -28,8 +26,8 @@ export function createCapture(
     ...word(65_535),
     ...word(linkType),
   ];
-  const records = packets.flatMap(({ seconds, fraction, frame, originalLength }) => [
-    ...[seconds, fraction, frame.length, originalLength ?? frame.length].flatMap(word),
+  const records = packets.flatMap(({ seconds, fraction, frame }) => [
+    ...[seconds, fraction, frame.length, frame.length].flatMap(word),
     ...frame,
   ]);
   return Uint8Array.from([...header, ...records]);

@@ -218,7 +218,7 @@ test('time stops in the midst of a ms after so many events, goes on from there, 
     const simulator = simulate({ digest, linkRule: () => 20 });
     let stops = 0;
     for (const fact = (): boolean => simulator.now >= 2_000; !simulator.runUntil(fact, 2_000 - simulator.now, most); )
-      stops += simulator.isInterrupted ? 1 : 0;
+      stops += simulator.network.isInterrupted ? 1 : 0;
     return { stops, digest: digest.hex() };
   });
   expect(simulators[0]?.stops).toBe(0);
@@ -234,7 +234,7 @@ test('packets and bytes are the same whether handed over or encoded, bundles inc
     for (let text = 0; text < 40; text++) simulator.publish(text % 3, `text ${text}`);
     simulator.runUntil(() => simulator.accepted === 40 * 30, 60_000);
     const out = Object.entries(simulator.counters.byKind).map(([kind, { packetsOut, bytesOut }]) => [kind, packetsOut, bytesOut]);
-    return { now: simulator.now, events: simulator.events, out };
+    return { now: simulator.now, events: simulator.network.events, out };
   };
   expect(run(false)).toEqual(run(true));
   expect(run(false).out.find(([kind]) => kind === 'bundle')?.[1]).toBeGreaterThan(0);

@@ -2,7 +2,6 @@ import { Random } from '../../../src/core/protocol/random.js';
 import { type Settings, settings } from '../../../src/core/protocol/settings.js';
 import { ConvergenceTarget, makeConvergenceCheck } from '../../../src/network/engine/convergence.js';
 import { Digest } from '../../../src/network/engine/digest.js';
-import type { EventLoop } from '../../../src/network/engine/time-slicing.js';
 import { EmulatedNetwork } from '../../../src/network/sim/emulated-network.js';
 import type { VirtualNode } from '../../../src/network/sim/virtual-node.js';
 import type { DiskBehaviour } from '../../../src/scenario/disk-behaviour.js';
@@ -13,7 +12,6 @@ import { makeLinks } from '../../../src/scenario/topology/registry.js';
 import { SavedLogs } from './saved-logs.js';
 
 interface StormOptions {
-  readonly loop?: EventLoop;
   /** Mongering unless told otherwise. */
   readonly rule?: NamedSpreadingRule;
   /** Whether the nodes sign. */
@@ -63,7 +61,7 @@ class Storm {
 
   constructor(
     private readonly seed: number,
-    { loop, rule, isSigned = false, disks }: StormOptions,
+    { rule, isSigned = false, disks }: StormOptions,
   ) {
     this.random = new Random(seed).fork('storm');
     const nodes = disks === undefined ? 6 + 2 * this.random.below(6) : 10;
@@ -80,7 +78,6 @@ class Storm {
       links: makeLinks(this.drawFrom(TOPOLOGIES), nodes, this.random.fork('topology')),
       behaviour: this.faults,
       audit: { digest: this.digest, invariants: true },
-      loop,
       rule,
       data: disks,
     });
