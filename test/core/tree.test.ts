@@ -3,7 +3,7 @@ import { SPREADING_RULES } from '../../src/core/dissemination/spreading-rules.js
 import type { Peer } from '../../src/core/protocol/context.js';
 import { Ability, ALL_ORIGINS, type Packet, rumor, status, type TreeEntry, treeStatus } from '../../src/core/protocol/packet.js';
 import { decode, encode } from '../../src/wire/codec.js';
-import { NodeHarness, peer, rumorsOf } from './node-harness.js';
+import { NodeHarness, peer, peers, rumorsOf } from './node-harness.js';
 
 const [a, b, c] = [peer(1), peer(2), peer(3)];
 const KNOWS_TREES = status([], ALL_ORIGINS, Ability.bundles | Ability.trees);
@@ -70,12 +70,12 @@ describe('a rumor in a tree', () => {
   });
 
   test('is announced to every neighbour that may have no other one, however many they are', () => {
-    const neighbours = Array.from({ length: 100 }, (_, at) => peer(at + 1));
+    const neighbours = peers(100);
     expect(reachedBy(inTree(...neighbours).receive(a, rumor('Ann', 1, 'x')))).toEqual(new Set(neighbours.slice(1)));
   });
 
   test('is announced also to neighbours that get others from nodes behind them, for only this node links them with the rest', () => {
-    const neighbours = Array.from({ length: 40 }, (_, at) => peer(at + 1));
+    const neighbours = peers(40);
     const node = inTree(...neighbours);
     for (const each of neighbours) node.receive(each, rumor(`behind ${each.port}`, 1, 'x'), says(`behind ${each.port}`, 2, false, 0, 2));
     node.wait(1_000).skip();
@@ -102,7 +102,7 @@ describe('a rumor in a tree', () => {
   });
 
   test('is wanted of the quicker neighbour whichever of a hundred it is', () => {
-    const neighbours = Array.from({ length: 100 }, (_, at) => peer(at + 1));
+    const neighbours = peers(100);
     const node = inTree(...neighbours)
       .wait(1_000)
       .receive(a, rumor('Ann', 1, 'x'))
@@ -112,13 +112,13 @@ describe('a rumor in a tree', () => {
     expect(told(node.wait(1_000))).toContain('Ann 2 wanted of 100');
   });
 
-  test('is wanted of another neighbour as soon as that one would have brought it earlier', () => {
-    const node = inTree(a, b)
+  test.each([2, 50])('is wanted of another neighbour as soon as that one would have brought it earlier: the last of %i', (count) => {
+    const node = inTree(...peers(count))
       .wait(1_000)
       .receive(a, rumor('Ann', 1, 'x'))
       .wait(300)
       .skip();
-    expect(told(node.receive(b, says('Ann', 2, false, 400)).wait(1_000))).toContain('Ann 2 wanted of 2');
+    expect(told(node.receive(peer(count), says('Ann', 2, false, 400)).wait(300))).toContain(`Ann 2 wanted of ${count}`);
   });
 
   test('is wanted of a neighbour that knows trees, though another brought it first', () => {
@@ -192,7 +192,7 @@ describe('a rumor in a tree', () => {
   });
 
   test('of our own goes to neighbours that have never been heard, too: they may not know this node, and then never ask', () => {
-    const unmet = Array.from({ length: 12 }, (_, at) => peer(at + 1));
+    const unmet = peers(12);
     const node = new NodeHarness({ rule: SPREADING_RULES.tree, peers: unmet, settings: { extensions: 1 } }).skip();
     expect(new Set(rumorsOf(node.publish('x'))).size).toBe(12);
   });
@@ -212,18 +212,6 @@ test('entries of a node on trees can be read after months in which their origin 
     .receive(a, rumor('Ann', 1, 'x'))
     .wait(1_000);
   expect(unreadable(node)).toEqual([]);
-});
-
-describe('in a tree with many neighbours', () => {
-  test('one that would have been quicker gets to know that it is to bring the rumors, wherever it stands in the list', () => {
-    const many = Array.from({ length: 50 }, (_, at) => peer(at + 1));
-    const node = inTree(...many)
-      .wait(1_000)
-      .receive(a, rumor('Ann', 1, 'x'))
-      .wait(300)
-      .skip();
-    expect(told(node.receive(peer(50), says('Ann', 2, false, 400)).wait(300))).toContain('Ann 2 wanted of 50');
-  });
 });
 
 describe('in a tree, a neighbour that is removed', () => {
