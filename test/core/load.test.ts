@@ -1,7 +1,7 @@
-import { describe, expect, test, vi } from 'vitest';
+import { describe, expect, test } from 'vitest';
 import { rumor, status } from '../../src/core/protocol/packet.js';
 import { Random } from '../../src/core/protocol/random.js';
-import { Origin } from '../../src/core/rumors/origin.js';
+import { countCalls } from './count-calls.js';
 import { formatRumor, NodeHarness, peer, vector } from './node-harness.js';
 
 const [a, b] = [peer(1), peer(2)];
@@ -26,14 +26,6 @@ describe('sending under load', () => {
       const node = new NodeHarness({ peers: [a, b], settings: { coin: 0, ...settings } });
       for (let at = 0; at < 1_200; at++) node.receive(b, rumor(`origin ${at}`, 1, 'x'));
       return node.skip();
-    }
-    /** How often `method` is called for an origin. */
-    function countCalls(method: 'endFor' | 'skipVouched', act: () => void): number {
-      const calls = vi.spyOn(Origin.prototype, method);
-      act();
-      const { length } = calls.mock.calls;
-      calls.mockRestore();
-      return length;
     }
 
     test('a Status of a few bytes is compared with some of them, and with the next ones after that', () => {

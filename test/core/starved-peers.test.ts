@@ -1,8 +1,8 @@
 // What a peer refuses, or what somebody claims to lack, must not keep others from their texts: a node and its neighbours, all real ones, a ms apart.
-import { describe, expect, test, vi } from 'vitest';
+import { describe, expect, test } from 'vitest';
 import { type Packet, type Rumor, rumor } from '../../src/core/protocol/packet.js';
-import { Origin } from '../../src/core/rumors/origin.js';
 import { encodedSize } from '../../src/wire/codec.js';
+import { countCalls } from './count-calls.js';
 import { NodeHarness, peer, peers, vector } from './node-harness.js';
 
 const [HUB, SOURCE] = [peer(100), peer(99)];
@@ -59,15 +59,6 @@ class Star {
     this.run(5_000);
     return (this.leaves[0] as NodeHarness).log.filter((line) => line.startsWith('hub ')).length;
   }
-}
-
-/** How often `act` makes a node look at an origin. */
-function countCalls(method: 'endFor' | 'skipVouched', act: () => void): number {
-  const calls = vi.spyOn(Origin.prototype, method);
-  act();
-  const { length } = calls.mock.calls;
-  calls.mockRestore();
-  return length;
 }
 
 describe('a neighbour on the plain wire gets new texts', () => {
