@@ -90,10 +90,6 @@ const FLAWS: readonly (readonly [requirement: string, flaw: string, make: (play:
     'acknowledges nothing',
     ({ network, lastRumor }) => ({
       replace: (packet, to) => (packet.kind === 'status' && network.now - (lastRumor.get(to.index) ?? -1_000) < 100 ? [] : [packet]),
-      ignores: (packet, from) => {
-        if (packet.kind === 'rumor') lastRumor.set(from.index, network.now);
-        return false;
-      },
     }),
   ],
   [
@@ -116,10 +112,6 @@ const FLAWS: readonly (readonly [requirement: string, flaw: string, make: (play:
     'has no anti-entropy',
     ({ network, lastRumor }) => ({
       replace: (packet, to) => (packet.kind === 'status' && network.now - (lastRumor.get(to.index) ?? -1_000) > 100 ? [] : [packet]),
-      ignores: (packet, from) => {
-        if (packet.kind === 'rumor') lastRumor.set(from.index, network.now);
-        return false;
-      },
     }),
   ],
   [
@@ -127,10 +119,6 @@ const FLAWS: readonly (readonly [requirement: string, flaw: string, make: (play:
     'sends what is new back to where it came from',
     ({ lastRumor, network }) => ({
       replace: (packet, to) => (isRumorOf(packet, false) && lastRumor.get(to.index) !== network.now ? [] : [packet]),
-      ignores: (packet, from) => {
-        if (packet.kind === 'rumor') lastRumor.set(from.index, network.now);
-        return false;
-      },
     }),
   ],
   ['G14', 'answers every Status', answersEvery],
@@ -147,7 +135,12 @@ const ROUNDS: Readonly<Record<string, number>> = { G1: 5, G3: 40, G5: 40 };
 function checkFlaw(make: ((play: FlawCase) => Flaw) | undefined, rounds: number) {
   const network = new MemoryNetwork(1, { loss: 0.1 });
   const checker = attachChecker(network, (node) => `n${node}`);
-  if (make !== undefined) injectFlaw(network, FLAWED, make({ network, lastRumor: new Map() }));
+  const lastRumor = new Map<number, number>();
+  const noteRumor: Flaw['ignores'] = (packet, from) => {
+    if (packet.kind === 'rumor') lastRumor.set(from.index, network.now);
+    return false;
+  };
+  if (make !== undefined) injectFlaw(network, FLAWED, { ignores: noteRumor, ...make({ network, lastRumor }) });
   const ring = (index: number) => [(index + 1) % SIZE, (index + SIZE - 1) % SIZE];
   const nodes = Array.from({ length: SIZE }, (_, index) => {
     const options = { name: `n${index}`, index, peers: ring(index) };

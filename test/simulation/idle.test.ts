@@ -4,6 +4,7 @@ import { rumor } from '../../src/core/protocol/packet.js';
 import { bundle, encode } from '../../src/wire/codec.js';
 import { cut } from '../support/cut.js';
 import { MemoryNetwork, type MemoryNode } from '../support/memory-network.js';
+import { ring } from '../support/ring.js';
 import { sampleOf } from '../support/thorough.js';
 
 /** Too many for a Status that fits a datagram. */
@@ -12,16 +13,6 @@ const NODES = 4;
 
 /** Bytes of a datagram's headers (IPv4 and UDP). */
 const HEADERS = 28;
-
-/** A ring of nodes with a rule. */
-function ringOf(network: MemoryNetwork, rule: keyof typeof SPREADING_RULES): readonly MemoryNode[] {
-  const peersOf = (index: number): readonly number[] => [(index + 1) % NODES, (index + NODES - 1) % NODES];
-  const nodes = Array.from({ length: NODES }, (_, index) =>
-    network.spawn({ name: `n${index}`, index, peers: peersOf(index), rule: SPREADING_RULES[rule] }),
-  );
-  network.run(3_000);
-  return nodes;
-}
 
 /** Gives a node the rumors `id` of these origins, as a peer that is gone afterwards. */
 function give(network: MemoryNetwork, node: MemoryNode, id: number, from: number, to: number): void {
@@ -52,7 +43,8 @@ describe.each(RULES)('four nodes that know five thousand origins and spread by t
   let nodes: readonly MemoryNode[];
   beforeAll(() => {
     network = new MemoryNetwork(1);
-    nodes = ringOf(network, rule);
+    nodes = ring(network, NODES, {}, SPREADING_RULES[rule]);
+    network.run(2_000);
     give(network, nodes[0] as MemoryNode, 1, 0, ORIGINS);
     network.run(20_000);
   }, 120_000);

@@ -1,10 +1,16 @@
+import type { NodeOptions } from '../../src/core/node.js';
 import type { Settings } from '../../src/core/protocol/settings.js';
 import type { MemoryNetwork, MemoryNode } from './memory-network.js';
 
 /** Nodes n0, n1, … of a ring, each with both neighbours as configured peers, after they have settled. */
-export function ring(network: MemoryNetwork, size: number, settings: Partial<Settings> = {}): readonly MemoryNode[] {
+export function ring(
+  network: MemoryNetwork,
+  size: number,
+  settings: Partial<Settings> = {},
+  rule?: NodeOptions['rule'],
+): readonly MemoryNode[] {
   const nodes = Array.from({ length: size }, (_, index) =>
-    network.spawn({ name: `n${index}`, index, peers: [(index + 1) % size, (index + size - 1) % size], settings }),
+    network.spawn({ name: `n${index}`, index, peers: [(index + 1) % size, (index + size - 1) % size], settings, rule }),
   );
   network.run(1_000);
   return nodes;
