@@ -1,5 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { Random } from '../../src/core/protocol/random.js';
+import { mean } from '../../src/network/metrics/statistics.js';
 import { ActiveFaults } from '../../src/scenario/faults/active-faults.js';
 import { definitionOf, type Fault, loss } from '../../src/scenario/faults/fault.js';
 import { DescribedLinks, faultsOfLink } from '../../src/scenario/links/described-links.js';
@@ -56,7 +57,6 @@ describe('link rules', () => {
   });
 });
 
-const mean = (numbers: readonly number[]) => numbers.reduce((sum, each) => sum + each, 0) / numbers.length;
 const deviation = (numbers: readonly number[]) => {
   const middle = mean(numbers);
   return Math.sqrt(mean(numbers.map((each) => (each - middle) ** 2)));
@@ -159,18 +159,10 @@ describe('the random numbers of datagrams', () => {
   }
 
   it('are uniform', () => {
-    expect(
-      unevenness(
-        all.map((each) => Math.floor(each * 1_024)),
-        1_024,
-      ),
-    ).toBeLessThan(4.5);
-    expect(
-      unevenness(
-        all.map((each) => Math.floor(each * 2 ** 32) & 1_023),
-        1_024,
-      ),
-    ).toBeLessThan(4.5);
+    const highBits = all.map((each) => Math.floor(each * 1_024));
+    const lowBits = all.map((each) => Math.floor(each * 2 ** 32) & 1_023);
+    expect(unevenness(highBits, 1_024)).toBeLessThan(4.5);
+    expect(unevenness(lowBits, 1_024)).toBeLessThan(4.5);
   });
 
   it.each<[string, number[][], number[][]]>([

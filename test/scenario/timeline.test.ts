@@ -5,6 +5,7 @@ import type { LinkFault } from '../../src/scenario/faults/fault.js';
 import { type InitialState, planTimeline } from '../../src/scenario/timeline/plan-timeline.js';
 import type { TimelineAction, TimelineEntry } from '../../src/scenario/timeline/timeline-entry.js';
 import { type ArrivalProcess, createMessageText, dueTimes, type Workload } from '../../src/scenario/workload.js';
+import { refusalOf } from '../support/refusal.js';
 import { replay, seeds } from '../support/seeds.js';
 
 const NAMES = ['n1', 'n2', 'n3', 'm1'];
@@ -137,12 +138,7 @@ describe('the plan of a timeline', () => {
   });
 
   test('tells the place of the entry that is refused, from 0 and in the order given', () => {
-    let facts: unknown;
-    try {
-      planTimeline([send(9, 'n1'), on(5, 'resume', 'n1')], START);
-    } catch (error) {
-      facts = (error as { facts: unknown }).facts;
-    }
+    const { facts } = refusalOf(() => planTimeline([send(9, 'n1'), on(5, 'resume', 'n1')], START));
     expect(facts).toMatchObject({ entry: '1' });
   });
 });

@@ -6,16 +6,9 @@ import { distribution, mean, percentile } from '../../../src/network/metrics/sta
 import { DROP } from '../../../src/scenario/links/link-rule.js';
 import { CompleteGraph } from '../../../src/scenario/topology/links.js';
 import { measure } from '../../../src/scenario/topology/measures.js';
-import { linksBetween, toLinks } from '../../support/graphs.js';
+import { linksBetween } from '../../support/graphs.js';
 
-const LINKS = toLinks({
-  nodes: 4,
-  edges: [
-    [0, 1],
-    [1, 2],
-    [2, 3],
-  ],
-});
+const LINKS = linksBetween(4, [0, 1, 1, 2, 2, 3]);
 const GRAPH = measure(LINKS);
 
 function setting(living: readonly number[], more: Partial<ReportContext> = {}): ReportContext {

@@ -1,5 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { Random } from '../../../src/core/protocol/random.js';
+import { mean } from '../../../src/network/metrics/statistics.js';
 import { type Churn, drawDuration, drawGap, planChurn } from '../../../src/scenario/churn/churn.js';
 import type { DurationDistribution } from '../../../src/scenario/kinds.js';
 import { planTimeline } from '../../../src/scenario/timeline/plan-timeline.js';
@@ -58,10 +59,8 @@ function shareDown(entries: readonly TimelineEntry[]): number {
 }
 
 describe('lengths', () => {
-  const drawn = (lengths: DurationDistribution) => Array.from({ length: 100_000 }, (_, at) => drawDuration(lengths, dice(at)));
   const random = new Random(1);
-  const dice = (_at: number) => random;
-  const mean = (numbers: readonly number[]) => numbers.reduce((sum, each) => sum + each, 0) / numbers.length;
+  const drawn = (lengths: DurationDistribution) => Array.from({ length: 100_000 }, () => drawDuration(lengths, random));
   const shareAbove = (numbers: readonly number[], least: number) => numbers.filter((each) => each > least).length / numbers.length;
 
   it('are those of their distributions', () => {

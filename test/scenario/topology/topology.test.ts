@@ -13,7 +13,7 @@ import {
 } from '../../../src/scenario/topology/links.js';
 import { bisect, measure } from '../../../src/scenario/topology/measures.js';
 import { describeTopologies, makeLinks, makeTopology } from '../../../src/scenario/topology/registry.js';
-import { areConnected, toLinks } from '../../support/graphs.js';
+import { areConnected, linksBetween, toLinks } from '../../support/graphs.js';
 
 const make = (spec: string, nodes: number, seed = 1) => makeTopology(spec, nodes, new Random(seed));
 const eccentricity = (links: Links, from: number) => Math.max(...distances(links, from));
@@ -279,17 +279,7 @@ describe('the measures of a graph', () => {
   });
 
   it('parts without a link between them are counted, and hops only where there is a way', () => {
-    const parts = measure(
-      toLinks({
-        nodes: 7,
-        edges: [
-          [0, 1],
-          [1, 2],
-          [3, 4],
-          [5, 6],
-        ],
-      }),
-    );
+    const parts = measure(linksBetween(7, [0, 1, 1, 2, 3, 4, 5, 6]));
     expect([parts.components, parts.largestComponent, parts.diameter, parts.radius]).toEqual([3, 3, exact(2), exact(1)]);
     expect([measuresOf('ring', 100).components, measuresOf('ring', 100).largestComponent]).toEqual([1, 100]);
   });
