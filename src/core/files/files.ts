@@ -38,7 +38,7 @@ export class Files implements Timer {
     settings: Settings,
     private readonly host: FileHost,
     router: PacketRouter,
-    private readonly finder: HolderFinder,
+    finder: HolderFinder,
   ) {
     const reads = new PendingReads(host);
     this.requestHandler = new DataRequestHandler(context, settings, host, reads, router);
