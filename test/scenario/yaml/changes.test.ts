@@ -65,10 +65,11 @@ describe('a changed network file', () => {
     ]);
   });
 
-  test('changes one use of an alias, and not the others', () => {
-    const text = `${FILE}\ntimeline:\n  - { at: 1 s, crash: &who [n1] }\n  - { at: 2 s, restart: *who }`;
-    const { timeline } = read(text.replace('crash: &who [n1]', 'crash: &who [n1]'), ['timeline.0.at', '500 ms']);
-    expect(timeline.map(({ at }) => at)).toEqual([500, 2_000]);
+  test('changes one use of an alias alone, and all with the value of its anchor', () => {
+    const text = `${FILE}\ntimeline:\n  - { at: &when 1 s, crash: n1 }\n  - { at: *when, crash: n2 }\n  - { at: *when, crash: n3 }`;
+    const timesWith = (path: string) => read(text, [path, '2 s']).timeline.map(({ at }) => at);
+    expect(timesWith('timeline.1.at')).toEqual([1_000, 2_000, 1_000]);
+    expect(timesWith('timeline.0.at')).toEqual([2_000, 2_000, 2_000]);
   });
 
   test.each([

@@ -1,6 +1,6 @@
 // Reads a network file with changed values, as --set and --vary give them: they are put into the parsed text, so that a problem in one is reported
-// at its place, and the file is checked as a whole.
-import { isAlias, isMap, isScalar, isSeq, type Node, Pair, parseDocument, Scalar, YAMLMap, YAMLSeq } from 'yaml';
+// at its place, and the file is checked as a whole. As after an editor's change, aliases follow a value that has an anchor.
+import { isAlias, isMap, isScalar, isSeq, type Node, Pair, parseDocument, Scalar, visit, YAMLMap, YAMLSeq } from 'yaml';
 import { invalidRequest } from '../../../core/protocol/errors.js';
 import { SETTING_NAMES } from '../../../core/protocol/settings.js';
 import { suggestSpelling } from '../../../core/protocol/spelling.js';
@@ -37,6 +37,7 @@ function applyChanges(contents: YAMLMap, changes: readonly FileChange[], text: s
     const path = findPath(change.name);
     if (path[0] === 'links' && path.length > 1 && !isIndex(path[1])) setOfLinks(contents, path.slice(1), value, context);
     else setAt(contents, path, value, context);
+    context.onChanged();
     end = start - `\n# ${change.name}=`.length;
   }
 }
@@ -87,12 +88,16 @@ function inLongForm(key: string, node: Node): Node {
 function childOf(parent: YAMLMap | YAMLSeq, key: string, context: ParseContext): Node | undefined {
   const child = parent.get(isSeq(parent) ? Number(key) : key, true) as Node | undefined;
   if (!isAlias(child)) return child;
-  const copy = context.resolve(child)?.clone() as Node | undefined;
-  if (copy !== undefined) setChild(parent, key, copy);
+  const copy = (context.resolve(child) as Node).clone() as Node;
+  visit(copy, { Value: (_key, node) => void delete node.anchor });
+  setChild(parent, key, copy);
+  context.onChanged();
   return copy;
 }
 
 function setChild(parent: YAMLMap | YAMLSeq, key: string, value: Node): void {
+  const anchor = (parent.get(isSeq(parent) ? Number(key) : key, true) as Node | undefined)?.anchor;
+  if (anchor !== undefined) value.anchor = anchor;
   if (isSeq(parent)) parent.items[Number(key)] = value;
   else if (parent.has(key)) parent.set(key, value);
   else parent.items.push(new Pair(placed(new Scalar(key), value), value));

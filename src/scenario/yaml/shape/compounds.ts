@@ -82,7 +82,7 @@ export function listOf<T>(item: Shape<T>, title = `a list, each ${item.title}`):
   };
 }
 
-/** What stands in a list. An alias without an anchor stands for itself, so that it is refused at its place. */
+/** What stands in a list. */
 function itemsOf(list: YAMLSeq, context: ParseContext): readonly Node[] {
   return (list.items as Node[]).map((each) => context.resolve(each) ?? each);
 }

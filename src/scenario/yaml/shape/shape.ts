@@ -1,6 +1,6 @@
 import { type Alias, type Document, isAlias, isNode, type LineCounter, type Node, type Pair, stringify, visit } from 'yaml';
 import { invalidRequest } from '../../../core/protocol/errors.js';
-import type { AddNote, WallClock } from '../../text-rows.js';
+import { type AddNote, lineError, type WallClock } from '../../text-rows.js';
 
 /** A JSON schema, draft 2020-12. */
 export type JsonSchema = { readonly [keyword: string]: unknown };
@@ -68,12 +68,20 @@ export class ParseContext {
     }
   }
 
-  /** The node that an alias stands for. To be asked for every value of a list or map: throws INVALID_REQUEST for too many. */
+  /** The node that an alias stands for. To be asked for every value of a list or map: throws INVALID_REQUEST for too many, and for an alias without an anchor. */
   resolve(node: Node | null | undefined): Node | undefined {
     if (++this.values > MOST_VALUES) throw invalidRequest('aliases repeat too much of this file: write fewer of them');
     if (!isAlias(node)) return node ?? undefined;
     this.targets ??= targetsOf(this.document);
-    return this.targets.get(node);
+    const target = this.targets.get(node);
+    if (target !== undefined) return target;
+    const { line } = this.lines.linePos(node.range?.[0] ?? 0);
+    throw lineError(line, `*${node.source} is an alias, and no anchor &${node.source} stands before it; a pattern of names needs quotes`);
+  }
+
+  /** The document has changed: aliases may stand for other nodes now. */
+  onChanged(): void {
+    this.targets = undefined;
   }
 
   /** A part of the document as if it stood alone, and as it is written: 007 stays so. Where it uses what stands elsewhere, as its data. */
