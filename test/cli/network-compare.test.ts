@@ -124,6 +124,15 @@ describe('peerster network run --compare', () => {
     expect([refused.status, refused.io.stderr]).toEqual([2, expect.stringContaining('has no parameter "a"; it has: none')]);
   });
 
+  test('aliases follow a setting that --set changes, and a rule that gets a parameter', async () => {
+    file('reads.ts', "export default (node) => (node.record('a', Number(node.parameters.a)), { onRumor() {} });\n");
+    const rules = 'spreading: &rule ./reads.ts\noverrides: { nodes: n2, spreading: *rule }';
+    const network = file('aliases.yaml', `nodes: 2\ntopology: line\n${rules}\nsettings: { antiEntropy: &time 1 s }\nend: *time`);
+    const { io } = await run(network, '--set', 'antiEntropy=2 s', '--set', 'spreading.parameters.a=7', '--json', '-');
+    const { values, curve } = JSON.parse(io.stdout).runs[0].report.measures.a;
+    expect([values, curve.at(-1).ms]).toEqual([[7, 7], 2_000]);
+  });
+
   test('rows, JUnit XML and the page have every rule', async () => {
     const [rows, junit, html] = ['rows.csv', 'both.xml', 'both.html'].map((name) => join(folder, name)) as [string, string, string];
     await run(file('out.yaml', NETWORK), '--compare', 'tree,mongering', '--rows', rows, '--junit', junit, '--html', html);

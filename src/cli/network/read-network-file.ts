@@ -34,8 +34,12 @@ export async function readChangedScenario(source: NetworkFileText, flags: Scenar
   const { settings, changes } = parseChangedValues(flags.set);
   if ((flags.spreading ?? flags.compare) !== undefined && changes.some(({ name }) => /^spreading\b/.test(name)))
     throw new UsageError("--spreading and --compare replace what --set says of it: parameters follow the path, as './my-rule.ts?fanOut=2'");
-  return applyFlags(await parseScenario(source, changes, io), flags, settings);
+  const inFile = ANCHOR.test(source.text) ? (flags.set ?? []).map(parseChange) : changes;
+  return applyFlags(await parseScenario(source, inFile, io), flags, settings);
 }
+
+/** In a file with one, settings are changed in its text, too: an alias may repeat one. */
+const ANCHOR = /[\s[{,]&\S/;
 
 /** The scenario of a network file with changed values. Every problem is a line on standard error; throws UsageError then. */
 export async function parseScenario({ file, text, sources }: NetworkFileText, changes: readonly FileChange[], io: Io): Promise<Scenario> {
@@ -146,16 +150,20 @@ interface ChangedValues {
 function parseChangedValues(texts: readonly string[] = []): ChangedValues {
   const settings: Record<string, number> = {};
   const changes: FileChange[] = [];
-  for (const text of texts) {
-    const { name, values } = withUsageErrors(() => parseAssignment(text));
-    const [value, ...more] = values as [string, ...string[]];
-    if (more.length > 0) throw new UsageError(`--set ${text}: give one value; peerster network sweep --vary takes several`);
+  for (const { name, value } of texts.map(parseChange)) {
     const path = findPath(name).join('.');
     const setting = SETTING_NAMES.find((each) => path === `settings.${each}`);
     if (setting === undefined) changes.push({ name, value });
     else settings[setting] = withUsageErrors(() => parseSetting(setting, value));
   }
   return { settings, changes };
+}
+
+function parseChange(text: string): FileChange {
+  const { name, values } = withUsageErrors(() => parseAssignment(text));
+  const [value, ...more] = values as [string, ...string[]];
+  if (more.length > 0) throw new UsageError(`--set ${text}: give one value; peerster network sweep --vary takes several`);
+  return { name, value };
 }
 
 /** Reads the values of --set where there is no network file, but only settings. Throws UsageError. */

@@ -38,7 +38,8 @@ export function* readYamlFile<T>(
     const lines = new LineCounter();
     const document = yield* parseYaml(text, lines);
     const context = new ParseContext(text, document, lines, load);
-    for (const error of document.errors) context.addProblemAt(error.pos[0], error.message.replaceAll('\n', ' '));
+    for (const { pos, code, message } of document.errors)
+      context.addProblemAt(pos[0], message.replaceAll('\n', ' ') + (code === 'BAD_ALIAS' ? '; a pattern of names needs quotes' : ''));
     const value = document.errors.length === 0 ? yield* read(document.contents, context) : undefined;
     if (value === undefined || context.problems.length > 0) throw new YamlFileError(file, sortByPosition(context.problems));
     return { value, notes: context.notes };

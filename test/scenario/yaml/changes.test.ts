@@ -72,6 +72,13 @@ describe('a changed network file', () => {
     expect(timesWith('timeline.0.at')).toEqual([2_000, 2_000, 2_000]);
   });
 
+  test('has its changes in their order, also through aliases, which outlast their anchors', () => {
+    const text = 'nodes: [&first a, b]\ntopology: line\nworkload: [&all { from: *first, every: 1 s, messages: 3 }, *all, *all]';
+    const { workload } = read(text, ['nodes', '[a, b, c]'], ['workload.0.messages', '9'], ['workload.1.from', 'c']);
+    expect(workload).toMatchObject(['a', 'c', 'a'].map((name) => ({ from: [name], messages: 9 })));
+    expect(read(FILE, ['links', '{ delay: 1 ms }'], ['loss', '5%']).links).toHaveLength(2);
+  });
+
   test.each([
     [['coin', '2'], '7:8: 2 must be a share, as 0.2 or 20%, from 0 to 1'],
     [['delay', '20'], '7:9: 20 must be a duration'],

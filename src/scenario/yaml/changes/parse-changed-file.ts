@@ -21,24 +21,24 @@ export function parseChangedNetworkFile(
 ): Scenario {
   const commented = [text, ...changes.map((change) => `# ${formatChange(change)}`)].join('\n'); // so a problem with a value has a line of its own
   const read = function* (contents: unknown, context: ParseContext): Incremental<Scenario | undefined> {
-    if (isMap(contents)) applyChanges(contents, changes, commented, context);
+    if (isMap(contents)) applyChanges(contents, changes, text.length, context);
     return yield* readNetwork(contents, context);
   };
   const { value, notes } = runToCompletion(readYamlFile(commented, file, load, read));
   return { ...value, notes };
 }
 
-/** Puts changed values into the contents of a document that was read from a text with these comments. */
-function applyChanges(contents: YAMLMap, changes: readonly FileChange[], text: string, context: ParseContext): void {
-  let end = text.length;
-  for (const change of changes.toReversed()) {
-    const start = end - change.value.length;
-    const [{ node: value }] = parseValues(change.value, start) as [WrittenValue];
+/** Puts changed values into the contents of a document, one after the other. `length`: of the text of the file, which their comments follow. */
+function applyChanges(contents: YAMLMap, changes: readonly FileChange[], length: number, context: ParseContext): void {
+  let end = length;
+  context.findTargets();
+  for (const change of changes) {
+    end += `\n# ${formatChange(change)}`.length;
+    const [{ node: value }] = parseValues(change.value, end - change.value.length) as [WrittenValue];
     const path = findPath(change.name);
     if (path[0] === 'links' && path.length > 1 && !isIndex(path[1])) setOfLinks(contents, path.slice(1), value, context);
     else setAt(contents, path, value, context);
-    context.onChanged();
-    end = start - `\n# ${change.name}=`.length;
+    context.findTargets();
   }
 }
 
@@ -81,6 +81,8 @@ function inLongForm(key: string, node: Node): Node {
   if (first === undefined || others.length === 0 || !isScalar(node)) return node;
   const map = placed(new YAMLMap(), node);
   setChild(map, first, node);
+  if (node.anchor !== undefined) map.anchor = node.anchor; // aliases stand for the whole
+  delete node.anchor;
   return map;
 }
 
@@ -91,7 +93,7 @@ function childOf(parent: YAMLMap | YAMLSeq, key: string, context: ParseContext):
   const copy = (context.resolve(child) as Node).clone() as Node;
   visit(copy, { Value: (_key, node) => void delete node.anchor });
   setChild(parent, key, copy);
-  context.onChanged();
+  context.findTargets();
   return copy;
 }
 
@@ -144,7 +146,7 @@ export function findPath(name: string): readonly string[] {
   const near = suggestSpelling(first, [...SETTING_NAMES, ...FAULT_NAMES, ...KEYS]);
   const advice =
     near === undefined
-      ? 'take a setting (docs/settings.md), what links do, or a key of a network file (docs/network-file.md)'
+      ? `take a setting (docs/settings.md), what links do, or a key of a network file (docs/network-file.md); one of your own rule is spreading.parameters.${first}`
       : `did you mean ${near}?`;
   throw invalidRequest(`there is no parameter "${first}"; ${advice}`);
 }

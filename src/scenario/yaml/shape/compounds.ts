@@ -84,7 +84,7 @@ export function listOf<T>(item: Shape<T>, title = `a list, each ${item.title}`):
 
 /** What stands in a list. */
 function itemsOf(list: YAMLSeq, context: ParseContext): readonly Node[] {
-  return (list.items as Node[]).map((each) => context.resolve(each) ?? each);
+  return (list.items as Node[]).map((each) => context.resolve(each) as Node);
 }
 
 function toList<T>(value: T | undefined): readonly T[] | undefined {

@@ -1,6 +1,6 @@
 import { type Alias, type Document, isAlias, isNode, type LineCounter, type Node, type Pair, stringify, visit } from 'yaml';
 import { invalidRequest } from '../../../core/protocol/errors.js';
-import { type AddNote, lineError, type WallClock } from '../../text-rows.js';
+import type { AddNote, WallClock } from '../../text-rows.js';
 
 /** A JSON schema, draft 2020-12. */
 export type JsonSchema = { readonly [keyword: string]: unknown };
@@ -68,20 +68,20 @@ export class ParseContext {
     }
   }
 
-  /** The node that an alias stands for. To be asked for every value of a list or map: throws INVALID_REQUEST for too many, and for an alias without an anchor. */
+  /**
+   * The node that an alias stands for; one without an anchor stands for itself, so that it is refused at its place. To be asked for every value of a list or
+   * map: throws INVALID_REQUEST for too many.
+   */
   resolve(node: Node | null | undefined): Node | undefined {
     if (++this.values > MOST_VALUES) throw invalidRequest('aliases repeat too much of this file: write fewer of them');
     if (!isAlias(node)) return node ?? undefined;
     this.targets ??= targetsOf(this.document);
-    const target = this.targets.get(node);
-    if (target !== undefined) return target;
-    const { line } = this.lines.linePos(node.range?.[0] ?? 0);
-    throw lineError(line, `*${node.source} is an alias, and no anchor &${node.source} stands before it; a pattern of names needs quotes`);
+    return this.targets.get(node) ?? node;
   }
 
-  /** The document has changed: aliases may stand for other nodes now. */
-  onChanged(): void {
-    this.targets = undefined;
+  /** Finds what aliases stand for now: before the document is changed, and after each change. One whose anchor has gone keeps its value. */
+  findTargets(): void {
+    this.targets = new Map([...(this.targets ?? []), ...targetsOf(this.document)]);
   }
 
   /** A part of the document as if it stood alone, and as it is written: 007 stays so. Where it uses what stands elsewhere, as its data. */
@@ -96,7 +96,8 @@ export class ParseContext {
 
   addProblem(where: Node | Pair, message: string): undefined {
     const node = isNode(where) ? where : (where.key as Node);
-    this.addProblemAt(node.range?.[0] ?? 0, message);
+    const cause = isAlias(node) ? `*${node.source} is an alias, and no anchor stands before it; a pattern of names needs quotes` : message;
+    this.addProblemAt(node.range?.[0] ?? 0, cause);
   }
 
   addProblemAt(offset: number, message: string): void {
