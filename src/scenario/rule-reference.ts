@@ -17,3 +17,9 @@ export function formatRuleReference(path: string, parameters: RuleParameters): s
   const query = new URLSearchParams(texts).toString();
   return query === '' ? path : `${path}?${query}`;
 }
+
+/** The same reference with another path. Its parameters are no part of that: their slashes and dots stay. */
+export function mapRulePath(reference: string, toPath: (path: string) => string): string {
+  const { path } = parseRuleReference(reference);
+  return toPath(path) + reference.slice(path.length);
+}

@@ -1,4 +1,4 @@
-import { readFileSync } from 'node:fs';
+import { readFileSync, symlinkSync } from 'node:fs';
 import { basename, join } from 'node:path';
 import { describe, expect, test } from 'vitest';
 import '../../src/cli/network/run/run-file.js'; // the command loads it only when it runs: that is no part of a test's time
@@ -118,8 +118,10 @@ describe('peerster network run --compare', () => {
   test('an option that names the rule of the file keeps its parameters, and a rule that reads none takes none', async () => {
     const rule = file('reads.ts', 'export default (node) => ({ onRumor: () => void node.parameters });\n');
     const network = file('tuned.yaml', `${NETWORK}\nspreading: { rule: ./reads.ts, parameters: { a: 1, b: 2 } }\n`);
-    const { io } = await run(network, '--spreading', `${rule}?b=3`, '--json', '-');
-    expect(JSON.parse(io.stdout)).toMatchObject({ spreading: { rule, parameters: { a: '1', b: '3' } } });
+    const link = join(folder, 'link.ts');
+    symlinkSync(rule, link);
+    const { io } = await run(network, '--spreading', `${link}?b=http://x/../y/`, '--json', '-');
+    expect(JSON.parse(io.stdout)).toMatchObject({ spreading: { rule: link, parameters: { a: '1', b: 'http://x/../y/' } } });
     const refused = await run(network, '--spreading', 'examples/rules/flood.ts?a=1');
     expect([refused.status, refused.io.stderr]).toEqual([2, expect.stringContaining('has no parameter "a"; it has: none')]);
   });

@@ -12,6 +12,7 @@ import {
   type ProgramInterface,
 } from '../../scenario/programs/external-program.js';
 import { findProgramProblems } from '../../scenario/programs/program-check.js';
+import { mapRulePath } from '../../scenario/rule-reference.js';
 import { describeTopologies } from '../../scenario/topology/registry.js';
 import { addText, integerParser, parseDelayRange, parseFraction } from '../commander-command.js';
 import { isPath, withAbsoluteFiles } from '../external-programs.js';
@@ -55,7 +56,7 @@ export function spreadingOption(more = ''): Option {
 /** The name of a rule as it is, or where the module is. */
 function parseSpreading(text: string): string {
   const rule = withUsageErrors(() => checkRuleName(text));
-  return isRuleName(rule) ? rule : resolve(rule);
+  return isRuleName(rule) ? rule : mapRulePath(rule, resolve);
 }
 
 export const CHANGE_OPTION = new Option(

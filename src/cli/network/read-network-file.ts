@@ -1,6 +1,6 @@
 // A network file as the flags of a command change it: the text is read, `--set` changes single values at their places, files that it names are read beside it,
 // and `--node`, `--attach`, `--spreading` and `--compare` replace what it says. All commands that take a network file read it here.
-import { readFileSync, statSync } from 'node:fs';
+import { existsSync, readFileSync, realpathSync, statSync } from 'node:fs';
 import { basename, dirname, extname, relative, resolve } from 'node:path';
 import { checkRuleName, isRuleName } from '../../core/dissemination/spreading-rules.js';
 import { PeersterError } from '../../core/protocol/errors.js';
@@ -12,7 +12,7 @@ import { hasOwnNodes, sizeProblem } from '../../scenario/checks/scenario.js';
 import { decodeText } from '../../scenario/decode-text.js';
 import { formatOptions, formatShellWord } from '../../scenario/programs/commands.js';
 import { engineFor } from '../../scenario/programs/external-program.js';
-import { formatRuleReference, parseRuleReference } from '../../scenario/rule-reference.js';
+import { formatRuleReference, mapRulePath, parseRuleReference } from '../../scenario/rule-reference.js';
 import type { Scenario } from '../../scenario/scenario.js';
 import type { EngineKind } from '../../scenario/scenario-node.js';
 import { checkSettingsOfNodes, checkSettingsWithoutRule, mapRules, rulesOf, spreadingOf } from '../../scenario/spreading.js';
@@ -58,7 +58,7 @@ export async function parseScenario({ file, text, sources }: NetworkFileText, ch
 export function mapPaths(scenario: Scenario, toPath: (path: string) => string): Scenario {
   const { programs, attached, pcap } = scenario;
   return {
-    ...mapRules(scenario, toPath),
+    ...mapRules(scenario, (rule) => mapRulePath(rule, toPath)),
     pcap: pcap === undefined ? undefined : toPath(pcap),
     programs: programs.map(({ nodes, program }) => {
       const { directory } = program;
@@ -203,7 +203,7 @@ export async function variantsOf(scenario: Scenario, flags: RuleFlags, { sources
   await readRules(titles, '.', sources);
   const [first = { title: spreadingOf(scenario), scenario }, ...others] = titles.map((title) => ({
     title,
-    scenario: { ...scenario, spreading: isRuleName(title) ? title : withParametersOf(spreadingOf(scenario), resolve(title)) },
+    scenario: { ...scenario, spreading: isRuleName(title) ? title : withParametersOf(spreadingOf(scenario), mapRulePath(title, resolve)) },
   }));
   const variants: Variants = [first, ...others];
   if (new Set(variants.map((variant) => variant.scenario.spreading)).size < variants.length)
@@ -217,7 +217,8 @@ export async function variantsOf(scenario: Scenario, flags: RuleFlags, { sources
 /** An option that names the module of the file keeps the parameters of the file, but for those that follow its own path. */
 function withParametersOf(ofFile: string, chosen: string): string {
   const [known, { path, parameters }] = [parseRuleReference(ofFile), parseRuleReference(chosen)];
-  return known.path === path ? formatRuleReference(path, { ...known.parameters, ...parameters }) : chosen;
+  const isSame = [known.path, path].every(existsSync) && realpathSync(known.path) === realpathSync(path);
+  return isSame ? formatRuleReference(path, { ...known.parameters, ...parameters }) : chosen;
 }
 
 function chosenRules({ compare, spreading }: RuleFlags, scenario: Scenario): readonly string[] {

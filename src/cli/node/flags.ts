@@ -10,6 +10,7 @@ import type { Retention } from '../../node/log-store/log-store.js';
 import { LOG_FORMATS, LOG_LEVELS, type LogFormat, type LogLevel } from '../../node/logging/logger.js';
 import { type MetricsAddress, parseMetricsAddress } from '../../node/metrics/metrics-server.js';
 import type { UdpNodeOptions } from '../../node/udp/open-udp-node.js';
+import { mapRulePath } from '../../scenario/rule-reference.js';
 import { parseSetting } from '../../scenario/yaml/shape/setting-value.js';
 import { type Flag, type FlagValues, parseInteger } from '../go-flags.js';
 import { UsageError, withUsageErrors } from '../io.js';
@@ -280,7 +281,7 @@ function parseSpreading(values: FlagValues): string {
     throw new UsageError(`-simple and -spreading=${rule} contradict one another: give one of them`);
   if (values.isOn('simple')) return 'simple';
   const checked = withUsageErrors(() => checkRuleName(rule));
-  if (!isRuleName(checked)) return resolve(checked);
+  if (!isRuleName(checked)) return mapRulePath(checked, resolve);
   if (!isTyped)
     withUsageErrors(() =>
       checkSettingsOfRule(parseSettings(values.list('set')), checked, (needed) => `unless told otherwise: add -spreading=${needed}`),
