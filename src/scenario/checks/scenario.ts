@@ -24,7 +24,6 @@ import { type InitialState, planTimeline } from '../timeline/plan-timeline.js';
 import type { TimelineEntry } from '../timeline/timeline-entry.js';
 import type { Incremental } from '../topology/incremental.js';
 import type { Links } from '../topology/links.js';
-import { isGraphFile } from '../topology/registry.js';
 import { resolveLinksIncrementally } from '../topology/resolve-links.js';
 import { TRAFFIC_REQUIREMENTS } from '../traffic-requirements.js';
 import type { Workload } from '../workload.js';
@@ -58,8 +57,10 @@ export function* checkScenario(scenario: Scenario, addNote: AddNote = () => {}):
 }
 
 function* tryResolveLinks(scenario: Scenario): Incremental<{ readonly links?: Links; readonly problem?: ScenarioProblem }> {
-  if (scenario.nodes.length === 0 && !(typeof scenario.topology === 'string' && isGraphFile(scenario.topology)))
-    return { problem: { where: scenario, message: 'there are no nodes: say nodes, as 20 or as [ann, bob]' } };
+  if (scenario.nodes.length === 0)
+    return {
+      problem: { where: scenario, message: 'there are no nodes: say nodes, as 20 or [ann, bob], or topology: { file: graph.txt }' },
+    };
   if (isUnlinked(scenario))
     return { problem: { where: scenario, message: 'nobody is linked with anybody: say topology, as ring, or mobility' } };
   if (scenario.nodes.length > MOST_CHECKED_NODES) return {};

@@ -218,19 +218,13 @@ function isLinks(made: Topology | Links): made is Links {
   return 'degree' in made;
 }
 
-/** Whether the name of a topology has the ending of a file. */
-export function isGraphFile(notation: string): boolean {
-  return /\.[a-z]+$/i.test(notation);
-}
-
 function* generate(notation: string, nodes: number, random: Random): Incremental<Topology | Links> {
   const [, name = '', given] = /^([^:]*)(?::(.*))?$/s.exec(notation) ?? [];
   const generator = Object.hasOwn(GENERATORS, name) ? GENERATORS[name] : undefined;
-  if (isGraphFile(notation))
-    throw invalidSetting(
-      `"${notation}" names no topology; a graph from a file stands in a network file, as topology: { file: ${notation} }`,
-    );
-  if (generator === undefined) throw invalidSetting(`there is no topology "${name}"; there are: ${Object.keys(GENERATORS).join(', ')}`);
+  if (generator === undefined) {
+    const known = Object.keys(GENERATORS).join(', ');
+    throw invalidSetting(`there is no topology "${name}"; there are: ${known}; and in a network file { file: graph.txt }`);
+  }
   if (!Number.isSafeInteger(nodes) || nodes < generator.minNodes) {
     throw invalidSetting(`a ${name} needs at least ${generator.minNodes} ${generator.minNodes === 1 ? 'node' : 'nodes'}, not ${nodes}`);
   }

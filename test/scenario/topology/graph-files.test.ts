@@ -195,6 +195,8 @@ describe('a GraphML document', () => {
     );
     const graph = { names: ['a&b', 'c', 'd'], links: ['a&b-c'] };
     expect(read(text)).toMatchObject(graph);
+    for (const directed of [text, 'graph [ directed 1 node [ id 1 ] ]'])
+      expect(read(directed).notes).toContain('the graph is directed, but links count in both directions');
     expect(read(text.replace(' xmlns="http://graphml.graphdrawing.org/xmlns"', ''))).toMatchObject(graph);
   });
 

@@ -82,10 +82,9 @@ timeline:
 describe('what cannot be', () => {
   test.each([
     ['no topology', 'nodes: 3', '1: nobody is linked with anybody: say topology, as ring, or mobility'],
-    ['no nodes', 'topology: ring', '1: there are no nodes: say nodes, as 20 or as [ann, bob]'],
-    ['a file as the name of a topology', 'topology: as.csv', /as topology: \{ file: as.csv \}$/],
+    ['no nodes', 'topology: as.csv', '1: there are no nodes: say nodes, as 20 or [ann, bob], or topology: { file: graph.txt }'],
     ['an impossible topology', 'nodes: 5\ntopology: regular:3', '1: 5 nodes with 3 links each: one of the two must be even'],
-    ['a topology that is none', 'nodes: 5\ntopology: rng', /there is no topology "rng"/],
+    ['a topology that is none', 'nodes: 5\ntopology: rng', /there is no topology "rng".*file: graph.txt/],
     ['a link of nobody', 'nodes: [ann, bob]\ntopology: [[ann, bob], [bbob, ann]]', '2: no node is called "bbob"; did you mean bob?'],
     ['two nodes of one name', 'nodes: [ann, ann]\ntopology: line', '1: two nodes are called "ann": give each its own name'],
     [

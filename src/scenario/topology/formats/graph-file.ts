@@ -195,6 +195,7 @@ class GmlReader {
     this.key = key === undefined ? token : undefined;
     if (key === undefined) return;
     if (token === '[') this.begin(key.toLowerCase(), line);
+    else if (this.open.length === 1) this.builder.isDirected ||= key === 'directed' && token === '1';
     else if (this.open.length === 2) this.item?.attributes.set(key, quoted === undefined ? token : decodeEntities(quoted));
   }
 

@@ -76,6 +76,7 @@ class GraphmlReader {
     const reason = UNSUPPORTED_ELEMENTS[tag.local];
     if (reason !== undefined) throw lineError(line, reason);
     if (tag.local === 'graph' && ++this.graphs > 1) throw lineError(line, 'there is a second graph; keep one, without others inside');
+    this.builder.isDirected ||= tag.attributes['edgedefault']?.value === 'directed' || tag.attributes['directed']?.value === 'true';
     if (tag.local === 'key') this.declareKey(tag, line);
     if (tag.local === 'node' || tag.local === 'edge') {
       for (const name of tag.local === 'node' ? ['id'] : ['source', 'target']) attribute(tag, name, line);

@@ -45,6 +45,8 @@ export const LABELS = ['label', 'Label', 'name'];
 export class GraphBuilder {
   /** Attributes that are not read: notes name them. */
   readonly unused = { node: new Set<string>(), edge: new Set<string>() };
+  /** The file says that its links have a direction. */
+  isDirected = false;
   /** By id; empty where there is none. */
   private readonly labels = new Map<string, string>();
   private readonly links: WrittenLink[] = [];
@@ -99,6 +101,7 @@ export class GraphBuilder {
       if (known === undefined) links.set(`${a}\n${b}`, link);
       else if (known.delay !== link.delay || known.bytesPerSecond !== link.bytesPerSecond) contradictions.push(line);
     }
+    if (this.isDirected) addNote('the graph is directed, but links count in both directions');
     if (unused.node.size > 0) addNote(`of nodes this is not used: ${[...unused.node].join(', ')}`);
     if (loops.length > 0) addNote(`left out: ${countLines(loops)} that link a node with itself`);
     if (contradictions.length > 0)
@@ -213,7 +216,9 @@ class LinkAttributes {
     }
     const unused = [...this.unused].filter((name) => !used.includes(name));
     if (unused.length > 0)
-      addNote(`of links this is not used: ${unused.join(', ')}; only names as delay_ms and bandwidth_mbps have a meaning here`);
+      addNote(
+        `of links this is not used: ${unused.map((name) => name || 'a column without a name').join(', ')}; only names as delay_ms and bandwidth_mbps have a meaning here`,
+      );
   }
 
   private describeUnit(name: string): string {
