@@ -5,7 +5,7 @@ import { settings } from '../core/protocol/settings.js';
 import { SAMPLE_COLUMNS } from '../network/metrics/measures.js';
 import { parseRuleReference } from '../scenario/rule-reference.js';
 import type { Scenario } from '../scenario/scenario.js';
-import { spreadingOf } from '../scenario/spreading.js';
+import { notesOf, spreadingOf } from '../scenario/spreading.js';
 import { TRAFFIC_REQUIREMENTS, type TrafficRequirement } from '../scenario/traffic-requirements.js';
 import { VERSION } from '../version.js';
 import type { RuleRuns } from './comparison.js';
@@ -15,7 +15,8 @@ import { outcomeOf, passRateOf, type RecordedNetwork, type ScenarioRun } from '.
 
 /** The runs with their provenance as JSON. */
 export function runsToJson(rule: RuleRuns, provenance: Provenance): string {
-  const { name, notes } = rule.scenario;
+  const { name } = rule.scenario;
+  const notes = notesOf(rule.scenario);
   const { spreading, ...results } = resultsOf(rule);
   return format({ name, engine: rule.engine, spreading, provenance: { ...provenance, notes }, ...results });
 }
@@ -23,7 +24,8 @@ export function runsToJson(rule: RuleRuns, provenance: Provenance): string {
 /** The same for a comparison: the results stand under `rules`, each with its `spreading`. */
 export function comparisonToJson(rules: readonly [RuleRuns, ...RuleRuns[]], provenance: Provenance): string {
   const [{ scenario, engine }] = rules;
-  const { name, notes } = scenario;
+  const { name } = scenario;
+  const notes = notesOf(...rules.map((rule) => rule.scenario));
   const outcome = outcomeOf(passRateOf(rules.flatMap(({ runs }) => runs.map(({ result }) => result.outcome))));
   return format({ name, engine, provenance: { ...provenance, notes }, outcome, rules: rules.map(resultsOf) });
 }

@@ -1,6 +1,6 @@
 import { DEFAULT_RULE, isRuleName } from '../core/dissemination/spreading-rules.js';
 import { invalidSetting } from '../core/protocol/errors.js';
-import { checkSettingsOfRule, describeForeignSettings, describeIdleSetting, type Settings } from '../core/protocol/settings.js';
+import { checkSettingsOfRule, describeIdleSetting, findIdleSettings, type Settings } from '../core/protocol/settings.js';
 import { parseRuleReference } from './rule-reference.js';
 import { addedNodes, hasExternalNodes, type Scenario } from './scenario.js';
 
@@ -50,19 +50,39 @@ export function idleSettings(scenario: Scenario): Partial<Settings>[] {
   return spreading === undefined && overrides.some((each) => each.spreading !== undefined) ? own : [settings, ...own];
 }
 
-/** Returns a sentence on each setting that belongs to a rule which the scenario has not chosen for any node. */
-export function foreignSettings(scenario: Scenario): ReadonlySet<string> {
-  const [rules, parts] = [rulesOf(scenario), [scenario, ...scenario.overrides, ...scenario.nodes, ...addedNodes(scenario)]];
-  return new Set(parts.flatMap(({ settings }) => (settings === undefined ? [] : describeForeignSettings(settings, rules))));
-}
-
 /** Throws INVALID_SETTING for a setting that would do nothing. With a rule of the user's own one of its parameters may have been meant. */
 export function checkSettingsOfNodes(changes: Partial<Settings>, rule: string): void {
   if (isRuleName(rule)) return checkSettingsOfRule(changes, rule);
   const { path } = parseRuleReference(rule);
-  const advise = (name: string) => `is spreading.parameters.${name}, and after --spreading it follows the path: '${path}?${name}=2'`;
-  const problem = describeIdleSetting(changes, path, advise);
-  if (problem !== undefined) throw invalidSetting(problem);
+  const [idle] = findIdleSettings(changes, [path]);
+  if (idle === undefined) return;
+  const advice = `is spreading.parameters.${idle.name}, and after --spreading it follows the path: '${path}?${idle.name}=2'`;
+  throw invalidSetting(`${describeIdleSetting(idle)}; a parameter of that rule ${advice}`);
+}
+
+/** The notes on a file, and those that depend on the spreading rules, which options may have chosen since it was read. Of several scenarios, each note once. */
+export function notesOf(...scenarios: readonly Scenario[]): string[] {
+  return [...new Set(scenarios.flatMap((scenario) => [...scenario.notes, ...noteIdleSettings(scenario), ...noteEarlyEnd(scenario)]))];
+}
+
+function noteIdleSettings(scenario: Scenario): string[] {
+  const all = rulesOf(scenario);
+  const parts: readonly Ruled[] = [{ settings: scenario.settings }, ...scenario.overrides, ...scenario.nodes, ...addedNodes(scenario)];
+  const pathsOf = (rules: readonly string[]) => rules.map((rule) => parseRuleReference(rule).path);
+  return parts
+    .flatMap(({ settings, spreading }) => (settings ? findIdleSettings(settings, pathsOf(spreading ? [spreading] : all)) : []))
+    .map(describeIdleSetting);
+}
+
+/** A rule of the user's own may work by its timers alone, and nothing waits for these. */
+function noteEarlyEnd(scenario: Scenario): string[] {
+  const { workload, timeline, churn, mobility, end } = scenario;
+  if (end.kind !== 'converged' || isRuleName(spreadingOf(scenario))) return [];
+  const isIdle = workload.length + timeline.length + churn.length === 0 && mobility === undefined;
+  const cause = isIdle
+    ? 'nothing is published, so a run ends with its warm-up'
+    : 'a run ends as soon as all nodes have all texts, and with it what the rule sends and records';
+  return [`${cause}; to go on, add: end: 10 s`];
 }
 
 function ownSettings(parts: readonly Ruled[]): Partial<Settings>[] {

@@ -135,6 +135,14 @@ describe('peerster network run --compare', () => {
     expect([values, curve.at(-1).ms]).toEqual([[7, 7], 2_000]);
   });
 
+  test('a setting is noted by the rule that is played, whichever the file has', async () => {
+    const network = file('patient.yaml', `${NETWORK}spreading: mongering\nsettings: { treePatience: 5, coin: 0.2 }`);
+    const { io } = await run(network, '--spreading', 'tree');
+    expect(io.stdout.match(/^note: .*/gm)).toEqual(['note: coin is a setting of mongering, and nodes spread by tree']);
+    const swept = await runCommand('network', 'sweep', network, '--vary', 'nodes=8,10', '--runs', '1', '--to', join(folder, 'swept'));
+    expect(swept.io.stderr.match(/^note: .*/gm)).toEqual(['note: treePatience is a setting of tree, and nodes spread by mongering']);
+  });
+
   test('rows, JUnit XML and the page have every rule', async () => {
     const [rows, junit, html] = ['rows.csv', 'both.xml', 'both.html'].map((name) => join(folder, name)) as [string, string, string];
     await run(file('out.yaml', NETWORK), '--compare', 'tree,mongering', '--rows', rows, '--junit', junit, '--html', html);

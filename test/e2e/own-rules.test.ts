@@ -59,14 +59,17 @@ test('a node whose own rule is refused ends without having said that it is ready
   await expect(refused).rejects.toThrow(/^it has ended: peerster node: .*nothing calls "onRumour" of a rule; did you mean onRumor\?$/m);
 });
 
-test('a node says that a setting of mongering does nothing with another rule, and how a parameter of its own rule is written', async () => {
+test('a node says that a setting of mongering does nothing with its own rule, and how a parameter is written', async () => {
   writeNetwork('export default () => ({ onRumor() {} });\n');
   const node = await programs.localNode(`-spreading=${join(folder, 'my-rule.ts')}`, '-set=fanOut=3,ackTimeout=500');
   await expect.poll(() => node.stderr).toContain('fanOut is a setting of mongering');
   expect(node.stderr).toContain(`-spreading='${join(folder, 'my-rule.ts')}?fanOut=3'`);
   expect(node.stderr).not.toContain('ackTimeout');
+});
+
+test('so does a node in simple mode', async () => {
   const simple = await programs.localNode('-simple', '-set=fanOut=3');
-  await expect.poll(() => simple.stderr).toContain('fanOut has no effect with simple');
+  await expect.poll(() => simple.stderr).toContain('fanOut is a setting of mongering, and nodes spread by simple');
 });
 
 test('the reports have the rule with its parameters, its text and what it imports', async () => {

@@ -16,6 +16,7 @@ import { provenanceOf } from '../../report/provenance.js';
 import { numberOf, type SummaryNumber } from '../../report/results.js';
 import { hasExternalNodes } from '../../scenario/scenario.js';
 import type { EngineKind } from '../../scenario/scenario-node.js';
+import { notesOf } from '../../scenario/spreading.js';
 import { formatChange, parseAssignment } from '../../scenario/yaml/changes/parse-changed-file.js';
 import { showRecipes } from '../external-programs.js';
 import { ExitError, type Io, UsageError, withUsageErrors, writeOutput } from '../io.js';
@@ -46,6 +47,7 @@ export async function diffFiles(file: string, other: string | undefined, flags: 
   const first = await readNetworkText(file, io);
   const second = other === undefined || other === file ? first : await readNetworkText(other, io);
   const runs = await planRuns([first, second], flags, io);
+  for (const note of notesOf(...runs.map(({ scenario }) => scenario))) io.err(`note: ${note}\n`);
   const diff = await play(runs, io);
   if (flags.json !== '-') io.out(formatDiff(runs, diff));
   if (flags.json !== undefined) writeJson(flags.json, diffToJson(runs, diff, [...first.sources, ...second.sources]), io);

@@ -1,7 +1,7 @@
 import { isRuleName } from '../../core/dissemination/spreading-rules.js';
 import { formatAddress } from '../../core/protocol/address.js';
 import { PeersterError } from '../../core/protocol/errors.js';
-import { describeForeignSettings, describeIdleSetting } from '../../core/protocol/settings.js';
+import { describeIdleSetting, findIdleSettings } from '../../core/protocol/settings.js';
 import type { AttachableNode } from '../../network/attached/node/attachable-node.js';
 import type { AttachableServer } from '../../network/attached/node/attachment-service.js';
 import { findSpreadingRule } from '../../network/plugins/spreading-rule.js';
@@ -265,10 +265,11 @@ function formatReady(name: string, facts: object, output: Output): string {
   return `${JSON.stringify({ ready: true, name, ...facts, pid: process.pid, ...common })}\n`;
 }
 
-/** Settings of other rules than the node's do nothing. They are not refused: a network gives its settings to all its nodes. */
+/** Settings of other rules than the node's are not refused: a network gives its settings to all its nodes. */
 function warnOfIdleSettings({ spreading, settings }: NodeArguments, logger: Logger): void {
-  if (isRuleName(spreading)) return describeForeignSettings(settings, [spreading]).forEach((note) => logger.log('warn', note));
   const { path } = parseRuleReference(spreading);
-  const problem = describeIdleSetting(settings, path, (name) => `follows its path: -spreading='${path}?${name}=${settings[name]}'`);
-  if (problem !== undefined) logger.log('warn', problem);
+  for (const idle of findIdleSettings(settings, [path])) {
+    const advice = `; a parameter of that rule follows its path: -spreading='${path}?${idle.name}=${settings[idle.name]}'`;
+    logger.log('warn', describeIdleSetting(idle) + (isRuleName(spreading) ? '' : advice));
+  }
 }

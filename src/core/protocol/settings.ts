@@ -180,39 +180,32 @@ export function checkSettingsOfSimpleMode({ signatures }: Partial<Settings>): vo
   if (signatures === 1) throw invalidSetting('signatures is 1: simple mode has no rumors that could be signed');
 }
 
-/** Returns a sentence on each of these settings that belongs to none of `rules`, the spreading rules in use. */
-export function describeForeignSettings(changes: Partial<Settings>, rules: readonly string[]): string[] {
-  const used = rules.includes('tree') ? [...rules, 'mongering'] : rules; // trees monger to peers that have no place in them
+/** A setting that was changed, and belongs to another spreading rule than the nodes have. */
+export interface IdleSetting {
+  readonly name: SettingName;
+  /** Its rule. */
+  readonly needed: string;
+  /** Those of the nodes. */
+  readonly rules: readonly string[];
+}
+
+export function findIdleSettings(changes: Partial<Record<string, number>>, rules: readonly string[]): IdleSetting[] {
   return SETTING_NAMES.flatMap((name) => {
-    const { spreading, value }: Constant = CONSTANTS[name];
-    const isIdle = (changes[name] ?? value) !== value && spreading !== undefined && !used.includes(spreading);
-    return isIdle ? [`${name} has no effect with ${rules.join(' and ')}: it is a setting of ${spreading}`] : [];
+    const { spreading: needed }: Constant = CONSTANTS[name];
+    return changes[name] === undefined || needed === undefined || rules.includes(needed) ? [] : [{ name, needed, rules }];
   });
 }
 
-/** Returns why one of these settings does nothing beside the user's own rule at `path`; undefined: all count. `advise`: how a parameter of that name is written. */
-export function describeIdleSetting(changes: Partial<Settings>, path: string, advise: (name: string) => string): string | undefined {
-  for (const name of SETTING_NAMES) {
-    const { spreading }: Constant = CONSTANTS[name];
-    if (changes[name] !== undefined && spreading !== undefined)
-      return `${name} is a setting of ${spreading}, and nodes spread by ${path}; a parameter of that rule ${advise(name)}`;
-  }
-  return undefined;
+export function describeIdleSetting({ name, needed, rules }: IdleSetting): string {
+  return `${name} is a setting of ${needed}, and nodes spread by ${rules.join(' and ')}`;
 }
 
-/**
- * Throws INVALID_SETTING for a setting that only another spreading rule has, unless it has its default: it would do nothing. For users who have
- * chosen no rule and get `rule`; `advise` says how to choose the other one.
- */
+/** Throws INVALID_SETTING for an idle setting, unless it has its default. For users who have chosen no rule and get `rule`; `advise` says how to choose the other one. */
 export function checkSettingsOfRule(
   changes: Partial<Record<string, number>>,
   rule: string,
   advise = (needed: string) => `unless told otherwise: add spreading: ${needed}`,
 ): void {
-  for (const [name, value] of Object.entries(changes)) {
-    const constant: Constant | undefined = Object.hasOwn(CONSTANTS, name) ? CONSTANTS[name as SettingName] : undefined;
-    const needed = constant?.spreading;
-    if (value === undefined || value === constant?.value || needed === undefined || needed === rule) continue;
-    throw new PeersterError('INVALID_SETTING', `${name} is a setting of ${needed}, and nodes spread by ${rule} ${advise(needed)}`);
-  }
+  const idle = findIdleSettings(changes, [rule]).find(({ name }) => changes[name] !== CONSTANTS[name].value);
+  if (idle !== undefined) throw invalidSetting(`${describeIdleSetting(idle)} ${advise(idle.needed)}`);
 }

@@ -13,6 +13,7 @@ import { type AnswerOptions, answered, clientOf, type Handlers, type Method, met
 import { describeSettings } from '../../node/grpc/methods/describe-node.js';
 import { LocalNodeRoute, NODE_METADATA, type NodeRoute, routedMethods } from '../../node/grpc/node-route.js';
 import type { ActiveFault } from '../../scenario/faults/active-faults.js';
+import { notesOf } from '../../scenario/spreading.js';
 import { checkAllNodesMethod } from './all-nodes.js';
 import { saveChange } from './kept-networks.js';
 import { addLinks, addNodes, commandNodes, removeLinks, restartNodes } from './methods/commands.js';
@@ -48,7 +49,7 @@ function commandMethods(networks: Networks, find: FindNetwork) {
       const { served, existed } = await openOrCreate(networks, request, call);
       return {
         network: toNetworkMessage(served),
-        notes: [...served.network.scenario.notes, ...notesOnOpening(request, served, existed)],
+        notes: [...notesOf(served.network.scenario), ...notesOnOpening(request, served, existed)],
         existed,
       };
     },

@@ -2,6 +2,7 @@
 import { formatSeconds, formatShare } from '../../checker/format.js';
 import { type EvidenceItem, evidenceItems, type Violation } from '../../checker/result.js';
 import { percentile } from '../../network/metrics/statistics.js';
+import { notesOf } from '../../scenario/spreading.js';
 import type { Measure } from '../../scenario/topology/measures.js';
 import { TRAFFIC_REQUIREMENTS, type TrafficRequirement } from '../../scenario/traffic-requirements.js';
 import { barChart, type CoverageCurve, coverageChart, histogramChart, type Mark, measureChart } from '../charts/coverage.js';
@@ -242,7 +243,9 @@ export function runsSection({ runs: all }: RuleRuns): Section | undefined {
 /** The files that the runs were made from, so that they can be repeated. */
 export function filesSection({ scenario }: RuleRuns, { files }: Provenance): Section | undefined {
   if (files.length === 0) return undefined;
-  const remarks = scenario.notes.map((note) => `<li>${escapeMarkup(note)}</li>`).join('');
+  const remarks = notesOf(scenario)
+    .map((note) => `<li>${escapeMarkup(note)}</li>`)
+    .join('');
   return {
     heading: 'Files',
     content: `${files.map(fileMarkup).join('')}<ul>${remarks}</ul>`,

@@ -1,6 +1,5 @@
 // What contradicts itself in a scenario that was read without a mistake: unknown nodes, commands that find nothing to do, assertions that no run
 // could break.
-import { isRuleName } from '../../core/dissemination/spreading-rules.js';
 import { BOUNDS } from '../../core/protocol/bounds.js';
 import { invalidSetting, PeersterError } from '../../core/protocol/errors.js';
 import { checkNameInNetwork } from '../../core/protocol/node-name.js';
@@ -18,7 +17,7 @@ import { courseOf, courseOfAll, needsRecipe, programFor } from '../programs/exte
 import { checkEngine, checkProgram, ONE_PROTOCOL } from '../programs/program-check.js';
 import { addedNodes, latestEnd, type Scenario } from '../scenario.js';
 import type { EngineKind } from '../scenario-node.js';
-import { checkSettingsOfNodes, foreignSettings, idleSettings, isOfCourse, spreadingOf } from '../spreading.js';
+import { checkSettingsOfNodes, idleSettings, isOfCourse, spreadingOf } from '../spreading.js';
 import type { AddNote } from '../text-rows.js';
 import { type InitialState, planTimeline } from '../timeline/plan-timeline.js';
 import type { TimelineEntry } from '../timeline/timeline-entry.js';
@@ -307,8 +306,7 @@ export function hasOwnNodes({ programs, nodes }: Scenario): boolean {
  * something. `links`: of the network at the beginning; undefined: not known.
  */
 function* notePartsWithoutEffect(scenario: Scenario, links: Links | undefined, addNote: AddNote): Incremental<void> {
-  for (const note of [...lateMovement(scenario), ...lateChurn(scenario), ...earlyEnd(scenario), ...foreignSettings(scenario)])
-    addNote(note);
+  for (const note of [...lateMovement(scenario), ...lateChurn(scenario)]) addNote(note);
   if (links === undefined || changesLinks(scenario)) return;
   const faults = [...scenario.links, ...scenario.timeline.flatMap(({ action }) => (action.do === 'fault' ? [action.fault] : []))];
   for (const [at, fault] of faults.entries()) {
@@ -316,15 +314,6 @@ function* notePartsWithoutEffect(scenario: Scenario, links: Links | undefined, a
       addNote(`the ${describeFault(fault.fault)} has no effect, for no link leads ${describeLinks(fault.on)}`);
     yield { made: 'commands', count: at + 1 };
   }
-}
-
-/** A rule of the user's own may work by its timers alone, and nothing waits for these. */
-function earlyEnd(scenario: Scenario): readonly string[] {
-  const { workload, timeline, churn, mobility, end } = scenario;
-  const isIdle = workload.length + timeline.length + churn.length === 0 && mobility === undefined && end.kind === 'converged';
-  return isIdle && !isRuleName(spreadingOf(scenario))
-    ? ['nothing is published, so a run ends with its warm-up; to go on, add: end: 10 s']
-    : [];
 }
 
 /** Nodes are on their way to the first place after the end. */

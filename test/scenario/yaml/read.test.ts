@@ -1,6 +1,6 @@
 import { describe, expect, test } from 'vitest';
 import { DEFAULT_PROGRAM, DEFAULT_PROGRAM_LIMITS } from '../../../src/scenario/programs/external-program.js';
-import { mapRules, rulesOf, spreadingOf } from '../../../src/scenario/spreading.js';
+import { mapRules, notesOf, rulesOf, spreadingOf } from '../../../src/scenario/spreading.js';
 import { parseNetworkFile } from '../../../src/scenario/yaml/network-file.js';
 import { problemsOf, read, SMALL } from './files.js';
 
@@ -46,12 +46,10 @@ assert: {coverage: {at: 1 s, atLeast: 1, to: [007]}}`);
       expect.stringMatching(/has no effect, for no link leads between ann and eve$/),
     ]);
     expect(notes('links: {loss: 20%, on: {between: [ann, bob]}}')).toEqual([]);
-    expect(['simple', 'tree', 'mongering'].map((rule) => notes(`spreading: ${rule}\nsettings: {fanOut: 3}`))).toEqual([
-      ['fanOut has no effect with simple: it is a setting of mongering'],
-      [],
-      [],
-    ]);
-    const idle = (end: string) => read(`nodes: 2\ntopology: line\nspreading: ./my-rule.ts\n${end}`).notes;
+    const own = 'spreading: mongering\noverrides: { nodes: ann, spreading: tree, settings: { fanOut: 3 } }\nsettings: { coin: 0.1 }';
+    expect(notesOf(read(`${SMALL}${own}`))).toEqual(['fanOut is a setting of mongering, and nodes spread by tree']);
+    const idle = (end: string) => notesOf(read(`nodes: 2\ntopology: line\nspreading: ./my-rule.ts\n${end}`));
+    expect(idle('workload: { once: 0 }')).toEqual([expect.stringContaining('and with it what the rule sends and records')]);
     expect([idle(''), idle('end: 10 s')]).toEqual([[expect.stringContaining('a run ends with its warm-up')], []]);
     const files: Record<string, string> = {
       'places.txt': 'time_s node x y\n1700000000 a 0 0\n1700000030 a 9 0\n1700000090 a 5 0\n1700000120 a 6 0',

@@ -30,6 +30,7 @@ import { formatPercent as formatShare } from '../../../scenario/assertion.js';
 import { MAELSTROM } from '../../../scenario/courses/maelstrom.js';
 import { courseOfAll } from '../../../scenario/programs/external-program.js';
 import type { Scenario } from '../../../scenario/scenario.js';
+import { notesOf } from '../../../scenario/spreading.js';
 import { type Io, writeOutput } from '../../io.js';
 import { formatColumns, formatCurve, formatDecimal, formatPercent, formatWhole } from '../../output/format-values.js';
 import type { RunFlags } from '../read-network-file.js';
@@ -84,7 +85,7 @@ function formatRuns(rule: RuleRuns, provenance: Provenance): string {
     ...formatMeasures(rule),
     ...(hasOnlyMeasures(rule) ? [] : deliveries),
     ...formatOutcome(rule),
-    ...scenario.notes.map((note) => `note: ${note}`),
+    ...notesOf(scenario).map((note) => `note: ${note}`),
   ];
   return [...lines, provenanceInWords(provenance), ''].join('\n');
 }
@@ -285,7 +286,7 @@ function formatComparison(rules: AllRules, provenance: Provenance): string {
     ...rules.flatMap(({ title, runs }) => remarksOnOrder(runs).map((remark) => `${title}: ${remark}`)),
     '',
     ...rules.flatMap(formatRule),
-    ...first.scenario.notes.map((note) => `note: ${note}`),
+    ...notesOf(...rules.map(({ scenario }) => scenario)).map((note) => `note: ${note}`),
   ];
   return [...lines, provenanceInWords(provenance), ''].join('\n');
 }

@@ -23,7 +23,7 @@ import { measureTable, outcomeOf, type ScenarioRun, type ScenarioRuns } from '..
 import { decodeText } from '../../../scenario/decode-text.js';
 import type { ProgramAssignment } from '../../../scenario/programs/external-program.js';
 import type { Scenario } from '../../../scenario/scenario.js';
-import { rulesOf } from '../../../scenario/spreading.js';
+import { notesOf, rulesOf } from '../../../scenario/spreading.js';
 import { findComponents } from '../../../scenario/topology/measures.js';
 import { resolveLinks } from '../../../scenario/topology/resolve-links.js';
 import { checkWalls, isolate, readIsolated, showRecipes } from '../../external-programs.js';
@@ -288,12 +288,12 @@ function runWithWalls({ programs }: Scenario, { file, sources: [first] }: Networ
 /** Prints a summary of a network file, or its mistakes. What is written there and has no effect is a note on standard error. */
 export async function checkFile(file: string, io: Io): Promise<void> {
   const scenario = await parseScenario(await readNetworkText(file, io), [], io);
-  const { nodes, engine, timeline, assertions, notes } = scenario;
+  const { nodes, engine, timeline, assertions } = scenario;
   io.out(
     `${labelOf(file)}: ${formatNumber(nodes.length)} nodes, ${engine}; ${formatCount(timeline.length, 'entry', 'entries')} in the timeline, ` +
       `${formatCount(assertions.length, 'assertion')}\n${describeGraph(scenario)}`,
   );
-  for (const note of notes) io.err(`note: ${note}\n`);
+  for (const note of notesOf(scenario)) io.err(`note: ${note}\n`);
 }
 
 /** The parts of a graph that was given link by link, between nodes that stay where they are. Graphs with a name are in one part. */

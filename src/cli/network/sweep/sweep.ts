@@ -43,6 +43,7 @@ import { mediansCsv, runsCsv, sweepPage } from '../../../report/sweep/page.js';
 import { formatOptions, formatShellWord } from '../../../scenario/programs/commands.js';
 import type { Scenario } from '../../../scenario/scenario.js';
 import type { EngineKind } from '../../../scenario/scenario-node.js';
+import { notesOf } from '../../../scenario/spreading.js';
 import { formatChange } from '../../../scenario/yaml/changes/parse-changed-file.js';
 import { ExplainedError, type Io, UsageError, withUsageErrors } from '../../io.js';
 import { formatColumns, formatMinutes, ProgressLine } from '../../output/format-values.js';
@@ -334,6 +335,7 @@ async function readScenarios(
   } finally {
     progress.clear();
   }
+  for (const note of new Set(scenarios.flatMap((scenario) => notesOf(scenario)))) io.err(`note: ${note}\n`);
   return scenarios as [Scenario, ...Scenario[]]; // without parameters there is one
 }
 
