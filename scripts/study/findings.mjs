@@ -56,7 +56,7 @@ function losses(select) {
       `**Losses slow trees down more,** in each topology. Where one datagram of five is lost, the last delivery of trees comes after ${range(tree, TIME)} ms, that of mongering with a ` +
       `fan-out of 4 after ${range(four, TIME)} ms: of several copies one arrives, while a text that is lost on a tree is missed first, and then asked for. Trees still take the fewest datagrams, ${range(tree, COST)} against ${range(four, COST)}.`,
     holds:
-      tree.every((each, at) => slowedTree[at] > Math.max(...slowedFour.filter((_, other) => four[other].topology === each.topology))) &&
+      tree.every((each, at) => alike(four, each).every((other) => slowedTree[at] > slowedFour[four.indexOf(other)])) &&
       tree.every((each) => each[TIME] > most(alike(four, each), TIME)) &&
       most(tree, COST) < least(four, COST),
   };

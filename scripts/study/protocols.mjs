@@ -135,6 +135,13 @@ function pullSection({ runs, pull, shortRounds }) {
 | --- | --: | --: | --: | --: | --: | --: | --: | --: |
 ${rows.join('\n')}
 
+The paper counts cycles from 1, and rumors for each node. So the table has the report's mean delay, less 40 ms for a question and its answer, in cycles plus one; the cycle
+in which the last delivery falls; and rumors per delivery times the share of the nodes that were reached. Its second row, with seeds from 1:
+
+\`\`\`sh
+peerster network run examples/networks/pull.yaml --runs 30 --set spreading.parameters.k=2 --set warmUp=14s --set 'assert=[]'
+\`\`\`
+
 With cycles of 70 ms in place of 1,000 ms there are ${digits(shortRounds.traffic)} rumors per node for k = 1, and ${digits(pull[0].traffic)} as above: nothing but the rule is in them.
 `;
 }
