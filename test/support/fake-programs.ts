@@ -6,7 +6,7 @@ export function fakePrograms(answer: ProgramProcess['answer'], end = (): void =>
   return poolOf(() => ({ begin: () => true, answer, end }));
 }
 
-/** The same where each instance is another one. */
+/** Starts no process: `start` makes what stands for each instance of a program. */
 export function poolOf(start: () => ProgramProcess): ProgramPool {
   return { start, prepare: async () => {}, folderOf: () => '.' } as unknown as ProgramPool;
 }

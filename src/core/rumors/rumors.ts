@@ -19,7 +19,7 @@ import { Origin } from './origin.js';
  * Invariant 2: every rumor with a text that enters is appended to the log in the same step, and forgotten when it leaves the log.
  */
 export class Rumors {
-  /** In order of first appearance; not to be changed by others. */
+  /** In order of first appearance; not to be changed or kept by others: the first origin makes a new list. */
   origins: readonly Origin[] = NOTHING;
   /** Undefined while there are few: most of a million nodes know one. */
   private byName: Map<string, Origin> | undefined = undefined;
