@@ -30,6 +30,7 @@ const MEASURES: readonly RuleMeasure[] = [
   { name: 'time to 50 %', number: 'timeTo50', isTime: true },
   { name: 'time to 95 %', number: 'timeTo95', isTime: true },
   { name: 'time to 100 %', number: 'timeTo100', isTime: true, bound: 'lowerBoundMs' },
+  { name: 'residue', number: 'residue', isTime: false },
   { name: 'rumors per delivery', number: 'rumorsPerDelivery', isTime: false, bound: 1 },
   { name: 'datagrams per delivery', number: 'packetsPerDelivery', isTime: false },
   { name: 'bytes per delivery, with headers', number: 'bytesWithHeadersPerDelivery', isTime: false },
@@ -53,9 +54,10 @@ export interface ComparisonRow {
   readonly bound: number | undefined;
 }
 
-/** Compares rules, each with one run or more, by every measure. */
+/** Compares rules, each with one run or more, by every measure; by the residue where there is any. */
 export function compareRules(rules: readonly [RuleRuns, ...RuleRuns[]]): readonly ComparisonRow[] {
-  return MEASURES.map((measure) => {
+  const hasResidue = rules.some(({ runs }) => runs.some(({ report }) => report.residue > 0));
+  return MEASURES.filter(({ number }) => hasResidue || number !== 'residue').map((measure) => {
     const numbers = rules.map(({ runs }) => runs.map(({ report }) => numberOf(report, measure.number)));
     return { measure, values: markBest(numbers, measure), bound: boundOf(measure.bound, rules[0]) };
   });
@@ -79,8 +81,8 @@ export function boundOf(bound: SummaryNumber | 1 | undefined, { summary }: Scena
   return typeof bound === 'string' ? summary.numbers[bound]?.median : bound;
 }
 
-export function formatMeasure({ isTime }: RuleMeasure, value: number): string {
-  return formatValue(value, isTime ? ' ms' : '');
+export function formatMeasure({ number, isTime }: RuleMeasure, value: number): string {
+  return number === 'residue' ? formatValue(100 * value, ' %') : formatValue(value, isTime ? ' ms' : '');
 }
 
 /** The longest time of a delivery by any of the rules, ms: where their curves end. */

@@ -35,6 +35,12 @@ describe('peerster network run --compare', () => {
     expect(io.stdout).toContain(' --runs 2 --engine emulated --compare tree,mongering\n');
   });
 
+  test('shows the residue where a rule leaves any', async () => {
+    const mute = file('mute.ts', 'export default () => ({ onRumor() {} });\n');
+    const { io } = await run(file('gaps.yaml', `${NETWORK}settings: { antiEntropy: 0 }`), '--compare', `tree,${mute}`);
+    expect(io.stdout).toMatch(/^residue +0 % \* +93.8 %$/m); // all but the publisher
+  });
+
   test('links without delay are no reason to say that nothing was delivered', async () => {
     const instant = file('instant.yaml', 'nodes: 10\ntopology: ring\nworkload: {from: n1, once: 0}\n');
     const { io: both } = await run(instant, '--compare', 'tree,./examples/rules/flood.ts');

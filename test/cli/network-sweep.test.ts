@@ -27,6 +27,7 @@ test('a row stands for each run, with the varied values, its outcome and what it
   expect(io.stdout).toContain(
     `${results()}/runs.csv: 8 runs, 4 of them FAIL; the first one again: peerster network run ${file} --seed 1 --engine emulated --set loss=100% --set nodes=3\n`,
   );
+  expect(io.stdout).toMatch(/time to 100 % +residue +datagrams per delivery/);
   const [head, ...rows] = table();
   expect(head).toBe(
     'loss,nodes,seed,outcome,broken,time_to_50_ms,time_to_95_ms,time_to_100_ms,mean_delay_ms,last_delivery_ms,residue,rumors_per_delivery,datagrams_per_delivery,bytes_with_headers_per_delivery,rule_datagrams_per_delivery,rule_bytes_with_headers_per_delivery,busiest_node_datagrams',

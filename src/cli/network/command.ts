@@ -367,7 +367,7 @@ function withFileFlags(parser: Parser): Parser {
     .option('--json <file>', 'write the reports as JSON; - for standard output')
     .option('--junit <file>', 'write the results as JUnit XML')
     .option('--html <file>', 'write the report as an HTML page with charts')
-    .option('--rows <file>', 'write a CSV row for each message at each node that has it at the end')
+    .option('--rows <file>', 'write a CSV row for each message at each node that has it at the end, below a line with # and the command')
     .option('--measures <file>', 'write what a spreading rule of your own records as CSV: a row for each node, at equal steps of time')
     .option('--pcap <folder>', 'write captures of all links: the datagrams sent, and those that arrived')
     .option('--shiviz <file>', 'write a log with vector clocks, which ShiViz draws as a diagram of who caused what');

@@ -255,6 +255,7 @@ function describeFailures({ sweep }: SweepFolder, { combinations }: SweepResults
 const SHOWN: Readonly<Record<string, string>> = {
   passed_share: 'passed',
   time_to_100_ms: 'time to 100 %',
+  residue: 'residue',
   datagrams_per_delivery: 'datagrams per delivery',
 };
 const MOST_ROWS = 40;
