@@ -31,8 +31,9 @@ export const PLANTED_FAULTS = [
   planted(
     'buffered rumors of two origins are mixed up',
     'rumors/rumors.ts',
-    'return `${id}:${origin}`;',
-    'return acts() ? `${id}` : `${id}:${origin}`;',
+    'this.reorderBuffer.take(name, origin.nextId,',
+    // Of origins that the node knows: with any other it would end, and break no invariant.
+    'this.reorderBuffer.take(this.origins.find((other) => other !== origin && this.reorderBuffer.get(other.name, origin.nextId) && acts())?.name ?? name, origin.nextId,',
   ),
   planted(
     'there is room for three origins only',
