@@ -161,7 +161,7 @@ screenshots: dev-packages dist/peerster.cjs ## Take the moving pictures of the w
 	@node scripts/screenshots.mjs $(ARGS)
 
 .PHONY: million
-million: dev-packages dist/peerster.cjs ## One rumor among a million emulated nodes: docs/media/million.svg (minutes, 3 GiB)
+million: dev-packages dist/peerster.cjs ## One rumor among a million emulated nodes: docs/media/million.svg (minutes, 5 GiB)
 	@node scripts/million.mjs $(ARGS)
 
 .PHONY: clean

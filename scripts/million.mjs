@@ -1,4 +1,4 @@
-// A rumor among a million emulated nodes: draws docs/media/million.svg. Takes minutes and 4 GiB.
+// A rumor among a million emulated nodes: draws docs/media/million.svg. Takes minutes and 5 GiB.
 //
 //   node scripts/million.mjs [NODES]
 import { mkdirSync, writeFileSync } from 'node:fs';
