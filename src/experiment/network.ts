@@ -23,6 +23,7 @@ import type { NamedSpreadingRule } from '../scenario/scenario-node.js';
 import { stableNames } from '../scenario/stable-names.js';
 import type { Links } from '../scenario/topology/links.js';
 import { type GraphMeasures, measure } from '../scenario/topology/measures.js';
+import type { Workload } from '../scenario/workload.js';
 import { TimelinePlayer, WorkloadGenerator } from './timeline-player.js';
 
 export interface RunProgress {
@@ -140,14 +141,20 @@ export class Network {
     this.stop();
   }
 
-  /** Starts timeline and workload after the warm-up. Throws INVALID_REQUEST for a timeline that cannot be played. */
-  begin(): void {
-    const { scenario } = this;
-    const { now } = this.engine.time;
-    if (this.recorder.deliveryTable.published.length === 0) this.restartRecording(); // what users of a server have sent already is not forgotten
-    this.player.begin(scenario.timeline);
-    const names = stableNames(scenario.workload);
-    for (const [at, workload] of scenario.workload.entries()) this.generator.start(workload, now, names[at] as string);
+  /**
+   * Starts timeline and workload after so many ms of warm-up. The timeline is checked now, before callers change the network. Throws INVALID_REQUEST for one
+   * that cannot be played.
+   */
+  begin(warmUp = 0): void {
+    const { timeline, workload: workloads } = this.scenario;
+    const { time } = this.engine;
+    const start = time.now + warmUp;
+    const atStart = (act: () => void): unknown => (warmUp === 0 ? act() : time.at(start, act));
+    atStart(() => {
+      if (this.recorder.deliveryTable.published.length === 0) this.restartRecording(); // what users of a server have sent already is not forgotten
+    });
+    this.player.begin(timeline, start);
+    atStart(() => stableNames(workloads).forEach((name, at) => this.generator.start(workloads[at] as Workload, start, name)));
   }
 
   /** Broken requirements of external nodes, by time. */

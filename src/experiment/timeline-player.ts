@@ -3,7 +3,7 @@ import { fingerprint } from '../core/hashing/fingerprint.js';
 import { PeersterError } from '../core/protocol/errors.js';
 import { Random } from '../core/protocol/random.js';
 import type { Engine } from '../network/engine/engine.js';
-import type { ActiveFaults } from '../scenario/faults/active-faults.js';
+import type { ActiveFault, ActiveFaults } from '../scenario/faults/active-faults.js';
 import { threefry } from '../scenario/links/link-random.js';
 import { isNamed, type NodePatterns } from '../scenario/node-patterns.js';
 import { type InitialState, planTimeline } from '../scenario/timeline/plan-timeline.js';
@@ -41,37 +41,43 @@ export class TimelinePlayer {
    * if an entry contradicts the network as it will be by then; nothing is scheduled then.
    */
   play(entries: readonly TimelineEntry[], startTime = this.engine.time.now, initial = currentState(this.engine, this.faults)): number {
-    const planned = planTimeline(entries, initial);
-    for (const { action } of planned) if (action.do === 'fault') this.engine.checkFault?.(action.fault);
+    const planned = this.check(entries, initial);
+    this.faults.takeIds(planned.flatMap(({ action }) => (action.do === 'fault' ? [action.fault.id as string] : [])));
     for (const { at, action } of planned) this.schedule(startTime + at, () => this.execute(action));
     return startTime + (planned.at(-1)?.at ?? 0);
   }
 
+  /** A timeline as it would be played from now on. Throws what `play` throws. */
+  check(entries: readonly TimelineEntry[], initial = currentState(this.engine, this.faults)): readonly TimelineEntry[] {
+    const planned = planTimeline(entries, initial);
+    for (const { action } of planned) if (action.do === 'fault') this.engine.checkFault?.(action.fault);
+    return planned;
+  }
+
   /**
-   * Schedules the commands of a replay. They are checked when they are due, because others may have changed the network by then: those that contradict it
+   * Schedules commands, as those of a replay. They are checked when they are due, because others may have changed the network by then: those that contradict it
    * are failures then. `onDue`: called with the place of each before it is done.
    */
   replay(commands: readonly ReplayedCommand[], onDue: (place: number) => void): number {
     const { now } = this.engine.time;
     let hasSettled = false;
     for (const [place, { at, action }] of commands.entries()) {
-      hasSettled ||= action === 'settle';
       const act = (): void => {
         onDue(place);
         this.checkAndExecute(action);
       };
-      if (at === 0 && !hasSettled) this.schedule(now, act);
-      else this.scheduleLast(now + at, act);
+      if (at > 0 || hasSettled) this.scheduleCommand(now + at, act);
+      else if (action !== 'settle') this.schedule(now, act);
+      else hasSettled = true; // before what is scheduled for now, events are played anyway
     }
     return commands.reduce((latest, { at }) => Math.max(latest, now + at), now);
   }
 
   /** Plays the timeline of a scenario. Whoever wrote it could not know which nodes end by themselves before: they count as up. */
-  begin(entries: readonly TimelineEntry[]): void {
-    const { time } = this.engine;
+  begin(entries: readonly TimelineEntry[], startTime: number): void {
     const initial = currentState(this.engine, this.faults);
     const state = (name: string) => (initial.state(name) === 'down' && this.hasEnded(this.find(name)) ? 'up' : initial.state(name));
-    this.play(entries, time.now, { ...initial, state });
+    this.play(entries, startTime, { ...initial, state });
   }
 
   /** Nodes in processes or on sockets that are down although no timeline crashed them. Emulated ones end only with their disks, as the scenario asks. */
@@ -98,10 +104,9 @@ export class TimelinePlayer {
   }
 
   /** The same exactly then, and after all that is due by then: as a command that somebody gives at that time. */
-  private scheduleLast(exactTime: number, act: () => void): void {
-    const { time } = this.engine;
+  private scheduleCommand(exactTime: number, act: () => void): void {
     this.pending++;
-    this.cancellations.push(time.at(exactTime, () => this.cancellations.push(time.at(exactTime, act, true)), true));
+    this.cancellations.push(this.engine.time.at(exactTime, act, true));
   }
 
   private checkAndExecute(action: ReplayedCommand['action']): void {
@@ -111,13 +116,20 @@ export class TimelinePlayer {
       return this.engine.time.settle();
     }
     try {
-      const [first, ...later] = planTimeline([{ at: 0, action }], currentState(this.engine, this.faults, now)) as [TimelineEntry];
-      void this.execute(first.action);
-      for (const { at, action: next } of later) this.schedule(now + at, () => this.execute(next));
+      const [first, end] = this.check([{ at: 0, action }], currentState(this.engine, this.faults, now));
+      void this.execute((first as TimelineEntry).action);
+      if (end !== undefined) this.scheduleEndOfLastFault(now + end.at, end.action);
     } catch (error) {
       this.pending--;
-      this.onFailure(error as Error);
+      const why = (error instanceof PeersterError && error.facts['why']) || messageOf(error);
+      this.onFailure(new Error(`at ${Math.round(now)} ms: ${why}`, { cause: error }));
     }
+  }
+
+  /** By then another fault may have its id. */
+  private scheduleEndOfLastFault(time: number, heal: TimelineAction): void {
+    const fault = this.faults.list().at(-1) as ActiveFault;
+    this.schedule(time, () => (this.faults.list().includes(fault) ? this.execute(heal) : this.pending--));
   }
 
   /** Reports errors, and never rejects. */
@@ -141,7 +153,7 @@ export class TimelinePlayer {
       case 'fault':
         return faults.add(action.fault);
       case 'heal':
-        return action.ids.length === 0 ? faults.healAll() : action.ids.map((id) => faults.remove(id));
+        return action.ids.length === 0 ? faults.healAll() : action.ids.map((id) => faults.isInForce(id) && faults.remove(id)); // a caller may have been first
       case 'add':
         return this.add(action);
       case 'restart':
@@ -163,7 +175,7 @@ export class TimelinePlayer {
         return engine[action.do](this.find(action.ends[0]), this.find(action.ends[1]));
       case 'say':
         this.given++;
-        return engine.publish(this.find(action.from), action.text);
+        return engine.publish(this.find(action.from), action.text, true);
     }
   }
 
@@ -191,8 +203,16 @@ export function currentState(engine: Engine, faults: ActiveFaults, start = 0): I
   const numberOf = (name: string) => engine.find(name);
   return {
     random: new Random(engine.seed).fork(`timeline from ${start}`),
-    names: engine.names.filter((_, node) => engine.state(node) !== 'gone'),
-    goneNames: engine.names.filter((_, node) => engine.state(node) === 'gone'),
+    // Most commands need no list of all nodes, and there may be a million.
+    get names() {
+      return engine.names.filter((_, node) => engine.state(node) !== 'gone');
+    },
+    get goneNames() {
+      return engine.names.filter((_, node) => engine.state(node) === 'gone');
+    },
+    get takenIds() {
+      return faults.takenIds;
+    },
     state: (name) => {
       const node = numberOf(name);
       return node === undefined ? undefined : engine.state(node);
@@ -279,7 +299,7 @@ export class WorkloadGenerator {
     this.given++;
     this.pending++;
     try {
-      if (sender.workload.files !== true) await engine.publish(node, text);
+      if (sender.workload.files !== true) await engine.publish(node, text, true);
       else if (engine.publishFile === undefined) throw new PeersterError('UNSUPPORTED', NO_FILES);
       else await engine.publishFile(node, text);
     } catch (error) {

@@ -20,13 +20,19 @@ export const EXPERIMENT = [
     "(error.code === 'WRONG_STATE' || error.code === 'CLOSED')",
     "error.code === 'WRONG_STATE'",
   ],
+  ['planned-text-makes-time-pass', 'timeline-player.ts', 'engine.publish(node, text, true)', 'engine.publish(node, text)'],
   ['planned-crash-is-a-failure', 'timeline-player.ts', 'this.downByTimeline.add(node);', ''],
-  ['replayed-command-overtakes-what-happens-by-itself', 'timeline-player.ts', 'else this.scheduleLast(', 'else this.schedule('],
+  [
+    'replayed-command-overtakes-what-happens-by-itself',
+    'timeline-player.ts',
+    'hasSettled) this.scheduleCommand(',
+    'hasSettled) this.schedule(',
+  ],
   [
     'replayed-command-comes-before-what-the-last-one-caused',
     'service/served-network.ts',
-    '...(hasSettled ?',
-    '...(hasSettled && !command ?',
+    '[...settling, ',
+    '[...(command ? [] : settling), ',
   ],
   ['all-runs-have-one-seed', 'run-all.ts', 'options.sameSeed === true ? options.seed : options.seed + number', 'options.seed'],
   [

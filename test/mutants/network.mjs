@@ -6,7 +6,7 @@ export const NETWORK = [
   [
     'text-is-answered-before-it-is-saved',
     'sim/emulated-network.ts',
-    '    if (this.logDisks !== undefined) await this.control(index)?.storage?.saved();\n',
+    '    if (this.logDisks !== undefined) await wait(() => this.control(index)?.storage?.saved());\n',
     '',
   ],
   ['headers-count-once-a-delivery', 'metrics/network-report.ts', 'bytes + packets * HEADER_BYTES', 'bytes + HEADER_BYTES'],
@@ -29,12 +29,7 @@ export const NETWORK = [
     'else if (event.cuts === this.links.cutsOf(event.from, event.to)) this.arrive(event);',
     'else this.arrive(event);',
   ],
-  [
-    'planned-action-comes-before-an-answer-of-the-same-ms',
-    'sim/virtual-time.ts',
-    'if (simulation.isInterrupted || isAwaited) return true;',
-    'if (simulation.isInterrupted) return true;',
-  ],
+  ['planned-action-comes-before-an-answer-of-the-same-ms', 'sim/virtual-time.ts', "if (mustWait()) return 'held';", ''],
   [
     'node-that-joins-late-is-slow-from-its-first-ms',
     'metrics/recorder.ts',

@@ -269,7 +269,7 @@ function cut({ network: { faults }, board, display, signal }: Demo, halves: read
     if (!signal.aborted) display.explain('The cut is healed. Neighbours compare what they have and hand over what was missed.');
   });
   return () => {
-    if (!faults.hasEnded(id)) faults.remove(id);
+    if (faults.isInForce(id)) faults.remove(id);
   };
 }
 

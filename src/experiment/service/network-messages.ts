@@ -65,9 +65,9 @@ export function readAttachedMessage({ name, apiAddress, gossipAddress, tls, toke
 }
 
 /** The fault of a message, whose values are checked when it is added. Throws INVALID_REQUEST and UNKNOWN_NODE. */
-export function readFault(engine: Engine, message: api.Fault, random: Random): TimedFault {
+export function readFault(engine: Engine, message: api.Fault, random: Random, readNames = readNodePatterns): TimedFault {
   const fault = readFaultKind(message.kind);
-  const on = readLinkSelection(message.selection, (selection) => readNodePatterns(engine, selection, random));
+  const on = readLinkSelection(message.selection, (selection) => readNames(engine, selection, random));
   return {
     fault: message.id === '' ? { on, fault } : { id: message.id, on, fault },
     duration: message.duration && readLastingMs(message.duration),
@@ -117,7 +117,7 @@ function readAction(engine: Engine, command: api.TimelineEntry['command'], rando
   if (command === undefined) throw invalidRequest('nothing is to be done; give it a command');
   if (command.$case === 'settle') throw invalidRequest('only a replay can settle; play it with check_when_due');
   if (command.$case === 'fault') {
-    const { fault, duration } = readFault(engine, command.value, random);
+    const { fault, duration } = readFault(engine, command.value, random, readLaterPatterns);
     return duration === undefined ? { do: 'fault', fault } : { do: 'fault', fault, duration };
   }
   if (command.$case === 'add') checkNewNode(command.value);
@@ -127,6 +127,16 @@ function readAction(engine: Engine, command: api.TimelineEntry['command'], rando
     return [name, unit in READERS ? READERS[unit]?.(value as never) : value];
   });
   return { do: command.$case, ...Object.fromEntries(entries) } as TimelineAction;
+}
+
+/** A fault of a timeline may be on nodes that are added before it is due: names that are unknown now stay as they are written. */
+function readLaterPatterns(engine: Engine, selection: api.NodeSelection | undefined, random: Random): NodePatterns {
+  try {
+    return readNodePatterns(engine, selection, random);
+  } catch (error) {
+    if (error instanceof PeersterError && error.code === 'UNKNOWN_NODE') return readUnresolvedPatterns(selection);
+    throw error;
+  }
 }
 
 function checkNewNode({ name, program }: api.NewNode): void {

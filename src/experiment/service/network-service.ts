@@ -14,6 +14,7 @@ import { describeSettings } from '../../node/grpc/methods/describe-node.js';
 import { LocalNodeRoute, NODE_METADATA, type NodeRoute, routedMethods } from '../../node/grpc/node-route.js';
 import type { ActiveFault } from '../../scenario/faults/active-faults.js';
 import { notesOf } from '../../scenario/spreading.js';
+import type { ReplayedCommand } from '../timeline-player.js';
 import { checkAllNodesMethod } from './all-nodes.js';
 import { saveChange } from './kept-networks.js';
 import { addLinks, addNodes, commandNodes, removeLinks, restartNodes } from './methods/commands.js';
@@ -139,20 +140,30 @@ function describeFault({ faults }: ServedNetwork, fault: ActiveFault): Fault {
 
 const playTimeline: NetworkMethod<'playTimeline'> = (served, { entries, checkWhenDue }) => {
   if (entries.length === 0) throw invalidRequest('the timeline has no entries');
-  const end = checkWhenDue ? playReplay(served, entries) : playChecked(served, entries);
+  const end = checkWhenDue
+    ? playCommands(served, entries, readReplay(served.engine, entries, served.random))
+    : playChecked(served, entries);
   for (const { command } of entries) if (command?.$case === 'add') served.added.set(command.value.name, command.value);
   return { end: toDuration(end) };
 };
 
-function playChecked({ engine, random, network, commands }: ServedNetwork, entries: readonly TimelineEntry[]): number {
+/** In virtual time a timeline is played as its replay will be, so that the two cannot differ. */
+function playChecked(served: ServedNetwork, entries: readonly TimelineEntry[]): number {
+  const { engine, random, network } = served;
   const timeline = readTimeline(engine, entries, random);
-  const end = network.player.play(timeline);
-  for (const [place, { at }] of timeline.entries()) commands.plan(entries[place]?.command as TimelineCommand, engine.time.now + at);
+  if (!engine.time.isVirtual) return network.player.play(timeline);
+  const end = engine.time.now + (network.player.check(timeline).at(-1)?.at ?? 0);
+  playCommands(served, entries, timeline);
   return end;
 }
 
-function playReplay({ engine, random, network, commands }: ServedNetwork, entries: readonly TimelineEntry[]): number {
-  return network.player.replay(readReplay(engine, entries, random), (place) => commands.add(entries[place]?.command as TimelineCommand));
+/** Notes each command when it is due, a fault with the nodes that were drawn for it. */
+function playCommands({ network, commands }: ServedNetwork, entries: readonly TimelineEntry[], read: readonly ReplayedCommand[]): number {
+  return network.player.replay(read, (place) => {
+    const { action } = read[place] as ReplayedCommand;
+    if (action === 'settle' || action.do !== 'fault') return commands.add(entries[place]?.command as TimelineCommand);
+    commands.add({ $case: 'fault', value: toFaultMessage(action.fault.id ?? '', action.fault, action.duration) });
+  });
 }
 
 /** What a server of networks serves. */

@@ -274,7 +274,7 @@ class TimedFaults {
   /** Heals those of these faults that are still in force; no ids: all. Returns them. Throws UNKNOWN_FAULT, before any is healed, for one that there never was. */
   heal(requested: readonly string[]): string[] {
     const inForce = this.list().map(({ id }) => id);
-    const unknown = requested.find((id) => !inForce.includes(id) && !this.faults.hasEnded(id));
+    const unknown = requested.find((id) => !this.faults.isKnown(id));
     if (unknown !== undefined)
       throw apiError('UNKNOWN_FAULT', (say) => `there is no fault "${unknown}"; ${say('ListFaults')} tells which are in force`);
     const ids = requested.length === 0 ? inForce : inForce.filter((id) => requested.includes(id));
@@ -291,7 +291,7 @@ class TimedFaults {
     if (duration === undefined) return;
     const { time } = this.engine;
     const at = time.now + duration;
-    this.expiries.set(id, { at, cancel: time.at(at, () => this.expire(id)) });
+    this.expiries.set(id, { at, cancel: time.at(at, () => this.expire(id), true) });
   }
 
   /** A timeline may have healed the fault before, and even added another one with its id. */
@@ -350,12 +350,6 @@ class CommandHistory {
     if (isVirtual && this.commands.length <= MOST_COMMANDS && command.$case !== 'settle') this.commands.push({ at, rounds, command });
   }
 
-  /** Notes a command once it is due: those that are given until then are done before it, also in the same ms. */
-  plan(command: TimelineCommand, at: number): void {
-    if (at <= this.time.now) this.add(command);
-    else if (this.time.isVirtual) this.time.at(at, () => this.add(command));
-  }
-
   omit(command: string): void {
     if (this.omittedCommands.size < MOST_OMITTED) this.omittedCommands.add(command);
   }
@@ -372,14 +366,14 @@ class CommandHistory {
     return { request, commands: this.withSettling() };
   }
 
-  /** With a command to settle wherever time had gone on within one moment before the next command, or before now. */
+  /** With a command to settle each time that time had gone on within one moment before the next command, or before now. */
   private withSettling(): GivenCommand[] {
     const { now, rounds } = this.time;
     let last = { at: 0, rounds: 0 };
     return [...this.commands, { at: now, rounds, command: undefined }].flatMap(({ command, ...moment }) => {
-      const hasSettled = moment.rounds > (moment.at === last.at ? last.rounds : 0);
+      const settling = Array.from({ length: moment.rounds - (moment.at === last.at ? last.rounds : 0) }, () => SETTLE);
       last = moment;
-      return [...(hasSettled ? [{ ...moment, command: SETTLE }] : []), ...(command === undefined ? [] : [{ ...moment, command }])];
+      return [...settling, ...(command === undefined ? [] : [command])].map((each) => ({ ...moment, command: each }));
     });
   }
 }

@@ -63,8 +63,11 @@ export interface Engine {
   /** Undefined where the engine keeps no counts. Large networks do, to avoid a walk through a million nodes. */
   readonly counts?: NetworkCounts;
 
-  /** Publishes a text at a node as soon as it may issue an id. Returns that id; 0 in simple mode, or where it is not known. */
-  publish(node: number, text: string): Promise<number>;
+  /**
+   * Publishes a text at a node as soon as it may issue an id. Returns that id; 0 in simple mode, or where it is not known. Virtual time passes for it,
+   * unless it `isPlanned`: no caller waits for a text of a timeline or a workload.
+   */
+  publish(node: number, text: string, isPlanned?: boolean): Promise<number>;
   /** The same for the content of a file, which all other nodes are to download. Undefined where no node can do that. Throws UNSUPPORTED. */
   publishFile?(node: number, content: string): Promise<number>;
   /** The vector of a node, as of now or as last reported. */

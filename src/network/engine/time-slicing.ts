@@ -43,11 +43,14 @@ export interface EventLoop {
   now(): number;
   /** Calls `act` after the callbacks that are ready now. */
   soon(act: () => void): void;
+  /** Calls `act` once all promises that can go on have done so; in Node.js before any further request is read. */
+  afterPromises(act: () => void): void;
   later(ms: number, act: () => void): void;
 }
 
 export const EVENT_LOOP: EventLoop = {
   now: () => performance.now(),
   soon: (act) => void (typeof setImmediate === 'function' ? setImmediate(act) : setTimeout(act)),
+  afterPromises: (act) => (typeof setImmediate === 'function' ? queueMicrotask(() => process.nextTick(act)) : void setTimeout(act)),
   later: (ms, act) => void setTimeout(act, ms),
 };

@@ -312,13 +312,14 @@ export class EmulatedNetwork extends Simulator implements Engine, VirtualNodeHos
     return { nodes: nodes.names.length - nodes.count('gone'), up: nodes.count('up'), links: links.count };
   }
 
-  async publish(index: number, text: string): Promise<number> {
+  async publish(index: number, text: string, isPlanned = false): Promise<number> {
+    const wait = <T>(begin: () => T): T => (isPlanned ? this.time.forPlan(begin) : begin());
     this.nodes.check(index, ['up']);
     const external = this.externalNode(index);
-    if (external !== undefined) return external.publish(text);
-    if (!this.node(index).isSettled) await this.control(index)?.ready();
+    if (external !== undefined) return wait(() => external.publish(text));
+    if (!this.node(index).isSettled) await wait(() => this.control(index)?.ready());
     const { id } = this.act(index, (node) => node.publish(text)).entry;
-    if (this.logDisks !== undefined) await this.control(index)?.storage?.saved();
+    if (this.logDisks !== undefined) await wait(() => this.control(index)?.storage?.saved());
     return id;
   }
 

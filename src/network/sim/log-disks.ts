@@ -88,7 +88,7 @@ export class LogDisks {
     open.storage.attach({
       step: (act) => act(this.host.node(index)), // everything that a storage does happens in a turn of its node
       nameOf: () => NEIGHBOUR,
-      requestFlush: () => this.host.schedule(index, 0, () => {}),
+      requestFlush: () => {}, // each turn has ended with one; a further turn would let a reader change the run
       onSaved: () => void (open.incarnation = open.storage.incarnation),
       onFailure: () => void (open.hasFailed = true),
     });

@@ -84,9 +84,12 @@ export class VirtualNode extends ListenedNode implements NodeControl {
   override async ready(signal?: AbortSignal): Promise<void> {
     this.closing.throwIfAborted();
     if (this.query((node) => node.isSettled)) return;
-    const done = this.clock.beginWait();
+    const { time } = this.host;
+    if (time.isForPlan) return super.ready(signal);
+    const done = time.keepRunning();
     try {
       await super.ready(signal);
+      await time.until(() => true, 0, signal); // planned texts go first, as they do in a replay
     } finally {
       done();
     }

@@ -37,11 +37,15 @@ const LEAST_SLEEP = 4;
 export class VirtualTime implements Time {
   readonly isVirtual = true;
   rounds = 0;
+  /** Whether a wait that begins now is that of a plan. */
+  isForPlan = false;
   private readonly actions = new ActionQueue();
   private readonly conditions = new PendingConditions();
   /** Number of calls of `keepRunning` that are not over. */
   private waiters = 0;
   private isPauseRequested = false;
+  /** Actions are due, and come before any further event. */
+  private holdsActions = false;
   private isRunning = false;
   private end: { readonly reason: Error } | undefined;
   private pace: { readonly speed: number; readonly since: number; readonly from: number } | undefined;
@@ -80,9 +84,9 @@ export class VirtualTime implements Time {
     return holds;
   }
 
-  at(at: number, act: () => void, isExact = false): () => void {
+  at(at: number, act: () => void, isCommand = false): () => void {
     if (at === Number.POSITIVE_INFINITY) return () => {};
-    const callOff = this.actions.add(isExact ? exactMs(at) : Math.ceil(at), act);
+    const callOff = this.actions.add(isCommand ? exactMs(at) : Math.ceil(at), act, isCommand);
     this.go(); // a wait that nothing else could end may wait for this
     return callOff;
   }
@@ -93,6 +97,7 @@ export class VirtualTime implements Time {
 
   /** Lets time pass until the returned function is called. */
   keepRunning(): () => void {
+    if (this.isForPlan) return () => {};
     let isOver = false;
     this.waiters++;
     this.go();
@@ -100,6 +105,16 @@ export class VirtualTime implements Time {
       if (!isOver) this.waiters--;
       isOver = true;
     };
+  }
+
+  /** Begins a wait of a plan, for which no time passes: it ends only while a caller waits. */
+  forPlan<T>(begin: () => T): T {
+    this.isForPlan = true;
+    try {
+      return begin();
+    } finally {
+      this.isForPlan = false;
+    }
   }
 
   /** Stops time at the end of this ms, so that waiting calls can check what has happened. */
@@ -121,7 +136,7 @@ export class VirtualTime implements Time {
   }
 
   private get hasReason(): boolean {
-    return this.end === undefined && (this.conditions.size > 0 || this.waiters > 0 || this.pace !== undefined);
+    return this.end === undefined && (this.conditions.size > 0 || this.waiters > 0 || this.holdsActions || this.pace !== undefined);
   }
 
   private readonly runSlice = (): void => {
@@ -136,14 +151,27 @@ export class VirtualTime implements Time {
     }
     this.isRunning = true;
     const sleep = this.pace === undefined ? 0 : (this.now + 1 - this.target) / this.pace.speed;
-    if (sleep > 0) this.loop.later(Math.max(LEAST_SLEEP, sleep), this.runSlice);
+    if (this.holdsActions) this.loop.afterPromises(this.runSlice);
+    else if (sleep > 0) this.loop.later(Math.max(LEAST_SLEEP, sleep), this.runSlice);
     else this.loop.soon(this.runSlice);
   };
 
   /** Runs a slice. Returns false where nothing can happen without a command. */
   private advance(): boolean {
-    const { simulation } = this;
+    const { simulation, actions } = this;
     if (!simulation.isInterrupted) this.isPauseRequested = false; // one that was asked for comes at the end of its ms
+    if (!this.holdsActions && !this.playEvents()) return false;
+    if (simulation.isInterrupted) return true;
+    // What waited for something of this ms goes on before the next action, as it does before a caller's next command.
+    const end = actions.run(simulation.now, () => this.isPauseRequested);
+    this.holdsActions = end === 'held';
+    if (end === 'done') this.conditions.settle(simulation.now);
+    return true;
+  }
+
+  /** Plays events up to the next action or the end of a wait. Returns false where there is neither, and no event. */
+  private playEvents(): boolean {
+    const { simulation } = this;
     const sliceEvents = simulation.hasPrograms ? SLICE_PROGRAM_EVENTS : SLICE_EVENTS;
     const end = Math.min(this.actions.next, this.conditions.deadline, this.target);
     if (end === Number.POSITIVE_INFINITY && simulation.isQuiet) return false;
@@ -157,11 +185,6 @@ export class VirtualTime implements Time {
     );
     if (simulation.now > start) this.rounds = 0;
     else if (isNewRound) this.rounds++;
-    // What waited for something of this ms goes on before the actions of the same ms, as it does before a caller's next command.
-    const isAwaited = this.isPauseRequested && this.actions.next <= simulation.now;
-    if (simulation.isInterrupted || isAwaited) return true;
-    if (!this.actions.run(simulation.now)) return true;
-    this.conditions.settle(simulation.now);
     return true;
   }
 
@@ -178,21 +201,28 @@ interface ScheduledAction {
   isCancelled: boolean;
 }
 
-/** Scheduled actions from outside the simulator, by time and then in the order in which they were added. */
+/** Scheduled actions from outside the simulator, by time, commands after the others, and then in the order in which they were added. */
 export class ActionQueue {
-  private readonly queue = new TimeQueue<ScheduledAction>();
+  private readonly plans = new TimeQueue<ScheduledAction>();
+  private readonly commands = new TimeQueue<ScheduledAction>();
   private isPaused = false;
 
   /** Time of the next action; Infinity: there is none. */
   get next(): number {
-    while (this.queue.peek()?.isCancelled) this.queue.take(this.queue.next);
-    return this.queue.next;
+    return this.first.next;
+  }
+
+  /** The queue with the next action. */
+  private get first(): TimeQueue<ScheduledAction> {
+    const { plans, commands } = this;
+    for (const queue of [plans, commands]) while (queue.peek()?.isCancelled) queue.take(queue.next);
+    return plans.next <= commands.next ? plans : commands;
   }
 
   /** Returns a function that cancels the action. */
-  add(at: number, act: () => void): () => void {
+  add(at: number, act: () => void, isCommand = false): () => void {
     const action = { act, isCancelled: false };
-    this.queue.put(at, action);
+    (isCommand ? this.commands : this.plans).put(at, action);
     return () => {
       action.isCancelled = true;
     };
@@ -203,11 +233,14 @@ export class ActionQueue {
     this.isPaused = true;
   }
 
-  /** Runs the actions due by now, also those that they add. Returns false if one has made a pause. */
-  run(now: number): boolean {
+  /** Runs the actions due by now, also those that they add: to their end, until one makes a pause, or until the next one `mustWait`. */
+  run(now: number, mustWait = (): boolean => false): 'done' | 'paused' | 'held' {
     this.isPaused = false;
-    while (!this.isPaused && this.next <= now) this.queue.take(now)?.act();
-    return !this.isPaused;
+    while (!this.isPaused && this.next <= now) {
+      if (mustWait()) return 'held';
+      this.first.take(now)?.act();
+    }
+    return this.isPaused ? 'paused' : 'done';
   }
 }
 

@@ -41,7 +41,7 @@ export class ActiveFaults {
   private rules: readonly CompiledFault[] = [];
   private copiers: readonly CompiledFault[] = [];
   private changers: readonly CompiledFault[] = [];
-  private readonly ended = new Set<string>();
+  private readonly taken = new Set<string>();
   private readonly names: string[] = [];
   private readonly listeners = new Set<FaultListener>();
   /** The number of faults without an id so far, by kind. */
@@ -77,7 +77,7 @@ export class ActiveFaults {
    */
   add(linkFault: LinkFault, isBase = false): string {
     const { fault } = linkFault;
-    if (linkFault.id !== undefined && this.find(linkFault.id) !== undefined)
+    if (linkFault.id !== undefined && this.isInForce(linkFault.id))
       throw new PeersterError('NAME_TAKEN', `a fault "${linkFault.id}" is in force; heal it first or take another id`);
     if ((this.faults.length + 1) * this.names.length > MOST_MARKS)
       throw invalidRequest(
@@ -104,23 +104,27 @@ export class ActiveFaults {
 
   /** Heals one fault. Throws UNKNOWN_FAULT. */
   remove(id: string): void {
-    if (this.find(id) === undefined) throw new PeersterError('UNKNOWN_FAULT', `no fault is called "${id}"; ${this.describeActive()}`);
+    if (!this.isInForce(id)) throw new PeersterError('UNKNOWN_FAULT', `no fault is called "${id}"; ${this.describeActive()}`);
     this.keep(({ active }) => active.id !== id);
   }
 
-  /** Whether a fault of this id was in force earlier. */
-  hasEnded(id: string): boolean {
-    return this.ended.has(id);
+  isInForce(id: string): boolean {
+    return this.faults.some(({ active }) => active.id === id);
   }
 
-  /** Of faults that were in force earlier, the latest last. */
-  get endedIds(): readonly string[] {
-    return [...this.ended];
+  /** Whether a fault of this id is in force, has ended or is planned. */
+  isKnown(id: string): boolean {
+    return this.isInForce(id) || this.taken.has(id);
   }
 
-  /** Takes ids for those of faults that have ended: new ones get others. */
-  noteEnded(ids: readonly string[]): void {
-    for (const id of ids) this.ended.add(id);
+  /** Of faults that have ended or are planned, the latest last. */
+  get takenIds(): readonly string[] {
+    return [...this.taken];
+  }
+
+  /** Notes the ids of such faults: those without an id get others. */
+  takeIds(ids: readonly string[]): void {
+    for (const id of ids) this.taken.add(id);
   }
 
   /** Heals all but what links do from the beginning on. Returns the ids. */
@@ -173,16 +177,12 @@ export class ActiveFaults {
     return changed;
   }
 
-  private find(id: string): CompiledFault | undefined {
-    return this.faults.find(({ active }) => active.id === id);
-  }
-
   private keep(isKept: (entry: CompiledFault) => boolean): void {
     const ended = this.faults.filter((entry) => !isKept(entry));
     this.faults = this.faults.filter(isKept);
     this.compile();
     for (const { active } of ended) {
-      this.ended.add(active.id);
+      this.taken.add(active.id);
       this.notify(active.id, false);
     }
   }
@@ -203,7 +203,7 @@ export class ActiveFaults {
       const count = (this.counts.get(kind) ?? 0) + 1;
       this.counts.set(kind, count);
       const id = `${kind}-${count}`;
-      if (this.find(id) === undefined && !this.ended.has(id)) return id;
+      if (!this.isKnown(id)) return id;
     }
   }
 

@@ -19,6 +19,8 @@ export interface InitialState {
   areLinked(a: string, b: string): boolean;
   /** Those in force. */
   readonly faults: readonly ActiveFault[];
+  /** What no fault without an id will be called. */
+  readonly takenIds?: readonly string[];
   /** Draws shares of the nodes: the same ones each time, for it is only forked. */
   readonly random: Random;
 }
@@ -77,16 +79,24 @@ function stepsOf({ at, action }: TimelineEntry, place: number): Step[] {
 class DryRun {
   private readonly nodes: NodeStates;
   private readonly links: LinkStates;
-  private readonly faults: ActiveFaults;
+  private madeFaults: ActiveFaults | undefined;
   /** The id that a fault was given, by the place of its entry; and of each id in force, the place that gave it. */
   private readonly idsByPlace = new Map<number, string>();
   private readonly placesById = new Map<string, number>();
 
-  constructor(initial: InitialState) {
-    this.nodes = new NodeStates(initial.names, initial.random, (name) => initial.state(name));
+  constructor(private readonly initial: InitialState) {
+    this.nodes = new NodeStates(initial);
     this.links = new LinkStates((a, b) => initial.areLinked(a, b));
-    this.faults = new ActiveFaults(initial.random, [...initial.names, ...(initial.goneNames ?? [])]);
-    for (const fault of initial.faults) this.faults.add(fault, fault.isBase);
+  }
+
+  /** Made for the first step that needs them: that takes time for each node. */
+  private get faults(): ActiveFaults {
+    if (this.madeFaults !== undefined) return this.madeFaults;
+    const { random, names, goneNames = [], faults, takenIds = [] } = this.initial;
+    this.madeFaults = new ActiveFaults(random, [...names, ...goneNames]);
+    for (const fault of faults) this.madeFaults.add(fault, fault.isBase);
+    this.madeFaults.takeIds(takenIds);
+    return this.madeFaults;
   }
 
   /** What is to be done for a step: one entry or nothing. */
@@ -199,11 +209,7 @@ class NodeStates {
   private readonly changes = new Map<string, StateSince>();
   private readonly added: string[] = [];
 
-  constructor(
-    private readonly initialNames: readonly string[],
-    private readonly random: Random,
-    private readonly initialState: (name: string) => NodeState | undefined,
-  ) {}
+  constructor(private readonly initial: InitialState) {}
 
   add(name: string, now: number): void {
     if (this.find(name) !== undefined) throw invalidRequest(`there is or was a node "${name}"; take another name`);
@@ -215,7 +221,8 @@ class NodeStates {
     const { from, to, instead } = TRANSITIONS[command];
     const { state, since } = this.get(name);
     if (!(from as readonly NodeState[]).includes(state)) {
-      throw invalidRequest(`${command} ${name}: it is ${state}${since < 0 ? ' from the beginning' : ` since ${since} ms`}; ${instead}`);
+      const when = since >= 0 ? `since ${since} ms` : now === 0 ? 'already' : 'from the beginning';
+      throw invalidRequest(`${command} ${name}: it is ${state} ${when}; ${instead}`);
     }
     if (to !== state) this.changes.set(name, { state: to, since: now });
   }
@@ -231,13 +238,13 @@ class NodeStates {
     if (nodes.length === 0) throw invalidRequest('no node is named; name nodes, or take * for all');
     const states: readonly NodeState[] = TRANSITIONS[command].from;
     const able = hasShares([nodes]) ? this.present().filter((name) => states.includes(this.get(name).state)) : [];
-    const [drawn = []] = drawShares([nodes], able, this.random.fork(`${command} at ${now}`));
+    const [drawn = []] = drawShares([nodes], able, this.initial.random.fork(`${command} at ${now}`));
     return drawn.flatMap((pattern) => this.matching(pattern));
   }
 
   /** Those that are not gone. */
   present(): string[] {
-    return [...this.initialNames, ...this.added].filter((name) => this.find(name)?.state !== 'gone');
+    return [...this.initial.names, ...this.added].filter((name) => this.find(name)?.state !== 'gone');
   }
 
   private matching(pattern: string): string[] {
@@ -257,7 +264,7 @@ class NodeStates {
   private find(name: string): StateSince | undefined {
     const changed = this.changes.get(name);
     if (changed !== undefined) return changed;
-    const state = this.initialState(name);
+    const state = this.initial.state(name);
     return state === undefined ? undefined : { state, since: -1 };
   }
 }

@@ -1,82 +1,97 @@
-import { expect, test } from 'vitest';
-import { type CreateNetworkRequest, NetworkEngine, NodeMemory } from '../../../src/gen/peerster/v1alpha/network.js';
+import { expect, onTestFailed, test } from 'vitest';
+import { Random } from '../../../src/core/protocol/random.js';
+import { type CreateNetworkRequest, type Fault, NetworkEngine, NodeMemory } from '../../../src/gen/peerster/v1alpha/network.js';
 import { callError } from '../../node/grpc/test-server.js';
+import { replay, seeds } from '../../support/seeds.js';
 import { durationOf, LINES_NODE, lineOf, networkRequest, startTestNetwork, startTestServer, type TestServer } from './test-server.js';
 
-/** A network file whose own plans change nodes and links, and draw what they do. */
+/** A network file whose own plans fall on the same times as the commands below, several on each. */
 const FILE = `nodes: 8
 topology: regular:4
 links: { delay: 10-40 ms, loss: 0.1 }
-warmUp: 1 s
-workload: [{ poisson: 300 ms, until: 5 s }]
+warmUp: 100 ms
+workload: [{ every: 100 ms, until: 5 s }, { poisson: 0.5 ms, start: 290 ms, until: 310 ms }]
 timeline:
-  - { at: 1 s, crash: n3 }
+  - { at: 300 ms, crash: n3 }
+  - { at: 400 ms, loss: 0.3, for: 300 ms }
 `;
 
-/** Gives commands of each kind, while time passes between them. */
-async function disturb({ networks, node }: TestServer): Promise<void> {
-  const pass = (ms: number): Promise<unknown> => networks.advance({ duration: durationOf(ms) });
-  await node('n1').sendMessage({ text: 'one', requestId: 'a' });
-  await node('n1').sendMessage({ text: 'one', requestId: 'a' });
-  await pass(2_203);
-  await networks.restartNodes({ nodes: { names: ['n3'] }, memory: NodeMemory.NODE_MEMORY_LOST });
-  const { ids } = await networks.addFaults({
-    faults: [
-      {
-        selection: { groups: [{ names: ['n1..n4'] }, { names: ['n5..n8'] }] },
-        kind: { $case: 'cut', value: {} },
-        duration: durationOf(900),
-      },
-      { selection: { senders: { all: true, count: 2 } }, kind: { $case: 'loss', value: 0.5 }, duration: durationOf(60_000) },
-    ],
-  });
-  await pass(77);
-  await networks.addNodes({ nodes: [{ neighbours: ['n1', 'late'] }, { name: 'late' }] });
-  await node('late').sendMessage({ text: 'two' });
-  await networks.pauseNodes({ nodes: { all: true, count: 2 } });
-  await pass(1_000);
-  await networks.healFaults({ ids: ids.slice(1) });
-  await networks.resumeNodes({ nodes: { all: true } });
-  await networks.removeLinks({ links: [{ a: 'n9', b: 'n1' }] });
-  await networks.addLinks({ links: [{ a: 'n9', b: 'n2' }] });
-  await networks.playTimeline({ entries: [{ at: durationOf(500), command: { $case: 'crash', value: { names: ['n2'] } } }] });
-  await networks.removeNodes({ nodes: { names: ['late'] } });
-  await pass(1_111);
+const DELAYS = ['10-40 ms', '0', '0.3-1.7 ms'];
+
+/** Gives a random command, at once or for later. Many contradict the network and are refused. */
+function command({ networks, node }: TestServer, random: Random): Promise<unknown> {
+  const pick = <T>(...all: T[]): T => all[random.below(all.length)] as T;
+  const [a, b] = [pick('n1', 'n2', 'n3', 'late'), pick('n4', 'n5', 'n6')];
+  const nodes = pick({ names: [a] }, { names: ['n1..n4'] }, { names: ['l*'] }, { all: true, count: 2 });
+  const time = () => durationOf(pick(0, 100, 100, 200));
+  const kind = pick<Fault['kind']>({ $case: 'cut', value: {} }, { $case: 'loss', value: 0.5 });
+  const fault = { id: pick('', '', 'named'), selection: { senders: nodes }, kind, duration: pick(undefined, durationOf(100)) };
+  const restart = { nodes, memory: pick(NodeMemory.NODE_MEMORY_KEPT, NodeMemory.NODE_MEMORY_LOST) };
+  const added = { name: pick('late', 'later'), neighbours: [b] };
+  const plan =
+    (...commands: [string, unknown][]) =>
+    () =>
+      networks.playTimeline({ entries: commands.map(([$case, value]) => ({ at: time(), command: { $case, value } as never })) });
+  return pick<() => Promise<unknown>>(
+    ...[1, 2, 3, 4].map(() => () => networks.advance({ duration: time() })),
+    () => node(a).sendMessage({ text: 'now', requestId: pick('', 'once') }),
+    () => networks[pick('crashNodes', 'pauseNodes', 'resumeNodes')]({ nodes }),
+    () => networks.restartNodes(restart),
+    () => networks.addFaults({ faults: [fault] }),
+    () => networks.healFaults({}),
+    () => node(b).awaitRumors({ origins: [{ origin: a, lastId: 1 + random.below(4) }], timeout: time() }),
+    () => node(a).listMessages({}),
+    () => networks.awaitConverged({ timeout: durationOf(150) }),
+    () => networks.addNodes({ nodes: [added] }),
+    () => networks.removeNodes({ nodes: { names: ['late'] } }),
+    () => networks[pick('addLinks', 'removeLinks')]({ links: [{ a, b }] }),
+    plan(['fault', fault], pick(['fault', fault], ['heal', {}], ['say', { node: b, text: 'planned' }])),
+    plan(pick(['crash', nodes], ['restart', restart], ['add', added])),
+  )().catch(() => {});
 }
 
 /** Replaces the only network by its replay, and expects the same run. */
-async function playAgain(networks: TestServer['networks']): Promise<void> {
+async function playAgain(networks: TestServer['networks'], failure = ''): Promise<void> {
   const { replay, omitted } = await networks.getReplay({});
   expect(omitted).toEqual([]);
   await networks.deleteNetwork({});
   await networks.createNetwork(replay?.network ?? {});
   await networks.playTimeline({ entries: replay?.commands ?? [], checkWhenDue: true });
   await networks.advance({ duration: replay?.end });
-  expect((await networks.getNetwork({})).network?.failure).toBe('');
+  expect((await networks.getNetwork({})).network?.failure).toBe(failure);
   expect((await networks.getReport({})).digest).toBe(replay?.digest);
   expect(replay?.digest).toMatch(/^[0-9a-f]{64}$/);
   expect((await networks.getReplay({})).replay).toEqual(replay);
 }
 
-test.each<[string, Partial<CreateNetworkRequest>]>([
-  ['a topology', networkRequest('regular:4', 8, { seed: undefined, links: { loss: 0.1, delay: undefined } })],
-  ['a network file', { shape: { $case: 'file', value: FILE } }],
-])('the replay of a network made of %s is the same run', async (_name, request) => {
-  const server = await startTestServer();
-  const { networks } = server;
-  await networks.createNetwork({ ...request, digest: true });
-  if (request.shape?.$case === 'topology') await networks.crashNodes({ nodes: { names: ['n3'] } });
-  await disturb(server);
+test.each(seeds(12))('the replay of random commands is the same run: seed %i', async (seed) => {
+  onTestFailed(() => console.error(replay(seed)));
+  const [server, random] = [await startTestServer(), new Random(seed)];
+  const file = FILE.replace('10-40 ms', DELAYS[seed % 3] as string) + (seed % 4 === 0 ? 'data: {}' : '');
+  await server.networks.createNetwork({ shape: { $case: 'file', value: file }, seed: BigInt(seed), digest: true });
+  for (let count = 0; count < 50; count++) await command(server, random);
+  await playAgain(server.networks, (await server.networks.getNetwork({})).network?.failure);
+});
+
+test('faults of a caller and those that are planned leave one another alone', async () => {
+  const { networks } = await startTestServer();
+  const fault = { kind: { $case: 'loss', value: 0.5 } } as const;
+  await networks.createNetwork({ shape: { $case: 'file', value: FILE }, digest: true });
+  await networks.playTimeline({
+    entries: [{ at: durationOf(100), command: { $case: 'fault', value: { ...fault, duration: durationOf(600) } } }],
+  });
+  expect((await networks.addFaults({ faults: [fault] })).ids).toEqual(['loss-3']); // the links and the file have one each
+  await networks.advance({ duration: durationOf(600) });
+  expect((await networks.healFaults({})).ids).toEqual(['loss-3', 'loss-4', 'loss-2']);
+  await networks.advance({ duration: durationOf(600) });
   await playAgain(networks);
 });
 
-test('a replay has a command after what its file plans for the same ms', async () => {
+test('no time passes for a planned text that waits for its node', async () => {
   const { networks } = await startTestServer();
-  await networks.createNetwork({ shape: { $case: 'file', value: FILE }, digest: true });
-  await networks.advance({ duration: durationOf(2_000) }); // the file has just let n3 crash
-  await networks.restartNodes({ nodes: { names: ['n3'] } });
-  await networks.advance({ duration: durationOf(500) });
-  await playAgain(networks);
+  await networks.createNetwork({ shape: { $case: 'file', value: FILE.replace('warmUp: 100 ms', 'warmUp: 0 s') } });
+  await networks.advance({ duration: durationOf(1) });
+  expect((await networks.getNetwork({})).network?.time).toEqual(durationOf(1));
 });
 
 test('a replay has a fault that was planned for now before a message that was sent after it', async () => {

@@ -76,7 +76,7 @@ test('what happens in one ms of a large network is done in several turns of the 
   const links = makeLinks('star', 10_000, new Random(1));
   const nodes = Array.from({ length: 10_000 }, (_, node) => ({ name: `n${node}` }));
   let turns = 0;
-  const loop: EventLoop = { now: () => 0, soon: (act) => void (turns++, setImmediate(act)), later: () => {} };
+  const loop: EventLoop = { ...EVENT_LOOP, now: () => 0, soon: (act) => void (turns++, setImmediate(act)), later: () => {} };
   const network = open({ links, nodes, loop, settings: settings({ greet: 8 }), behaviour: { ...IDEAL_LINKS, transitTime: () => 0 } });
   const seen = new Set<number>();
   await network.time.until(() => seen.add(network.events).size < 0, 0);
@@ -151,7 +151,7 @@ test('without anything that can happen, endless waits take no time and go on onc
 test('at a speed, time follows that of the machine, and wakes what waits in between', async () => {
   let real = 0;
   const turns: (() => void)[] = [];
-  const loop: EventLoop = { now: () => real, soon: (act) => turns.push(act), later: (_ms, act) => turns.push(act) };
+  const loop: EventLoop = { ...EVENT_LOOP, now: () => real, soon: (act) => turns.push(act), later: (_ms, act) => turns.push(act) };
   const network = open({ loop });
   const pass = (ms: number) => {
     real += ms;

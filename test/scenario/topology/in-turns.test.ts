@@ -13,6 +13,7 @@ class Loop implements EventLoop {
     this.turns++;
     queueMicrotask(act);
   }
+  afterPromises(): void {}
   later(): void {}
 }
 

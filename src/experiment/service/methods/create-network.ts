@@ -99,15 +99,12 @@ async function openServed(
 
 /** Adds the nodes without links, and begins with what is planned, after the warm-up, if that is wanted. */
 async function begin(served: ServedNetwork, policy: ProgramPolicy, signal: AbortSignal, hasPlan: boolean): Promise<void> {
-  const { network, engine, commands, request } = served;
+  const { network, commands, request } = served;
   signal.throwIfAborted();
   await addUnlinkedNodes(served, request as CreateNetworkRequest, policy, hasPlan);
   signal.throwIfAborted();
   commands.begin(request as CreateNetworkRequest);
-  const { warmUp } = network.scenario;
-  if (!hasPlan) return;
-  if (warmUp === 0) network.begin();
-  else engine.time.at(engine.time.now + warmUp, () => network.begin());
+  if (hasPlan) network.begin(network.scenario.warmUp);
 }
 
 /** Where a new network is kept beyond its server; undefined: nowhere. */
