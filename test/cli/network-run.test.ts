@@ -55,6 +55,8 @@ describe('peerster network run', () => {
 
   test('--set changes settings of the file, in the run, its report and the command that repeats it', async () => {
     const path = file('set.yaml', `${KEPT}spreading: mongering\nsettings: {coin: 25%, antiEntropy: 700 ms}\n`);
+    const anchored = file('anchored.yaml', `${KEPT}warmUp: &time 1 s\n`);
+    expect((await network('run', anchored, '--spreading', 'mongering', '--set', 'coin=0.3')).status).toBe(0);
     const { status, io } = await network('run', path, '--set', 'antiEntropy=300', '--set', 'antiEntropyJitter=20%', '--json', '-');
     expect([status, io.stderr]).toEqual([0, '']);
     const { provenance, summary } = JSON.parse(io.stdout);
@@ -65,6 +67,7 @@ describe('peerster network run', () => {
   });
 
   test.each([
+    ['viewSize=2', 'one of your own rule is spreading.parameters.viewSize'],
     ['conn=1', 'there is no parameter "conn"; did you mean coin'],
     ['anti-entropy=500', 'did you mean antiEntropy'],
     ['loss=5', 'loss=5: 5 must be a share'],

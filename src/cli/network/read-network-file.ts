@@ -34,12 +34,8 @@ export async function readChangedScenario(source: NetworkFileText, flags: Scenar
   const { settings, changes } = parseChangedValues(flags.set);
   if ((flags.spreading ?? flags.compare) !== undefined && changes.some(({ name }) => /^spreading\b/.test(name)))
     throw new UsageError("--spreading and --compare replace what --set says of it: parameters follow the path, as './my-rule.ts?fanOut=2'");
-  const inFile = ANCHOR.test(source.text) ? (flags.set ?? []).map(parseChange) : changes;
-  return applyFlags(await parseScenario(source, inFile, io), flags, settings);
+  return applyFlags(await parseScenario(source, changes, io), flags, settings);
 }
-
-/** In a file with one, settings are changed in its text, too: an alias may repeat one. */
-const ANCHOR = /[\s[{,]&\S/;
 
 /** The scenario of a network file with changed values. Every problem is a line on standard error; throws UsageError then. */
 export async function parseScenario({ file, text, sources }: NetworkFileText, changes: readonly FileChange[], io: Io): Promise<Scenario> {
@@ -153,8 +149,8 @@ function parseChangedValues(texts: readonly string[] = []): ChangedValues {
   for (const { name, value } of texts.map(parseChange)) {
     const path = findPath(name).join('.');
     const setting = SETTING_NAMES.find((each) => path === `settings.${each}`);
-    if (setting === undefined) changes.push({ name, value });
-    else settings[setting] = withUsageErrors(() => parseSetting(setting, value));
+    changes.push({ name, value, isForAliases: setting !== undefined });
+    if (setting !== undefined) settings[setting] = withUsageErrors(() => parseSetting(setting, value));
   }
   return { settings, changes };
 }
@@ -169,7 +165,7 @@ function parseChange(text: string): FileChange {
 /** Reads the values of --set where there is no network file, but only settings. Throws UsageError. */
 export function parseChangedSettings(texts: readonly string[]): ChangedValues['settings'] {
   const { settings, changes } = parseChangedValues(texts);
-  const [other] = changes;
+  const other = changes.find(({ isForAliases }) => !isForAliases);
   if (other !== undefined) throw new UsageError(`--set ${formatChange(other)}: ${other.name} is no setting; docs/settings.md has them all`);
   return settings;
 }

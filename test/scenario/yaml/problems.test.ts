@@ -98,6 +98,7 @@ describe('what cannot be', () => {
       '7: no node is called "bop"; there are ann, bob, eve',
     ],
     ['an unknown sender', 'nodes: 3\ntopology: ring\nworkload:\n  - {from: n9, once: 0}', '4: no node is called n9: name one that sends'],
+    ['a bare pattern for all', 'nodes: 2\ntopology: line\nworkload:\n  once: 0\n  from: *', /^5: .*needs quotes$/],
     ['an alias without an anchor', 'nodes: [ann, bob]\ntopology: [[*nobody, bob]]', /^2: .nobody is an alias, .*needs quotes$/],
     ['an unknown node in an assertion', `${SMALL}assert:\n  - delivered: {to: nobody}`, /7: no node is called nobody/],
     [
