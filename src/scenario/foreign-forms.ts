@@ -129,7 +129,8 @@ function checkLgl(text: string, rows: readonly TextRow[], addNote: AddNote): voi
   if (rows.length < 2 || !/^\s*#[ \t]+\S+[ \t]*[\r\n]/.test(text) || !rows.every(isNeighbour)) return;
   if (!rows.some(({ fields }) => fields.length === 2 && isNumber(fields[0])))
     throw refusedGraph('LGL (if its lines with # are comments, leave them out)', LGL);
-  if (/^\s*#\s+\d+\s/.test(text)) addNote('lines as "# 1" are read as comments; if this is LGL, save the graph as an edge list');
+  const areLinks = !/^\s*#\s+\d+\s/.test(text) && rows.every(({ fields }) => /^\d+ \d+$/.test(fields.join(' ')));
+  if (!areLinks) addNote('lines as "# 1" are read as comments; if this is LGL, save the graph as an edge list');
 }
 
 /** Whether each neighbour of a node has this node among its own, too: so it is in full lists of neighbours, and hardly ever in lists of links. */

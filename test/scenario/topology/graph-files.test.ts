@@ -56,6 +56,7 @@ describe('an edge list', () => {
         expect.stringMatching(/^of links this is not used: km; /),
       ],
     });
+    expect(read('from,to,delay_ms,\na,b,,7').notes.join()).toMatch(/delay_ms; no value is a number.*a column without a name; only/);
     expect(read('source target latency_s\na b 1.5\nb a 2').described).toEqual([{ ends: ['a', 'b'], delay: 1_500 }]);
     expect(read('source,target,bandwidth\na,b,10 Gbps').described).toEqual([{ ends: ['a', 'b'], bytesPerSecond: 1_250_000_000 }]);
     expect(read('source,target,speed\na,b,8 Mbit/s\nb,c,1 MB/s\nc,d,').described).toEqual([
@@ -115,6 +116,7 @@ describe('an edge list', () => {
 
   it.each([
     ['# 1\n2 3\n# 2\n3 4', [expect.stringContaining('if this is LGL')]],
+    ['# a\n2 0.5\n# b\n3 1', [expect.stringContaining('if this is LGL')]],
     ['# north\n1 2\n# south\n2 4', []],
     ['# links\na,1\nb,1', []],
   ])('reads links under comments that are not surely LGL: %j', (text, notes) => {

@@ -215,10 +215,16 @@ class LinkAttributes {
       addNote(`links have the ${this.meaningOf(name)?.quantity.title} of "${name}", ${this.describeUnit(name)}${exception}`);
     }
     const unused = [...this.unused].filter((name) => !used.includes(name));
-    if (unused.length > 0)
-      addNote(
-        `of links this is not used: ${unused.map((name) => name || 'a column without a name').join(', ')}; only names as delay_ms and bandwidth_mbps have a meaning here`,
-      );
+    for (const why of new Set(unused.map((name) => this.whyUnused(name)))) {
+      const names = unused.filter((name) => this.whyUnused(name) === why).map((name) => name || 'a column without a name');
+      addNote(`of links this is not used: ${names.join(', ')}; ${why}`);
+    }
+  }
+
+  private whyUnused(name: string): string {
+    const quantity = this.meaningOf(name)?.quantity;
+    if (quantity === undefined) return 'only names as delay_ms and bandwidth_mbps have a meaning here';
+    return this.used.has(quantity.property) ? `the ${quantity.title} is taken from another name` : 'no value is a number with a unit';
   }
 
   private describeUnit(name: string): string {
