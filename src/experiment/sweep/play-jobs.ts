@@ -161,5 +161,5 @@ export class RunErrors {
 
 /** Of a measure that a rule records. The table of medians has a column as `residue_mean` for each of the sweep's own, too. */
 function columnOf(name: string): string {
-  return SWEEP_MEASURES.some(({ column }) => column === name) ? `recorded_${name}` : name;
+  return SWEEP_MEASURES.some(({ column }) => column === name.replace(/^(recorded_)+/, '')) ? `recorded_${name}` : name;
 }
