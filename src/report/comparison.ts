@@ -21,20 +21,20 @@ export interface RuleRuns extends ScenarioRuns {
 interface RuleMeasure {
   readonly name: string;
   readonly number: SummaryNumber;
-  readonly isTime: boolean;
+  readonly unit?: 'ms' | '%';
   /** Its theoretical lower bound. */
   readonly bound?: SummaryNumber | 1;
 }
 
 const MEASURES: readonly RuleMeasure[] = [
-  { name: 'time to 50 %', number: 'timeTo50', isTime: true },
-  { name: 'time to 95 %', number: 'timeTo95', isTime: true },
-  { name: 'time to 100 %', number: 'timeTo100', isTime: true, bound: 'lowerBoundMs' },
-  { name: 'residue', number: 'residue', isTime: false },
-  { name: 'rumors per delivery', number: 'rumorsPerDelivery', isTime: false, bound: 1 },
-  { name: 'datagrams per delivery', number: 'packetsPerDelivery', isTime: false },
-  { name: 'bytes per delivery, with headers', number: 'bytesWithHeadersPerDelivery', isTime: false },
-  { name: 'datagrams of the busiest node', number: 'mostPacketsOfANode', isTime: false },
+  { name: 'time to 50 %', number: 'timeTo50', unit: 'ms' },
+  { name: 'time to 95 %', number: 'timeTo95', unit: 'ms' },
+  { name: 'time to 100 %', number: 'timeTo100', unit: 'ms', bound: 'lowerBoundMs' },
+  { name: 'residue', number: 'residue', unit: '%' },
+  { name: 'rumors per delivery', number: 'rumorsPerDelivery', bound: 1 },
+  { name: 'datagrams per delivery', number: 'packetsPerDelivery' },
+  { name: 'bytes per delivery, with headers', number: 'bytesWithHeadersPerDelivery' },
+  { name: 'datagrams of the busiest node', number: 'mostPacketsOfANode' },
 ];
 
 /** The value of a measure for one rule. */
@@ -81,8 +81,8 @@ export function boundOf(bound: SummaryNumber | 1 | undefined, { summary }: Scena
   return typeof bound === 'string' ? summary.numbers[bound]?.median : bound;
 }
 
-export function formatMeasure({ number, isTime }: RuleMeasure, value: number): string {
-  return number === 'residue' ? formatValue(100 * value, ' %') : formatValue(value, isTime ? ' ms' : '');
+export function formatMeasure({ unit }: RuleMeasure, value: number): string {
+  return formatValue(unit === '%' ? 100 * value : value, unit === undefined ? '' : ` ${unit}`);
 }
 
 /** The longest time of a delivery by any of the rules, ms: where their curves end. */

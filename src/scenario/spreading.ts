@@ -39,11 +39,11 @@ export function mapRules(scenario: Scenario, toPath: (written: string) => string
 /** Throws INVALID_SETTING for a setting that would do nothing, because it is one of another rule and the scenario chooses none. */
 export function checkSettingsWithoutRule(scenario: Scenario): void {
   if (scenario.spreading !== undefined) return; // an option may play a file by any rule
-  for (const settings of idleSettings(scenario)) checkSettingsOfNodes(settings, spreadingOf(scenario));
+  for (const settings of settingsWithoutRule(scenario)) checkSettingsOfNodes(settings, spreadingOf(scenario));
 }
 
 /** The settings of nodes for which the scenario chooses no rule, or only rules of the user's own. */
-export function idleSettings(scenario: Scenario): Partial<Settings>[] {
+export function settingsWithoutRule(scenario: Scenario): Partial<Settings>[] {
   const { spreading, settings, overrides, nodes } = scenario;
   if (spreading !== undefined && rulesOf(scenario).some(isRuleName)) return [];
   const own = [overrides, nodes, addedNodes(scenario)].flatMap(ownSettings);

@@ -25,8 +25,8 @@ async function diff(...argv: readonly string[]): Promise<{ readonly status: numb
 describe('peerster network diff', () => {
   test('ends with 0 for the same run, with the digest that network run prints', async () => {
     const path = file('same.yaml');
-    const { status, out } = await diff(path, file('copy.yaml'), '--seed', '7');
-    expect(status).toBe(0);
+    const { status, out, err } = await diff(path, file('copy.yaml', `${NETWORK}spreading: tree\nsettings: { coin: 0.3 }`), '--seed', '7');
+    expect([status, err]).toEqual([0, expect.stringMatching(/^note: .*coin/)]);
     const { io } = await run('network', 'run', path, '--seed', '7', '--digest');
     expect(io.stdout).toContain(/The same run: 4 nodes, [\d.]+ s, digest (\w{64})\n/.exec(out)?.[1]);
   });

@@ -17,7 +17,7 @@ import { courseOf, courseOfAll, needsRecipe, programFor } from '../programs/exte
 import { checkEngine, checkProgram, ONE_PROTOCOL } from '../programs/program-check.js';
 import { addedNodes, latestEnd, type Scenario } from '../scenario.js';
 import type { EngineKind } from '../scenario-node.js';
-import { checkSettingsOfNodes, idleSettings, isOfCourse, spreadingOf } from '../spreading.js';
+import { checkSettingsOfNodes, isOfCourse, settingsWithoutRule, spreadingOf } from '../spreading.js';
 import type { AddNote } from '../text-rows.js';
 import { type InitialState, planTimeline } from '../timeline/plan-timeline.js';
 import type { TimelineEntry } from '../timeline/timeline-entry.js';
@@ -113,7 +113,7 @@ function* nodeProblems(scenario: Scenario): Generator<ScenarioProblem> {
     seen.add(node.name);
   }
   yield* problemOf(scenario.settings, () => settings(scenario.settings));
-  for (const each of idleSettings(scenario)) yield* problemOf(each, () => checkSettingsOfNodes(each, spreadingOf(scenario)));
+  for (const each of settingsWithoutRule(scenario)) yield* problemOf(each, () => checkSettingsOfNodes(each, spreadingOf(scenario)));
   for (const part of [scenario, ...overrides])
     if ((part.spreading ?? spreadingOf(scenario)) === 'simple')
       yield* problemOf(part, () => checkSettingsOfSimpleMode({ ...scenario.settings, ...part.settings }));
