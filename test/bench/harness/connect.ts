@@ -1,5 +1,5 @@
 import type { Figures, Job } from './measurement.js';
-import { Worker } from './process.js';
+import { type Worker, withWorkers } from './process.js';
 
 /** How the one server of a job is called where the client asks for a name. */
 export const SERVER = 'server';
@@ -15,15 +15,5 @@ export async function connect(server: Worker, client: Worker, question: 'bare' |
 
 /** A job with a server and a client, each in a process of its own. `flags`: of the server, for Node. */
 export function jobOfTwo(name: string, run: (server: Worker, client: Worker) => Promise<Figures>, flags: readonly string[] = []): Job {
-  return {
-    name,
-    async run() {
-      const [server, client] = [Worker.start('serve', flags), Worker.start('call')];
-      try {
-        return await run(server, client);
-      } finally {
-        await Promise.all([server.stop(), client.stop()]);
-      }
-    },
-  };
+  return { name, run: () => withWorkers((start) => run(start('serve', flags), start('call'))) };
 }

@@ -1,5 +1,5 @@
 import type { Figures } from './measurement.js';
-import { Worker } from './process.js';
+import { type Worker, withWorkers } from './process.js';
 
 const WARM_UP = { inFlight: 16, ms: 800 };
 
@@ -30,10 +30,9 @@ export class CallTally {
 
 /** A server in a process of its own, and the client's channel to it. */
 class MeasuredServer {
-  private readonly worker = Worker.start('serve');
-
   constructor(
     readonly name: string,
+    private readonly worker: Worker,
     private readonly client: Worker,
   ) {}
 
@@ -53,26 +52,20 @@ class MeasuredServer {
     tally.missing += missing as number;
   }
 
-  stop(): Promise<void> {
-    return this.worker.stop();
-  }
-
   private async cpu(): Promise<number> {
     return (await this.worker.ask<{ microseconds: number }>('cpu')).microseconds;
   }
 }
 
 /** Servers that are there at once, each in its process; one client calls them by turns, in slices too short for the machine's moods. */
-export async function withServers(
+export function withServers(
   kinds: Readonly<Record<string, ServerKind>>,
   measure: (...servers: readonly MeasuredServer[]) => Promise<Figures>,
 ): Promise<Figures> {
-  const client = Worker.start('call');
-  const servers = Object.keys(kinds).map((name) => new MeasuredServer(name, client));
-  try {
+  return withWorkers(async (start) => {
+    const client = start('call');
+    const servers = Object.keys(kinds).map((name) => new MeasuredServer(name, start('serve'), client));
     for (const server of servers) await server.open(kinds[server.name] as ServerKind);
-    return await measure(...servers);
-  } finally {
-    await Promise.all([client, ...servers].map((each) => each.stop()));
-  }
+    return measure(...servers);
+  });
 }

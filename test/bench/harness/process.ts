@@ -1,4 +1,6 @@
 import { type ChildProcess, fork } from 'node:child_process';
+import { mkdtempSync, rmSync } from 'node:fs';
+import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 
@@ -44,12 +46,27 @@ export class Worker {
   }
 }
 
-/** Asks one question of a fresh process. */
-export async function askOnce<T>(name: string, question: string, facts: object = {}, flags: readonly string[] = []): Promise<T> {
-  const worker = Worker.start(name, flags);
+/** Lets `act` start processes, and ends them all after it. */
+export async function withWorkers<T>(act: (start: typeof Worker.start) => Promise<T>): Promise<T> {
+  const workers: Worker[] = [];
   try {
-    return await worker.ask<T>(question, facts);
+    return await act((name, flags) => {
+      const worker = Worker.start(name, flags);
+      workers.push(worker);
+      return worker;
+    });
   } finally {
-    await worker.stop();
+    await Promise.all(workers.map((worker) => worker.stop()));
   }
+}
+
+/** Gives `act` an empty folder, and removes it afterwards. */
+export function withFolder<T>(act: (folder: string) => Promise<T>): Promise<T> {
+  const folder = mkdtempSync(join(tmpdir(), 'peerster-bench-'));
+  return act(folder).finally(() => rmSync(folder, { recursive: true }));
+}
+
+/** Asks one question of a fresh process. */
+export function askOnce<T>(name: string, question: string, facts: object = {}, flags: readonly string[] = []): Promise<T> {
+  return withWorkers((start) => start(name, flags).ask<T>(question, facts));
 }

@@ -1,14 +1,4 @@
-import {
-  byTurns,
-  type Figures,
-  figure,
-  figureRow,
-  type Job,
-  type Measurement,
-  type Row,
-  ratioOfTurns,
-  ratioRow,
-} from '../harness/measurement.js';
+import { byTurns, type Figures, figureRow, type Job, type Measurement, type Row, ratioOfTurns, ratioRow } from '../harness/measurement.js';
 import { askOnce } from '../harness/process.js';
 
 const SIZES = [10_000, 100_000];
@@ -56,12 +46,12 @@ export const emulated: Measurement = {
   repetitions: 3,
   jobs,
   rows: [
-    ...SIZES.map((nodes) => ({
-      id: `emulated.loop.${nodes}`,
-      about: `the bare loop, ${nodes.toLocaleString('en-GB')} nodes`,
-      unit: '/s',
-      value: (round: Parameters<Row['value']>[0]) => figure(round, `loop.${nodes}`, 'eventsPerSecond'),
-    })),
+    ...SIZES.map((nodes) =>
+      figureRow(`emulated.loop.${nodes}`, `the bare loop, ${nodes.toLocaleString('en-GB')} nodes`, '/s', [
+        `loop.${nodes}`,
+        'eventsPerSecond',
+      ]),
+    ),
     ...SIZES.flatMap((nodes) => (Object.keys(WAYS) as Way[]).flatMap((way) => rowsOf(way, nodes))),
     ratioOfTurns(
       'emulated.small.ratio',
@@ -70,11 +60,13 @@ export const emulated: Measurement = {
       ['small', 'loop.100'],
     ),
     figureRow('emulated.small.runs', 'of these', 'runs/min', ['small', 'runsPerMinute']),
-    ...CROWDS.map(({ nodes, rumors }) => ({
-      id: `emulated.crowd.${nodes}.seconds`,
-      about: `${nodes.toLocaleString('en-GB')} nodes, ${rumors} rumors of ${rumors} nodes, set-up included`,
-      unit: 's',
-      value: (round: Parameters<Row['value']>[0]) => figure(round, `crowd.${nodes}`, 'seconds'),
-    })),
+    ...CROWDS.map(({ nodes, rumors }) =>
+      figureRow(
+        `emulated.crowd.${nodes}.seconds`,
+        `${nodes.toLocaleString('en-GB')} nodes, ${rumors} rumors of ${rumors} nodes, set-up included`,
+        's',
+        [`crowd.${nodes}`, 'seconds'],
+      ),
+    ),
   ],
 };

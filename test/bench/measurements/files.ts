@@ -1,10 +1,9 @@
 import { createCipheriv } from 'node:crypto';
-import { appendFileSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { appendFileSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { DEFAULT_SETTINGS } from '../../../src/core/protocol/settings.js';
 import { type Figures, figureRow, type Measurement, type Row, ratioRow } from '../harness/measurement.js';
-import { Worker } from '../harness/process.js';
+import { type Worker, withFolder, withWorkers } from '../harness/process.js';
 
 const MiB = 1_048_576;
 const BYTES = 64 * MiB;
@@ -20,24 +19,14 @@ interface Fetched {
 const WARM_UPS = ['first', 'second', 'third', 'fourth'];
 
 /** Gives `act` a folder with a file of 64 MiB without a pattern, and others to be got before it. Ends what it has started. */
-async function withFile(act: (folder: string, start: (name: string) => Worker) => Promise<Figures>): Promise<Figures> {
-  const folder = mkdtempSync(join(tmpdir(), 'peerster-bench-'));
-  const workers: Worker[] = [];
-  const start = (name: string): Worker => {
-    const worker = Worker.start(name);
-    workers.push(worker);
-    return worker;
-  };
-  try {
+function withFile(act: (folder: string, start: (name: string) => Worker) => Promise<Figures>): Promise<Figures> {
+  return withFolder(async (folder) => {
     const zeros = Buffer.alloc(BYTES);
     const bytes = createCipheriv('aes-128-ctr', Buffer.alloc(16), Buffer.alloc(16)).update(zeros);
     writeFileSync(join(folder, 'film'), bytes);
     WARM_UPS.forEach((name, at) => writeFileSync(join(folder, name), turned(bytes, at + 1)));
-    return await act(folder, start);
-  } finally {
-    await Promise.all(workers.map((worker) => worker.stop()));
-    rmSync(folder, { recursive: true });
-  }
+    return withWorkers((start) => act(folder, start));
+  });
 }
 
 /** The same bytes from another one on: no chunk is one of the first file's. */

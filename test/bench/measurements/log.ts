@@ -1,8 +1,6 @@
-import { mkdtempSync, rmSync } from 'node:fs';
-import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { type Figures, figure, figureRow, type Job, type Measurement, type Row, ratioRow } from '../harness/measurement.js';
-import { Worker } from '../harness/process.js';
+import { type Worker, withFolder, withWorkers } from '../harness/process.js';
 import { startNode } from '../harness/program.js';
 
 const WRITERS = [1, 64, 1_000];
@@ -12,16 +10,7 @@ const MILLION = 1_000_000;
 const job = (name: string, run: (worker: Worker, folder: string) => Promise<Figures>): Job => ({
   name,
   hasNoDatagrams: true,
-  async run() {
-    const folder = mkdtempSync(join(tmpdir(), 'peerster-bench-'));
-    const worker = Worker.start('log-store');
-    try {
-      return await run(worker, folder);
-    } finally {
-      await worker.stop();
-      rmSync(folder, { recursive: true });
-    }
-  },
+  run: () => withFolder((folder) => withWorkers((start) => run(start('log-store'), folder))),
 });
 
 async function timeToReady(folder: string): Promise<number> {

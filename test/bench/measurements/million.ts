@@ -1,5 +1,5 @@
 import { playMillion } from '../../../scripts/large-run.mjs';
-import { type Figures, figure, type Measurement, type Row } from '../harness/measurement.js';
+import { type Figures, figureRow, type Measurement, type Row } from '../harness/measurement.js';
 
 /** What the links lose. */
 const LOSSES = [0, 0.05];
@@ -7,12 +7,7 @@ const LOSSES = [0, 0.05];
 function rowsOf(loss: number): Row[] {
   const job = `million.${loss}`;
   const about = loss === 0 ? 'nothing lost' : `${loss * 100} % of the datagrams lost`;
-  const row = (name: string, what: string, unit: string): Row => ({
-    id: `${job}.${name}`,
-    about: `${about}: ${what}`,
-    unit,
-    value: (round) => figure(round, job, name),
-  });
+  const row = (name: string, what: string, unit: string): Row => figureRow(`${job}.${name}`, `${about}: ${what}`, unit, [job, name]);
   return [
     row('seconds', 'from the start of the process to its end', 's'),
     row('cpuSeconds', 'CPU', 's'),

@@ -1,20 +1,15 @@
-import { mkdtempSync, rmSync } from 'node:fs';
-import { tmpdir } from 'node:os';
-import { join } from 'node:path';
 import { type Figures, figure, type Measurement, ratioRow } from '../harness/measurement.js';
+import { withFolder } from '../harness/process.js';
 import { program, timeToExit } from '../harness/program.js';
 
 const FILE = 'examples/networks/bursts.yaml';
 const RUNS = 500;
 
-async function play(command: 'run' | 'sweep'): Promise<Figures> {
-  const folder = mkdtempSync(join(tmpdir(), 'peerster-bench-'));
-  const to = command === 'sweep' ? ['--to', folder] : [];
-  try {
+function play(command: 'run' | 'sweep'): Promise<Figures> {
+  return withFolder(async (folder) => {
+    const to = command === 'sweep' ? ['--to', folder] : [];
     return { milliseconds: await timeToExit(program('network', command, FILE, '--runs', String(RUNS), ...to)) };
-  } finally {
-    rmSync(folder, { recursive: true });
-  }
+  });
 }
 
 export const sweep: Measurement = {

@@ -1,16 +1,13 @@
-import { mkdtempSync, rmSync } from 'node:fs';
-import { tmpdir } from 'node:os';
-import { join } from 'node:path';
 import { LONE_NODE } from '../harness/connect.js';
 import { CallTally, withServers } from '../harness/measured-server.js';
-import { type Figures, figure, type Measurement, type Round } from '../harness/measurement.js';
+import { type Figures, figureRow, type Measurement } from '../harness/measurement.js';
+import { withFolder } from '../harness/process.js';
 
 const IN_FLIGHT = 64;
 const [TURNS, SLICE_MS] = [10, 300];
 
-/** Two nodes, one of which lets in only clients with a certificate. */
-async function run(): Promise<Figures> {
-  const folder = mkdtempSync(join(tmpdir(), 'peerster-bench-'));
+/** Two nodes, one of which lets in only clients with a certificate. `folder`: for the certificates. */
+function run(folder: string): Promise<Figures> {
   const kinds = {
     plain: { question: 'node', facts: LONE_NODE },
     secure: { question: 'node', facts: { ...LONE_NODE, tls: folder } },
@@ -26,18 +23,16 @@ async function run(): Promise<Figures> {
       ratio: encrypted.calls / encrypted.seconds / (alone.calls / alone.seconds),
       cost: encrypted.microseconds / encrypted.calls / (alone.microseconds / alone.calls),
     };
-  }).finally(() => rmSync(folder, { recursive: true }));
+  });
 }
-
-const read = (round: Round, what: string): number => figure(round, 'calls', what);
 
 export const tls: Measurement = {
   name: 'tls',
   about: `SendMessage of 100 bytes to a node alone, ${IN_FLIGHT} in flight, over TLS with a certificate of the client`,
   repetitions: 5,
-  jobs: [{ name: 'calls', run }],
+  jobs: [{ name: 'calls', run: () => withFolder(run) }],
   rows: [
-    { id: 'tls.ratio', about: 'over TLS: calls/s ÷ those in plain text', unit: '×', value: (round) => read(round, 'ratio') },
-    { id: 'tls.cost', about: 'over TLS: CPU of the node ÷ that in plain text', unit: '×', value: (round) => read(round, 'cost') },
+    figureRow('tls.ratio', 'over TLS: calls/s ÷ those in plain text', '×', ['calls', 'ratio']),
+    figureRow('tls.cost', 'over TLS: CPU of the node ÷ that in plain text', '×', ['calls', 'cost']),
   ],
 };

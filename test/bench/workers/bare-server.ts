@@ -1,6 +1,5 @@
 import { createServer } from 'nice-grpc';
 import { MessageKind, NodeServiceDefinition, type WatchRumorsResponse } from '../../../src/gen/peerster/v1/node.js';
-import { Latch } from './latch.js';
 import { textOf } from './messages.js';
 
 const { sendMessage, watchRumors } = NodeServiceDefinition.methods;
@@ -17,18 +16,19 @@ export interface BareServer {
 
 /** Answers SendMessage with a response of the usual size, and WatchRumors with one message per response. */
 export async function serveBare(): Promise<BareServer> {
-  const latch = new Latch();
+  let begin: BareServer['begin'] = () => {};
+  const begun = new Promise<number>((resolve) => (begin = resolve));
   const server = createServer();
   server.add(definition, {
     sendMessage: async () => ({ origin: 'node-0', id: 1, next: next(1) }),
     async *watchRumors() {
       yield { event: { $case: 'subscribed' as const, value: {} }, next: next(0) };
-      const messages = await latch.opened;
+      const messages = await begun;
       for (let number = 0; number < messages; number++) yield response(number);
     },
   });
   const port = await server.listen('127.0.0.1:0');
-  return { address: `127.0.0.1:${port}`, begin: (messages) => latch.open(messages) };
+  return { address: `127.0.0.1:${port}`, begin };
 }
 
 function response(number: number): WatchRumorsResponse {

@@ -1,4 +1,4 @@
-import { createSocket, type Socket } from 'node:dgram';
+import type { Socket } from 'node:dgram';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { Random } from '../../../src/core/protocol/random.js';
 import { UdpProxy } from '../../../src/network/proxy/udp-proxy.js';
@@ -7,6 +7,7 @@ import { loss, uniformDelay } from '../../../src/scenario/faults/fault.js';
 import { DROP, type LinkRule } from '../../../src/scenario/links/link-rule.js';
 import { LinkRules } from '../../support/link-rules.js';
 import { answer } from '../harness/answer.js';
+import { openUdpSocket } from '../harness/udp-socket.js';
 
 interface LinksFacts {
   readonly packets: number;
@@ -57,8 +58,7 @@ answer({
 });
 
 async function attachSocket(proxy: UdpProxy, node: number): Promise<Socket> {
-  const socket = createSocket({ type: 'udp4', recvBufferSize: 4 << 20, lookup: (host, _options, done) => done(null, host, 4) });
-  await new Promise<void>((resolve) => socket.bind(0, '127.0.0.1', resolve));
+  const socket = await openUdpSocket();
   proxy.attach(node, { host: '127.0.0.1', port: socket.address().port });
   return socket;
 }

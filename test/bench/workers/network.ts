@@ -1,4 +1,3 @@
-import { createSocket, type Socket } from 'node:dgram';
 import { mkdtempSync } from 'node:fs';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
@@ -9,6 +8,7 @@ import { openUdpNode } from '../../../src/node/udp/open-udp-node.js';
 import type { UdpNode } from '../../../src/node/udp/udp-node.js';
 import { neighbours } from '../../../src/scenario/topology/links.js';
 import { makeTopology } from '../../../src/scenario/topology/registry.js';
+import { openUdpSocket } from '../harness/udp-socket.js';
 
 export interface BenchNetworkOptions {
   readonly nodes: number;
@@ -87,13 +87,8 @@ export function waitForEntries(nodes: readonly UdpNode[], entries: number, ms: n
 
 /** Nodes greet the peers that they start with, so addresses must be known before any is open. */
 async function freePorts(count: number): Promise<number[]> {
-  const sockets = await Promise.all(Array.from({ length: count }, bindSocket));
+  const sockets = await Promise.all(Array.from({ length: count }, openUdpSocket));
   const ports = sockets.map((socket) => socket.address().port);
   await Promise.all(sockets.map((socket) => new Promise<void>((resolve) => socket.close(() => resolve()))));
   return ports;
-}
-
-function bindSocket(): Promise<Socket> {
-  const socket = createSocket('udp4');
-  return new Promise((resolve) => socket.bind(0, HOST, () => resolve(socket)));
 }
