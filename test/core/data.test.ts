@@ -15,16 +15,14 @@ import { decode } from '../../src/wire/codec.js';
 import { refusalOf } from '../support/refusal.js';
 import { fromHex } from '../wire/support/hex.js';
 import { extensionVectors } from '../wire/support/vectors.js';
+import { rumorEntry } from './saved-log.js';
 
 describe('the log', () => {
-  const entry = (id: number) =>
-    ({ kind: 'rumor', origin: 'Ann', id, text: 'x', destination: undefined, receivedFrom: undefined, at: 0 }) as const;
-
   test('numbers from 0 without gaps and, beyond its capacity, forgets the oldest', () => {
     fc.assert(
       fc.property(fc.integer({ min: 1, max: 20 }), fc.integer({ min: 0, max: 100 }), (capacity, count) => {
         const log = new Log(capacity);
-        for (let id = 0; id < count; id++) expect(log.append(entry(id))).toBe(id);
+        for (let id = 0; id < count; id++) expect(log.append(rumorEntry('Ann', id, 'x'))).toBe(id);
         expect(log.end).toBe(count);
         expect(log.oldest).toBe(Math.max(0, count - capacity));
         for (let at = log.oldest; at < log.end; at++) expect(log.at(at).id).toBe(at);
@@ -36,7 +34,7 @@ describe('the log', () => {
     fc.assert(
       fc.property(fc.integer({ min: 1, max: 30 }), fc.array(fc.boolean(), { maxLength: 100 }), (capacity, kinds) => {
         const log = new Log(capacity);
-        kinds.forEach((isPrivate, id) => log.append({ ...entry(id), kind: isPrivate ? 'private' : 'rumor' }));
+        kinds.forEach((isPrivate, id) => log.append({ ...rumorEntry('Ann', id, 'x'), kind: isPrivate ? 'private' : 'rumor' }));
         const found: number[] = [];
         for (let at = log.seek(log.oldest, 'private'); at < log.end; at = log.seek(at + 1, 'private')) found.push(at);
         expect(found).toEqual(kinds.flatMap((isPrivate, at) => (isPrivate && at >= log.oldest ? [at] : [])));
@@ -50,7 +48,7 @@ describe('the log', () => {
 
   test('says what is gone and what is not there yet, each with where to go on', () => {
     const log = new Log(2);
-    for (let id = 0; id < 5; id++) log.append(entry(id));
+    for (let id = 0; id < 5; id++) log.append(rumorEntry('Ann', id, 'x'));
     expect(() => log.at(2)).toThrow(expect.objectContaining({ code: 'POSITION_GONE', facts: { oldest: '4' } }));
     expect(() => log.at(5)).toThrow(expect.objectContaining({ code: 'POSITION_AHEAD', facts: { end: '5' } }));
   });
@@ -58,14 +56,10 @@ describe('the log', () => {
 
 describe('random', () => {
   test('the same seed gives the same numbers, another seed others', () => {
-    const draw = (seed: number) =>
-      Array.from(
-        { length: 5 },
-        (
-          (random) => () =>
-            random.next()
-        )(new Random(seed)),
-      );
+    const draw = (seed: number) => {
+      const random = new Random(seed);
+      return Array.from({ length: 5 }, () => random.next());
+    };
     expect(draw(7)).toEqual(draw(7));
     expect(draw(7)).not.toEqual(draw(8));
   });

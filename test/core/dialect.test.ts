@@ -14,19 +14,13 @@ describe('a reference node', () => {
     expect(node.node.peerDialect(b)).toBe('course');
   });
 
-  test('is not told of trailing route rumors, whose ids it would ask for ever', () => {
-    const node = new NodeHarness().receive(a, reference()).receive(b, rumor('Ann', 1, 'x'), rumor('Ann', 2, ''), rumor('Ann', 3, ''));
-    node.takeSent();
-    node.receive(a, rumor('Ann', 1, 'x'));
-    expect(node.takeStatuses().at(-1)?.status.want).toEqual(vector('Ann', 2).want);
-  });
-
-  test('is told of a route rumor that a text came after', () => {
-    const node = new NodeHarness().receive(a, reference());
-    node.receive(b, rumor('Ann', 1, ''), rumor('Ann', 2, 'x'));
-    node.takeSent();
-    node.receive(a, rumor('Ann', 2, 'x'));
-    expect(node.takeStatuses().at(-1)?.status.want).toEqual(vector('Ann', 3).want);
+  test.each([
+    ['is not told of trailing route rumors, whose ids it would ask for ever', ['x', '', ''], 1],
+    ['is told of a route rumor that a text came after', ['', 'x'], 2],
+  ])('%s', (_what, texts, lastText) => {
+    const node = new NodeHarness().receive(a, reference()).receive(b, ...texts.map((text, at) => rumor('Ann', at + 1, text)));
+    node.skip().receive(a, rumor('Ann', lastText, 'x'));
+    expect(node.takeStatuses().at(-1)?.status.want).toEqual(vector('Ann', lastText + 1).want);
   });
 
   test('is in sync with us although it does not count trailing route rumors, and is sent none of them', () => {

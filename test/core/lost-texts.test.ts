@@ -1,10 +1,9 @@
 import { describe, expect, test } from 'vitest';
 import type { Peer } from '../../src/core/protocol/context.js';
 import { rumor } from '../../src/core/protocol/packet.js';
-import type { Entry } from '../../src/core/rumors/log.js';
 import { EmulatedSignatures } from '../../src/network/sim/node-options.js';
 import { NodeHarness, peer, vector } from './node-harness.js';
-import { SavedLog } from './saved-log.js';
+import { rumorEntry, SavedLog } from './saved-log.js';
 
 const [ann, bob, cid, elsewhere] = [peer(1), peer(2), peer(3), peer(4)];
 const NAMES = new Map([
@@ -50,15 +49,6 @@ class Network {
   }
 }
 
-const entry = (origin: string, id: number, text = `text ${id}`): Entry => ({
-  kind: 'rumor',
-  origin,
-  id,
-  text,
-  destination: undefined,
-  receivedFrom: bob,
-  at: 0,
-});
 const textsOf = (node: NodeHarness, origin: string) =>
   node.log
     .filter((line) => line.startsWith(`${origin} `))
@@ -113,7 +103,7 @@ describe.each([{ extensions: 1 }, { extensions: 0 }, { signatures: 1 }])(
 );
 
 describe.each([{ extensions: 1 }, { extensions: 0 }])('a node with a damaged log: %o', (settings) => {
-  const texts = (...ids: readonly number[]) => ids.map((id) => entry('Bob', id));
+  const texts = (...ids: readonly number[]) => ids.map((id) => rumorEntry('Bob', id, `text ${id}`, bob));
   const ALL = [1, 2, 3, 4, 5, 6];
   const LINES = ALL.map((id) => `${id} text ${id}`);
 
@@ -130,7 +120,7 @@ describe.each([{ extensions: 1 }, { extensions: 0 }])('a node with a damaged log
 
   test('gets them also where its vector does not fit a datagram', () => {
     const network = new Network(settings);
-    const others = Array.from({ length: 300 }, (_, at) => entry(`${at}`.padStart(250, '0'), 1));
+    const others = Array.from({ length: 300 }, (_, at) => rumorEntry(`${at}`.padStart(250, '0'), 1, 'text 1', bob));
     const node = network.start(ann, new SavedLog({ entries: [...others, ...texts(1, 2, 5, 6)], losses: 'all' }));
     network.start(bob, new SavedLog({ entries: [...others, ...texts(...ALL)] }));
     network.run(10);

@@ -2,27 +2,18 @@ import type { DisseminationFactory } from '../../src/core/dissemination/spreadin
 import { Node, type NodeOptions } from '../../src/core/node.js';
 import type { Outbox, Peer } from '../../src/core/protocol/context.js';
 import type { EventKind, NodeEvent } from '../../src/core/protocol/events.js';
-import {
-  type Packet,
-  type PrivateMessage,
-  type Rumor,
-  type SimpleMessage,
-  type Status,
-  status,
-  type Want,
-  want,
-} from '../../src/core/protocol/packet.js';
+import { type Packet, type Rumor, type Status, status, type Want, want } from '../../src/core/protocol/packet.js';
 import { Random } from '../../src/core/protocol/random.js';
 import { type SettingName, settings } from '../../src/core/protocol/settings.js';
 import type { OpenedLog } from '../../src/core/rumors/log.js';
 import { encodedSize } from '../../src/wire/codec.js';
 
-interface SentPacket {
-  readonly packet: Packet;
+interface SentPacket<P extends Packet = Packet> {
+  readonly packet: P;
   readonly to: Peer;
 }
 
-interface NodeHarnessOptions {
+export interface NodeHarnessOptions {
   readonly name?: string;
   readonly peers?: readonly Peer[];
   readonly simple?: boolean;
@@ -150,12 +141,9 @@ export class NodeHarness {
     return this.takeSent().flatMap(({ packet, to }) => (packet.kind === 'status' ? [{ status: packet, to }] : []));
   }
 
-  takeSimples(): readonly { readonly simple: SimpleMessage; readonly to: Peer }[] {
-    return this.takeSent().flatMap(({ packet, to }) => (packet.kind === 'simple' ? [{ simple: packet, to }] : []));
-  }
-
-  takePrivates(): readonly { readonly private: PrivateMessage; readonly to: Peer }[] {
-    return this.takeSent().flatMap(({ packet, to }) => (packet.kind === 'private' ? [{ private: packet, to }] : []));
+  /** Those of one kind, of all that was sent since the last call. */
+  takePackets<K extends Packet['kind']>(kind: K): readonly SentPacket<Extract<Packet, { kind: K }>>[] {
+    return this.takeSent().filter((sent): sent is SentPacket<Extract<Packet, { kind: K }>> => sent.packet.kind === kind);
   }
 
   /** Events of these kinds since the last call with any kinds. */
@@ -189,4 +177,15 @@ export function rumorsOf(node: NodeHarness): readonly string[] {
 /** `Ann 1` for each rumor for which a coin was flipped since the last call. */
 export function coinsOf(node: NodeHarness): readonly string[] {
   return node.takeEvents('coin').map(({ rumor }) => formatRumor(rumor));
+}
+
+/** Why packets were dropped since the last call. */
+export function dropsOf(node: NodeHarness): readonly string[] {
+  return node.takeEvents('dropped').map(({ reason }) => reason);
+}
+
+/** Publishes texts in one turn, and returns the rumors that leave for it. */
+export function publishRumors(node: NodeHarness, ...texts: readonly string[]): Rumor[] {
+  node.skip().publish(...texts);
+  return node.takeRumors().map((sent) => sent.rumor);
 }

@@ -11,7 +11,7 @@ import {
   status,
 } from '../../src/core/protocol/packet.js';
 import { encodedSize } from '../../src/wire/codec.js';
-import { formatRumor, NodeHarness, peer, rumorsOf, SELF, vector } from './node-harness.js';
+import { dropsOf, formatRumor, NodeHarness, peer, rumorsOf, SELF, vector } from './node-harness.js';
 
 const [a, b, c] = [peer(1), peer(2), peer(3)];
 const addresses = (node: NodeHarness) => node.node.listPeers().map((info) => `${info.peer.port}${info.configured ? ' configured' : ''}`);
@@ -123,6 +123,12 @@ describe('strangers', () => {
     return node.skip();
   }
 
+  /** The same, a ms after the stranger has sent a rumor of its own. */
+  function introduced(text = 'x'): NodeHarness {
+    const node = guarded().receive(stranger, rumor('Zoe', 1, text));
+    return node.wait(1).skip();
+  }
+
   /** What goes to the stranger. */
   function sentTo(node: NodeHarness): readonly string[] {
     return node
@@ -143,10 +149,7 @@ describe('strangers', () => {
     });
 
     test('gets one new rumor though its own was only acknowledged, and no second one', () => {
-      const node = guarded()
-        .receive(stranger, rumor('Zoe', 1, 'here I am'))
-        .wait(1)
-        .skip();
+      const node = introduced('here I am');
       const sent = () => sentTo(node).filter((each) => each !== 'status');
       for (let id = 21; id <= 30; id++) node.receive(friend, rumor('Ann', id, TEXT)).wait(1);
       expect(sent()).toHaveLength(1);
@@ -194,19 +197,13 @@ describe('strangers', () => {
     });
 
     test('is shown a new rumor that it may not get yet, so that it can ask for it', () => {
-      const node = guarded()
-        .receive(stranger, rumor('Zoe', 1, 'x'))
-        .wait(1)
-        .skip();
+      const node = introduced();
       node.receive(friend, rumor('Ann', 21, 'x'.repeat(1_000)));
       expect(node.takeStatuses().filter(({ to }) => to === stranger)).toMatchObject([{ status: vector('Ann', 22) }]);
     });
 
     test('gets a block whole for each request, as long as there are few of them over all strangers', () => {
-      const node = guarded()
-        .receive(stranger, rumor('Zoe', 1, 'x'))
-        .wait(1)
-        .skip();
+      const node = introduced();
       const block = dataReply('Ann', 'Zoe', 9, new Uint8Array(32), new Uint8Array(8_192));
       const request = dataRequest('Zoe', 'Ann', 9, new Uint8Array(32));
       const blocksFor = (requests: number) => {
@@ -249,7 +246,7 @@ describe('strangers', () => {
       const node = guarded();
       node.receive(stranger, searchRequest('Ann', 9, ['*'])).receive(stranger, dataRequest('Ann', 'Me', 9, new Uint8Array(32)));
       expect(node.takeSent().filter(({ to }) => to !== stranger)).toEqual([]);
-      expect(node.takeEvents('dropped').map(({ reason }) => reason)).toEqual(['no-route', 'no-route']);
+      expect(dropsOf(node)).toEqual(['no-route', 'no-route']);
     });
 
     test('is served like others once it has acknowledged the rumor that such a request draws', () => {
@@ -262,30 +259,21 @@ describe('strangers', () => {
   });
 
   describe('a stranger that reads extensions', () => {
-    /** The question that it is asked when it holds all that there is. */
-    function challenged(): { readonly node: NodeHarness; readonly challenge: number } {
+    /** It is asked for a number when it holds all that there is, and answers. Then: what it gets when it claims to hold nothing. */
+    function sentAfter(answer: (challenge: number) => number): readonly string[] {
       const node = guarded({ extensions: 1 }).receive(stranger, { ...bundles, want: vector('Ann', 21).want });
-      const [question] = node.takeStatuses();
-      return { node: node.wait(1), challenge: question?.status.challenge ?? 0 };
+      const challenge = node.takeStatuses()[0]?.status.challenge ?? 0;
+      expect(challenge).toBeGreaterThan(0);
+      node.wait(1).receive(stranger, addressCheck(undefined, answer(challenge), Ability.bundles));
+      return sentTo(node.wait(1).skip().receive(stranger, bundles));
     }
 
     test('is trusted once it has sent back the number that it was asked for', () => {
-      const { node, challenge } = challenged();
-      expect(challenge).toBeGreaterThan(0);
-      node
-        .receive(stranger, addressCheck(undefined, challenge, Ability.bundles))
-        .wait(1)
-        .skip();
-      expect(sentTo(node.receive(stranger, bundles)).filter((sent) => sent !== 'status')).toHaveLength(20);
+      expect(sentAfter((challenge) => challenge).filter((sent) => sent !== 'status')).toHaveLength(20);
     });
 
     test('is not trusted for another number', () => {
-      const { node, challenge } = challenged();
-      node
-        .receive(stranger, addressCheck(undefined, (challenge % 1_000) + 1, Ability.bundles))
-        .wait(1)
-        .skip();
-      expect(sentTo(node.receive(stranger, bundles)).length).toBeLessThanOrEqual(3);
+      expect(sentAfter((challenge) => (challenge % 1_000) + 1).length).toBeLessThanOrEqual(3);
     });
   });
 

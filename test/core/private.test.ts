@@ -1,7 +1,7 @@
 import { describe, expect, test } from 'vitest';
 import { BOUNDS } from '../../src/core/protocol/bounds.js';
 import { Ability, ALL_ORIGINS, privateMessage, rumor, status } from '../../src/core/protocol/packet.js';
-import { NodeHarness, peer } from './node-harness.js';
+import { dropsOf, NodeHarness, peer } from './node-harness.js';
 
 const [a, b] = [peer(1), peer(2)];
 
@@ -10,8 +10,6 @@ function knowing(): NodeHarness {
   const node = new NodeHarness({ peers: [a, b] }).receive(a, rumor('Ann', 1, 'x')).receive(b, rumor('Bob', 1, 'x'));
   return node.skip();
 }
-
-const reasons = (node: NodeHarness) => node.takeEvents('dropped').map(({ reason }) => reason);
 
 describe('a private message of a client', () => {
   test('goes to the next hop with one off the hop limit and, in the course form, with id 0', () => {
@@ -108,14 +106,14 @@ describe('a private message for another node', () => {
 
   test('at its last hop goes on with 0; with 0 it is dropped and counted, and never becomes 4,294,967,295', () => {
     const node = knowing().receive(a, ...[2 ** 32 - 1, 1, 0].map((hops) => privateMessage('Ann', 0, 'hi', 'Bob', hops)));
-    expect(node.takePrivates().map((one) => one.private.hopLimit)).toEqual([BOUNDS.hops - 1, 0]);
-    expect(reasons(node)).toEqual(['hop-limit']);
+    expect(node.takePackets('private').map((one) => one.packet.hopLimit)).toEqual([BOUNDS.hops - 1, 0]);
+    expect(dropsOf(node)).toEqual(['hop-limit']);
   });
 
   test('to whom there is no route is dropped and counted', () => {
     const node = knowing().receive(a, privateMessage('Ann', 0, 'hi', 'Nobody', 5));
     expect(node.takeSent()).toEqual([]);
-    expect(reasons(node)).toEqual(['no-route']);
+    expect(dropsOf(node)).toEqual(['no-route']);
   });
 
   test('keeps its id only where the next hop announces that it tells copies by it', () => {
@@ -127,7 +125,7 @@ describe('a private message for another node', () => {
       .skip()
       .receive(a, privateMessage('Ann', 7, 'hi', 'Bob', 5))
       .receive(b, privateMessage('Bob', 8, 'hi', 'Ann', 5));
-    expect(node.takePrivates().map((one) => [one.to, one.private.id])).toEqual([
+    expect(node.takePackets('private').map((one) => [one.to, one.packet.id])).toEqual([
       [b, 7],
       [a, 0],
     ]);
@@ -136,7 +134,7 @@ describe('a private message for another node', () => {
   test.each([privateMessage('', 0, 'hi', 'Bob', 5), privateMessage('Ann', 0, 'hi', '', 5)])('without a name is none: %j', (message) => {
     const node = knowing().receive(a, message);
     expect(node.takeSent()).toEqual([]);
-    expect(reasons(node)).toEqual(['bad-name']);
+    expect(dropsOf(node)).toEqual(['bad-name']);
   });
 });
 
@@ -146,7 +144,7 @@ test('a private message of a client has an id of its own among nodes that tell c
     .receive(a, rumor('Ann', 1, 'x'));
   node.takeSent();
   for (let count = 0; count < 50; count++) node.run((core) => core.services.sendPrivate('hi', 'Ann'));
-  const ids = node.takePrivates().map((one) => one.private.id);
+  const ids = node.takePackets('private').map((one) => one.packet.id);
   expect(new Set(ids).size).toBe(50);
   expect(ids).not.toContain(0);
 });

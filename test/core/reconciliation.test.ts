@@ -14,7 +14,7 @@ import {
 import { DEFAULT_SETTINGS } from '../../src/core/protocol/settings.js';
 import { Origin } from '../../src/core/rumors/origin.js';
 import { encodedSize } from '../../src/wire/codec.js';
-import { NodeHarness, peer } from './node-harness.js';
+import { dropsOf, NodeHarness, peer } from './node-harness.js';
 
 const [a, b, source] = [peer(1), peer(2), peer(3)];
 const NAMES = Array.from({ length: 5_000 }, (_, at) => `origin-${at}`);
@@ -156,6 +156,6 @@ describe('fingerprints that are false', () => {
     const node = holding(NAMES, b);
     const ranges = [{ after: '', upTo: 'x'.repeat(BOUNDS.nameBytes + 1), fingerprint: 1 }];
     node.receive(b, fingerprintStatus({ salt: 1, ranges }, Ability.bundles));
-    expect(node.takeEvents('dropped').map(({ reason }) => reason)).toEqual(['bad-name']);
+    expect(dropsOf(node)).toEqual(['bad-name']);
   });
 });

@@ -65,7 +65,7 @@ describe('the way back to a node that has published nothing', () => {
     const node = new NodeHarness().receive(a, packet);
     expect(routes(node)).toEqual([['Ann', a, 0]]);
     node.skip().run(({ services }) => services.sendPrivate('hello', 'Ann'));
-    expect(node.takePrivates().map(({ to }) => to)).toEqual([a]);
+    expect(node.takePackets('private').map(({ to }) => to)).toEqual([a]);
   });
 
   test('is not diverted by a packet that comes by another neighbour while it is in use', () => {

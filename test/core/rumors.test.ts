@@ -3,7 +3,8 @@ import { BOUNDS } from '../../src/core/protocol/bounds.js';
 import { Ability, ALL_ORIGINS, rumor, status } from '../../src/core/protocol/packet.js';
 import { Log } from '../../src/core/rumors/log.js';
 import { ReorderBuffer } from '../../src/core/rumors/rumors.js';
-import { NodeHarness, peer, vector } from './node-harness.js';
+import { dropsOf, NodeHarness, peer, vector } from './node-harness.js';
+import { rumorEntry } from './saved-log.js';
 
 const [a, b, c] = [peer(1), peer(2), peer(3)];
 
@@ -77,14 +78,14 @@ describe('rumors of others', () => {
   test('id 0, an id that no Status could count and a name that is none are dropped, and the sender is no neighbour for it', () => {
     const none = [rumor('Ann', 0, 'x'), rumor('Ann', 2 ** 32 - 1, 'x'), rumor('', 1, 'x'), rumor('n'.repeat(256), 1, 'x')];
     const node = new NodeHarness().receive(a, ...none);
-    expect(node.takeEvents('dropped').map(({ reason }) => reason)).toEqual(['bad-id', 'bad-id', 'bad-name', 'bad-name']);
+    expect(dropsOf(node)).toEqual(['bad-id', 'bad-id', 'bad-name', 'bad-name']);
     expect(node.node.listPeers()).toEqual([]);
     expect(node.takeSent()).toEqual([]);
   });
 
   test('an id far above the next is dropped and not held', () => {
     const node = new NodeHarness().receive(a, rumor('Ann', BOUNDS.heldAhead + 2, 'x'));
-    expect(node.takeEvents('dropped').map(({ reason }) => reason)).toEqual(['out-of-window']);
+    expect(dropsOf(node)).toEqual(['out-of-window']);
   });
 
   test('what is held is bounded: the longest held goes first', () => {
@@ -139,21 +140,18 @@ const LARGE = 'x'.repeat(65_000);
 const bundles = status([], ALL_ORIGINS, Ability.bundles);
 
 describe('the log', () => {
-  const entry = (id: number, text: string) =>
-    ({ kind: 'rumor', origin: 'Ann', id, text, destination: undefined, receivedFrom: undefined, at: 0 }) as const;
-
   test('forgets the oldest when its texts take too much, and says what it forgot', () => {
     const gone: number[] = [];
     const log = new Log(1_000, 100, { onForgotten: ({ id }) => gone.push(id) });
-    for (let id = 0; id < 10; id++) log.append(entry(id, 'x'.repeat(30)));
+    for (let id = 0; id < 10; id++) log.append(rumorEntry('Ann', id, 'x'.repeat(30)));
     expect(log.oldest).toBe(7);
     expect(gone).toEqual([0, 1, 2, 3, 4, 5, 6]);
   });
 
   test('keeps the last entry, however large', () => {
     const log = new Log(1_000, 100);
-    log.append(entry(0, 'x'));
-    log.append(entry(1, LARGE));
+    log.append(rumorEntry('Ann', 0, 'x'));
+    log.append(rumorEntry('Ann', 1, LARGE));
     expect(log.at(1).text).toBe(LARGE);
     expect(log.oldest).toBe(1);
   });

@@ -13,7 +13,7 @@ import {
 } from '../../src/core/protocol/packet.js';
 import { type DurableLog, type Entry, Log } from '../../src/core/rumors/log.js';
 import { formatRumor, NodeHarness, peer, vector } from './node-harness.js';
-import { restoreEntries, SavedLog } from './saved-log.js';
+import { restoreEntries, rumorEntry, SavedLog } from './saved-log.js';
 
 const [a, b] = [peer(1), peer(2)];
 const FULL = new PeersterError('DISK_FAILED', 'full');
@@ -58,9 +58,9 @@ test('a private message leaves once it is saved', () => {
     .skip();
   const { position } = node.run((core) => core.services.sendPrivate('hello', 'Ann'));
   expect(position).toBe(1);
-  expect(node.takePrivates()).toEqual([]);
+  expect(node.takePackets('private')).toEqual([]);
   log.save();
-  expect(node.takePrivates()).toHaveLength(1);
+  expect(node.takePackets('private')).toHaveLength(1);
 });
 
 test('a restarted node goes on with its positions and ids', () => {
@@ -84,9 +84,8 @@ test('an own route rumor uses up its id after a restart, too', () => {
 });
 
 test('it knows its routes and its learnt peers, and trusts them', () => {
-  const entry = { kind: 'rumor', origin: 'Ann', id: 1, text: 'x', destination: undefined, receivedFrom: a, at: 0 } as const;
   const origins = [{ name: 'Bob', nextId: 4, nextHop: b }];
-  const { node } = new NodeHarness({ storage: new SavedLog({ entries: [entry], origins, peers: [a, b] }) });
+  const { node } = new NodeHarness({ storage: new SavedLog({ entries: [rumorEntry('Ann', 1, 'x', a)], origins, peers: [a, b] }) });
   expect(node.listPeers().map(({ peer: each, configured }) => [each, configured])).toEqual([
     [a, false],
     [b, false],
@@ -99,8 +98,7 @@ test('it knows its routes and its learnt peers, and trusts them', () => {
 });
 
 test('it waits for a Status before its first own id, and goes on above what others hold', () => {
-  const own = { kind: 'rumor', origin: 'Me', id: 1, text: 'old', destination: undefined, receivedFrom: undefined, at: 0 } as const;
-  const log = new SavedLog({ entries: [own] });
+  const log = new SavedLog({ entries: [rumorEntry('Me', 1, 'old')] });
   const node = open(log, { settleTime: 200 });
   expect(node.node.isSettled).toBe(false);
   node
@@ -112,8 +110,7 @@ test('it waits for a Status before its first own id, and goes on above what othe
 });
 
 describe('a node whose log ends below the ids that it has used', () => {
-  const own = { kind: 'rumor', origin: 'Me', id: 1, text: 'old', destination: undefined, receivedFrom: undefined, at: 0 } as const;
-  const log = () => new SavedLog({ entries: [own], nextOwnId: 4 });
+  const log = () => new SavedLog({ entries: [rumorEntry('Me', 1, 'old')], nextOwnId: 4 });
 
   test('goes on above them at once where it has no peers', () => {
     const node = new NodeHarness({ storage: log() }).publish('new');
@@ -144,8 +141,7 @@ test('a node whose log may lack its newest texts gives its peers more time to sa
 });
 
 test('another text under one of its ids shows that its log is not the last one', () => {
-  const own = { kind: 'rumor', origin: 'Me', id: 1, text: 'mine', destination: undefined, receivedFrom: undefined, at: 0 } as const;
-  const log = new SavedLog({ entries: [own] });
+  const log = new SavedLog({ entries: [rumorEntry('Me', 1, 'mine')] });
   open(log).receive(a, rumor('Me', 1, 'other'));
   expect(log.conflicts).toBe(1);
 });
@@ -158,18 +154,7 @@ test('texts that the disk keeps no longer are not asked for again', () => {
 });
 
 describe('the log of an earlier run', () => {
-  const [a, b] = [peer(1), peer(2)];
-
-  const entry = (id: number, text = `text ${id}`, kind: Entry['kind'] = 'rumor'): Entry => ({
-    kind,
-    origin: 'Ann',
-    id,
-    text,
-    destination: undefined,
-    receivedFrom: a,
-    at: 0,
-  });
-
+  const entry = (id: number, text = `text ${id}`) => rumorEntry('Ann', id, text, a);
   const open = (...entries: readonly Entry[]) => new NodeHarness({ settings: { coin: 0 }, storage: new SavedLog({ entries }) });
 
   /** What a peer gets that holds Ann's rumors below an id. */
@@ -204,7 +189,7 @@ describe('the log of an earlier run', () => {
   test('entries of an earlier run are evicted first, and in the order of the log', () => {
     const gone: number[] = [];
     const log = new Log(3, 1_000, { onForgotten: ({ id }) => gone.push(id) });
-    log.restore(restoreEntries(10, [entry(1), entry(2, 'to Bob', 'private'), entry(3), entry(4)]));
+    log.restore(restoreEntries(10, [entry(1), { ...entry(2, 'to Bob'), kind: 'private' }, entry(3), entry(4)]));
     expect([log.oldest, log.next, log.at(11).text, log.seek(0, 'private')]).toEqual([11, 14, 'to Bob', 11]);
     for (let id = 5; id <= 8; id++) log.append(entry(id));
     expect(gone).toEqual([1, 2, 3, 4, 5]);
@@ -244,7 +229,7 @@ describe('what waits until it is saved', () => {
     searchRequest('Me', 2, ['x']),
   ];
 
-  const ENTRY = { kind: 'rumor', origin: 'Me', id: 1, text: 'x', destination: undefined, receivedFrom: undefined, at: 0 } as const;
+  const ENTRY = rumorEntry('Me', 1, 'x');
 
   test('whatever shows an id or a text of the node waits until that is saved, and nothing else does', () => {
     const log = new SavedLog();

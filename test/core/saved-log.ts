@@ -75,6 +75,11 @@ export class SavedLog implements DurableLog, OpenedLog {
   }
 }
 
+/** A rumor as a log holds it. `receivedFrom`: none for one of the node itself. */
+export function rumorEntry(origin: string, id: number, text: string, receivedFrom?: Entry['receivedFrom']): Entry {
+  return { kind: 'rumor', origin, id, text, destination: undefined, receivedFrom, at: 0 };
+}
+
 export function restoreEntries(start: number, entries: readonly SavedEntry[]): RestoredEntries {
   const read = (position: number) => {
     const entry = entries[position - start] as SavedEntry;

@@ -1,10 +1,10 @@
 import { describe, expect, test } from 'vitest';
 import { fromHex } from '../../src/core/hashing/hash.js';
 import { BOUNDS } from '../../src/core/protocol/bounds.js';
-import { rumor, type SearchRequest, searchReply, searchRequest, searchResult } from '../../src/core/protocol/packet.js';
+import { rumor, searchReply, searchRequest, searchResult } from '../../src/core/protocol/packet.js';
 import { MemoryDisk } from '../../src/network/sim/disks.js';
 import { nativeSha256 } from '../support/bytes.js';
-import { NodeHarness, peer } from './node-harness.js';
+import { dropsOf, NodeHarness, peer } from './node-harness.js';
 
 const [a, b, c] = [peer(1), peer(2), peer(3)];
 const hash = (digits: string) => digits.repeat(32);
@@ -13,9 +13,13 @@ const [X, Y] = [hash('a1'), hash('b2')];
 
 const search = (node: NodeHarness, keywords: readonly string[], budget = 0) =>
   node.run(({ services }) => services.searches.start(keywords, budget));
-const asked = (node: NodeHarness) =>
-  node.takeSent().flatMap(({ packet, to }) => (packet.kind === 'searchRequest' ? [{ request: packet, to }] : []));
-const budgets = (node: NodeHarness) => asked(node).map(({ request }) => request.budget);
+/** A node with one peer that has begun to search for "f", and that search. */
+function searching(budget = 0) {
+  const node = new NodeHarness({ peers: [a] });
+  return { node, one: search(node, ['f'], budget) };
+}
+const asked = (node: NodeHarness) => node.takePackets('searchRequest');
+const budgets = (node: NodeHarness) => asked(node).map(({ packet }) => packet.budget);
 /** `node` has these chunks of a file of so many. */
 const reply = (node: string, name: string, metahash: string, chunks: readonly number[], count: number) =>
   searchReply(node, 'Me', 5, [searchResult(name, bytesOf(metahash), chunks, count)]);
@@ -28,8 +32,7 @@ const lines = (node: NodeHarness) =>
 
 describe('a search without a budget', () => {
   test('asks with 2, then twice as many every second up to 32, less 1 for itself, and ends after that', () => {
-    const node = new NodeHarness({ peers: [a] });
-    const one = search(node, ['f']);
+    const { node, one } = searching();
     const rounds = [budgets(node)];
     for (let second = 1; second <= 4; second++) rounds.push(budgets(node.wait(999)), budgets(node.wait(1)));
     expect(rounds.flat()).toEqual([1, 3, 7, 15, 31]);
@@ -40,8 +43,7 @@ describe('a search without a budget', () => {
   });
 
   test('asks no more once there are 2 full matches, and says so once', () => {
-    const node = new NodeHarness({ peers: [a] });
-    const one = search(node, ['f']);
+    const { node, one } = searching();
     node.receive(a, reply('Ann', 'f1', X, [1, 2], 2));
     expect(one.verdict).toBeUndefined();
     node.receive(a, reply('Bob', 'f1', X, [1, 2], 2));
@@ -58,7 +60,7 @@ describe('a search with a budget', () => {
   test('asks in one round, with its rest split evenly over the neighbours', () => {
     const node = new NodeHarness({ peers: [a, b, c] });
     search(node, ['f'], 10);
-    expect(asked(node).map(({ request, to }) => [to, request.budget, request.origin, request.keywords])).toEqual([
+    expect(asked(node).map(({ packet: request, to }) => [to, request.budget, request.origin, request.keywords])).toEqual([
       [a, 3, 'Me', ['f']],
       [b, 3, 'Me', ['f']],
       [c, 3, 'Me', ['f']],
@@ -75,8 +77,7 @@ describe('a search with a budget', () => {
   });
 
   test('finishes like any other when there are 2 full matches', () => {
-    const node = new NodeHarness({ peers: [a] });
-    search(node, ['f'], 5);
+    const { node } = searching(5);
     node.receive(a, reply('Ann', 'f1', X, [1], 1), reply('Ann', 'f2', Y, [1], 1));
     expect(lines(node)).toEqual(['f1 at Ann: 1', 'f2 at Ann: 1', 'finished']);
   });
@@ -84,8 +85,7 @@ describe('a search with a budget', () => {
 
 describe('a full match', () => {
   const fulls = (...replies: readonly ReturnType<typeof reply>[]) => {
-    const node = new NodeHarness({ peers: [a] });
-    const one = search(node, ['f']);
+    const { node, one } = searching();
     node.receive(a, ...replies);
     return one.fullMatches;
   };
@@ -107,23 +107,20 @@ describe('a full match', () => {
 
 describe('a reply', () => {
   test('is told of once for a file at a node, and again only if its chunks changed', () => {
-    const node = new NodeHarness({ peers: [a] });
-    search(node, ['f']);
+    const { node } = searching();
     const first = reply('Ann', 'f1', X, [2, 1], 3);
     node.receive(a, first, first, reply('Ann', 'f1', X, [1, 2, 3], 3), reply('Bob', 'f1', X, [1], 3));
     expect(lines(node)).toEqual(['f1 at Ann: 1,2', 'f1 at Ann: 1,2,3', 'f1 at Bob: 1']);
   });
 
   test('whose chunk map holds 0 counts from 0', () => {
-    const node = new NodeHarness({ peers: [a] });
-    search(node, ['f']);
+    const { node } = searching();
     node.receive(a, reply('Ann', 'f1', X, [0, 1, 2], 3));
     expect(lines(node)).toEqual(['f1 at Ann: 1,2,3']);
   });
 
   test('that comes after the end is told of and remembered, and finishes the search if it makes 2', () => {
-    const node = new NodeHarness({ peers: [a] });
-    const one = search(node, ['f'], 5);
+    const { node, one } = searching(5);
     node.receive(a, reply('Ann', 'f1', X, [1], 1)).wait(60_000);
     expect(one.verdict).toBe('exhausted');
     node.receive(a, reply('Bob', 'f1', X, [1], 1));
@@ -140,8 +137,7 @@ describe('a reply', () => {
   });
 
   test('is of the search that goes on, not of an earlier one for the same: each finishes once at the most', () => {
-    const node = new NodeHarness({ peers: [a] });
-    const early = search(node, ['f'], 5);
+    const { node, one: early } = searching(5);
     node.receive(a, reply('Ann', 'f1', X, [1], 1)).wait(60_000);
     const late = search(node, ['f'], 5);
     node.receive(a, reply('Ann', 'f1', X, [1], 1), reply('Bob', 'f1', X, [1], 1));
@@ -158,7 +154,7 @@ describe('a reply', () => {
 
   test('without any search was not asked for: nothing is told or remembered', () => {
     const node = new NodeHarness({ peers: [a] }).receive(a, reply('Ann', 'f1', X, [1], 1));
-    expect(node.takeEvents('dropped').map(({ reason }) => reason)).toEqual(['unasked']);
+    expect(dropsOf(node)).toEqual(['unasked']);
     expect(node.node.services.matchIndex.holders(X)).toEqual([]);
   });
 
@@ -170,8 +166,7 @@ describe('a reply', () => {
     ['only chunks beyond its end', searchResult('f', bytesOf(X), [2, 3], 1)],
     ['a map without end', searchResult('f', bytesOf(X), new Array<number>(BOUNDS.chunkMap + 1).fill(1), 1)],
   ])('with %s tells of nothing', (_what, result) => {
-    const node = new NodeHarness({ peers: [a] });
-    search(node, ['f']);
+    const { node } = searching();
     expect(lines(node.receive(a, searchReply('Ann', 'Me', 5, [result])))).toEqual([]);
   });
 
@@ -182,8 +177,7 @@ describe('a reply', () => {
   });
 
   test.each([1, BOUNDS.chunkMap])('keeps no more matches of %i chunks than the bound, the newest ones', (chunkCount) => {
-    const node = new NodeHarness({ peers: [a] });
-    search(node, ['f']);
+    const { node } = searching();
     const chunks = Array.from({ length: chunkCount }, (_, at) => at + 1);
     const files = Math.floor(BOUNDS.foundChunks / (chunkCount + 64)) + 1;
     const metahash = (file: number) => file.toString(16).padStart(64, '0');
@@ -196,8 +190,7 @@ describe('a reply', () => {
 
 describe('a search that is cancelled', () => {
   test('asks no more, tells of nothing, and cannot be cancelled again', () => {
-    const node = new NodeHarness({ peers: [a] });
-    const one = search(node, ['f']);
+    const { node, one } = searching();
     const cancel = () => node.run(({ services }) => services.searches.cancel(one.id));
     expect([cancel(), cancel()]).toEqual([true, false]);
     expect(one.verdict).toBe('cancelled');
@@ -236,13 +229,11 @@ describe('a search is refused', () => {
 });
 
 describe("others' search requests", () => {
-  const request = (origin: string, budget: number, ...keywords: readonly string[]): SearchRequest =>
-    searchRequest(origin, budget, keywords);
-  const reasons = (node: NodeHarness) => node.takeEvents('dropped').map(({ reason }) => reason);
+  const request = (origin: string, budget: number, ...keywords: readonly string[]) => searchRequest(origin, budget, keywords);
 
   test('go on to all neighbours but the sender, with the rest of their budget', () => {
     const node = new NodeHarness({ peers: [a, b, c] }).receive(a, request('Ann', 5, 'f', 'g'));
-    expect(asked(node).map(({ request: { origin, budget, keywords }, to }) => [to, origin, budget, keywords])).toEqual([
+    expect(asked(node).map(({ packet: { origin, budget, keywords }, to }) => [to, origin, budget, keywords])).toEqual([
       [b, 'Ann', 2, ['f', 'g']],
       [c, 'Ann', 2, ['f', 'g']],
     ]);
@@ -262,7 +253,7 @@ describe("others' search requests", () => {
   test('leave no share to a stranger that may be sent nothing: anybody can invent any number of them', () => {
     const node = new NodeHarness({ peers: [a, b], settings: { strangerFactor: 1 } }).receive(c, rumor('Carl', 1, 'x'));
     node.takeSent();
-    expect(asked(node.receive(a, request('Ann', 5, 'f'))).map(({ request: { budget }, to }) => [to, budget])).toEqual([[b, 4]]);
+    expect(asked(node.receive(a, request('Ann', 5, 'f'))).map(({ packet: { budget }, to }) => [to, budget])).toEqual([[b, 4]]);
   });
 
   test.each([0, 1])('of budget %d go no further, and do not wrap round', (budget) => {
@@ -273,7 +264,7 @@ describe("others' search requests", () => {
     const node = new NodeHarness({ peers: [a, b] }).receive(a, request('Ann', 5, 'f'));
     expect(budgets(node)).toEqual([4]);
     node.wait(300).receive(b, request('Ann', 9, 'f'));
-    expect([budgets(node), reasons(node)]).toEqual([[], ['copy']]);
+    expect([budgets(node), dropsOf(node)]).toEqual([[], ['copy']]);
     expect(budgets(node.wait(199).receive(a, request('Ann', 5, 'f')))).toEqual([]);
     expect(budgets(node.wait(1).receive(a, request('Ann', 5, 'f')))).toEqual([4]);
   });
@@ -286,18 +277,18 @@ describe("others' search requests", () => {
 
   test('of this node itself that come back are dropped', () => {
     const node = new NodeHarness({ peers: [a, b] }).receive(a, request('Me', 5, 'f'));
-    expect([asked(node), reasons(node)]).toEqual([[], ['copy']]);
+    expect([asked(node), dropsOf(node)]).toEqual([[], ['copy']]);
   });
 
   test('without an origin are dropped', () => {
-    expect(reasons(new NodeHarness({ peers: [a, b] }).receive(a, request('', 5, 'f')))).toEqual(['bad-name']);
+    expect(dropsOf(new NodeHarness({ peers: [a, b] }).receive(a, request('', 5, 'f')))).toEqual(['bad-name']);
   });
 
   test('in any number from one neighbour are taken at the rate for that, and those of others besides', () => {
     const node = new NodeHarness({ peers: [a, b, c], settings: { searchRate: 10 } });
     for (let count = 0; count < 20; count++) node.receive(a, request(`Ann${count}`, 3, 'f'));
     expect(budgets(node)).toHaveLength(20);
-    expect(reasons(node)).toEqual(new Array(10).fill('busy'));
+    expect(dropsOf(node)).toEqual(new Array(10).fill('busy'));
     expect(budgets(node.receive(b, request('Bob', 3, 'f')))).toHaveLength(2);
     expect(budgets(node.receive(c, request('Ann19', 3, 'f')))).toHaveLength(2); // what was too much from one is taken from another
     for (let ms = 0; ms < 1_000; ms += 25) node.wait(25).receive(a, request(`Ann later ${ms}`, 3, 'f'));
@@ -309,6 +300,6 @@ describe("others' search requests", () => {
     for (let count = 0; count <= BOUNDS.searchRequests; count++) node.receive(a, request(`n${count}`, 3, 'f'));
     node.takeEvents();
     node.receive(a, request('n1', 3, 'f'), request('n0', 3, 'f'));
-    expect(reasons(node)).toEqual(['copy']);
+    expect(dropsOf(node)).toEqual(['copy']);
   });
 });

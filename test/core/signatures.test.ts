@@ -3,7 +3,7 @@ import { BOUNDS } from '../../src/core/protocol/bounds.js';
 import { Ability, ALL_ORIGINS, LISTED_ORIGINS, type Rumor, rumor, status, want } from '../../src/core/protocol/packet.js';
 import type { RumorSignature, Signatures } from '../../src/core/rumors/signatures.js';
 import { EmulatedSignatures } from '../../src/network/sim/node-options.js';
-import { NodeHarness, peer, rumorsOf, vector } from './node-harness.js';
+import { dropsOf, NodeHarness, type NodeHarnessOptions, peer, publishRumors, rumorsOf, vector } from './node-harness.js';
 import { SavedLog } from './saved-log.js';
 
 const [a, b] = [peer(1), peer(2)];
@@ -39,8 +39,8 @@ class Signer {
   }
 }
 
-const checking = (name = 'Me') => new NodeHarness({ name, peers: [a, b], signing: keys.open, settings: { signatures: 1, coin: 0 } });
-const reasons = (node: NodeHarness) => node.takeEvents('dropped').map(({ reason }) => reason);
+const checking = ({ settings, ...options }: NodeHarnessOptions = {}) =>
+  new NodeHarness({ peers: [a, b], signing: keys.open, settings: { signatures: 1, coin: 0, ...settings }, ...options });
 
 describe('a node that checks signatures', () => {
   test('takes what is signed, and what comes of names that have never signed', () => {
@@ -55,7 +55,7 @@ describe('a node that checks signatures', () => {
     const forged = new Signer('Eve').sign(3, 'z');
     const node = checking().receive(a, first, second, rumor('Ann', 3, 'z', forged.raw));
     expect(node.log).toEqual(['Ann 1 x', 'Ann 2 y']);
-    expect(reasons(node)).toEqual(['forged']);
+    expect(dropsOf(node)).toEqual(['forged']);
   });
 
   test('takes a run in any order, from several peers', () => {
@@ -85,7 +85,7 @@ describe('a node that checks signatures', () => {
       other.sign(rumor('Ann', 2, 'y'), { runId: 1, previousId: 1, previousHash: ann.signatures.hash(ann.sign(1, 'x')), key }),
     );
     expect(node.log).toEqual(['Ann 1 x']);
-    expect(reasons(node)).toEqual(['forged']);
+    expect(dropsOf(node)).toEqual(['forged']);
   });
 
   test('refuses what somebody else has signed who shows the key of its origin: all know that key', () => {
@@ -94,7 +94,7 @@ describe('a node that checks signatures', () => {
     const forged = { runId: 1, previousId: 1, previousHash: ann.signatures.hash(first), key: ann.signatures.key };
     const node = checking().receive(a, first);
     node.receive(b, eve.sign(rumor('Ann', 2, 'y'), forged));
-    expect([node.log, reasons(node)]).toEqual([['Ann 1 x'], ['forged']]);
+    expect([node.log, dropsOf(node)]).toEqual([['Ann 1 x'], ['forged']]);
   });
 
   test('still hears an origin that does not sign after somebody has signed in its name, and binds nobody else to that key', () => {
@@ -104,7 +104,7 @@ describe('a node that checks signatures', () => {
       .receive(b, forged)
       .receive(a, rumor('Bob', 3, 'three'));
     expect(node.log).toEqual(['Bob 1 one', 'Bob 2 I am Bob', 'Bob 3 three']);
-    expect(reasons(node)).toEqual([]);
+    expect(dropsOf(node)).toEqual([]);
     node.skip().receive(peer(3), vector('Bob', 2));
     expect(node.takeRumors()[0]?.rumor).toEqual(rumor('Bob', 2, 'I am Bob'));
   });
@@ -112,14 +112,10 @@ describe('a node that checks signatures', () => {
   test('takes only names of its list, if it has one', () => {
     const [ann, eve] = [new Signer('Ann'), new Signer('Eve')];
     const list = new Map(['Me', 'Ann'].map((name) => [name, keys.open(name).signatures.key]));
-    const node = new NodeHarness({
-      peers: [a],
-      signing: (name) => ({ ...keys.open(name), keys: list }),
-      settings: { signatures: 1, coin: 0 },
-    });
+    const node = checking({ peers: [a], signing: (name) => ({ ...keys.open(name), keys: list }) });
     node.receive(a, ann.sign(1, 'x'), eve.sign(1, 'y'), rumor('Bob', 1, 'z'));
     expect(node.log).toEqual(['Ann 1 x']);
-    expect(reasons(node).toSorted()).toEqual(['forged', 'unsigned']);
+    expect(dropsOf(node).toSorted()).toEqual(['forged', 'unsigned']);
   });
 
   test('knows from a signature that missing ids are those of route rumors, and passes the last one on as it came', () => {
@@ -141,24 +137,13 @@ describe('a node that checks signatures', () => {
 });
 
 describe('texts of one turn', () => {
-  const signsOnce = () =>
-    new NodeHarness({
-      name: 'Ann',
-      peers: [a],
-      signing: (name) => ({ ...keys.open(name), isHistoryKnown: true }),
-      settings: { signatures: 1, coin: 0, window: 1_000 },
-    });
-  const publish = (node: NodeHarness, ...said: readonly string[]): Rumor[] =>
-    node
-      .skip()
-      .publish(...said)
-      .takeRumors()
-      .map((sent) => sent.rumor);
+  const signing = (name: string) => ({ ...keys.open(name), isHistoryKnown: true });
+  const signsOnce = () => checking({ name: 'Ann', peers: [a], signing, settings: { window: 1_000 } });
   const { signatures } = keys.open('Ann');
   const texts = (node: NodeHarness) => node.log.map((line) => line.slice('Ann '.length));
 
   test('have one signature, and each is taken as the next', () => {
-    const series = publish(signsOnce(), 'x', 'y', 'z');
+    const series = publishRumors(signsOnce(), 'x', 'y', 'z');
     expect(series.map((each) => signatures.read(each) !== undefined)).toEqual([true, false, false]);
     const node = checking();
     for (const each of series) node.receive(a, each);
@@ -167,46 +152,46 @@ describe('texts of one turn', () => {
   });
 
   test('have another signature where they are very many', () => {
-    const series = publish(signsOnce(), ...Array.from({ length: 300 }, () => 'x'));
+    const series = publishRumors(signsOnce(), ...Array.from({ length: 300 }, () => 'x'));
     expect(series.flatMap((each) => (signatures.read(each) === undefined ? [] : [each.id]))).toEqual([1, 257]);
   });
 
   test('are a chain with those of other turns, also over a route rumor', () => {
     const ann = signsOnce();
-    const [first, second] = [publish(ann, 'x', 'y'), publish(ann, 'z')];
+    const [first, second] = [publishRumors(ann, 'x', 'y'), publishRumors(ann, 'z')];
     ann.run((node) => node.issueRoute());
-    const third = publish(ann, 'v', 'w');
+    const third = publishRumors(ann, 'v', 'w');
     expect(texts(checking().receive(a, ...first, ...second, ...third))).toEqual(['1 x', '2 y', '3 z', '5 v', '6 w']);
     const node = checking();
     for (const each of [...first, ...second, ...third]) node.receive(a, each);
     expect(texts(node)).toEqual(['1 x', '2 y', '3 z', '5 v', '6 w']);
-    expect(reasons(node)).toEqual([]);
+    expect(dropsOf(node)).toEqual([]);
   });
 
   test('cannot be replaced, left out or followed by others', () => {
-    const [x, y, z] = publish(signsOnce(), 'x', 'y', 'z') as [Rumor, Rumor, Rumor];
-    const other = publish(signsOnce(), 'x', 'not y', 'z');
+    const [x, y, z] = publishRumors(signsOnce(), 'x', 'y', 'z') as [Rumor, Rumor, Rumor];
+    const other = publishRumors(signsOnce(), 'x', 'not y', 'z');
     const node = checking()
       .receive(a, x)
       .receive(b, other[1] as Rumor);
-    expect(reasons(node)).toEqual(['forged']);
+    expect(dropsOf(node)).toEqual(['forged']);
     node.receive(b, z).receive(a, y);
     expect(texts(node)).toEqual(['1 x', '2 y', '3 z']);
     node.receive(b, signatures.prepare(rumor('Ann', 4, 'more'), undefined));
-    expect(reasons(node)).toEqual(['forged']);
+    expect(dropsOf(node)).toEqual(['forged']);
   });
 
   test('are not followed by one without a signature, in the same turn or kept from before', () => {
-    const [x] = publish(signsOnce(), 'x') as [Rumor];
+    const [x] = publishRumors(signsOnce(), 'x') as [Rumor];
     const plain = rumor('Ann', 2, 'plain');
     for (const node of [checking().receive(a, x, plain), checking().receive(b, plain).receive(a, x)]) {
       expect(texts(node)).toEqual(['1 x']);
-      expect(reasons(node)).toEqual(['unsigned']);
+      expect(dropsOf(node)).toEqual(['unsigned']);
     }
   });
 
   test('show a fork, whether the first or a later one is another', () => {
-    const series = publish(signsOnce(), 'x', 'y');
+    const series = publishRumors(signsOnce(), 'x', 'y');
     const [x, y] = series as [Rumor, Rumor];
     const { runId, key } = signatures.read(x) as RumorSignature;
     const second = signatures.sign(rumor('Ann', 2, 'not y'), { runId, key, previousId: 1, previousHash: signatures.hash(x) });
@@ -220,24 +205,23 @@ describe('texts of one turn', () => {
   });
 
   test('can be checked from the middle on by a node that has started again, whether it holds the others or has noted what follows', () => {
-    const [x, y, z] = publish(signsOnce(), 'x', 'y', 'z') as [Rumor, Rumor, Rumor];
+    const [x, y, z] = publishRumors(signsOnce(), 'x', 'y', 'z') as [Rumor, Rumor, Rumor];
     const log = new SavedLog();
-    const open = (storage: SavedLog) =>
-      new NodeHarness({ peers: [a, b], signing: keys.open, settings: { signatures: 1, coin: 0 }, storage });
+    const open = (storage: SavedLog) => checking({ storage });
     open(log).receive(a, x, y);
     const again = open(log.restart())
       .receive(b, signatures.prepare(rumor('Ann', 3, 'forged'), undefined))
       .receive(a, z);
-    expect([reasons(again), again.node.nextId('Ann')]).toEqual([['forged'], 4]);
+    expect([dropsOf(again), again.node.nextId('Ann')]).toEqual([['forged'], 4]);
 
     const { key } = signatures.read(x) as RumorSignature;
     const noted = { name: 'Ann', nextId: 3, nextHop: a, key, nextHash: signatures.nextHash(y) };
     const evicted = open(new SavedLog({ start: 2, nextIds: new Map([['Ann', 3]]), origins: [noted] })).receive(a, z);
-    expect([reasons(evicted), evicted.node.nextId('Ann')]).toEqual([[], 4]);
+    expect([dropsOf(evicted), evicted.node.nextId('Ann')]).toEqual([[], 4]);
   });
 
   test('are signed one by one where the node may have forgotten what it has signed before', () => {
-    const node = checking('Ann').publish('x', 'y');
+    const node = checking({ name: 'Ann' }).publish('x', 'y');
     expect(node.takeRumors().map((sent) => signatures.read(sent.rumor) !== undefined)).toEqual([true, true]);
   });
 });
@@ -272,25 +256,20 @@ describe('an origin that contradicts itself', () => {
     const node = checking().receive(a, held(ann));
     ann.restart();
     for (const next of [ann.sign(1, 'again'), ann.sign(2, ''), ann.sign(3, ''), ann.sign(4, 'y')]) node.receive(a, next);
-    expect(reasons(node).filter((reason) => reason !== 'collision')).toEqual([]);
+    expect(dropsOf(node).filter((reason) => reason !== 'collision')).toEqual([]);
     expect(node.log.at(-1)).toBe('Ann 4 y');
     node.receive(b, rumor('Ann', 5, 'forged'));
-    expect(reasons(node)).toEqual(['unsigned']);
+    expect(dropsOf(node)).toEqual(['unsigned']);
   });
 });
 
 describe('the rumors of a node that signs', () => {
   test('are a chain that goes on after it has lost its memory', () => {
-    const earlier = checking('Ann').publish('x', 'y');
-    const said = earlier.takeRumors().map((sent) => sent.rumor);
-    const later = checking('Ann')
-      .receive(a, ...said)
-      .skip()
-      .publish('z');
-    const [next] = later.takeRumors();
+    const said = publishRumors(checking({ name: 'Ann' }), 'x', 'y');
+    const [next] = publishRumors(checking({ name: 'Ann' }).receive(a, ...said), 'z') as [Rumor];
     const { signatures } = keys.open('Ann');
-    expect(signatures.read(next?.rumor as Rumor)).toMatchObject({ previousId: 2, previousHash: signatures.hash(said[1] as Rumor) });
-    expect(checking().receive(b, ...said, next?.rumor as Rumor).log).toEqual(['Ann 1 x', 'Ann 2 y', 'Ann 3 z']);
+    expect(signatures.read(next)).toMatchObject({ previousId: 2, previousHash: signatures.hash(said[1] as Rumor) });
+    expect(checking().receive(b, ...said, next).log).toEqual(['Ann 1 x', 'Ann 2 y', 'Ann 3 z']);
   });
 
   test('are passed on whole by a node that checks nothing', () => {
@@ -306,13 +285,7 @@ describe('the rumors of a node that signs', () => {
 
 describe('ids that only a signature shows to be those of route rumors', () => {
   const c = peer(3);
-  const open = (storage = new SavedLog()) =>
-    new NodeHarness({
-      peers: [a, b],
-      signing: keys.open,
-      storage,
-      settings: { signatures: 1, coin: 0, extensions: 1, window: 1_024, catchUpFrom: 1_000_000 },
-    });
+  const open = (storage = new SavedLog()) => checking({ storage, settings: { extensions: 1, window: 1_024, catchUpFrom: 1_000_000 } });
   const sign = (name: string, id: number) => new Signer(name).sign(id, 'x');
   const far = sign('Far', BOUNDS.lastId);
 

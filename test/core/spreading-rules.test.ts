@@ -18,24 +18,24 @@ import type { Settings } from '../../src/core/protocol/settings.js';
 import { datagramKind } from '../../src/scenario/courses/peerster.js';
 import { encode, encodedSize } from '../../src/wire/codec.js';
 import { MemoryNetwork, type MemoryNode, type MemoryPeer } from '../support/memory-network.js';
-import { NodeHarness, peers, vector } from './node-harness.js';
+import { dropsOf, NodeHarness, peers, vector } from './node-harness.js';
 
 describe('simple mode', () => {
   const [a, b, c] = peers(3) as [ReturnType<typeof peers>[0], ReturnType<typeof peers>[0], ReturnType<typeof peers>[0]];
   const simpleHarness = (settings = {}) => new NodeHarness({ simple: true, peers: [a, b, c], settings });
 
   test('a text goes to all peers with our name and our address', () => {
-    const sent = simpleHarness().publish('hi').takeSimples();
+    const sent = simpleHarness().publish('hi').takePackets('simple');
     expect(sent.map(({ to }) => to)).toEqual([a, b, c]);
-    expect(sent.map((one) => one.simple)).toEqual(Array(3).fill(simple('Me', '10.0.0.1:5000', 'hi')));
+    expect(sent.map((one) => one.packet)).toEqual(Array(3).fill(simple('Me', '10.0.0.1:5000', 'hi')));
   });
 
   test('a message that comes is relayed to all but its sender, with our address as the relay', () => {
     const sent = simpleHarness()
       .receive(b, simple('Ann', '10.0.0.1:9', 'hi'))
-      .takeSimples();
+      .takePackets('simple');
     expect(sent.map(({ to }) => to)).toEqual([a, c]);
-    expect(sent.map((one) => one.simple)).toEqual(Array(2).fill(simple('Ann', '10.0.0.1:5000', 'hi')));
+    expect(sent.map((one) => one.packet)).toEqual(Array(2).fill(simple('Ann', '10.0.0.1:5000', 'hi')));
   });
 
   test('our own message that comes back is told, relayed no further and not logged twice', () => {
@@ -57,10 +57,9 @@ describe('simple mode', () => {
   });
 
   test('rumors and Statuses are dropped and counted, and a gossiping node drops SimpleMessages', () => {
-    const dropped = (node: NodeHarness) => node.takeEvents('dropped').map(({ reason }) => reason);
-    expect(dropped(simpleHarness().receive(b, rumor('Ann', 1, 'x'), vector()))).toEqual(['not-in-mode', 'not-in-mode']);
+    expect(dropsOf(simpleHarness().receive(b, rumor('Ann', 1, 'x'), vector()))).toEqual(['not-in-mode', 'not-in-mode']);
     const gossiping = new NodeHarness({ peers: [a] }).receive(a, simple('Ann', '10.0.0.1:9', 'hi'));
-    expect(dropped(gossiping)).toEqual(['not-in-mode']);
+    expect(dropsOf(gossiping)).toEqual(['not-in-mode']);
     expect(gossiping.takeSent()).toEqual([]);
     expect(gossiping.log).toEqual([]);
   });

@@ -3,7 +3,7 @@ import { describe, expect, test } from 'vitest';
 import { type Packet, type Rumor, rumor } from '../../src/core/protocol/packet.js';
 import { encodedSize } from '../../src/wire/codec.js';
 import { countCalls } from './count-calls.js';
-import { NodeHarness, peer, peers, vector } from './node-harness.js';
+import { NodeHarness, type NodeHarnessOptions, peer, peers, vector } from './node-harness.js';
 
 const [HUB, SOURCE] = [peer(100), peer(99)];
 
@@ -13,7 +13,7 @@ function texts(count: number, text = 'x', ending = ''): Rumor[] {
 }
 
 interface StarOptions {
-  readonly settings?: NonNullable<ConstructorParameters<typeof NodeHarness>[0]>['settings'];
+  readonly settings?: NodeHarnessOptions['settings'];
   /** Bytes that a leaf may take. */
   readonly memory?: number;
   readonly isLost?: (packet: Packet) => boolean;

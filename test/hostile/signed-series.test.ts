@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import { type Rumor, rumor } from '../../src/core/protocol/packet.js';
 import { EmulatedSignatures } from '../../src/network/sim/node-options.js';
-import { NodeHarness, peer } from '../core/node-harness.js';
+import { dropsOf, NodeHarness, peer, publishRumors } from '../core/node-harness.js';
 import { MemoryNetwork } from '../support/memory-network.js';
 
 const [a, b] = [peer(1), peer(2)];
@@ -17,14 +17,12 @@ const open = (name: string, seed = 1, isHistoryKnown = false) =>
     settings: { signatures: 1, coin: 0, window: 1_000 },
   });
 const takeRumors = (node: NodeHarness): Rumor[] => node.takeRumors().map((sent) => sent.rumor);
-const publish = (node: NodeHarness, ...texts: readonly string[]): Rumor[] => takeRumors(node.skip().publish(...texts));
-const reasons = (node: NodeHarness) => node.takeEvents('dropped').map(({ reason }) => reason);
 
 test('a text with bytes that look like a signature, or like the hash of the next text, is one of a series as any other', () => {
   const texts = [3, 29, 32, 61, 64, 100].flatMap((rest) => [`\u00aa\u0001@${'a'.repeat(rest)}`, `\u00a2\u0001 ${'a'.repeat(rest)}`]);
   const ann = open('Ann', 1, true);
-  const node = open('Me').receive(a, ...publish(ann, 'x', ...texts, 'y'), ...publish(ann, 'z'));
-  expect(reasons(node)).toEqual([]);
+  const node = open('Me').receive(a, ...publishRumors(ann, 'x', ...texts, 'y'), ...publishRumors(ann, 'z'));
+  expect(dropsOf(node)).toEqual([]);
   expect(node.log).toEqual(['x', ...texts, 'y', 'z'].map((text, at) => `Ann ${at + 1} ${text}`));
 });
 
@@ -52,11 +50,11 @@ test('a text under an id that its origin has signed as that of a route rumor is 
     .receive(a, sign(3, 'y', first));
   node.receive(b, sign(2, 'second', first));
   expect(node.log).toEqual(['Ann 1 x', 'Ann 3 y']);
-  expect([reasons(node), node.node.signing?.forkedOrigins]).toEqual([['forked'], ['Ann']]);
+  expect([dropsOf(node), node.node.signing?.forkedOrigins]).toEqual([['forked'], ['Ann']]);
 });
 
 test('an origin that gets an earlier text of its own under the id of its route rumor has not forked', () => {
-  const [x, y, z] = publish(open('Ann'), 'x', 'y', 'z') as [Rumor, Rumor, Rumor];
+  const [x, y, z] = publishRumors(open('Ann'), 'x', 'y', 'z') as [Rumor, Rumor, Rumor];
   const ann = open('Ann', 2).receive(a, x, y).skip();
   ann.run((node) => node.issueRoute());
   const [route] = takeRumors(ann) as [Rumor];
@@ -71,7 +69,7 @@ test('an origin that gets an earlier text of its own under the id of its route r
 });
 
 test('a forged text that waits for its turn is not taken where an earlier text replaces a route rumor', () => {
-  const [earlier] = publish(open('Ann'), 'x') as [Rumor];
+  const [earlier] = publishRumors(open('Ann'), 'x') as [Rumor];
   const ann = open('Ann', 2);
   ann.run((node) => node.issueRoute());
   ann.receive(b, signatures.prepare(rumor('Ann', 5, 'forged'), undefined)).publish('y');

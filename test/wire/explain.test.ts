@@ -1,14 +1,12 @@
 import { readFileSync } from 'node:fs';
 import { describe, expect, it } from 'vitest';
-import { Node } from '../../src/core/node.js';
-import type { NodeEvent } from '../../src/core/protocol/events.js';
 import { privateMessage, rumor, searchRequest, status } from '../../src/core/protocol/packet.js';
 import { Random } from '../../src/core/protocol/random.js';
-import { DEFAULT_SETTINGS } from '../../src/core/protocol/settings.js';
-import { decode, encode, encodedSize } from '../../src/wire/codec.js';
+import { decode, encode } from '../../src/wire/codec.js';
 import { explain } from '../../src/wire/explain.js';
 import { SCHEMA } from '../../src/wire/explain-schema.js';
 import { formatExplanation } from '../../src/wire/explain-text.js';
+import { dropsOf, NodeHarness, peer } from '../core/node-harness.js';
 import { field, fromHex, toHex } from './support/hex.js';
 import { mutate } from './support/mutate.js';
 import { datagrams } from './support/vectors.js';
@@ -120,25 +118,9 @@ describe('what a node does with it', () => {
       privateMessage('A', 0, 'x', 'n', 3),
       privateMessage('', 0, 'x', 'n', 3),
     ]) {
-      const dropped: string[] = [];
-      const outbox = {
-        send: () => {},
-        sizeOf: encodedSize,
-        wants: () => false,
-        emit: (event: NodeEvent) => event.kind === 'dropped' && dropped.push(event.reason),
-      };
-      const options = {
-        name: 'n',
-        settings: { ...DEFAULT_SETTINGS, strangerFactor: 0 },
-        simple: false,
-        address: '',
-        peers: [],
-        isSelf: () => false,
-        now: 0,
-      };
-      new Node({ ...options, random: new Random(1), outbox }).at(1).receive(packet, { host: '127.0.0.1', port: 1 });
+      const node = new NodeHarness({ name: 'n', settings: { extensions: 1 } }).receive(peer(1), packet);
       const said = explain(encode(packet, 'course'), 'course').verdict;
-      expect(said.dropped ? [said.reason] : []).toEqual(dropped);
+      expect(said.dropped ? [said.reason] : []).toEqual(dropsOf(node));
     }
   });
 

@@ -37,8 +37,7 @@ describe('a download', () => {
     const [first, ...others] = harness.takeRequests();
     expect([first?.destination, first?.hopLimit, others]).toEqual(['Bob', 10, []]);
     expect(first?.hashValue).toEqual(bytesOfHash(metahash));
-    bob.request(bytesOfHash(metahash));
-    harness.reply(bytesOfHash(metahash), bob.takeReplies()[0]?.data as Uint8Array);
+    harness.replyFrom(bob, bytesOfHash(metahash));
     expect(harness.takeRequests()).toHaveLength(17); // what came made the window one wider
   });
 
@@ -52,8 +51,7 @@ describe('a download', () => {
 
   it('takes every block of an answer with several, and reads no more than seven', () => {
     const { harness, bob, metahash, download } = begun(seededBytes(12 * CHUNK));
-    bob.request(bytesOfHash(metahash));
-    harness.reply(bytesOfHash(metahash), bob.takeReplies()[0]?.data as Uint8Array);
+    harness.replyFrom(bob, bytesOfHash(metahash));
     const [first, ...more] = Array.from({ length: 9 }, (_, at) => {
       const data = seededBytes(12 * CHUNK).subarray(at * CHUNK, (at + 1) * CHUNK);
       return { hashValue: nativeSha256(data), data };
@@ -64,15 +62,11 @@ describe('a download', () => {
 
   it('allows seven blocks in an answer after 64 without a loss, and one again from a loss on', () => {
     const { harness, bob } = begun(seededBytes(400 * CHUNK));
-    const answer = ({ hashValue }: DataRequest): void => {
-      bob.request(hashValue);
-      harness.reply(hashValue, bob.takeReplies()[0]?.data as Uint8Array);
-    };
     const waiting: DataRequest[] = [];
     const allowed = (answers: number): number => {
       for (let count = 0; count < answers; count++) {
         waiting.push(...harness.takeRequests());
-        answer(waiting.shift() as DataRequest);
+        harness.replyFrom(bob, (waiting.shift() as DataRequest).hashValue);
       }
       waiting.push(...harness.takeRequests());
       return waiting.at(-1)?.blocksPerReply as number;
@@ -88,8 +82,7 @@ describe('a download', () => {
       let last = 0;
       for (let count = 0; count < answers && harness.now < 59_000; harness.wait(10))
         for (const { hashValue, blocksPerReply } of harness.takeRequests()) {
-          bob.request(hashValue);
-          harness.reply(hashValue, bob.takeReplies()[0]?.data as Uint8Array);
+          harness.replyFrom(bob, hashValue);
           last = blocksPerReply;
           count++;
         }
@@ -156,10 +149,7 @@ describe('a download', () => {
 
   it('goes on for as long as something comes, however slowly', () => {
     const { harness, bob, download } = begun(seededBytes(3 * CHUNK));
-    const isTaken = ({ hashValue }: DataRequest): boolean => {
-      bob.request(hashValue);
-      return harness.reply(hashValue, bob.takeReplies()[0]?.data as Uint8Array) === undefined;
-    };
+    const isTaken = ({ hashValue }: DataRequest): boolean => harness.replyFrom(bob, hashValue) === undefined;
     for (let answers = 0; answers < 4; answers++) {
       harness.wait(40_000);
       expect(harness.takeRequests().some(isTaken)).toBe(true);
@@ -199,10 +189,7 @@ describe('a download', () => {
       for (const { destination, hashValue } of harness.takeRequests())
         if (destination === 'Bob') waiting.push(hashValue);
         else inVain++;
-      for (const hashValue of waiting.splice(0, 4)) {
-        bob.request(hashValue);
-        harness.reply(hashValue, bob.takeReplies()[0]?.data as Uint8Array);
-      }
+      for (const hashValue of waiting.splice(0, 4)) harness.replyFrom(bob, hashValue);
       harness.wait(100);
     }
     expect(download.state).toBe('done');
@@ -212,8 +199,7 @@ describe('a download', () => {
   it('asks a source for several blocks together, once a quarter of the window is free', () => {
     const { harness, bob, metahash } = begun(seededBytes(40 * CHUNK));
     const answer = (hashValue: Uint8Array): number => {
-      bob.request(hashValue);
-      harness.reply(hashValue, bob.takeReplies()[0]?.data as Uint8Array);
+      harness.replyFrom(bob, hashValue);
       return harness.takeRequests().length;
     };
     harness.takeRequests();
@@ -230,8 +216,7 @@ describe('a download', () => {
     ];
     const { bob, metahash } = begun(seededBytes(4 * CHUNK), [], harness);
     harness.takeRequests();
-    bob.request(bytesOfHash(metahash));
-    harness.reply(bytesOfHash(metahash), bob.takeReplies()[0]?.data as Uint8Array, 'Odd');
+    harness.replyFrom(bob, bytesOfHash(metahash), 'Odd');
     const of = (node: string) =>
       harness
         .takeEvents('downloading')
@@ -247,8 +232,7 @@ describe('a download', () => {
     const asked = [...harness.takeRequests()];
     for (let answers = 0; answers < 20; answers++) {
       const { hashValue } = asked[answers] as { hashValue: Uint8Array };
-      bob.request(hashValue);
-      harness.reply(hashValue, bob.takeReplies()[0]?.data as Uint8Array);
+      harness.replyFrom(bob, hashValue);
       asked.push(...harness.takeRequests());
     }
     const had = download.file?.chunksHeld as number;

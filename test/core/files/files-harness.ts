@@ -2,13 +2,22 @@ import { Files } from '../../../src/core/files/files.js';
 import type { Holder } from '../../../src/core/files/request-scheduler.js';
 import type { Context, Peer } from '../../../src/core/protocol/context.js';
 import type { DropReason, NodeEvent } from '../../../src/core/protocol/events.js';
-import { type DataReply, type DataRequest, dataReply, dataRequest } from '../../../src/core/protocol/packet.js';
+import {
+  type DataReply,
+  type DataRequest,
+  dataReply,
+  dataRequest,
+  LISTED_ORIGINS,
+  type Packet,
+  rumor,
+  status,
+} from '../../../src/core/protocol/packet.js';
 import { Random } from '../../../src/core/protocol/random.js';
 import { type Settings, settings } from '../../../src/core/protocol/settings.js';
 import { Timers } from '../../../src/core/protocol/timers.js';
 import { MemoryDisk } from '../../../src/network/sim/disks.js';
 import { nativeSha256 } from '../../support/bytes.js';
-import { peer } from '../node-harness.js';
+import { NodeHarness, peer } from '../node-harness.js';
 
 /** The files of one node, its clock, its disk and its routes in the hands of the test. */
 export class FilesHarness {
@@ -65,6 +74,12 @@ export class FilesHarness {
 
   reply(hashValue: Uint8Array, data: Uint8Array, origin = 'Bob'): DropReason | undefined {
     return this.receive(dataReply(origin, 'Me', 5, hashValue, data));
+  }
+
+  /** Receives the block that `sharer` answers when it is asked for it. */
+  replyFrom(sharer: FilesHarness, hashValue: Uint8Array, origin = 'Bob'): DropReason | undefined {
+    sharer.request(hashValue);
+    return this.reply(hashValue, sharer.takeReplies()[0]?.data as Uint8Array, origin);
   }
 
   wait(ms: number): void {
@@ -125,4 +140,15 @@ export function transferAll(downloader: FilesHarness, sharer: FilesHarness): voi
       sharer.request(hashValue);
       for (const { data } of sharer.takeReplies()) downloader.reply(hashValue, data);
     }
+}
+
+/** What goes on to Bob, whose Status announces these abilities, of a packet from Ann. */
+export function passedOn(packet: Packet, abilities: number): readonly Packet[] {
+  const [ann, bob] = [peer(1), peer(2)];
+  const harness = new NodeHarness({ peers: [ann, bob], settings: { extensions: 1 } });
+  harness
+    .receive(bob, rumor('Bob', 1, 'hello'), status([], LISTED_ORIGINS, abilities))
+    .skip()
+    .receive(ann, packet);
+  return harness.takeSent().map((sent) => sent.packet);
 }

@@ -1,32 +1,29 @@
 import { describe, expect, it } from 'vitest';
 import { fromHex } from '../../../src/core/hashing/hash.js';
-import { Ability, type DataBlock, dataReply, dataRequest, LISTED_ORIGINS, rumor, status } from '../../../src/core/protocol/packet.js';
+import { Ability, type DataBlock, dataReply, dataRequest, rumor } from '../../../src/core/protocol/packet.js';
 import { nativeSha256, seededBytes } from '../../support/bytes.js';
-import { NodeHarness, peers } from '../node-harness.js';
-import { FilesHarness, transferAll } from './files-harness.js';
+import { dropsOf, NodeHarness, peer } from '../node-harness.js';
+import { FilesHarness, passedOn, transferAll } from './files-harness.js';
 
 const CHUNK = 8_192;
+const [ann, bob] = [peer(1), peer(2)];
 
 describe('a node that is asked for blocks', () => {
   it('lives on without any files, answers nothing and counts the request', () => {
-    const [ann, bob] = peers(2);
-    const harness = new NodeHarness({ name: 'Me', peers: [ann, bob] as never });
-    harness.receive(bob as never, rumor('Bob', 1, 'hello')).takeSent();
-    harness.receive(bob as never, dataRequest('Bob', 'Me', 5, nativeSha256(seededBytes(1))));
-    harness.receive(bob as never, dataReply('Bob', 'Me', 5, nativeSha256(seededBytes(1)), seededBytes(1)));
-    expect(harness.takeEvents('dropped').map(({ reason }) => reason)).toEqual(['not-held', 'unasked']);
+    const harness = new NodeHarness({ peers: [ann, bob] }).receive(bob, rumor('Bob', 1, 'hello')).skip();
+    harness.receive(bob, dataRequest('Bob', 'Me', 5, nativeSha256(seededBytes(1))));
+    harness.receive(bob, dataReply('Bob', 'Me', 5, nativeSha256(seededBytes(1)), seededBytes(1)));
+    expect(dropsOf(harness)).toEqual(['not-held', 'unasked']);
     expect(harness.takeSent()).toEqual([]);
   });
 
   it('does not pass on what has no hops left, and takes one off of the rest', () => {
-    const [ann, bob] = peers(2);
-    const harness = new NodeHarness({ name: 'Me', peers: [ann, bob] as never });
-    harness.receive(bob as never, rumor('Bob', 1, 'hello')).takeSent();
+    const harness = new NodeHarness({ peers: [ann, bob] }).receive(bob, rumor('Bob', 1, 'hello')).skip();
     for (const hops of [0, 1]) {
-      harness.receive(ann as never, dataRequest('Ann', 'Bob', hops, nativeSha256(seededBytes(1))));
-      harness.receive(ann as never, dataReply('Ann', 'Bob', hops, nativeSha256(seededBytes(1)), seededBytes(1)));
+      harness.receive(ann, dataRequest('Ann', 'Bob', hops, nativeSha256(seededBytes(1))));
+      harness.receive(ann, dataReply('Ann', 'Bob', hops, nativeSha256(seededBytes(1)), seededBytes(1)));
     }
-    expect(harness.takeEvents('dropped').map(({ reason }) => reason)).toEqual(['hop-limit', 'hop-limit']);
+    expect(dropsOf(harness)).toEqual(['hop-limit', 'hop-limit']);
     expect(harness.takeSent().map(({ packet, to }) => [packet, to === bob])).toEqual([
       [dataRequest('Ann', 'Bob', 0, nativeSha256(seededBytes(1))), true],
       [dataReply('Ann', 'Bob', 0, nativeSha256(seededBytes(1)), seededBytes(1)), true],
@@ -80,31 +77,19 @@ describe('a node that is asked for blocks', () => {
   });
 
   it('passes on an answer with several blocks as it is where the next node reads it, and block by block where it does not', () => {
-    const [ann, bob] = peers(2);
     const [first, ...more] = [1, 2, 3].map((byte) => ({ hashValue: nativeSha256(seededBytes(byte)), data: seededBytes(byte) })) as [
       DataBlock,
     ];
-    const passedOn = (abilities: number) => {
-      const harness = new NodeHarness({ name: 'Me', peers: [ann, bob] as never, settings: { extensions: 1 } });
-      harness.receive(bob as never, rumor('Bob', 1, 'hello'), status([], LISTED_ORIGINS, abilities)).takeSent();
-      harness.receive(ann as never, dataReply('Ann', 'Bob', 5, first.hashValue, first.data, more));
-      return harness.takeSent().map(({ packet }) => packet);
-    };
-    expect(passedOn(Ability.bundles)).toEqual([dataReply('Ann', 'Bob', 4, first.hashValue, first.data, more)]);
-    expect(passedOn(0)).toEqual([first, ...more].map(({ hashValue, data }) => dataReply('Ann', 'Bob', 4, hashValue, data)));
+    const packet = dataReply('Ann', 'Bob', 5, first.hashValue, first.data, more);
+    expect(passedOn(packet, Ability.bundles)).toEqual([dataReply('Ann', 'Bob', 4, first.hashValue, first.data, more)]);
+    expect(passedOn(packet, 0)).toEqual([first, ...more].map(({ hashValue, data }) => dataReply('Ann', 'Bob', 4, hashValue, data)));
   });
 
   it('passes on a request for several blocks as it is where the next node reads it, and block by block where it does not', () => {
-    const [ann, bob] = peers(2);
     const hashes = [1, 2, 3].map((byte) => new Uint8Array(32).fill(byte)) as [Uint8Array, Uint8Array, Uint8Array];
-    const passedOn = (abilities: number) => {
-      const harness = new NodeHarness({ name: 'Me', peers: [ann, bob] as never, settings: { extensions: 1 } });
-      harness.receive(bob as never, rumor('Bob', 1, 'hello'), status([], LISTED_ORIGINS, abilities)).takeSent();
-      harness.receive(ann as never, dataRequest('Ann', 'Bob', 5, hashes[0], hashes.slice(1)));
-      return harness.takeSent().map(({ packet }) => packet);
-    };
-    expect(passedOn(Ability.bundles)).toEqual([dataRequest('Ann', 'Bob', 4, hashes[0], hashes.slice(1))]);
-    expect(passedOn(0)).toEqual(hashes.map((hash) => dataRequest('Ann', 'Bob', 4, hash)));
+    const packet = dataRequest('Ann', 'Bob', 5, hashes[0], hashes.slice(1));
+    expect(passedOn(packet, Ability.bundles)).toEqual([dataRequest('Ann', 'Bob', 4, hashes[0], hashes.slice(1))]);
+    expect(passedOn(packet, 0)).toEqual(hashes.map((hash) => dataRequest('Ann', 'Bob', 4, hash)));
   });
 
   it('gives a neighbour so many blocks a second and no more', () => {
@@ -119,12 +104,11 @@ describe('a node that is asked for blocks', () => {
   });
 
   it('gives on what it has got of an unfinished download, and tells which chunks those are', () => {
-    const [bob, harness, third] = [new FilesHarness(), new FilesHarness(), new FilesHarness()];
-    const metahash = bob.share('film', seededBytes(4 * CHUNK));
+    const [sharer, harness, third] = [new FilesHarness(), new FilesHarness(), new FilesHarness()];
+    const metahash = sharer.share('film', seededBytes(4 * CHUNK));
     harness.files.download(metahash, 'copy', ['Bob']);
     const [asked] = harness.takeRequests();
-    bob.request(asked?.hashValue as Uint8Array);
-    harness.reply(asked?.hashValue as Uint8Array, bob.takeReplies()[0]?.data as Uint8Array);
+    harness.replyFrom(sharer, asked?.hashValue as Uint8Array);
     const second = seededBytes(4 * CHUNK).subarray(CHUNK, 2 * CHUNK);
     harness.takeRequests();
     harness.reply(nativeSha256(second), second);
