@@ -1,8 +1,9 @@
-import { readFileSync } from 'node:fs';
 import { describe, expect, test } from 'vitest';
 import { lineViolation, wireViolations } from '../../src/checker/conformance/passive.js';
 import type { Requirement } from '../../src/checker/conformance/requirement.js';
 import { type Attempt, runWithRetries, sumUp } from '../../src/checker/conformance/run-conformance.js';
+import { fromHex } from '../wire/support/hex.js';
+import { encodeVectors } from '../wire/support/vectors.js';
 
 const EVIDENCE = { expected: 'x', bytes: undefined, seen: '', entries: [] };
 
@@ -75,18 +76,11 @@ test('a program that failed is not tried again, however busy the machine', async
   expect([...violations.keys()]).toEqual(['F3']);
 });
 
-const hex = (text: string) => new Uint8Array(Buffer.from(text, 'hex'));
-
 describe('the form of datagrams', () => {
-  interface Vector {
-    readonly name: string;
-    readonly hex: string;
-  }
-  const { encode } = JSON.parse(readFileSync(new URL('../../docs/wire-vectors.json', import.meta.url), 'utf8')) as { encode: Vector[] };
-  const packets = encode.filter(({ name }) => !/\.(empty|two)$/.test(name) || name.includes('status'));
+  const packets = encodeVectors.filter(({ name }) => !/\.(empty|two)$/.test(name) || name.includes('status'));
 
   test.each(packets.map((vector) => [vector.name, vector.hex]))('%s, as the Go codec writes it, breaks nothing', (_name, bytes) => {
-    expect(wireViolations(hex(bytes))).toEqual([]);
+    expect(wireViolations(fromHex(bytes))).toEqual([]);
   });
 
   test.each([
@@ -98,7 +92,7 @@ describe('the form of datagrams', () => {
     ['W6', 'the text is left out', '12050a01411001'],
     ['W14', 'the id has two bytes where one does', '12090a01411081001a0178'],
   ])('%s: %s', (requirement, _what, bytes) => {
-    expect(wireViolations(hex(bytes)).map(([broken]) => broken)).toEqual([requirement]);
+    expect(wireViolations(fromHex(bytes)).map(([broken]) => broken)).toEqual([requirement]);
   });
 
   test('W17: more bytes than a datagram carries', () => {

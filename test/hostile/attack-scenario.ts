@@ -1,8 +1,7 @@
 import { expect } from 'vitest';
 import { BOUNDS } from '../../src/core/protocol/bounds.js';
-import type { NodeEvent } from '../../src/core/protocol/events.js';
 import type { Packet } from '../../src/core/protocol/packet.js';
-import { type Bundle, encode } from '../../src/wire/codec.js';
+import { encode } from '../../src/wire/codec.js';
 import { MemoryNetwork, type MemoryNode } from '../support/memory-network.js';
 import { datagramsOut, ring } from '../support/ring.js';
 
@@ -31,17 +30,13 @@ export class AttackScenario {
   }
 
   /** Says something to one node. */
-  attack(packet: Packet | Bundle, to: MemoryNode, from = this.attackerIndex()): void {
-    this.sendTo([to], packet, from);
+  attack(packet: Packet, to: MemoryNode): void {
+    this.attackAll(packet, [to]);
   }
 
-  attackAll(packet: Packet | Bundle, from = this.attackerIndex()): void {
-    this.sendTo(this.nodes, packet, from);
-  }
-
-  private sendTo(nodes: readonly MemoryNode[], packet: Packet | Bundle, from: number): void {
+  attackAll(packet: Packet, nodes = this.nodes): void {
     const bytes = encode(packet, 'course');
-    for (const { address } of nodes) this.network.send(bytes, this.network.peer(from), address);
+    for (const { address } of nodes) this.network.send(bytes, this.network.peer(this.attackerIndex()), address);
   }
 
   /** Lets time pass, in which the honest nodes go on talking. */
@@ -94,15 +89,6 @@ export class AttackScenario {
     const before = this.nodes.map(datagramsOut);
     this.network.run(ms);
     return Math.max(...this.nodes.map((node, index) => datagramsOut(node) - (before[index] as number))) / (ms / 1_000);
-  }
-
-  /** Events of a kind at a node, from now on. */
-  recordEvents<K extends NodeEvent['kind']>(node: MemoryNode, kind: K): Extract<NodeEvent, { kind: K }>[] {
-    const events: Extract<NodeEvent, { kind: K }>[] = [];
-    node.onEvent = (event) => {
-      if (event.kind === kind) events.push(event as Extract<NodeEvent, { kind: K }>);
-    };
-    return events;
   }
 
   private publishTexts(): void {

@@ -1,7 +1,6 @@
 import { describe, expect, test } from 'vitest';
 import { type Rumor, rumor } from '../../src/core/protocol/packet.js';
 import type { RumorSignature, Signatures } from '../../src/core/rumors/signatures.js';
-import { datagramsOut } from '../support/ring.js';
 import { AttackScenario } from './attack-scenario.js';
 
 const FORGERIES = 5_000;
@@ -110,7 +109,8 @@ describe('an origin that says two things', () => {
   test('is reported once by each node, and neither its second text nor what it builds on that is accepted', { timeout: 60_000 }, () => {
     const scenario = new SignedScenario();
     const target = scenario.nodes[2] as (typeof scenario.nodes)[number];
-    const reported = scenario.recordEvents(target, 'forked');
+    let reported = 0;
+    target.onEvent = (event) => void (event.kind === 'forked' && reported++);
     scenario.runWhile(500, 5_000, (time) => {
       const second = fork(scenario, time % 3, `forged ${time}`);
       const victim = scenario.keysOf('n0');
@@ -121,7 +121,7 @@ describe('an origin that says two things', () => {
     });
     scenario.expectAllDelivered();
     expect(scenario.acceptedForgeries).toEqual([]);
-    expect(reported).toHaveLength(1);
+    expect(reported).toBe(1);
     expect(target.node.signing?.forkedOrigins).toEqual(['n0']);
     expect(scenario.drops('forked')).toBeGreaterThan(2_000);
   });
@@ -140,9 +140,6 @@ describe('an origin that says two things', () => {
     scenario.run(5_000);
     scenario.expectAllDelivered();
     for (const { node } of scenario.nodes) expect(node.signing?.forkedOrigins).toEqual(['liar']);
-    const before = scenario.nodes.map(datagramsOut);
-    scenario.network.run(20_000);
-    const rates = scenario.nodes.map((node, index) => (datagramsOut(node) - (before[index] as number)) / 20);
-    expect(Math.max(...rates)).toBeLessThan(10);
+    expect(scenario.idleSendRate(20_000)).toBeLessThan(10);
   });
 });

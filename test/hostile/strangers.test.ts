@@ -20,7 +20,7 @@ import {
 import { type Bundle, bundle, encode } from '../../src/wire/codec.js';
 import { GoNode } from '../support/go-node.js';
 import { MemoryNetwork, type MemoryNode } from '../support/memory-network.js';
-import { ring } from '../support/ring.js';
+import { datagramsOut, ring } from '../support/ring.js';
 
 const DATAGRAMS = 50;
 const TEXT = 'x'.repeat(1_000);
@@ -114,17 +114,13 @@ class Target {
 
   /** Sends the attack's datagrams and returns how many they drew to others. */
   suffer({ packet }: Attack): number {
-    const before = this.datagramsOut - this.receivedDatagrams;
+    const before = datagramsOut(this.node) - this.receivedDatagrams;
     for (let time = 0; time < DATAGRAMS; time++) {
       this.send(packet(time, this.file));
       this.network.run(20);
     }
     this.network.run(60_000);
-    return this.datagramsOut - this.receivedDatagrams - before;
-  }
-
-  private get datagramsOut(): number {
-    return Object.values(this.node.counters.byKind).reduce((sum, { packetsOut }) => sum + packetsOut, 0);
+    return datagramsOut(this.node) - this.receivedDatagrams - before;
   }
 }
 

@@ -134,7 +134,7 @@ const ROUNDS: Readonly<Record<string, number>> = { G1: 5, G3: 40, G5: 40 };
 
 function checkFlaw(make: ((play: FlawCase) => Flaw) | undefined, rounds: number) {
   const network = new MemoryNetwork(1, { loss: 0.1 });
-  const checker = attachChecker(network, (node) => `n${node}`);
+  const checker = attachChecker(network);
   const lastRumor = new Map<number, number>();
   const noteRumor: Flaw['ignores'] = (packet, from) => {
     if (packet.kind === 'rumor') lastRumor.set(from.index, network.now);
@@ -158,15 +158,11 @@ function checkFlaw(make: ((play: FlawCase) => Flaw) | undefined, rounds: number)
 describe('a node that breaks a requirement is convicted of it, and nobody else of anything', () => {
   test.each(FLAWS)('%s: it %s', (requirement, _flaw, make) => {
     const { all: violations } = checkFlaw(make, ROUNDS[requirement] ?? 20);
-    expect(
-      violations.map((violation) => violation.requirement),
-      formatViolations(violations).join('\n'),
-    ).toContain(requirement);
-    expect(
-      violations.filter(({ node }) => node !== FLAWED),
-      formatViolations(violations).join('\n'),
-    ).toEqual([]);
+    const shown = formatViolations(violations).join('\n');
     const found = violations.find((violation) => violation.requirement === requirement);
+    const ofOthers = violations.filter(({ node }) => node !== FLAWED);
+    expect(found, shown).toBeDefined();
+    expect(ofOthers, shown).toEqual([]);
     expect(found?.evidence.length).toBeGreaterThan(0);
   });
 

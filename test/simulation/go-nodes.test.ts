@@ -12,15 +12,10 @@ const EXTENSIONS = sampleOf([{ extensions: 0 }, { extensions: 1 }], ({ extension
 const preloadedRumors = Array.from({ length: ORIGINS }, (_, index) => rumor(`somebody else ${index}`.padEnd(120, '!'), 1, `text ${index}`));
 
 describe('as many origins as a Go node can tell of', () => {
-  function meet(network: MemoryNetwork, whoKnows: 'ours' | 'go', extensions: number): { readonly ours: MemoryNode; readonly go: GoNode } {
-    const ours = network.spawn({ name: 'ours', index: 0, peers: whoKnows === 'ours' ? [] : [1], settings: { extensions } });
-    const go = new GoNode(network, { name: 'go', index: 1, peers: whoKnows === 'ours' ? [0] : [] });
-    return { ours, go };
-  }
-
   it('go from a course node to a node of ours, and then there is quiet', () => {
     const network = new MemoryNetwork(1);
-    const { ours, go } = meet(network, 'go', 1);
+    const ours = network.spawn({ name: 'ours', index: 0, peers: [1], settings: { extensions: 1 } });
+    const go = new GoNode(network, { name: 'go', index: 1, peers: [] });
     go.preload(...preloadedRumors);
     expect(network.runUntil(() => ours.node.log.end === ORIGINS, 120_000)).toBe(true);
     expect(new Set(ours.texts()).size).toBe(ORIGINS);
@@ -34,7 +29,8 @@ describe('as many origins as a Go node can tell of', () => {
 
   it.each(EXTENSIONS)('go from a node of ours (extensions $extensions) to a course node, and then there is quiet', ({ extensions }) => {
     const network = new MemoryNetwork(1);
-    const { ours, go } = meet(network, 'ours', extensions);
+    const ours = network.spawn({ name: 'ours', index: 0, settings: { extensions } });
+    const go = new GoNode(network, { name: 'go', index: 1, peers: [0] });
     const giver = network.peer(9);
     ours.command((node) => preloadedRumors.forEach((one) => node.receive(one, giver)));
     ours.command((node) => node.removePeer(giver));

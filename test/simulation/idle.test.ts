@@ -1,5 +1,6 @@
 import { beforeAll, describe, expect, it } from 'vitest';
 import { SPREADING_RULES } from '../../src/core/dissemination/spreading-rules.js';
+import { HEADER_BYTES } from '../../src/core/protocol/bounds.js';
 import { rumor } from '../../src/core/protocol/packet.js';
 import { bundle, encode } from '../../src/wire/codec.js';
 import { cut } from '../support/cut.js';
@@ -10,9 +11,6 @@ import { sampleOf } from '../support/thorough.js';
 /** Too many for a Status that fits a datagram. */
 const ORIGINS = 5_000;
 const NODES = 4;
-
-/** Bytes of a datagram's headers (IPv4 and UDP). */
-const HEADERS = 28;
 
 /** Gives a node the rumors `id` of these origins, as a peer that is gone afterwards. */
 function give(network: MemoryNetwork, node: MemoryNode, id: number, from: number, to: number): void {
@@ -28,7 +26,7 @@ function give(network: MemoryNetwork, node: MemoryNode, id: number, from: number
 
 function bytesOut(nodes: readonly MemoryNode[]): number {
   const counters = nodes.flatMap((node) => Object.values(node.counters.byKind));
-  return counters.reduce((sum, { bytesOut: bytes, packetsOut }) => sum + bytes + packetsOut * HEADERS, 0);
+  return counters.reduce((sum, { bytesOut: bytes, packetsOut }) => sum + bytes + packetsOut * HEADER_BYTES, 0);
 }
 
 function areInSync(nodes: readonly MemoryNode[]): boolean {

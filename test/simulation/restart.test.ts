@@ -5,10 +5,6 @@ import { replay, seeds } from '../support/seeds.js';
 
 const SIZE = 5;
 
-function all(nodes: readonly MemoryNode[], texts: readonly string[]): boolean {
-  return nodes.every((node) => texts.every((text) => node.texts().includes(text)));
-}
-
 describe('two nodes of one name', () => {
   it('are told of it, lose no more than the texts that collide, and repeat nothing for ever', () => {
     for (const seed of seeds(3)) {
@@ -37,7 +33,7 @@ describe('two nodes of one name', () => {
       ).toEqual(ends);
       expect(Math.max(...ends)).toBeLessThanOrEqual(2 * 40);
       nodes[2]?.publish('somebody else');
-      expect(network.runUntil(() => all(nodes, ['somebody else']), 10_000)).toBe(true);
+      expect(network.runUntil(() => nodes.every((node) => node.texts().includes('somebody else')), 10_000)).toBe(true);
     }
   });
 });

@@ -1,4 +1,4 @@
-import type { CheckedSettings, DetectedViolation } from '../../../src/checker/traffic/checker-state.js';
+import type { DetectedViolation } from '../../../src/checker/traffic/checker-state.js';
 import { TrafficChecker } from '../../../src/checker/traffic/traffic-checker.js';
 import { settings } from '../../../src/core/protocol/settings.js';
 import { TrafficDecoder } from '../../../src/network/inferred/traffic-inference.js';
@@ -8,16 +8,12 @@ import type { MemoryNetwork } from '../../support/memory-network.js';
 const CHECK_INTERVAL = 50;
 
 /** Attaches the traffic checker to every link of a network in virtual time. To be called before any node is there. */
-export function attachChecker(
-  network: MemoryNetwork,
-  nameOf: (node: number) => string,
-  terms: Partial<CheckedSettings> = {},
-): TrafficChecker {
+export function attachChecker(network: MemoryNetwork): TrafficChecker {
   const checker = new TrafficChecker({
     mongers: true,
     repairs: true,
-    nameOf,
-    settingsOf: () => ({ ...settings({}), gossips: true, ...terms }),
+    nameOf: (node) => `n${node}`,
+    settingsOf: () => ({ ...settings({}), gossips: true }),
   });
   const decoder = new TrafficDecoder((name) => /^n\d+$/.test(name));
   decoder.add(checker);

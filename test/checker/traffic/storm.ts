@@ -29,7 +29,7 @@ export function checkedStorm(seed: number): TrafficChecker {
   const conditions = { loss: random.below(5) / 10, duplication: random.below(2) / 10, delay: { least: 1, most } };
   const network = new MemoryNetwork(seed, conditions);
   const size = 3 + random.below(6);
-  const checker = attachChecker(network, (node) => `n${node}`);
+  const checker = attachChecker(network);
   const kinds = NODE_KINDS.filter(() => random.below(2) === 0);
   const members = Array.from({ length: size }, (_, index) =>
     addNode(network, random, index, size, kinds[index % Math.max(1, kinds.length)]),

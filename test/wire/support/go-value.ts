@@ -14,15 +14,7 @@ export function goValueOf(packet: Packet | Bundle, dialect: Dialect): GoValue {
     case 'status':
       return { Status: { Want: wants(packet.want), ...(dialect === 'reference' ? { Route: packet.route ?? '' } : {}) } };
     case 'private':
-      return {
-        Private: {
-          Origin: packet.origin,
-          ID: packet.id,
-          Text: packet.text,
-          Destination: packet.destination,
-          HopLimit: packet.hopLimit,
-        },
-      };
+      return { Private: { ...addressed(packet), ID: packet.id, Text: packet.text } };
     case 'dataRequest':
       return { DataRequest: { ...addressed(packet), HashValue: hex(packet.hashValue) } };
     case 'dataReply':
