@@ -1,7 +1,5 @@
-import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
-import { tmpdir } from 'node:os';
-import { join } from 'node:path';
-import { afterEach, beforeAll, describe, expect, onTestFinished, test } from 'vitest';
+import { readFileSync } from 'node:fs';
+import { beforeAll, describe, expect, onTestFinished, test } from 'vitest';
 import type { EngineOptions } from '../../src/network/engine/options.js';
 import { ProcessNetwork } from '../../src/network/processes/process-network.js';
 import { SupervisorClient } from '../../src/network/processes/supervisor/process-handle.js';
@@ -10,6 +8,7 @@ import { nodeStatements, settingStatements } from '../network/engine/statements.
 import { openTestEngine, withShortPeriods } from '../network/engine/test-engine.js';
 import { PROGRAM } from '../support/build.js';
 import { descendantsOf, HAS_PROC, running } from '../support/process-tree.js';
+import { newFolder } from '../support/test-folder.js';
 import { thoroughly } from '../support/thorough.js';
 import { isMissing } from './tools.js';
 
@@ -61,23 +60,22 @@ describe('a network of processes', () => {
 });
 
 describe.runIf(HAS_PROC)('the supervisor of processes', () => {
-  const supervisors: SupervisorClient[] = [];
-  afterEach(async () => {
-    await Promise.all(supervisors.splice(0).map((supervisor) => supervisor.close()));
-  });
+  function openSupervisor(): SupervisorClient {
+    const supervisor = SupervisorClient.open(PROGRAM);
+    onTestFinished(() => supervisor.close());
+    return supervisor;
+  }
 
   /** A program that starts another one in its process group. */
   async function family(): Promise<SupervisorClient> {
-    const supervisor = SupervisorClient.open(PROGRAM);
-    supervisors.push(supervisor);
+    const supervisor = openSupervisor();
     const { line } = await supervisor.start(['sh', '-c', 'echo noise; sleep 1000 & echo ready at last; wait'], /^ready/);
     expect(line).toBe('ready at last');
     return supervisor;
   }
 
   test.skipIf(isMissing('python3', '--version'))('reads a line of Python as soon as it is printed', async () => {
-    const supervisor = SupervisorClient.open(PROGRAM);
-    supervisors.push(supervisor);
+    const supervisor = openSupervisor();
     const { line } = await supervisor.start(['python3', '-c', 'import time; print("HAVE a"); time.sleep(1000)'], /^HAVE/);
     expect(line).toBe('HAVE a');
   });
@@ -100,8 +98,7 @@ describe.runIf(HAS_PROC)('the supervisor of processes', () => {
 
   test('is gone at once in the middle of what it tells', async () => {
     for (let round = 0; round < 4; round++) {
-      const supervisor = SupervisorClient.open(PROGRAM);
-      supervisors.push(supervisor);
+      const supervisor = openSupervisor();
       let heard = 0;
       await new Promise<void>((resolve) => {
         const launch = { argv: ['yes', `DSDV ${'a'.repeat(500)} 127.0.0.1:5000`], reportsLines: 'known' } as const;
@@ -124,10 +121,8 @@ describe.runIf(HAS_PROC)('the supervisor of processes', () => {
   });
 
   test('runs clients one after another, and again where another program has their port', async () => {
-    const supervisor = SupervisorClient.open(PROGRAM);
-    supervisors.push(supervisor);
-    const folder = mkdtempSync(join(tmpdir(), 'peerster-clients-'));
-    onTestFinished(() => rmSync(folder, { recursive: true }));
+    const supervisor = openSupervisor();
+    const folder = newFolder();
     const statusesOf = async (...scripts: readonly string[]) => {
       const exits = await Promise.all(scripts.map((script) => supervisor.runClient({ argv: ['sh', '-c', script], folder }, 10_000)));
       return exits.map(({ status }) => status);
@@ -139,8 +134,7 @@ describe.runIf(HAS_PROC)('the supervisor of processes', () => {
   });
 
   test('tells the last lines of what has ended, and of what runs', async () => {
-    const supervisor = SupervisorClient.open(PROGRAM);
-    supervisors.push(supervisor);
+    const supervisor = openSupervisor();
     await expect(supervisor.start(['sh', '-c', 'echo out; echo err >&2; exit 3'], /never/)).rejects.toThrow(
       /status 3: (out: err|err: out)/,
     );

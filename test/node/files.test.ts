@@ -1,20 +1,17 @@
 import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { afterEach, describe, expect, it } from 'vitest';
-import { type FileSummary, Node, type NodeOptions, type Progress } from '../../src/index.js';
+import { describe, expect, it } from 'vitest';
+import type { FileSummary, Node, NodeOptions, Progress } from '../../src/index.js';
 import { seededBytes } from '../support/bytes.js';
 import { folderForEachTest } from '../support/test-folder.js';
+import { startNode } from './test-nodes.js';
 
 let folder: string;
-const open: Node[] = [];
 folderForEachTest((path) => void (folder = path));
-afterEach(() => Promise.all(open.splice(0).map((node) => node.close())));
 
-async function start(name: string, options: Partial<NodeOptions> = {}): Promise<Node> {
+function start(name: string, options: Partial<NodeOptions> = {}): Promise<Node> {
   const folders = { shared: join(folder, 'shared'), downloads: join(folder, name), ...options.folders };
-  const node = await Node.open({ name, ...options, settings: { antiEntropy: 100, settleTime: 20, ...options.settings }, folders });
-  open.push(node);
-  return node;
+  return startNode(name, { ...options, folders });
 }
 
 /** Two nodes that know the way to one another. */

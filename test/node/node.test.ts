@@ -1,24 +1,16 @@
 import { createSocket } from 'node:dgram';
 import { getEventListeners } from 'node:events';
-import { afterEach, describe, expect, it } from 'vitest';
+import { describe, expect, it } from 'vitest';
 import type { CreateRule } from '../../src/core/dissemination/spreading-rule.js';
 import { searchReply, searchResult } from '../../src/core/protocol/packet.js';
-import { Node, type NodeOptions } from '../../src/index.js';
+import { Node } from '../../src/index.js';
 import { encode } from '../../src/wire/codec.js';
 import { refusal } from '../support/refusal.js';
-
-const open: Node[] = [];
-afterEach(() => Promise.all(open.splice(0).map((node) => node.close())));
-
-async function start(name: string, options: Partial<NodeOptions> = {}): Promise<Node> {
-  const node = await Node.open({ name, settings: { antiEntropy: 100, settleTime: 20 }, ...options });
-  open.push(node);
-  return node;
-}
+import { startNode } from './test-nodes.js';
 
 describe('the library', () => {
   it('opens a node with nothing but a name', async () => {
-    const node = await start('A');
+    const node = await startNode('A');
     expect(node.name).toBe('A');
     expect(node.gossipAddress).toMatch(/^127\.0\.0\.1:[1-9]\d*$/);
     expect(node.uiAddress).toBe('');
@@ -26,8 +18,8 @@ describe('the library', () => {
   });
 
   it('spreads by trees unless told otherwise, and refuses a setting that would do nothing then', async () => {
-    const a = await start('A');
-    const b = await start('B', { peers: [a.gossipAddress] });
+    const a = await startNode('A');
+    const b = await startNode('B', { peers: [a.gossipAddress] });
     let coins = 0;
     a.onEvent(['coin'], () => coins++);
     await a.awaitRumors({ B: (await b.send('I am here')).id });
@@ -36,7 +28,7 @@ describe('the library', () => {
     expect(coins).toBe(0); // mongering flips one for each
     const message = "coin is a setting of mongering, and nodes spread by tree unless told otherwise: add spreading: 'mongering'";
     expect(await refusal(Node.open({ name: 'D', settings: { coin: 0.3 } }))).toMatchObject({ code: 'INVALID_SETTING', message });
-    await start('D', { settings: { coin: 0.3 }, spreading: 'mongering' });
+    await startNode('D', { settings: { coin: 0.3 }, spreading: 'mongering' });
   });
 
   it('refuses a rule that does not exist, and the path of one', async () => {
@@ -55,7 +47,7 @@ describe('the library', () => {
   });
 
   it('sends, lists and tells what it holds', async () => {
-    const node = await start('A');
+    const node = await startNode('A');
     expect(await node.send('one')).toMatchObject({ origin: 'A', id: 1, number: 1, text: 'one', receivedFrom: undefined, kind: 'rumor' });
     await node.send('two');
     expect(node.messages().map(({ text }) => text)).toEqual(['one', 'two']);
@@ -65,8 +57,8 @@ describe('the library', () => {
   });
 
   it('hands texts between nodes, and waits for them without a sleep', async () => {
-    const a = await start('A');
-    const b = await start('B', { peers: [a.gossipAddress] });
+    const a = await startNode('A');
+    const b = await startNode('B', { peers: [a.gossipAddress] });
     await b.send('hello');
     await a.awaitRumors({ B: 1 });
     await a.awaitRumors(new Map([['B', 1]]), { timeout: 10_000 });
@@ -75,8 +67,8 @@ describe('the library', () => {
   });
 
   it('sends to one node, and knows the way to it', async () => {
-    const a = await start('A');
-    const b = await start('B', { peers: [a.gossipAddress] });
+    const a = await startNode('A');
+    const b = await startNode('B', { peers: [a.gossipAddress] });
     await expect(a.send('too early', { to: 'B' })).rejects.toMatchObject({ code: 'NO_ROUTE' });
     await b.send('this way');
     await a.awaitRumors({ B: 1 });
@@ -88,7 +80,7 @@ describe('the library', () => {
   });
 
   it('searches, tells what is found, and ends when it is over', async () => {
-    const node = await start('A', { settings: { searchPatience: 50 } });
+    const node = await startNode('A', { settings: { searchPatience: 50 } });
     const search = node.search(['f'], { budget: 3 });
     const first = search.next();
     const result = searchResult('file', new Uint8Array(32), [1], 2);
@@ -101,7 +93,7 @@ describe('the library', () => {
   });
 
   it('ends a search that is given up, and refuses one for nothing', async () => {
-    const node = await start('A');
+    const node = await startNode('A');
     const ends: string[] = [];
     node.onEvent(['search-over'], (event) => ends.push(event.kind === 'search-over' ? event.verdict : ''));
     const caller = new AbortController();
@@ -114,16 +106,16 @@ describe('the library', () => {
 
   it('spreads by the rule that it is given', async () => {
     const toAll: CreateRule = (node) => ({ onRumor: (rumor) => void Array.from(node.peers, (peer) => node.send(rumor, peer)) });
-    const others = await Promise.all(['A', 'B', 'C'].map((name) => start(name)));
+    const others = await Promise.all(['A', 'B', 'C'].map((name) => startNode(name)));
     const peers = others.map(({ gossipAddress }) => gossipAddress);
-    const author = await start('D', { peers, spreading: toAll });
+    const author = await startNode('D', { peers, spreading: toAll });
     await author.send('to all of you');
     await Promise.all(others.map((node) => node.awaitRumors({ D: 1 })));
     expect(others.map((node) => node.messages()[0]?.receivedFrom)).toEqual(Array(3).fill(author.gossipAddress));
   });
 
   it('stops waiting when its caller does, and when the node closes', async () => {
-    const node = await start('A');
+    const node = await startNode('A');
     const caller = new AbortController();
     const given = node.awaitRumors({ B: 1 }, { signal: caller.signal });
     const kept = node.awaitRumors({ B: 1 });
@@ -134,7 +126,7 @@ describe('the library', () => {
   });
 
   it('watches from now on: neither what was before nor anything twice', async () => {
-    const node = await start('A');
+    const node = await startNode('A');
     await node.send('before');
     const watch = node.watch();
     for (const text of ['one', 'two', 'three']) await node.send(text);
@@ -144,7 +136,7 @@ describe('the library', () => {
   });
 
   it('watches from a number without loss, while more comes', async () => {
-    const node = await start('A');
+    const node = await startNode('A');
     for (let id = 1; id <= 50; id++) await node.send(`${id}`);
     const seen: number[] = [];
     for await (const { number } of node.watch({ from: 10 })) {
@@ -156,7 +148,7 @@ describe('the library', () => {
   });
 
   it('ends its watches when it closes, after what it had', async () => {
-    const node = await start('A');
+    const node = await startNode('A');
     await node.send('one');
     const watch = node.watch({ from: 'beginning' });
     expect((await watch.next()).value).toMatchObject({ text: 'one' });
@@ -166,7 +158,7 @@ describe('the library', () => {
   });
 
   it('ends a watch when its signal says so', async () => {
-    const node = await start('A');
+    const node = await startNode('A');
     const caller = new AbortController();
     const next = node.watch({ signal: caller.signal }).next();
     caller.abort();
@@ -174,7 +166,7 @@ describe('the library', () => {
   });
 
   it('leaves nothing hanging on a signal that outlives many watches', async () => {
-    const node = await start('A');
+    const node = await startNode('A');
     await node.send('one');
     const { signal } = new AbortController();
     for (let watch = 0; watch < 20; watch++) for await (const _ of node.watch({ from: 1, signal })) break;
@@ -183,7 +175,7 @@ describe('the library', () => {
   });
 
   it('adds and removes peers by address', async () => {
-    const node = await start('A');
+    const node = await startNode('A');
     await node.addPeer('127.0.0.1:9');
     await node.addPeer(node.gossipAddress);
     expect(node.peers).toEqual([{ address: '127.0.0.1:9', configured: true, lastHeard: undefined }]);
@@ -193,7 +185,7 @@ describe('the library', () => {
   });
 
   it('tells events and the printed lines to whoever listens', async () => {
-    const node = await start('A');
+    const node = await startNode('A');
     const kinds: string[] = [];
     const lines: string[] = [];
     const stops = [node.onEvent(['client'], ({ kind }) => kinds.push(kind)), node.onLines((text) => lines.push(text))];
@@ -205,16 +197,16 @@ describe('the library', () => {
   });
 
   it('refuses a UIPort that others could reach unless told that this is meant, and leaves nothing open', async () => {
-    const probe = await start('probe');
+    const probe = await startNode('probe');
     const { gossipAddress } = probe;
     await probe.close();
-    expect((await refusal(start('A', { gossipAddress, uiPort: 0, uiHost: '0.0.0.0' }))).code).toBe('INVALID_ADDRESS');
-    const node = await start('A', { gossipAddress, uiPort: 0, uiHost: '0.0.0.0', insecure: true });
+    expect((await refusal(startNode('A', { gossipAddress, uiPort: 0, uiHost: '0.0.0.0' }))).code).toBe('INVALID_ADDRESS');
+    const node = await startNode('A', { gossipAddress, uiPort: 0, uiHost: '0.0.0.0', insecure: true });
     expect([node.gossipAddress, node.uiAddress]).toEqual([gossipAddress, expect.stringMatching(/^0\.0\.0\.0:[1-9]\d*$/)]);
   });
 
   it('refuses what a text cannot be, and everything once it is closed', async () => {
-    const node = await start('A');
+    const node = await startNode('A');
     for (const text of ['', 'half a character: \ud83d']) expect((await refusal(node.send(text))).code).toBe('INVALID_TEXT');
     expect((await refusal(node.send('x'.repeat(8_193)))).code).toBe('TEXT_TOO_LONG');
     await node.close();

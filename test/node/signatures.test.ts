@@ -1,23 +1,18 @@
 import { generateKeyPairSync } from 'node:crypto';
 import { existsSync, mkdirSync, mkdtempSync, readFileSync, rmSync, statSync, utimesSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { afterEach, describe, expect, test, vi } from 'vitest';
+import { describe, expect, test, vi } from 'vitest';
 import { keysCommand } from '../../src/cli/node/keys.js';
-import { Node, type NodeOptions } from '../../src/index.js';
+import type { NodeOptions } from '../../src/index.js';
 import { KeyListFile, openSigning, parseKeyList } from '../../src/node/open-signing.js';
 import { FakeIo } from '../cli/fake-io.js';
 import { refusal } from '../support/refusal.js';
 import { makeTestFolder } from '../support/test-folder.js';
+import { startNode } from './test-nodes.js';
 
 const { path: folder } = makeTestFolder();
-const open: Node[] = [];
-afterEach(() => Promise.all(open.splice(0).map((node) => node.close())));
 
-async function start(name: string, options: Partial<NodeOptions> = {}): Promise<Node> {
-  const node = await Node.open({ name, settings: { antiEntropy: 100, settleTime: 20, signatures: 1 }, ...options });
-  open.push(node);
-  return node;
-}
+const start = (name: string, options?: Partial<NodeOptions>) => startNode(name, { settings: { signatures: 1 }, ...options });
 
 describe('nodes that sign with Ed25519', () => {
   test('take one another for real, and a name in other hands for forged', async () => {
@@ -79,7 +74,7 @@ describe('nodes that sign with Ed25519', () => {
   test('know after a restart whose a name is, also where they hold no text of it', async () => {
     const data = join(folder, 'verifier');
     mkdirSync(data);
-    const settings = { antiEntropy: 100, settleTime: 20, signatures: 1, routeRumors: 100 };
+    const settings = { signatures: 1, routeRumors: 100 };
     const first = await start('B', { folders: { data } });
     const a = await start('A', { settings, peers: [first.gossipAddress], signing: { key: join(folder, 'quiet.pem') } });
     await first.awaitRumors({ A: 2 }, { timeout: 10_000 });

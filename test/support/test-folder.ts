@@ -1,7 +1,7 @@
 import { mkdirSync, mkdtempSync, realpathSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
-import { afterAll, afterEach, beforeEach, onTestFinished } from 'vitest';
+import { afterAll, beforeEach, onTestFinished } from 'vitest';
 
 interface TestFolder {
   readonly path: string;
@@ -22,11 +22,9 @@ export function makeTestFolder(): TestFolder {
   return { path: folder, write };
 }
 
-/** Gives each test a new folder, which is removed after all that comes later in the file has ended with the test. */
+/** Gives each test a new folder, which is removed after all else has ended with the test. */
 export function folderForEachTest(use: (path: string) => void): void {
-  let folder: string;
-  beforeEach(() => use((folder = mkdtempSync(join(tmpdir(), 'peerster-test-')))));
-  afterEach(() => rmSync(folder, { recursive: true, force: true }));
+  beforeEach(() => use(newFolder()));
 }
 
 /** A new folder for the test that asks for it. */

@@ -1,34 +1,20 @@
 import { existsSync } from 'node:fs';
 import { createChannel, createClient } from 'nice-grpc';
-import { afterEach, describe, expect, test } from 'vitest';
-import { Random } from '../../../src/core/protocol/random.js';
-import { settings } from '../../../src/core/protocol/settings.js';
+import { describe, expect, onTestFinished, test } from 'vitest';
 import { NodeServiceDefinition } from '../../../src/gen/peerster/v1/node.js';
 import type { EngineOptions } from '../../../src/network/engine/options.js';
 import { LocalNetwork } from '../../../src/network/sockets/local-network.js';
 import { RELIABLE_DISK } from '../../../src/scenario/disk-behaviour.js';
-import { makeLinks } from '../../../src/scenario/topology/registry.js';
 import { refusal } from '../../support/refusal.js';
 import { portOf, socketStatements } from './socket-statements.js';
 import { engineStatements } from './statements.js';
-import { eventuallyHolds, IDEAL_LINKS, openTestEngine, withShortPeriods } from './test-engine.js';
+import { eventuallyHolds, openTestEngine, withShortPeriods } from './test-engine.js';
 
-const cleanups: (() => unknown)[] = [];
-afterEach(async () => {
-  await Promise.all(cleanups.splice(0).map((cleanup) => cleanup()));
-});
-
-async function opened(options: Partial<EngineOptions> = {}): Promise<LocalNetwork> {
-  const nodes = Array.from({ length: 4 }, (_, node) => ({ name: `n${node + 1}` }));
-  const links = makeLinks('ring', 4, new Random(1));
-  const network = await LocalNetwork.open({ seed: 1, settings: settings({}), nodes, links, behaviour: IDEAL_LINKS, ...options });
-  cleanups.push(() => network.close());
-  return network;
-}
+const opened = (options?: Parameters<typeof openTestEngine>[1]) => openTestEngine((all) => LocalNetwork.open(all), options);
 
 function clientOf(network: LocalNetwork, node: number) {
   const channel = createChannel(network.uiAddress(node) ?? '');
-  cleanups.push(() => channel.close());
+  onTestFinished(() => channel.close());
   return createClient(NodeServiceDefinition, channel);
 }
 
@@ -55,7 +41,7 @@ describe('a local network', () => {
     const network = await opened();
     const timeout = { seconds: 10n, nanos: 0 };
     await clientOf(network, 0).sendMessage({ text: 'hello' });
-    for (const node of [1, 2, 3]) await clientOf(network, node).awaitRumors({ origins: [{ origin: 'n1', lastId: 1 }], timeout });
+    for (const node of [1, 2, 3]) await clientOf(network, node).awaitRumors({ origins: [{ origin: 'n0', lastId: 1 }], timeout });
     expect(network.control(2)?.info.uiAddress).toBe(network.uiAddress(2));
   });
 
@@ -90,15 +76,15 @@ describe('a local network', () => {
     expect(await network.time.until(() => network.state(0) === 'down', 10_000)).toBe(true);
     await network.restart(0, 'lost');
     await network.publish(1, 'hello');
-    expect(await network.time.until(() => network.nextId(0, 'n2') === 2, 10_000)).toBe(true);
+    expect(await network.time.until(() => network.nextId(0, 'n1') === 2, 10_000)).toBe(true);
   });
 
   test('with data a node that has lost its memory has its log again, although nobody else has it, until the network ends', async () => {
-    const network = await opened({ data: RELIABLE_DISK, links: makeLinks('line', 1, new Random(1)), nodes: [{ name: 'n1' }] });
+    const network = await opened({ data: RELIABLE_DISK, nodes: 1, topology: 'line' });
     await network.publish(0, 'hello');
     await network.crash(0);
     await network.restart(0, 'lost');
-    expect(network.nextId(0, 'n1')).toBe(2);
+    expect(network.nextId(0, 'n0')).toBe(2);
     expect(await network.publish(0, 'again')).toBe(2);
     const { temporary: root } = (network as unknown as { readonly folders: { readonly temporary: string } }).folders;
     expect(existsSync(root)).toBe(true);

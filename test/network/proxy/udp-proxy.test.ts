@@ -1,6 +1,6 @@
 import { createSocket, type Socket } from 'node:dgram';
 import { once } from 'node:events';
-import { afterEach, describe, expect, test } from 'vitest';
+import { describe, expect, onTestFinished, test } from 'vitest';
 import { ALL_ORIGINS, rumor, simple, status } from '../../../src/core/protocol/packet.js';
 import { Random } from '../../../src/core/protocol/random.js';
 import { type NetworkObserver, NetworkObservers } from '../../../src/network/engine/network-observer.js';
@@ -35,7 +35,7 @@ class Stub {
     const socket = createSocket({ type: 'udp4', recvBufferSize: 4 << 20 });
     socket.bind(0, '127.0.0.1');
     await once(socket, 'listening');
-    cleanups.push(() => void socket.close());
+    onTestFinished(() => void socket.close());
     return new Stub(socket);
   }
 
@@ -54,17 +54,12 @@ class Stub {
   }
 }
 
-const cleanups: (() => unknown)[] = [];
-afterEach(async () => {
-  await Promise.all(cleanups.splice(0).map((cleanup) => cleanup()));
-});
-
 /** Two or three stubs with links between all of them. */
 async function linked(behaviour: LinkBehaviour, packet?: NetworkObserver['onPacket'], course: Course = COURSE_2018) {
   const networkObservers = new NetworkObservers();
   if (packet !== undefined) networkObservers.add({ onPacket: packet });
   const proxy = new UdpProxy({ behaviour, clock: () => performance.now(), networkObservers, format: course.datagrams });
-  cleanups.push(() => proxy.close());
+  onTestFinished(() => proxy.close());
   for (const [a, b] of [
     [0, 1],
     [0, 2],

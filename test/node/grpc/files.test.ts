@@ -2,32 +2,28 @@ import { spawnSync } from 'node:child_process';
 import { mkdirSync, readdirSync, readFileSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { Status } from 'nice-grpc';
-import { afterEach, beforeEach, describe, expect, test } from 'vitest';
+import { beforeEach, describe, expect, test } from 'vitest';
 import type { Settings } from '../../../src/core/protocol/settings.js';
 import type { DownloadFileResponse } from '../../../src/gen/peerster/v1/node.js';
-import { openUdpNode } from '../../../src/node/udp/open-udp-node.js';
 import type { UdpNode } from '../../../src/node/udp/udp-node.js';
 import { isEqual, seededBytes } from '../../support/bytes.js';
 import { folderForEachTest } from '../../support/test-folder.js';
+import { startUdpNode } from '../test-nodes.js';
 import { shareAndDisconnect } from './share-and-disconnect.js';
 import { callError, type NodeClient, startTestServer, type TestServer } from './test-server.js';
 
 const MiB = 1_048_576;
 
 let folder: string;
-const nodes: UdpNode[] = [];
 folderForEachTest((path) => void (folder = path));
 beforeEach(() => {
   mkdirSync(join(folder, '_SharedFiles'));
 });
-afterEach(() => nodes.splice(0).forEach((node) => node.close()));
 
 async function start(name: string, peers: readonly string[] = [], changes: Partial<Settings> = {}): Promise<TestServer<UdpNode>> {
   const folders = { shared: join(folder, '_SharedFiles'), downloads: join(folder, '_Downloads') };
   const settings = { routeRumors: 60_000, ...changes };
-  const node = await openUdpNode({ name, gossipAddress: '127.0.0.1:0', peers, settings, folders });
-  nodes.push(node);
-  return startTestServer(node);
+  return startTestServer(await startUdpNode(name, { peers, settings, folders }));
 }
 
 /** Two nodes that have a route to one another. */

@@ -1,27 +1,21 @@
 import { Status } from 'nice-grpc';
-import { afterEach, expect, test } from 'vitest';
+import { expect, test } from 'vitest';
 import { fromHex } from '../../../src/core/hashing/hash.js';
 import { searchReply, searchResult } from '../../../src/core/protocol/packet.js';
 import type { Search } from '../../../src/core/search/searches.js';
 import { EventKind, SearchEndReason } from '../../../src/gen/peerster/v1/node.js';
 import { ChangeNotifier } from '../../../src/node/control/change-notifier.js';
 import { followSearch } from '../../../src/node/control/follow-files.js';
-import { openUdpNode, type UdpNodeOptions } from '../../../src/node/udp/open-udp-node.js';
+import type { UdpNodeOptions } from '../../../src/node/udp/open-udp-node.js';
 import type { UdpNode } from '../../../src/node/udp/udp-node.js';
+import { startUdpNode } from '../test-nodes.js';
 import { FakeControl } from './fake-control.js';
 import { callError, startTestServer, stepReader, type TestServer } from './test-server.js';
-
-const nodes: UdpNode[] = [];
-afterEach(() => {
-  for (const node of nodes.splice(0)) node.close();
-});
 
 const METAHASH = 'a1'.repeat(32);
 
 async function start(options: Partial<UdpNodeOptions> = {}): Promise<TestServer<UdpNode>> {
-  const node = await openUdpNode({ name: 'ann', gossipAddress: '127.0.0.1:0', settings: { searchPatience: 20 }, ...options });
-  nodes.push(node);
-  return startTestServer(node);
+  return startTestServer(await startUdpNode('ann', { settings: { searchPatience: 20 }, ...options }));
 }
 
 /** As if a node had answered that it has these chunks of two. */

@@ -1,6 +1,6 @@
-import { type Channel, type Client, ClientError, createChannel, createClientFactory, type Status } from 'nice-grpc';
+import { type Client, ClientError, createChannel, createClientFactory, type Status } from 'nice-grpc';
 import { ErrorInfo, errorDetailsClientMiddleware, RichClientError } from 'nice-grpc-error-details';
-import { afterEach } from 'vitest';
+import { onTestFinished } from 'vitest';
 import { type NodeMessage, NodeServiceDefinition, type WatchRumorsResponse } from '../../../src/gen/peerster/v1/node.js';
 import type { NodeControl } from '../../../src/node/control/node-control.js';
 import { type ServeOptions, serveNode } from '../../../src/node/grpc/serve-node.js';
@@ -16,15 +16,6 @@ export interface TestServer<Control extends NodeControl = FakeControl> {
   /** What the server reported as faults. */
   readonly faults: unknown[];
 }
-
-const open: { server: ListeningServer; channel: Channel }[] = [];
-
-afterEach(async () => {
-  for (const { server, channel } of open.splice(0)) {
-    channel.close();
-    await server.close();
-  }
-});
 
 /** A server on a free port of the loopback, and a client of it. Both are closed at the end of the test. */
 export async function startTestServer<Control extends NodeControl = FakeControl>(
@@ -42,7 +33,10 @@ export async function startTestServer<Control extends NodeControl = FakeControl>
     ...options,
   });
   const channel = createChannel(server.address);
-  open.push({ server, channel });
+  onTestFinished(() => {
+    channel.close();
+    return server.close();
+  });
   const client = createClientFactory().use(errorDetailsClientMiddleware).create(NodeServiceDefinition, channel);
   return { control, server, client, faults };
 }

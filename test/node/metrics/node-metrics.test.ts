@@ -2,12 +2,12 @@ import { createSocket } from 'node:dgram';
 import { once } from 'node:events';
 import { readFileSync } from 'node:fs';
 import { connect } from 'node:net';
-import { afterEach, describe, expect, test } from 'vitest';
+import { describe, expect, onTestFinished, test } from 'vitest';
 import { rumor } from '../../../src/core/protocol/packet.js';
 import type { NodeControl, ObservedDisk, StorageControl } from '../../../src/node/control/node-control.js';
 import { parseMetricsAddress } from '../../../src/node/metrics/metrics-server.js';
 import { healthOfNode, type NodeMetricsServer, serveNodeMetrics } from '../../../src/node/metrics/node-metrics.js';
-import { openUdpNode, type UdpNodeOptions } from '../../../src/node/udp/open-udp-node.js';
+import type { UdpNodeOptions } from '../../../src/node/udp/open-udp-node.js';
 import type { UdpNode } from '../../../src/node/udp/udp-node.js';
 import { encode } from '../../../src/wire/codec.js';
 import { ROOT } from '../../architecture/sources.js';
@@ -15,9 +15,7 @@ import { countSeries, type ReadMetric, readExposition, valueOf } from '../../sup
 import { refusal } from '../../support/refusal.js';
 import { FakeControl } from '../grpc/fake-control.js';
 import { callError, startTestServer, stepReader } from '../grpc/test-server.js';
-
-const cleanups: (() => unknown)[] = [];
-afterEach(() => Promise.all(cleanups.splice(0).map((cleanup) => cleanup())));
+import { startUdpNode } from '../test-nodes.js';
 
 const FREE_PORT = parseMetricsAddress('0', '-metrics');
 
@@ -30,16 +28,12 @@ interface ObservedNode<Control> {
 }
 
 async function start(name: string, options: Partial<UdpNodeOptions> = {}): Promise<ObservedNode<UdpNode>> {
-  const settings = { antiEntropy: 50, settleTime: 20 };
-  return observe(await openUdpNode({ name, gossipAddress: '127.0.0.1:0', settings, ...options }));
+  return observe(await startUdpNode(name, options));
 }
 
 async function observe<Control extends NodeControl>(node: Control): Promise<ObservedNode<Control>> {
   const server = await serveNodeMetrics(node, FREE_PORT);
-  cleanups.push(
-    () => node.close(),
-    () => server.close(),
-  );
+  onTestFinished(() => server.close());
   const ask = async (path: string): Promise<readonly [number, string]> => {
     const response = await fetch(new URL(path, server.url));
     return [response.status, await response.text()];
@@ -217,6 +211,6 @@ describe('the port of metrics', () => {
 async function openSocket(): Promise<ReturnType<typeof createSocket>> {
   const socket = createSocket('udp4');
   await new Promise<void>((resolve) => socket.bind(0, '127.0.0.1', resolve));
-  cleanups.push(() => socket.close());
+  onTestFinished(() => void socket.close());
   return socket;
 }

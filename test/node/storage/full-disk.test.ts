@@ -1,31 +1,17 @@
-import { mkdtempSync, rmSync } from 'node:fs';
-import { tmpdir } from 'node:os';
-import { join } from 'node:path';
 import { expect, onTestFinished, test, vi } from 'vitest';
-import { openUdpNode, type UdpNodeOptions } from '../../../src/node/udp/open-udp-node.js';
-import type { UdpNode } from '../../../src/node/udp/udp-node.js';
+import { newFolder } from '../../support/test-folder.js';
 import { FillingDisk } from '../disk/filling-disk.js';
 import { type NodeClient, startTestServer } from '../grpc/test-server.js';
-
-const data = mkdtempSync(join(tmpdir(), 'peerster-full-log-'));
-
-async function start(options: Partial<UdpNodeOptions>): Promise<{ readonly node: UdpNode; readonly client: NodeClient }> {
-  const node = await openUdpNode({ gossipAddress: '127.0.0.1:0', settings: { antiEntropy: 100, settleTime: 20 }, ...options });
-  onTestFinished(() => {
-    node.close();
-    return node.closed;
-  });
-  return { node, client: (await startTestServer(node)).client };
-}
+import { startUdpNode } from '../test-nodes.js';
 
 const textsAt = async (client: NodeClient) => (await client.listMessages({})).messages.map(({ text }) => text);
 
 test('a full disk stops writing, and nothing else; with room the node goes on by itself', async () => {
-  onTestFinished(() => rmSync(data, { recursive: true }));
   const reports: string[] = [];
-  const { node, client: bob } = await start({ name: 'Bob' });
-  const options = { name: 'Ann', folders: { data }, report: (_: string, message: string) => void reports.push(message) };
-  const { client: ann } = await start({ ...options, peers: [node.info.gossipAddress] });
+  const settings = { antiEntropy: 100, settleTime: 20 };
+  const { control, client: bob } = await startTestServer(await startUdpNode('Bob', { settings }));
+  const options = { settings, folders: { data: newFolder() }, report: (_: string, message: string) => void reports.push(message) };
+  const { client: ann } = await startTestServer(await startUdpNode('Ann', { ...options, peers: [control.info.gossipAddress] }));
   await ann.sendMessage({ text: 'one' });
 
   const disk = new FillingDisk(1);

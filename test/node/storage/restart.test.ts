@@ -1,40 +1,26 @@
 import { cpSync, readdirSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { afterEach, expect, test } from 'vitest';
+import { expect, test } from 'vitest';
 import { SyncMode } from '../../../src/gen/peerster/v1/node.js';
 import { compactLog } from '../../../src/node/log-store/compact-log.js';
-import { openUdpNode, type UdpNodeOptions } from '../../../src/node/udp/open-udp-node.js';
+import type { UdpNodeOptions } from '../../../src/node/udp/open-udp-node.js';
 import type { UdpNode } from '../../../src/node/udp/udp-node.js';
 import { refusal } from '../../support/refusal.js';
 import { folderForEachTest } from '../../support/test-folder.js';
 import { startTestServer } from '../grpc/test-server.js';
+import { close, startUdpNode, untilMessages } from '../test-nodes.js';
 
-const open = new Set<UdpNode>();
 let folder: string;
 folderForEachTest((path) => void (folder = path));
-afterEach(() => Promise.all([...open].map(close)));
 
 async function start(options: Partial<UdpNodeOptions> = {}): Promise<UdpNode> {
   const settings = { antiEntropy: 100, settleTime: 100 };
-  const node = await openUdpNode({
-    name: 'Ann',
-    gossipAddress: '127.0.0.1:0',
-    settings,
-    folders: { data: join(folder, 'data') },
-    ...options,
-  });
-  open.add(node);
+  const node = await startUdpNode('Ann', { settings, folders: { data: join(folder, 'data') }, ...options });
   await node.ready();
   return node;
 }
 
 const startBob = (options: Partial<UdpNodeOptions> = {}): Promise<UdpNode> => start({ name: 'Bob', folders: {}, ...options });
-
-function close(node: UdpNode): Promise<void> {
-  open.delete(node);
-  node.close();
-  return node.closed;
-}
 
 async function publish(node: UdpNode, ...texts: readonly string[]): Promise<void> {
   for (const text of texts) node.command((core) => core.publish(text));
@@ -47,20 +33,6 @@ function messagesOf(node: UdpNode): string[] {
   return Array.from({ length: log.end - log.oldest }, (_, index) => {
     const { origin, id, text } = log.at(log.oldest + index);
     return `${log.oldest + index} ${origin} ${id} ${text}`;
-  });
-}
-
-/** Resolves once a node has so many messages. */
-function untilMessages(node: UdpNode, count: number): Promise<void> {
-  const log = node.query((core) => core.log);
-  return new Promise((resolve) => {
-    const stop = node.onChange(() => check());
-    const check = (): void => {
-      if (log.end < count) return;
-      stop();
-      resolve();
-    };
-    check();
   });
 }
 

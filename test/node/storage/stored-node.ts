@@ -19,9 +19,6 @@ interface StoredNodeOptions {
 
 /** The node "Ann", which keeps its log on a disk in memory, 60 kB of it. */
 export class StoredNode {
-  readonly doubts: string[] = [];
-  /** What was said of a full disk; undefined where there was room again. */
-  readonly fullDisks: (string | undefined)[] = [];
   /** Codes of the errors that the node is to end with. */
   readonly failures: string[] = [];
   readonly node: NodeHarness;
@@ -45,8 +42,8 @@ export class StoredNode {
       peerOf,
       givenPeers: new Set(),
       newIncarnation: () => `incarnation ${random.next()}`,
-      onDoubt: (doubt) => this.doubts.push(doubt),
-      onFull: (error) => this.fullDisks.push(error?.message),
+      onDoubt() {},
+      onFull() {},
     });
     this.node = new NodeHarness({
       name: 'Ann',

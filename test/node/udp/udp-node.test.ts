@@ -3,39 +3,17 @@ import { once } from 'node:events';
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import { setImmediate } from 'node:timers/promises';
-import { afterEach, describe, expect, it, onTestFinished } from 'vitest';
+import { describe, expect, it, onTestFinished } from 'vitest';
 import type { CreateRule } from '../../../src/core/dissemination/spreading-rule.js';
 import type { NodeEvent } from '../../../src/core/protocol/events.js';
 import { Ability, ALL_ORIGINS, rumor, status } from '../../../src/core/protocol/packet.js';
-import { openUdpNode, type UdpNodeOptions } from '../../../src/node/udp/open-udp-node.js';
 import { Backlog, type UdpNode } from '../../../src/node/udp/udp-node.js';
 import { type OnDatagram, UdpSocket } from '../../../src/node/udp/udp-socket.js';
 import { encode } from '../../../src/wire/codec.js';
 import { seededBytes } from '../../support/bytes.js';
 import { refusal, refusalOf } from '../../support/refusal.js';
 import { newFolder } from '../../support/test-folder.js';
-
-const open: UdpNode[] = [];
-afterEach(() => open.splice(0).forEach((node) => node.close()));
-
-async function start(name: string, options: Partial<UdpNodeOptions> = {}): Promise<UdpNode> {
-  const node = await openUdpNode({ name, gossipAddress: '127.0.0.1:0', settings: { antiEntropy: 50, settleTime: 20 }, ...options });
-  open.push(node);
-  return node;
-}
-
-/** Resolves once the node holds so many messages. */
-function holds(node: UdpNode, count: number): Promise<void> {
-  return new Promise((resolve) => {
-    const look = (): void => {
-      if (node.query((core) => core.log.end) < count) return;
-      stop();
-      resolve();
-    };
-    const stop = node.onChange(look);
-    look();
-  });
-}
+import { close, startUdpNode, untilMessages } from '../test-nodes.js';
 
 async function publish(node: UdpNode, text: string): Promise<void> {
   await node.ready(new AbortController().signal);
@@ -49,18 +27,18 @@ const peersOf = (node: UdpNode): string[] => node.query((core) => core.listPeers
 
 describe('a node on UDP', () => {
   it.each(['[::1]:0', '[::]:0'])('gossips over IPv6 at %s', async (gossipAddress) => {
-    const a = await start('A', { gossipAddress, advertise: '[::1]:0' });
-    const b = await start('B', { gossipAddress, advertise: '[::1]:0', peers: [a.info.gossipAddress] });
+    const a = await startUdpNode('A', { gossipAddress, advertise: '[::1]:0' });
+    const b = await startUdpNode('B', { gossipAddress, advertise: '[::1]:0', peers: [a.info.gossipAddress] });
     await publish(b, 'hello');
-    await holds(a, 1);
+    await untilMessages(a, 1);
     expect(textsOf(a)).toEqual(['hello']);
   });
 
   it('on all IPv6 interfaces gossips with IPv4 peers and writes their addresses as IPv4', async () => {
-    const a = await start('A');
-    const b = await start('B', { gossipAddress: '[::]:0', peers: [a.info.gossipAddress] });
+    const a = await startUdpNode('A');
+    const b = await startUdpNode('B', { gossipAddress: '[::]:0', peers: [a.info.gossipAddress] });
     await publish(a, 'hello');
-    await holds(b, 1);
+    await untilMessages(b, 1);
     expect(peersOf(b)).toEqual([a.info.gossipAddress]);
   });
 
@@ -78,10 +56,10 @@ describe('a node on UDP', () => {
         },
       };
     };
-    const middle = await start('A', { spreading });
+    const middle = await startUdpNode('A', { spreading });
     const ends = [
-      await start('B', { spreading, peers: [middle.info.gossipAddress] }),
-      await start('C', { spreading, peers: [middle.info.gossipAddress] }),
+      await startUdpNode('B', { spreading, peers: [middle.info.gossipAddress] }),
+      await startUdpNode('C', { spreading, peers: [middle.info.gossipAddress] }),
     ];
     const all = [middle, ...ends].map(({ info }) => info);
     const others = all.map(({ name }) => [
@@ -95,59 +73,57 @@ describe('a node on UDP', () => {
   });
 
   it('resolves the host names of its peers', async () => {
-    const a = await start('A');
+    const a = await startUdpNode('A');
     const port = a.info.gossipAddress.split(':')[1];
-    const b = await start('B', { peers: [`localhost:${port}`] });
+    const b = await startUdpNode('B', { peers: [`localhost:${port}`] });
     expect(peersOf(b)).toEqual([a.info.gossipAddress]);
     expect(await b.resolve(`localhost:${port}`)).toBe(await b.resolve(a.info.gossipAddress));
   });
 
   it('leaves its peers to each start, also those that were given by host name', async () => {
     const data = newFolder();
-    const first = await start('A', { folders: { data }, peers: ['localhost:9'] });
+    const first = await startUdpNode('A', { folders: { data }, peers: ['localhost:9'] });
     expect(peersOf(first)).toEqual(['127.0.0.1:9']);
-    first.close();
-    await first.closed;
-    const second = await start('A', { folders: { data } });
+    await close(first);
+    const second = await startUdpNode('A', { folders: { data } });
     expect(peersOf(second)).toEqual([]);
-    second.close();
-    await second.closed;
   });
 
   it('counts as saved only what is synced, unless told otherwise', async () => {
     const data = newFolder();
-    const node = await start('A', { folders: { data } });
+    const node = await startUdpNode('A', { folders: { data } });
     expect(node.storage?.sync).toBe('always');
-    node.close();
-    await node.closed;
   });
 
   it('starts without a peer whose name cannot be resolved, and says so', async () => {
     const told: string[] = [];
-    const node = await start('A', { peers: ['no-such-host.invalid:5000', '127.0.0.1:9'], report: (_level, message) => told.push(message) });
+    const node = await startUdpNode('A', {
+      peers: ['no-such-host.invalid:5000', '127.0.0.1:9'],
+      report: (_level, message) => told.push(message),
+    });
     expect(peersOf(node)).toEqual(['127.0.0.1:9']);
     expect(told.join()).toContain('no-such-host.invalid');
   });
 
   it('takes no address of its own for a peer', async () => {
-    const probe = await start('probe');
+    const probe = await startUdpNode('probe');
     const address = probe.info.gossipAddress;
     probe.close();
     const port = address.split(':')[1];
-    const node = await start('A', { gossipAddress: `0.0.0.0:${port}`, peers: [address, `127.0.0.2:${port}`, `localhost:${port}`] });
+    const node = await startUdpNode('A', { gossipAddress: `0.0.0.0:${port}`, peers: [address, `127.0.0.2:${port}`, `localhost:${port}`] });
     expect(peersOf(node)).toEqual([]);
     expect(node.command((core) => core.listPeers())).toEqual([]);
   });
 
   it('advertises another address when told to', async () => {
-    const node = await start('A', { gossipAddress: '0.0.0.0:0', advertise: '203.0.113.9:7000' });
+    const node = await startUdpNode('A', { gossipAddress: '0.0.0.0:0', advertise: '203.0.113.9:7000' });
     expect(node.info.gossipAddress).toBe('203.0.113.9:7000');
-    const other = await start('B', { gossipAddress: '0.0.0.0:0', advertise: '203.0.113.9:0' });
+    const other = await startUdpNode('B', { gossipAddress: '0.0.0.0:0', advertise: '203.0.113.9:0' });
     expect(other.info.gossipAddress).toMatch(/^203\.0\.113\.9:[1-9]\d*$/);
   });
 
   it('counts datagrams that are no packets, and goes on', async () => {
-    const node = await start('A');
+    const node = await startUdpNode('A');
     const dropped = new Promise<NodeEvent>((resolve) => node.onEvent(new Set(['dropped']), resolve));
     const socket = createSocket('udp4');
     socket.send('not a packet', Number(node.info.gossipAddress.split(':')[1]), '127.0.0.1');
@@ -157,7 +133,7 @@ describe('a node on UDP', () => {
   });
 
   it('tells its listeners once a turn, and only of changes', async () => {
-    const node = await start('A');
+    const node = await startUdpNode('A');
     let calls = 0;
     const told = new Promise<void>((resolve) =>
       node.onChange(() => {
@@ -173,37 +149,35 @@ describe('a node on UDP', () => {
   });
 
   it('refuses what cannot be, each with its code', async () => {
-    expect((await refusal(start(''))).code).toBe('INVALID_NAME');
-    expect((await refusal(start('A', { gossipAddress: '5000' }))).code).toBe('INVALID_ADDRESS');
-    expect((await refusal(start('A', { peers: ['127.0.0.1:0'] }))).code).toBe('INVALID_ADDRESS');
-    expect((await refusal(start('A', { peers: ['[::1]:5000'] }))).message).toContain('IPv4 only');
-    expect((await refusal(start('A', { gossipAddress: '[::1]:0', peers: ['127.0.0.1:5000'] }))).message).toContain('IPv6 only');
-    expect((await refusal(start('A', { settings: { coin: 2 } }))).code).toBe('INVALID_SETTING');
+    expect((await refusal(startUdpNode(''))).code).toBe('INVALID_NAME');
+    expect((await refusal(startUdpNode('A', { gossipAddress: '5000' }))).code).toBe('INVALID_ADDRESS');
+    expect((await refusal(startUdpNode('A', { peers: ['127.0.0.1:0'] }))).code).toBe('INVALID_ADDRESS');
+    expect((await refusal(startUdpNode('A', { peers: ['[::1]:5000'] }))).message).toContain('IPv4 only');
+    expect((await refusal(startUdpNode('A', { gossipAddress: '[::1]:0', peers: ['127.0.0.1:5000'] }))).message).toContain('IPv6 only');
+    expect((await refusal(startUdpNode('A', { settings: { coin: 2 } }))).code).toBe('INVALID_SETTING');
   });
 
   it('leaves no socket open and no folder locked when it cannot start', async () => {
-    const probe = await start('probe');
+    const probe = await startUdpNode('probe');
     const { gossipAddress } = probe.info;
     probe.close();
     const data = newFolder();
-    await refusal(start('A', { gossipAddress, folders: { data }, peers: ['[::1]:5000'] }));
-    const node = await start('A', { gossipAddress, folders: { data } });
+    await refusal(startUdpNode('A', { gossipAddress, folders: { data }, peers: ['[::1]:5000'] }));
+    const node = await startUdpNode('A', { gossipAddress, folders: { data } });
     expect(node.info.gossipAddress).toBe(gossipAddress);
-    node.close();
-    await node.closed;
   });
 
   it('sends what it has just accepted before it closes', async () => {
-    const a = await start('A');
-    const b = await start('B', { settings: { settleTime: 0 }, peers: [a.info.gossipAddress] });
+    const a = await startUdpNode('A');
+    const b = await startUdpNode('B', { settings: { settleTime: 0 }, peers: [a.info.gossipAddress] });
     b.command((core) => core.publish('my last word'));
     b.close();
-    await holds(a, 1);
+    await untilMessages(a, 1);
     expect(textsOf(a)).toEqual(['my last word']);
   });
 
   it('closes at once: its port is free, commands are refused, waiting ends', async () => {
-    const node = await start('A', { settings: { settleTime: 60_000 }, peers: ['127.0.0.1:9'] });
+    const node = await startUdpNode('A', { settings: { settleTime: 60_000 }, peers: ['127.0.0.1:9'] });
     const waiting = refusal(node.ready(new AbortController().signal));
     const aborted = once(node.closing, 'abort');
     node.close();
@@ -211,11 +185,11 @@ describe('a node on UDP', () => {
     await aborted;
     expect((await waiting).code).toBe('CLOSED');
     expect(refusalOf(() => node.command((core) => core.log.end)).code).toBe('CLOSED');
-    await start('B', { gossipAddress: node.info.gossipAddress });
+    await startUdpNode('B', { gossipAddress: node.info.gossipAddress });
   });
 
   it('lets go of a caller that no longer waits for it to settle', async () => {
-    const node = await start('A', { settings: { settleTime: 60_000 }, peers: ['127.0.0.1:9'] });
+    const node = await startUdpNode('A', { settings: { settleTime: 60_000 }, peers: ['127.0.0.1:9'] });
     const caller = new AbortController();
     const waiting = node.ready(caller.signal);
     caller.abort(new Error('enough'));
@@ -237,7 +211,7 @@ const nextId = (node: UdpNode, origin: string): number => node.query((core) => c
 describe('a node that stands still', () => {
   it('refuses commands, and hears what came meanwhile once it goes on', async () => {
     let deliver: OnDatagram = () => {};
-    const ann = await start('ann', { wrapSocket: () => ({ send: () => {}, receive: (onDatagram) => (deliver = onDatagram) }) });
+    const ann = await startUdpNode('ann', { wrapSocket: () => ({ send: () => {}, receive: (onDatagram) => (deliver = onDatagram) }) });
     ann.pause();
     deliver(encode(rumor('bob', 1, 'hello'), 'course'), '127.0.0.1', 9);
     expect(refusalOf(() => ann.command((core) => core.publish('x'))).code).toBe('WRONG_STATE');
@@ -247,14 +221,14 @@ describe('a node that stands still', () => {
   });
 
   it('goes on after a crash at another address with all that it held', async () => {
-    const ann = await start('ann');
+    const ann = await startUdpNode('ann');
     ann.command((core) => core.publish('before'));
     const before = ann.info.gossipAddress;
     ann.detachSocket();
     const socket = UdpSocket.open({ host: '127.0.0.1', port: 0, family: 4 }, () => {});
     ann.attachSocket(socket);
     expect(ann.info.gossipAddress).not.toBe(before);
-    const bob = await start('bob', { peers: [ann.info.gossipAddress] });
+    const bob = await startUdpNode('bob', { peers: [ann.info.gossipAddress] });
     await expect.poll(() => nextId(bob, 'ann')).toBe(2);
   });
 
@@ -262,8 +236,8 @@ describe('a node that stands still', () => {
     const folder = newFolder();
     const folders = { shared: folder, downloads: folder };
     const settings = { routeRumors: 60_000, settleTime: 20 };
-    const ann = await start('ann', { folders, settings });
-    const bob = await start('bob', { folders, settings, peers: [ann.info.gossipAddress] });
+    const ann = await startUdpNode('ann', { folders, settings });
+    const bob = await startUdpNode('bob', { folders, settings, peers: [ann.info.gossipAddress] });
     await expect.poll(() => [nextId(bob, 'ann'), nextId(ann, 'bob')]).toEqual([2, 2]);
     const { metahash } = await ann.files.shareBytes('data', pieces(seededBytes(SIZE)));
     const download = bob.command(({ files }) => files.download(metahash, 'copy', ['ann']));
@@ -292,7 +266,7 @@ async function* pieces(bytes: Uint8Array): AsyncGenerator<Uint8Array> {
 }
 
 it('a stranger’s datagram of five bytes draws one, at once, and none for as long as a hundred periods of anti-entropy', async () => {
-  const node = await start('target', { settings: { antiEntropy: 10, ackTimeout: 50 } });
+  const node = await startUdpNode('target', { settings: { antiEntropy: 10, ackTimeout: 50 } });
   for (let at = 0; at < 250; at++) node.command((core) => core.publish('x'.repeat(1_000)));
   const socket = createSocket('udp4');
   onTestFinished(() => void socket.close());

@@ -1,18 +1,13 @@
 import { existsSync } from 'node:fs';
-import { afterEach, describe, expect, it } from 'vitest';
+import { describe, expect, it, onTestFinished } from 'vitest';
 import { parseAddress } from '../../../src/node/udp/addresses/address.js';
 import { UdpPeer } from '../../../src/node/udp/addresses/address-book.js';
 import { parseSnmp, parseSnmp6, receiveBufferErrors, UdpSocket } from '../../../src/node/udp/udp-socket.js';
 import { refusalOf } from '../../support/refusal.js';
 
-const open: UdpSocket[] = [];
-afterEach(() => {
-  for (const socket of open.splice(0)) socket.close();
-});
-
 function socketAt(address: string, report: (message: string) => void = () => {}): UdpSocket {
   const socket = UdpSocket.open(parseAddress(address, 'bind'), (_level, message) => report(message));
-  open.push(socket);
+  onTestFinished(() => socket.close());
   return socket;
 }
 

@@ -4,18 +4,13 @@ import { request } from 'node:https';
 import { connect } from 'node:net';
 import { join } from 'node:path';
 import { text } from 'node:stream/consumers';
-import { afterEach, expect, test } from 'vitest';
-import { serveWeb, type WebServer } from '../../../../src/node/grpc/web/web-server.js';
+import { expect, onTestFinished, test } from 'vitest';
+import { serveWeb } from '../../../../src/node/grpc/web/web-server.js';
 import { newFolder } from '../../../support/test-folder.js';
 import { FakeControl } from '../fake-control.js';
 import { startTestServer } from '../test-server.js';
 import { ask, call } from '../web/test-web-server.js';
 import { connectWith, makeClientFolder, startSecureServer } from './secure-server.js';
-
-const open: WebServer[] = [];
-afterEach(async () => {
-  await Promise.all(open.splice(0).map((web) => web.close()));
-});
 
 interface Answer {
   readonly status: number | undefined;
@@ -48,7 +43,7 @@ async function startSecureWeb(port?: number) {
   writeFileSync(page, '<p>the page');
   const node = await startSecureServer({ tokenFile });
   const web = await serveWeb(node.server, { page, port: port ?? node.server.port });
-  open.push(web);
+  onTestFinished(() => web.close());
   return { ...node, web };
 }
 
@@ -112,7 +107,7 @@ test('a call whose token is taken back ends with the reason', async () => {
   };
   const { server } = await startTestServer(control, { tokenFile });
   const web = await serveWeb(server, { page: 'none', port: server.port });
-  open.push(web);
+  onTestFinished(() => web.close());
   const send = (path: string, type: string, body: string | Uint8Array | ReadableStream, method = 'POST') =>
     fetch(`${web.url}${path}`, {
       method,

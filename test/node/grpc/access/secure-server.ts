@@ -1,6 +1,6 @@
-import { type Channel, createChannel, createClientFactory, Metadata } from 'nice-grpc';
+import { createChannel, createClientFactory, Metadata } from 'nice-grpc';
 import { errorDetailsClientMiddleware } from 'nice-grpc-error-details';
-import { afterEach } from 'vitest';
+import { onTestFinished } from 'vitest';
 import { toGrpcCredentials } from '../../../../clients/typescript/src/credentials.js';
 import { NodeServiceDefinition } from '../../../../src/gen/peerster/v1/node.js';
 import type { AccessScope } from '../../../../src/node/grpc/access/scope.js';
@@ -10,12 +10,6 @@ import { issueClient } from '../../../../src/node/tls/complete-folder.js';
 import { newFolder } from '../../../support/test-folder.js';
 import { FakeControl } from '../fake-control.js';
 import { type NodeClient, startTestServer, type TestServer } from '../test-server.js';
-
-const channels: Channel[] = [];
-
-afterEach(() => {
-  for (const channel of channels.splice(0)) channel.close();
-});
 
 /** A server that speaks TLS, and its folder of certificates. */
 export async function startSecureServer(options: Partial<ServeOptions> = {}): Promise<TestServer & { readonly folder: string }> {
@@ -34,7 +28,7 @@ export async function makeClientFolder(server: string, scope: AccessScope, days 
 export function connectWith(address: string, tls: string, token = ''): NodeClient {
   const { channel: credentials, options, metadata } = toGrpcCredentials({ tls, token });
   const channel = createChannel(address, credentials, options);
-  channels.push(channel);
+  onTestFinished(() => channel.close());
   return createClientFactory()
     .use((call, callOptions) => call.next(call.request as never, { ...callOptions, metadata: Metadata(metadata) }))
     .use(errorDetailsClientMiddleware)

@@ -1,21 +1,18 @@
 import { once } from 'node:events';
 import { connect } from 'node:net';
 import { join } from 'node:path';
-import { afterEach, beforeEach, expect, test } from 'vitest';
-import { openUdpNode } from '../../../../src/node/udp/open-udp-node.js';
+import { beforeEach, expect, test } from 'vitest';
 import type { UdpNode } from '../../../../src/node/udp/udp-node.js';
 import { isEqual, seededBytes } from '../../../support/bytes.js';
-import { folderForEachTest } from '../../../support/test-folder.js';
+import { newFolder } from '../../../support/test-folder.js';
+import { startUdpNode } from '../../test-nodes.js';
 import { ask, startWebServer } from './test-web-server.js';
 
-let folder: string;
 let node: UdpNode;
-folderForEachTest((path) => void (folder = path));
 beforeEach(async () => {
-  const folders = { shared: join(folder, 'shared'), downloads: join(folder, 'downloads') };
-  node = await openUdpNode({ name: 'ann', gossipAddress: '127.0.0.1:0', peers: [], folders });
+  const folder = newFolder();
+  node = await startUdpNode('ann', { folders: { shared: join(folder, 'shared'), downloads: join(folder, 'downloads') } });
 });
-afterEach(() => node.close());
 
 const put = (url: string, name: string, body: string | Uint8Array) => ask(`${url}/files/${name}`, { method: 'PUT', body });
 

@@ -1,7 +1,7 @@
 import { request as httpRequest, type IncomingHttpHeaders, type OutgoingHttpHeaders } from 'node:http';
 import { connect } from 'node:net';
-import { text } from 'node:stream/consumers';
-import { afterEach } from 'vitest';
+import { buffer, text } from 'node:stream/consumers';
+import { onTestFinished } from 'vitest';
 import type { NodeControl } from '../../../../src/node/control/node-control.js';
 import { serveWeb, type WebServer } from '../../../../src/node/grpc/web/web-server.js';
 import type { FakeControl } from '../fake-control.js';
@@ -11,11 +11,6 @@ interface TestWebServer<Control extends NodeControl> extends TestServer<Control>
   readonly web: WebServer;
 }
 
-const open: WebServer[] = [];
-afterEach(async () => {
-  await Promise.all(open.splice(0).map((web) => web.close()));
-});
-
 /** A server of a node with a web server on the same port, or on another one. Closed at the end of the test. */
 export async function startWebServer<Control extends NodeControl = FakeControl>(
   control?: Control,
@@ -23,7 +18,7 @@ export async function startWebServer<Control extends NodeControl = FakeControl>(
 ): Promise<TestWebServer<Control>> {
   const node = await startTestServer(control);
   const web = await serveWeb(node.server, { page, port: port ?? node.server.port, origins });
-  open.push(web);
+  onTestFinished(() => web.close());
   return { ...node, web };
 }
 
@@ -45,13 +40,8 @@ export function ask(
 ): Promise<Answer> {
   return new Promise((resolve, reject) => {
     const request = httpRequest(url, { method, headers, agent: false, path: url.replace(/^http:\/\/[^/]+/, '') || '/' }, (response) => {
-      const pieces: Buffer[] = [];
-      response.on('data', (piece: Buffer) => pieces.push(piece));
-      response.on('error', reject);
-      response.on('end', () => {
-        const bytes = Buffer.concat(pieces);
-        resolve({ status: response.statusCode as number, headers: response.headers, body: bytes, text: bytes.toString() });
-      });
+      const { statusCode, headers } = response;
+      buffer(response).then((bytes) => resolve({ status: statusCode as number, headers, body: bytes, text: bytes.toString() }), reject);
     });
     request.on('error', reject).end(body);
   });
