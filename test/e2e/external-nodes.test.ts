@@ -1,7 +1,6 @@
 import { createSocket } from 'node:dgram';
 import { once } from 'node:events';
-import { existsSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { existsSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { basename, join } from 'node:path';
 import { createChannel, createClient } from 'nice-grpc';
 import { afterAll, beforeAll, describe, expect, onTestFinished, test, vi } from 'vitest';
@@ -23,6 +22,7 @@ import { descendantsOf, HAS_PROC, running } from '../support/process-tree.js';
 import { refusal } from '../support/refusal.js';
 import { runCommand } from '../support/run-command.js';
 import { playOnce } from '../support/scenarios.js';
+import { makeTestFolder } from '../support/test-folder.js';
 import { TestProcesses } from './test-processes.js';
 import { buildGoNode, isMissing } from './tools.js';
 
@@ -210,12 +210,8 @@ describe('a line of three external nodes with routes', () => {
 });
 
 describe('external programs that fail', () => {
-  let folder: string;
-  beforeAll(() => {
-    folder = mkdtempSync(join(tmpdir(), 'peerster-submission-'));
-    writeFileSync(join(folder, 'source.txt'), 'x');
-  });
-  afterAll(() => rmSync(folder, { recursive: true }));
+  const { path: folder, write } = makeTestFolder();
+  write('source.txt', 'x');
 
   const limits = { ...DEFAULT_PROGRAM_LIMITS, start: 3_000 }; // a shell on a busy machine takes more than a second
 

@@ -1,17 +1,5 @@
 import { createHash } from 'node:crypto';
-import {
-  chmodSync,
-  existsSync,
-  mkdirSync,
-  mkdtempSync,
-  readdirSync,
-  readFileSync,
-  realpathSync,
-  rmSync,
-  statSync,
-  writeFileSync,
-} from 'node:fs';
-import { tmpdir } from 'node:os';
+import { chmodSync, existsSync, mkdirSync, readdirSync, readFileSync, statSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, onTestFinished, test } from 'vitest';
 import { parseGradingFile } from '../../src/experiment/grading/grading-file.js';
@@ -24,6 +12,7 @@ import { parseNetworkFile } from '../../src/scenario/yaml/network-file.js';
 import { PROGRAM } from '../support/build.js';
 import { PEERSTER_AS_EXTERNAL, shellProgram } from '../support/external-program.js';
 import { builtNode, files, type HandIn, hostileNode, withWindowsLines } from '../support/hand-ins.js';
+import { newFolder } from '../support/test-folder.js';
 import { areWallsMissing } from '../support/walls.js';
 import { zipFolder } from '../support/zip-file.js';
 import { TestProcess } from './test-processes.js';
@@ -107,15 +96,9 @@ function processesWith(text: string): readonly string[] {
   return commands.filter((command) => command.includes(text));
 }
 
-function temporaryFolder(): string {
-  const folder = realpathSync(mkdtempSync(join(tmpdir(), 'peerster-class-')));
-  onTestFinished(() => rmSync(folder, { recursive: true, force: true }));
-  return folder;
-}
-
 describe.skipIf(isMissing('go', 'version') || findMissingWalls() !== undefined)('peerster grade', () => {
   test('grades a class of submissions by one command, whatever they do, and leaves nothing behind', async () => {
-    const folder = temporaryFolder();
+    const folder = newFolder();
     const expected = makeClass(buildGoNode());
     for (const [path, { handIn }] of Object.entries(expected)) {
       mkdirSync(join(folder, 'class', path), { recursive: true });
@@ -154,7 +137,7 @@ describe.skipIf(isMissing('go', 'version') || findMissingWalls() !== undefined)(
 });
 
 test('a failure that many share costs nobody points, also where the command is stopped, and is tried again', async () => {
-  const folder = temporaryFolder();
+  const folder = newFolder();
   for (const name of ['ann', 'bob', 'cleo', 'slow']) files({ 'main.go': 'package main', [name]: '' })(join(folder, 'class', name));
   const build = 'test -e slow && sleep 60; echo no header; exit 1';
   const argv = [PROGRAM, 'grade', `${folder}/class`, '--to', `${folder}/grades`, '--jobs', '4', '--trust', '--build', build];
@@ -170,7 +153,7 @@ test('a failure that many share costs nobody points, also where the command is s
 }, 60_000);
 
 test('runs of a network that have ended stand where a later one does not start', async () => {
-  const folder = temporaryFolder();
+  const folder = newFolder();
   const node = `sh -c 'mkdir ${folder}/started && exec "$@"' sh ${PEERSTER_AS_EXTERNAL.node}`;
   const program = { ...PEERSTER_AS_EXTERNAL, node };
   const scenario = { ...parseNetworkFile('nodes: 1', 'network.yaml'), programs: [{ nodes: ['*'], program }] };
@@ -188,7 +171,7 @@ async function gradeProgram(
   handIn: HandIn = () => {},
   grading = 'conform: 1',
 ) {
-  const folder = temporaryFolder();
+  const folder = newFolder();
   handIn(folder);
   const supervisor = SupervisorClient.open(PROGRAM);
   onTestFinished(() => supervisor.close());

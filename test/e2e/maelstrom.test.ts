@@ -1,14 +1,12 @@
-import { execFile } from 'node:child_process';
-import { writeFileSync } from 'node:fs';
-import { join } from 'node:path';
 import { describe, expect, test } from 'vitest';
 import { ROOT } from '../architecture/sources.js';
 import { PROGRAM } from '../support/build.js';
 import { makeTestFolder } from '../support/test-folder.js';
 import { thoroughly } from '../support/thorough.js';
+import { TestProcess } from './test-processes.js';
 import { isMissing } from './tools.js';
 
-const { path: folder } = makeTestFolder();
+const { write } = makeTestFolder();
 const NODE = `python3 ${ROOT}examples/maelstrom.py`;
 
 /** Three nodes in a ring that loses a third of the messages, cut in two for a second. Deadlines are those of a machine that is busy with other tests. */
@@ -23,14 +21,9 @@ assert: [inOrder, noneLost]
 `;
 
 /** Plays a network file. `status`: the exit status. */
-function play(name: string, text: string, ...flags: readonly string[]): Promise<{ status: number; stdout: string; stderr: string }> {
-  const file = join(folder, `${name}.yaml`);
-  writeFileSync(file, text);
-  return new Promise((resolve) => {
-    const child = execFile(process.execPath, [PROGRAM, 'network', 'run', file, ...flags], (_error, stdout, stderr) =>
-      resolve({ status: child.exitCode as number, stdout, stderr }),
-    );
-  });
+async function play(name: string, text: string, ...flags: readonly string[]) {
+  const run = new TestProcess(process.execPath, [PROGRAM, 'network', 'run', write(`${name}.yaml`, text), ...flags]);
+  return { status: await run.exited, stdout: run.stdout, stderr: run.stderr };
 }
 
 describe.skipIf(isMissing('python3', '--version')).concurrent('nodes by Maelstrom’s protocol', () => {

@@ -1,43 +1,20 @@
-import { type ChildProcess, spawn } from 'node:child_process';
-import { once } from 'node:events';
-import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, describe, expect, it } from 'vitest';
 import '../cli/loaded-commands.js';
-import { PROGRAM } from '../support/build.js';
 import { runCommand } from '../support/run-command.js';
+import { makeTestFolder } from '../support/test-folder.js';
 import { thoroughly } from '../support/thorough.js';
+import { type TestProcess, TestProcesses } from './test-processes.js';
 
-interface Run {
-  readonly child: ChildProcess;
-  readonly out: () => string;
-  readonly err: () => string;
-  /** Resolves once standard output contains `text`. */
-  shows(text: string): Promise<void>;
-  readonly status: Promise<number | null>;
-}
+const { path: folder } = makeTestFolder();
+const programs = new TestProcesses();
+afterAll(() => programs.killAll());
 
-const cleanups: (() => void)[] = [];
-afterAll(() => cleanups.forEach((cleanup) => cleanup()));
-
-function peerster(...args: string[]): Run {
-  const child = spawn(process.execPath, [PROGRAM, ...args], { stdio: ['ignore', 'pipe', 'pipe'] });
-  cleanups.push(() => void child.kill('SIGKILL'));
-  let [out, err] = ['', ''];
-  child.stdout.setEncoding('utf8').on('data', (chunk: string) => (out += chunk));
-  child.stderr.setEncoding('utf8').on('data', (chunk: string) => (err += chunk));
-  const shows = async (text: string) => {
-    while (!out.includes(text)) await once(child.stdout, 'data');
-  };
-  const status = once(child, 'close').then(([code]) => code as number | null);
-  return { child, out: () => out, err: () => err, shows, status };
-}
+const shows = (run: TestProcess, text: string) => run.until(({ stdout }) => stdout.includes(text));
 
 describe.concurrent('peerster network up', () => {
   it('--once prints the whole demo in lines and ends with 0; --record writes its pictures', async () => {
-    const folder = mkdtempSync(join(tmpdir(), 'peerster-record-'));
-    cleanups.push(() => rmSync(folder, { recursive: true }));
     const { status, lines, complaints } = await runCommand('network', 'up', '--once', '--seed', '3', '--record', join(folder, 'demo.svg'));
     expect([status, complaints]).toEqual([0, []]);
     const text = lines.join('\n');
@@ -61,37 +38,36 @@ describe.concurrent('peerster network up', () => {
   // The commands themselves: test/cli/network-client.test.ts.
   thoroughly(() =>
     it('goes on while its nodes are crashed and restarted from outside, and ends with 0 once its network is deleted', async () => {
-      const run = peerster('network', 'up', '--delay', '1-5');
-      await run.shows('linked as a ring');
-      const [, address = ''] = /http:\/\/(\S+)/.exec(run.out()) ?? [];
+      const run = programs.start(['network', 'up', '--delay', '1-5']);
+      await shows(run, 'linked as a ring');
+      const [, address = ''] = /http:\/\/(\S+)/.exec(run.stdout) ?? [];
       const control = async (...args: string[]) =>
         expect(await runCommand(...args, '--address', address)).toMatchObject({ status: 0, complaints: [] });
       await control('network', 'crash', 'n4');
       await control('send', '--node', 'n5', 'n4 is down');
-      await run.shows('"n4 is down"');
+      await shows(run, '"n4 is down"');
       await control('network', 'restart', 'n4');
       await control('send', '--node', 'n4', 'n4 is back');
-      await run.shows('"n4 is back"');
-      await run.shows('n4:1 has reached all 10 nodes');
+      await shows(run, '"n4 is back"');
+      await shows(run, 'n4:1 has reached all 10 nodes');
       await control('network', 'delete', 'net1');
-      expect(await run.status, run.err()).toBe(0);
-      expect(run.out()).toMatch(/No node is left.*\n$/);
+      expect(await run.exited, run.stderr).toBe(0);
+      expect(run.stdout).toMatch(/No node is left.*\n$/);
     }),
   );
 
   it('goes on when its cut is healed from outside, the commands that it prints reach the nodes, and Ctrl-C ends it with 0', async () => {
-    const run = peerster('network', 'up', '--delay', '1-5', '--nodes', '4');
-    await run.shows('cut in two');
-    const [, network = ''] = /http:\/\/(\S+)/.exec(run.out()) ?? [];
+    const run = programs.start(['network', 'up', '--delay', '1-5', '--nodes', '4']);
+    await shows(run, 'cut in two');
+    const [, network = ''] = /http:\/\/(\S+)/.exec(run.stdout) ?? [];
     expect(await runCommand('network', 'heal', '--address', network)).toEqual({ status: 0, lines: ['healed: cut-1'], complaints: [] });
-    await Promise.race([run.shows('UIPorts: '), run.status]);
-    const [, node = ''] = / send --address (\S+) "hello"/.exec(run.out()) ?? [];
+    await shows(run, 'UIPorts: ');
+    const [, node = ''] = / send --address (\S+) "hello"/.exec(run.stdout) ?? [];
     expect(await runCommand('send', '--address', node, 'hello from outside')).toMatchObject({ status: 0, complaints: [] });
-    await run.shows('"hello from outside"');
-    run.child.kill('SIGINT');
-    expect(await run.status, run.err()).toBe(0);
-    expect(run.err()).toBe('');
-    const [, afterwards, ...more] = run.out().split('The cut is healed.');
+    await shows(run, '"hello from outside"');
+    expect(await run.stop('SIGINT'), run.stderr).toBe(0);
+    expect(run.stderr).toBe('');
+    const [, afterwards, ...more] = run.stdout.split('The cut is healed.');
     expect(more).toEqual([]);
     expect(afterwards).toContain('all nodes have all its messages.');
     expect(afterwards).not.toContain('its side of the cut');

@@ -1,10 +1,10 @@
-import { copyFileSync, mkdtempSync, rmSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { copyFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterEach, describe, expect, test } from 'vitest';
 import { connect } from '../../clients/typescript/src/connect.js';
 import { PROGRAM } from '../support/build.js';
 import { runCommand } from '../support/run-command.js';
+import { newFolder } from '../support/test-folder.js';
 import { TestProcesses } from './test-processes.js';
 
 const programs = new TestProcesses();
@@ -22,14 +22,12 @@ describe('a node as a process', () => {
   });
 
   test('works from its one file alone, wherever that is, with its flags from the environment', async () => {
-    const folder = mkdtempSync(join(tmpdir(), 'peerster-alone-'));
-    const copy = join(folder, 'program.cjs');
+    const copy = join(newFolder(), 'program.cjs');
     copyFileSync(PROGRAM, copy);
     const env = { PEERSTER_UIPORT: '0', PEERSTER_GOSSIPADDR: '127.0.0.1:0', PEERSTER_NAME: 'bob', PEERSTER_READY: 'true', PEERSTER_V: '1' };
     const program = programs.run(copy, ['node'], env);
     expect(await program.ready()).toMatchObject({ name: 'bob' });
     expect(program.lines[0]).toBe('Gossiper running');
-    rmSync(folder, { recursive: true });
   });
 
   test.each(['SIGTERM', 'SIGINT'] as const)(

@@ -1,9 +1,9 @@
-import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterEach, describe, expect, test } from 'vitest';
 import { readExposition } from '../support/exposition.js';
 import { runCommand } from '../support/run-command.js';
+import { newFolder } from '../support/test-folder.js';
 import { type TestProcess, TestProcesses } from './test-processes.js';
 
 const programs = new TestProcesses();
@@ -41,8 +41,7 @@ describe('a node with -output=json', () => {
   });
 
   test('says so in the same way when it fails, and what Node.js warns of', async () => {
-    const folder = mkdtempSync(join(tmpdir(), 'peerster-failure-'));
-    const fault = join(folder, 'fault.cjs');
+    const fault = join(newFolder(), 'fault.cjs');
     writeFileSync(
       fault,
       "process.on('SIGUSR2', () => { process.emitWarning('old'); setImmediate(() => { throw new Error('broken'); }); });",
@@ -56,7 +55,6 @@ describe('a node with -output=json', () => {
       { ...COMMON, level: 'warn', message: 'old' },
       { ...COMMON, level: 'error', message: 'broken', cause: expect.stringContaining('fault.cjs') },
     ]);
-    rmSync(folder, { recursive: true });
   });
 });
 

@@ -29,7 +29,7 @@ export function folderForEachTest(use: (path: string) => void): void {
 
 /** A new folder for the test that asks for it. */
 export function newFolder(): string {
-  const folder = mkdtempSync(join(tmpdir(), 'peerster-test-'));
+  const folder = realpathSync(mkdtempSync(join(tmpdir(), 'peerster-test-')));
   onTestFinished(() => rmSync(folder, { recursive: true, force: true }));
   return folder;
 }

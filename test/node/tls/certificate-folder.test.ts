@@ -1,18 +1,17 @@
 import { X509Certificate } from 'node:crypto';
 import { once } from 'node:events';
-import { mkdtempSync, readdirSync, rmSync, statSync, writeFileSync } from 'node:fs';
+import { readdirSync, rmSync, statSync, writeFileSync } from 'node:fs';
 import { type AddressInfo, connect } from 'node:net';
-import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { createSecureContext } from 'node:tls';
-import { afterEach, beforeEach, expect, test } from 'vitest';
+import { beforeEach, expect, test } from 'vitest';
 import { CertificateFolder } from '../../../src/node/tls/certificate-folder.js';
 import { completeFolder, hostsOf, isForHost, ownHosts, renewServer } from '../../../src/node/tls/complete-folder.js';
 import { createSecureServer } from '../../../src/node/tls/secure-server.js';
+import { newFolder } from '../../support/test-folder.js';
 
 let folder: CertificateFolder;
-beforeEach(() => void (folder = new CertificateFolder(mkdtempSync(join(tmpdir(), 'peerster-certificates-')))));
-afterEach(() => rmSync(folder.path, { recursive: true }));
+beforeEach(() => void (folder = new CertificateFolder(newFolder())));
 
 const certificateOf = (file: 'ca.pem' | 'server.pem' | 'client.pem'): X509Certificate => new X509Certificate(folder.read(file));
 
