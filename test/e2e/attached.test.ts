@@ -3,6 +3,7 @@ import { join } from 'node:path';
 import { afterEach, expect, test } from 'vitest';
 import { type Connection, connect, connectToService } from '../../clients/typescript/src/connect.js';
 import { AttachmentServiceDefinition } from '../../src/gen/peerster/v1alpha/attachment.js';
+import { streamed } from '../node/grpc/sharing.js';
 import { runCommand } from '../support/run-command.js';
 import { makeTestFolder } from '../support/test-folder.js';
 import { TestProcesses } from './test-processes.js';
@@ -25,11 +26,6 @@ function startNodes(names: readonly string[], ...flags: string[]): Promise<reado
       return { name, api: is.uiAddress, gossip: is.gossipAddress };
     }),
   );
-}
-
-async function* chunksOf(name: string, text: string) {
-  yield { content: { $case: 'name' as const, value: name } };
-  yield { content: { $case: 'data' as const, value: Buffer.from(text) } };
 }
 
 let files = 0;
@@ -159,7 +155,7 @@ test('nodes that cannot be had are named, with what to do', async () => {
   expect((await runCommand('send', 'hello', '--address', n2.api)).status).toBe(0);
   expect(await refusal(n1, n2)).toMatch(/n2 holds 1 message .*start it again, or with -data/);
   const own = connect(n1.api);
-  await own.node.shareFile(chunksOf('notes.txt', 'all that I know'));
+  await own.node.shareFile(streamed('notes.txt', Buffer.from('all that I know')));
   own.close();
   expect(await refusal(n1)).toMatch(/n1 holds 1 file that a run would take from it: .*-data/);
 });

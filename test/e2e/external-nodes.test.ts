@@ -16,6 +16,7 @@ import { parseNetworkFile } from '../../src/scenario/yaml/network-file.js';
 import { networkRequest, openTestServer, startTestServer, type TestServer } from '../experiment/service/test-server.js';
 import { lateLinkStatement } from '../network/engine/socket-statements.js';
 import { codeOf, openTestEngine as engineStage, eventuallyConverges } from '../network/engine/test-engine.js';
+import { streamed } from '../node/grpc/sharing.js';
 import { callError as callRefusal } from '../node/grpc/test-server.js';
 import { PEERSTER_AS_EXTERNAL, shellProgram } from '../support/external-program.js';
 import { descendantsOf, HAS_PROC, running } from '../support/process-tree.js';
@@ -183,11 +184,7 @@ describe('a line of three external nodes with routes', () => {
 
   test('a file is shared, found, downloaded and read; what nobody can ask for is refused with what to do instead', async () => {
     const content = Buffer.alloc(20_000, 'peerster');
-    async function* requests() {
-      yield { content: { $case: 'name', value: 'some text.bin' } } as const;
-      yield { content: { $case: 'data', value: content } } as const;
-    }
-    const { file } = await node('n3').shareFile(requests());
+    const { file } = await node('n3').shareFile(streamed('some text.bin', content));
     expect(file).toMatchObject({ name: 'some text.bin', chunkCount: 3n });
     const found: string[] = [];
     for await (const { event } of node('n1').searchFiles({ keywords: ['text'], budget: 4n })) {

@@ -2,18 +2,13 @@ import { readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterEach, describe, expect, test } from 'vitest';
 import { connect } from '../../clients/typescript/src/connect.js';
+import { streamed } from '../node/grpc/sharing.js';
 import { seededBytes } from '../support/bytes.js';
 import { runCommand } from '../support/run-command.js';
 import { folderForEachTest } from '../support/test-folder.js';
 import { TestProcesses } from './test-processes.js';
 
 const programs = new TestProcesses();
-
-async function* chunksOf(name: string, text: string) {
-  yield { content: { $case: 'name' as const, value: name } };
-  yield { content: { $case: 'data' as const, value: Buffer.from(text) } };
-}
-
 let folder: string;
 folderForEachTest((path) => void (folder = path));
 afterEach(() => programs.killAll());
@@ -89,7 +84,7 @@ describe('the verbs for files', () => {
 
   test('share many files that end at once on one connection', async () => {
     const connection = connect((await programs.localNode()).is.uiAddress);
-    const share = async (name: string) => (await connection.node.shareFile(chunksOf(name, name))).file?.name;
+    const share = async (name: string) => (await connection.node.shareFile(streamed(name, Buffer.from(name)))).file?.name;
     const names = Array.from({ length: 40 }, (_, at) => `file ${at}`);
     expect(await Promise.all(names.map(share))).toEqual(names);
     connection.close();

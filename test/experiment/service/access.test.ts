@@ -6,6 +6,7 @@ import { openNetwork } from '../../../src/experiment/open-network.js';
 import { NetworkEngine, NewNode, ProgramInterface } from '../../../src/gen/peerster/v1alpha/network.js';
 import { EMPTY_SCENARIO } from '../../../src/scenario/scenario.js';
 import { ROOT } from '../../architecture/sources.js';
+import { byPath } from '../../node/grpc/sharing.js';
 import { callError } from '../../node/grpc/test-server.js';
 import { makeTestFolder } from '../../support/test-folder.js';
 import { LINES_NODE, lineOf, networkRequest, startTestServer } from './test-server.js';
@@ -49,14 +50,10 @@ test('the scope of a caller holds at a node in a process of its own, too', async
   Object.assign(network.engine, { control: () => undefined }); // so it is reached by its UIPort alone
   const { nodes } = await startTestServer({ tokenFile, network: ['remote', network] });
   const share = (token: string) =>
-    nodes({ 'peerster-node': 'n1', 'peerster-scope': 'admin', authorization: `Bearer ${token}` }).shareFile(pathOnly());
+    nodes({ 'peerster-node': 'n1', 'peerster-scope': 'admin', authorization: `Bearer ${token}` }).shareFile(byPath('none.txt'));
   expect(await callError(share('of-a-student'))).toMatchObject({ reason: 'MISSING_SCOPE' });
   expect(await callError(share('of-the-teacher'))).toMatchObject({ reason: 'UNKNOWN_FILE' });
 });
-
-async function* pathOnly() {
-  yield { content: { $case: 'path' as const, value: 'none.txt' } };
-}
 
 const { PROGRAM_INTERFACE_LINES: lines, PROGRAM_INTERFACE_MAELSTROM: maelstrom } = ProgramInterface;
 const { NETWORK_ENGINE_EMULATED: emulated, NETWORK_ENGINE_PROCESSES: processes } = NetworkEngine;

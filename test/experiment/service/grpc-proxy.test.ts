@@ -7,7 +7,7 @@ import { AwaitRumorsRequest } from '../../../src/gen/peerster/v1/node.js';
 import { NodeMemory } from '../../../src/gen/peerster/v1alpha/network.js';
 import type { Engine } from '../../../src/network/engine/engine.js';
 import { EMPTY_SCENARIO } from '../../../src/scenario/scenario.js';
-import { shareAndDisconnect } from '../../node/grpc/share-and-disconnect.js';
+import { shareAndDisconnect } from '../../node/grpc/sharing.js';
 import { callError, collect, messagesOf, stepReader } from '../../node/grpc/test-server.js';
 import { isEqual, seededBytes } from '../../support/bytes.js';
 import { durationOf, startTestServer, type TestServer } from './test-server.js';

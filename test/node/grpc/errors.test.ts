@@ -107,9 +107,8 @@ test('a request that is no message is refused by every method', async () => {
 });
 
 test('no request ends the node', async () => {
-  const control = new FakeControl();
+  const { server, client, faults, control } = await startTestServer();
   for (let i = 0; i < 20; i++) control.accept('bob', 'x');
-  const { server, client, faults } = await startTestServer(control);
   const raw = new Client(server.address, credentials.createInsecure());
   const requests = METHODS.filter((method) => method !== 'shutdown' && method !== 'awaitRumors');
   // Bytes that look like fields come further than bytes at random.

@@ -9,7 +9,7 @@ import type { UdpNode } from '../../../src/node/udp/udp-node.js';
 import { isEqual, seededBytes } from '../../support/bytes.js';
 import { folderForEachTest } from '../../support/test-folder.js';
 import { startUdpNode } from '../test-nodes.js';
-import { shareAndDisconnect } from './share-and-disconnect.js';
+import { byPath, shareAndDisconnect, streamed } from './sharing.js';
 import { callError, type NodeClient, startTestServer, type TestServer } from './test-server.js';
 
 const MiB = 1_048_576;
@@ -43,15 +43,7 @@ function put(name: string, bytes: Uint8Array): void {
 }
 
 async function share(client: NodeClient, path: string): Promise<string> {
-  async function* request() {
-    yield { content: { $case: 'path', value: path } } as const;
-  }
-  return (await client.shareFile(request())).file?.metahash as string;
-}
-
-async function* streamed(name: string, ...pieces: readonly Uint8Array[]) {
-  yield { content: { $case: 'name', value: name } } as const;
-  for (const piece of pieces) yield { content: { $case: 'data', value: piece } } as const;
+  return (await client.shareFile(byPath(path))).file?.metahash as string;
 }
 
 async function all<T>(stream: AsyncIterable<T>): Promise<T[]> {

@@ -26,11 +26,10 @@ async function allPages(
 }
 
 test('ListMessages tells everything about a message', async () => {
-  const control = new FakeControl();
+  const { client, control } = await startTestServer();
   control.accept('bob', 'from afar', { host: '::1', port: 5001 });
   control.accept('ann', 'own');
   control.accept('cid', 'plain', { host: '10.0.0.1', port: 80 }, 'simple');
-  const { client } = await startTestServer(control);
   const { messages, nextPageToken, next } = await client.listMessages({});
   expect(messages[0]).toEqual({
     kind: MessageKind.MESSAGE_KIND_RUMOR,
@@ -116,18 +115,16 @@ test('page_size 0 means 100, and over 1,000 means 1,000', async () => {
 });
 
 test('a page ends at about 1 MiB', async () => {
-  const control = new FakeControl();
+  const { client, control } = await startTestServer();
   for (let i = 0; i < 300; i++) control.accept('bob', 'x'.repeat(8_192));
-  const { client } = await startTestServer(control);
   const pages = await allPages(client, { pageSize: 1_000 });
   expect(pages.flat()).toHaveLength(300);
   for (const page of pages) expect(page.length).toBeLessThanOrEqual(130);
 });
 
 test('a page of texts that take three bytes a character is still one that clients accept', async () => {
-  const control = new FakeControl();
+  const { client, control } = await startTestServer();
   for (let i = 0; i < 500; i++) control.accept('bob', '語'.repeat(2_730));
-  const { client } = await startTestServer(control);
   expect((await allPages(client, { pageSize: 1_000 })).flat()).toHaveLength(500);
 });
 

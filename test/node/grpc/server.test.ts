@@ -1,7 +1,7 @@
 import { once } from 'node:events';
 import { connect as connectHttp2 } from 'node:http2';
 import { connect, createServer as createTcpServer } from 'node:net';
-import { createChannel, createClient, Metadata, Status } from 'nice-grpc';
+import { createClient, Metadata, Status } from 'nice-grpc';
 import { expect, test, vi } from 'vitest';
 import { BOUNDS } from '../../../src/core/protocol/bounds.js';
 import { PeersterError } from '../../../src/core/protocol/errors.js';
@@ -125,9 +125,8 @@ test('a connection without a call for ten minutes is closed', async () => {
 });
 
 test('calls are refused on a connection with too many answers that nobody reads', async () => {
-  const control = new FakeControl();
+  const { server, control } = await startTestServer();
   for (let id = 1; id <= 200; id++) control.accept('bob', 'x'.repeat(8_000));
-  const { server } = await startTestServer(control);
   const session = connectHttp2(`http://${server.address}`, { settings: { initialWindowSize: 0 } });
   const refused = new Promise<unknown>((resolve) => {
     for (let call = 0; call < 200; call++) {
@@ -173,9 +172,8 @@ test('a text that waits for the node to settle is refused when the node closes',
 });
 
 test('the server closes although a watcher does not read', async () => {
-  const control = new FakeControl();
+  const { client, server, control } = await startTestServer();
   for (let i = 0; i < 30_000; i++) control.accept('bob', 'x'.repeat(100));
-  const { client, server } = await startTestServer(control);
   await stepReader(client.watchRumors({ beginning: true })).next();
   control.close();
   await server.close();
@@ -189,8 +187,7 @@ test('closing twice is closing once, and the port is free at once', async () => 
 });
 
 test('health is served, and tells when the node closes', async () => {
-  const { server, control } = await startTestServer();
-  const channel = createChannel(server.address);
+  const { channel, control } = await startTestServer();
   const health = createClient(HealthDefinition, channel);
   for (const service of ['', 'peerster.v1.NodeService']) expect(await health.check({ service })).toEqual({ status: SERVING });
   await expect(health.check({ service: 'none.such' })).rejects.toMatchObject({ code: Status.NOT_FOUND });
@@ -200,13 +197,10 @@ test('health is served, and tells when the node closes', async () => {
   expect(await watch.next()).toEqual({ status: SERVING });
   control.close();
   expect(await watch.next()).toEqual({ status: NOT_SERVING });
-  await server.close();
-  channel.close();
 });
 
 test('health says that a node serves once it may issue ids', async () => {
-  const { server, control } = await startTestServer(new FakeControl({ settled: false }));
-  const channel = createChannel(server.address);
+  const { channel, control } = await startTestServer(new FakeControl({ settled: false }));
   const health = createClient(HealthDefinition, channel);
   expect(await health.check({})).toEqual({ status: NOT_SERVING });
   const watch = stepReader(health.watch({}));
@@ -216,6 +210,4 @@ test('health says that a node serves once it may issue ids', async () => {
   expect(await health.check({})).toEqual({ status: SERVING });
   control.close();
   expect(await watch.next()).toEqual({ status: NOT_SERVING });
-  await server.close();
-  channel.close();
 });

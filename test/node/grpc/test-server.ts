@@ -1,4 +1,4 @@
-import { type Client, ClientError, createChannel, createClientFactory, type Status } from 'nice-grpc';
+import { type Channel, type Client, ClientError, createChannel, createClientFactory, type Status } from 'nice-grpc';
 import { ErrorInfo, errorDetailsClientMiddleware, RichClientError } from 'nice-grpc-error-details';
 import { onTestFinished } from 'vitest';
 import { type NodeMessage, NodeServiceDefinition, type WatchRumorsResponse } from '../../../src/gen/peerster/v1/node.js';
@@ -12,6 +12,7 @@ export type NodeClient = Client<typeof NodeServiceDefinition>;
 export interface TestServer<Control extends NodeControl = FakeControl> {
   readonly control: Control;
   readonly server: ListeningServer;
+  readonly channel: Channel;
   readonly client: NodeClient;
   /** What the server reported as faults. */
   readonly faults: unknown[];
@@ -38,7 +39,7 @@ export async function startTestServer<Control extends NodeControl = FakeControl>
     return server.close();
   });
   const client = createClientFactory().use(errorDetailsClientMiddleware).create(NodeServiceDefinition, channel);
-  return { control, server, client, faults };
+  return { control, server, channel, client, faults };
 }
 
 export interface CallError {

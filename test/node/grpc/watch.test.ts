@@ -30,9 +30,8 @@ test('live, each message comes in a response of its own with where to resume', a
 });
 
 test('catching up, many messages come in one response, all of them in order', async () => {
-  const control = new FakeControl();
+  const { client, control } = await startTestServer();
   for (let i = 0; i < 1_000; i++) control.accept('bob', String(i));
-  const { client } = await startTestServer(control);
   const watch = stepReader(client.watchRumors(BEGINNING));
   await watch.next();
   const response = await watch.next();
@@ -74,9 +73,8 @@ test('a watch that is cut and resumed where it was loses and repeats nothing', a
 });
 
 test('a filter gives what matches, live and catching up, and goes on after what does not', async () => {
-  const control = new FakeControl();
+  const { client, control } = await startTestServer();
   for (let i = 0; i < 500; i++) control.accept(i % 100 === 0 ? 'bob' : 'cid', String(i));
-  const { client } = await startTestServer(control);
   const watch = stepReader(client.watchRumors({ ...BEGINNING, filter: { origin: 'bob' } }));
   expect((await collect(watch, 5)).map(({ text }) => text)).toEqual(['0', '100', '200', '300', '400']);
   control.accept('cid', 'no');
@@ -88,9 +86,8 @@ test('a filter gives what matches, live and catching up, and goes on after what 
 });
 
 test('a filter that matches nothing in a long log still leaves others their turn and marks progress', async () => {
-  const control = new FakeControl();
+  const { client, control } = await startTestServer();
   for (let i = 0; i < 30_000; i++) control.accept('cid', 'x');
-  const { client } = await startTestServer(control);
   const progressInterval = { seconds: 0n, nanos: 100_000_000 };
   const watch = stepReader(client.watchRumors({ ...BEGINNING, filter: { origin: 'bob' }, progressInterval }));
   await watch.next();
@@ -118,9 +115,8 @@ test.each([
   ['a log that was longer before it was restored from a backup', () => nextOf(['new', 'and lost'])],
   ['a log that has gone on in another way since then', () => nextOf(['lost'])],
 ])('who was reading %s is served from the beginning of this log, and hears so', async (_what, next) => {
-  const control = new FakeControl();
+  const { client, control } = await startTestServer();
   control.accept('bob', 'new');
-  const { client } = await startTestServer(control);
   const watch = stepReader(client.watchRumors({ next: await next() }));
   expect((await watch.next()).event).toEqual({ $case: 'subscribed', value: { restarted: true, virtualTime: false } });
   expect((await collect(watch, 1)).map(({ text }) => text)).toEqual(['new']);

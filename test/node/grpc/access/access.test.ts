@@ -4,30 +4,23 @@ import { connect as connectHttp2, type SecureClientSessionOptions } from 'node:h
 import { connect, Socket } from 'node:net';
 import { join } from 'node:path';
 import type { TLSSocket } from 'node:tls';
-import { createChannel, createClient, Metadata, Status } from 'nice-grpc';
+import { createClient, Status } from 'nice-grpc';
 import { expect, test, vi } from 'vitest';
-import { toGrpcCredentials } from '../../../../clients/typescript/src/credentials.js';
 import { HealthDefinition } from '../../../../src/gen/grpc/health/v1/health.js';
-import { NodeServiceDefinition } from '../../../../src/gen/peerster/v1/node.js';
 import { AccessControl } from '../../../../src/node/grpc/access/access-control.js';
 import { neededScope } from '../../../../src/node/grpc/access/method-scopes.js';
 import { TokenFile } from '../../../../src/node/grpc/access/token-file.js';
 import { REGISTRY } from '../../../../src/node/grpc/web/json.js';
 import { newFolder } from '../../../support/test-folder.js';
 import { FakeControl } from '../fake-control.js';
+import { byPath } from '../sharing.js';
 import { callError, type NodeClient, startTestServer, stepReader } from '../test-server.js';
-import { connectWith, makeClientFolder, startSecureServer } from './secure-server.js';
-
-const SHARE_BY_PATH = [{ content: { $case: 'path', value: 'x' } }] as const;
-
-async function* each<T>(items: readonly T[]): AsyncGenerator<T> {
-  yield* items;
-}
+import { connectWith, makeClientFolder, makeTokenFile, startSecureServer } from './secure-server.js';
 
 test.each<[string, string, (client: NodeClient) => Promise<unknown>, readonly string[]]>([
   ['GetNode', 'GetNode', (client) => client.getNode({}), ['read', 'write', 'admin']],
   ['SendMessage', 'SendMessage', (client) => client.sendMessage({ text: 'x' }), ['write', 'admin']],
-  ['sharing a file by its path', 'ShareFile', (client) => client.shareFile(each(SHARE_BY_PATH)), ['admin']],
+  ['sharing a file by its path', 'ShareFile', (client) => client.shareFile(byPath('x')), ['admin']],
   ['Shutdown', 'Shutdown', (client) => client.shutdown({}), ['admin']],
 ])('%s is for the scopes that allow it', async (action, method, call, allowed) => {
   const { server, folder } = await startSecureServer();
@@ -46,24 +39,16 @@ test.each<[string, string, (client: NodeClient) => Promise<unknown>, readonly st
 
 test('a caller cannot give itself a scope', async () => {
   const { server, folder } = await startSecureServer();
-  const { channel: credentials, options } = toGrpcCredentials({ tls: await makeClientFolder(folder, 'write') });
-  const channel = createChannel(server.address, credentials, options);
-  const client = createClient(NodeServiceDefinition, channel, { '*': { metadata: Metadata({ 'peerster-scope': 'admin' }) } });
-  await expect(client.shareFile(each(SHARE_BY_PATH))).rejects.toMatchObject({ code: Status.PERMISSION_DENIED });
-  channel.close();
+  const client = connectWith(server.address, await makeClientFolder(folder, 'write'), '', { 'peerster-scope': 'admin' });
+  await expect(client.shareFile(byPath('x'))).rejects.toMatchObject({ code: Status.PERMISSION_DENIED });
 });
 
 test('a caller can do less than it may: so a server of networks that forwards calls is no way around the scope of their callers', async () => {
   const { server, folder } = await startSecureServer();
-  const { channel: credentials, options } = toGrpcCredentials({ tls: await makeClientFolder(folder, 'admin') });
-  const channel = createChannel(server.address, credentials, options);
-  const callAs = (scope: string) =>
-    createClient(NodeServiceDefinition, channel, { '*': { metadata: Metadata({ 'peerster-scope': scope }) } }).shareFile(
-      each(SHARE_BY_PATH),
-    );
+  const admin = await makeClientFolder(folder, 'admin');
+  const callAs = (scope: string) => connectWith(server.address, admin, '', { 'peerster-scope': scope }).shareFile(byPath('x'));
   await expect(callAs('write')).rejects.toMatchObject({ code: Status.PERMISSION_DENIED });
   for (const scope of ['admin', 'made up']) await expect(callAs(scope)).rejects.not.toMatchObject({ code: Status.PERMISSION_DENIED });
-  channel.close();
 });
 
 test('who has no certificate, one of another authority or one that has expired is told so', async () => {
@@ -100,8 +85,7 @@ test('a certificate that expires ends what its open connection may do', async ()
 });
 
 test('a token opens a server with or without TLS, and its line says what it allows', async () => {
-  const tokenFile = join(newFolder(), 'tokens');
-  writeFileSync(tokenFile, '# for the harness\nread  looks-only # of the dashboard\n\nall-of-it\n');
+  const tokenFile = makeTokenFile('# for the harness\nread  looks-only # of the dashboard\n\nall-of-it\n');
   const secure = await startSecureServer({ tokenFile });
   const plain = await startTestServer(new FakeControl(), { tokenFile });
   for (const file of ['client.pem', 'client-key.pem']) rmSync(join(secure.folder, file)); // whoever has a token needs none
@@ -123,8 +107,7 @@ test('a token opens a server with or without TLS, and its line says what it allo
 });
 
 test('a watch ends when its token is taken back', async () => {
-  const tokenFile = join(newFolder(), 'tokens');
-  writeFileSync(tokenFile, 'read of-bob\nof-alice');
+  const tokenFile = makeTokenFile('read of-bob\nof-alice');
   const { server } = await startTestServer(new FakeControl(), { tokenFile });
   const [bob, alice] = ['of-bob', 'of-alice'].map((token) =>
     stepReader(connectWith(server.address, '', token).watchRumors({ beginning: true })),
@@ -137,8 +120,7 @@ test('a watch ends when its token is taken back', async () => {
 });
 
 test('one timer looks after all calls, and none is left after them', () => {
-  const tokenFile = join(newFolder(), 'tokens');
-  writeFileSync(tokenFile, 'secret');
+  const tokenFile = makeTokenFile('secret');
   const access = new AccessControl(false, new TokenFile(tokenFile));
   vi.useFakeTimers();
   try {
@@ -180,8 +162,7 @@ test.each(['TLSv1.2', 'TLSv1.3'] as const)('who resumes a session of %s is exami
 });
 
 test('a token in plain text does not count where the port speaks TLS', async () => {
-  const tokenFile = join(newFolder(), 'tokens');
-  writeFileSync(tokenFile, 'secret');
+  const tokenFile = makeTokenFile('secret');
   const { server } = await startSecureServer({ tokenFile });
   expect(await callError(connectWith(server.address, '', 'secret').getNode({}))).toMatchObject({
     message: expect.stringContaining('plain text'),
@@ -200,12 +181,10 @@ test('a call that breaks off while it is refused ends nothing but itself', async
 });
 
 test('probes need no credentials, but a watch does', async () => {
-  const { server } = await startSecureServer();
-  const channel = createChannel(server.address);
+  const { channel } = await startSecureServer();
   const health = createClient(HealthDefinition, channel);
   expect(await health.check({})).toEqual({ status: 1 });
   await expect(stepReader(health.watch({})).next()).rejects.toMatchObject({ code: Status.UNAUTHENTICATED });
-  channel.close();
 });
 
 test('refused calls are counted among those of their method, and made-up methods are not', async () => {

@@ -10,7 +10,7 @@ import { newFolder } from '../../../support/test-folder.js';
 import { FakeControl } from '../fake-control.js';
 import { startTestServer } from '../test-server.js';
 import { ask, call } from '../web/test-web-server.js';
-import { connectWith, makeClientFolder, startSecureServer } from './secure-server.js';
+import { connectWith, makeClientFolder, makeTokenFile, startSecureServer } from './secure-server.js';
 
 interface Answer {
   readonly status: number | undefined;
@@ -37,8 +37,7 @@ function askSecurely(
 }
 
 async function startSecureWeb(port?: number) {
-  const tokenFile = join(newFolder(), 'tokens');
-  writeFileSync(tokenFile, 'secret');
+  const tokenFile = makeTokenFile('secret');
   const page = join(newFolder(), 'page.html');
   writeFileSync(page, '<p>the page');
   const node = await startSecureServer({ tokenFile });
@@ -98,8 +97,7 @@ test('an old token does not hide a valid certificate, and of two that are valid 
 });
 
 test('a call whose token is taken back ends with the reason', async () => {
-  const tokenFile = join(newFolder(), 'tokens');
-  writeFileSync(tokenFile, 'of-alice\nof-bob');
+  const tokenFile = makeTokenFile('of-alice\nof-bob');
   const control = new FakeControl();
   control.files.shareBytes = async (_, pieces) => {
     for await (const _piece of pieces);

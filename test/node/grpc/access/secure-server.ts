@@ -1,3 +1,5 @@
+import { writeFileSync } from 'node:fs';
+import { join } from 'node:path';
 import { createChannel, createClientFactory, Metadata } from 'nice-grpc';
 import { errorDetailsClientMiddleware } from 'nice-grpc-error-details';
 import { onTestFinished } from 'vitest';
@@ -24,13 +26,20 @@ export async function makeClientFolder(server: string, scope: AccessScope, days 
   return folder;
 }
 
-/** A client with what a folder and a token show. */
-export function connectWith(address: string, tls: string, token = ''): NodeClient {
+/** The path of a new file of tokens. */
+export function makeTokenFile(text: string): string {
+  const path = join(newFolder(), 'tokens');
+  writeFileSync(path, text);
+  return path;
+}
+
+/** A client with what a folder and a token show. `more`: other metadata of its calls. */
+export function connectWith(address: string, tls: string, token = '', more: Readonly<Record<string, string>> = {}): NodeClient {
   const { channel: credentials, options, metadata } = toGrpcCredentials({ tls, token });
   const channel = createChannel(address, credentials, options);
   onTestFinished(() => channel.close());
   return createClientFactory()
-    .use((call, callOptions) => call.next(call.request as never, { ...callOptions, metadata: Metadata(metadata) }))
+    .use((call, callOptions) => call.next(call.request as never, { ...callOptions, metadata: Metadata({ ...metadata, ...more }) }))
     .use(errorDetailsClientMiddleware)
     .create(NodeServiceDefinition, channel);
 }

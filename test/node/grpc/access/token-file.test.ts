@@ -1,16 +1,11 @@
 import { rmSync, writeFileSync } from 'node:fs';
-import { join } from 'node:path';
 import { afterEach, expect, test, vi } from 'vitest';
 import { TokenFile } from '../../../../src/node/grpc/access/token-file.js';
-import { newFolder } from '../../../support/test-folder.js';
+import { makeTokenFile } from './secure-server.js';
 
 afterEach(() => void vi.restoreAllMocks());
 
-function open(text: string): TokenFile {
-  const path = join(newFolder(), 'tokens');
-  writeFileSync(path, text);
-  return new TokenFile(path);
-}
+const open = (text: string) => new TokenFile(makeTokenFile(text));
 
 test('blanks, comments and the line ends of other systems are no part of a token', () => {
   const tokens = open('\uFEFF# issue#5\r\n\r\n  read \t one  # of ann\r\ntwo\r\n');

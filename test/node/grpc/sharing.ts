@@ -2,6 +2,17 @@ import { once } from 'node:events';
 import { connect } from 'node:http2';
 import { ShareFileRequest } from '../../../src/gen/peerster/v1/node.js';
 
+/** The requests of ShareFile for a file in the shared folder. */
+export async function* byPath(path: string) {
+  yield { content: { $case: 'path', value: path } } as const;
+}
+
+/** Those for a file that comes along in these pieces. */
+export async function* streamed(name: string, ...pieces: readonly Uint8Array[]) {
+  yield { content: { $case: 'name', value: name } } as const;
+  for (const piece of pieces) yield { content: { $case: 'data', value: piece } } as const;
+}
+
 /**
  * Begins to share bytes and is gone. Not a client of gRPC, because these are told of the answer first. `metadata`: of the call.
  */
@@ -15,8 +26,7 @@ export async function shareAndDisconnect(
   const headers = { ':method': 'POST', ':path': '/peerster.v1.NodeService/ShareFile', 'content-type': 'application/grpc', ...metadata };
   const call = session.request(headers);
   call.on('error', () => {}).resume();
-  const requests = [{ content: { $case: 'name', value: name } } as const, { content: { $case: 'data', value: bytes } } as const];
-  for (const request of requests)
+  for await (const request of streamed(name, bytes))
     await new Promise((resolve) => call.write(toGrpcFrame(ShareFileRequest.encode(request).finish()), resolve));
   session.destroy();
   await once(call, 'close');
