@@ -8,6 +8,10 @@ import { decode, encode } from '../../../src/wire/codec.js';
 import { read } from '../../scenario/yaml/files.js';
 import { fakePrograms, poolOf } from '../../support/fake-programs.js';
 
+const TWO_PROGRAMS = 'nodes: 2\ntopology: line\nprograms: { node: cat, interface: lines }';
+const PROGRAM_BESIDE_OURS = 'nodes: 2\ntopology: line\nprograms: { nodes: n1, node: cat, interface: lines }';
+const PROGRAM_BETWEEN_OURS = 'nodes: 3\ntopology: line\nprograms: { nodes: n2, node: cat, interface: lines }';
+
 /** All programs answer in the same way. */
 function tell(scenario: Scenario, answer: ProgramProcess['answer']): Promise<Story | undefined> {
   return tellStory(scenario, { seed: 1, invariants: false, programStarter: fakePrograms(answer) });
@@ -26,10 +30,7 @@ test('time never goes back for a program, also where the instance that is played
     };
     return { begin: () => true, answer, end: () => {} };
   };
-  const scenario = read(`
-nodes: 2
-topology: line
-programs: { node: cat, interface: lines }
+  const scenario = read(`${TWO_PROGRAMS}
 timeline:
   - { at: 100 ms, crash: n1 }
   - { at: 500 ms, restart: n1, memory: lost }
@@ -46,10 +47,7 @@ test('of a program that ends when it starts, the only step is its start, also wh
     if (event.event === 'start' && event.name === 'late') throw new PeersterError('PROGRAM_FAILED', 'late has ended: no reason');
     return { actions: [], lines: [] };
   };
-  const scenario = read(`
-nodes: 2
-topology: line
-programs: { node: cat, interface: lines }
+  const scenario = read(`${TWO_PROGRAMS}
 timeline: { at: 100 ms, add: { name: late, neighbours: n1 } }
 end: 1 s
 `);
@@ -65,10 +63,7 @@ test('of a program that ends, the last step is the event that it did not answer'
     if (event === 'timer') throw new PeersterError('PROGRAM_FAILED', 'n1 has ended: it ended with status 3; it wrote last:\n  a line');
     return { actions: event === 'send' ? [{ kind: 'timer', timer: 'late', after: 500 }] : [], lines: [] };
   };
-  const scenario = read(`
-nodes: 2
-topology: line
-programs: { node: cat, interface: lines }
+  const scenario = read(`${TWO_PROGRAMS}
 timeline: { at: 100 ms, say: { from: n1, text: a } }
 end: 1 s
 `);
@@ -86,10 +81,7 @@ test('of a node that does not answer a Status, there are what was lost before an
     const data = encode(rumor('n1', 1, event.text), 'course');
     return { actions: ['10.0.0.2:5000', '10.0.0.1:5000', '10.0.0.9:5000'].map((to) => ({ kind: 'send', data, to })), lines: [] };
   };
-  const scenario = read(`
-nodes: 2
-topology: line
-programs: { nodes: n1, node: cat, interface: lines }
+  const scenario = read(`${PROGRAM_BESIDE_OURS}
 settings: { extensions: 0 }
 workload: { from: n1, once: 1 s, text: a }
 timeline: { at: 0, cut: all, on: { oneWay: [n1, n2] } }
@@ -115,10 +107,7 @@ test('of a node that changes a text and sends its Statuses later, which it may, 
     const actions = [{ kind: 'send', data, to: '10.0.0.3:5000' } as const, { kind: 'timer', timer: event.from, after: 300 } as const];
     return { actions, lines: [] };
   };
-  const scenario = read(`
-nodes: 3
-topology: line
-programs: { nodes: n2, node: cat, interface: lines }
+  const scenario = read(`${PROGRAM_BETWEEN_OURS}
 settings: { extensions: 0 }
 timeline: [{ at: 0, say: { from: n1, text: A } }, { at: 1 s, say: { from: n1, text: b } }]
 end: 3 s
@@ -137,10 +126,7 @@ test('what a correct node answers is true in the network, and follows from what 
     if (event.event !== 'send') return { actions: [], lines: [] };
     return { actions: [{ kind: 'send', data: encode(rumor('n1', 1, event.text), 'course'), to: '10.0.0.2:5000' }], lines: [] };
   };
-  const scenario = read(`
-nodes: 2
-topology: line
-programs: { nodes: n1, node: cat, interface: lines }
+  const scenario = read(`${PROGRAM_BESIDE_OURS}
 settings: { extensions: 0 }
 timeline: [{ at: 0, say: { from: n1, text: a } }, { at: 1 s, say: { from: n2, text: b } }]
 end: 3 s
@@ -162,10 +148,7 @@ test('a Status that was damaged on its way is nothing by which a node is judged'
       lines: [],
     };
   };
-  const scenario = read(`
-nodes: 2
-topology: line
-programs: { nodes: n1, node: cat, interface: lines }
+  const scenario = read(`${PROGRAM_BESIDE_OURS}
 links: { corruption: 100%, on: { oneWay: [n2, n1] } }
 settings: { extensions: 0 }
 timeline: [${[1, 2, 3, 4, 5, 6, 7, 8].map((id) => `{ at: ${id} ms, say: { from: n1, text: '${id}' } }`).join(', ')}]
@@ -181,10 +164,7 @@ test('a text that follows a route rumor has the next id, whenever a correct node
     const sent = event.event === 'send' ? rumor('n1', 2, event.text) : rumor('n1', 1, '');
     return { actions: [{ kind: 'send', data: encode(sent, 'course'), to: '10.0.0.2:5000' }], lines: [] };
   };
-  const scenario = read(`
-nodes: 2
-topology: line
-programs: { nodes: n1, node: cat, interface: lines }
+  const scenario = read(`${PROGRAM_BESIDE_OURS}
 settings: { extensions: 0, routeRumors: 1 s }
 timeline: { at: 0, say: { from: n1, text: a } }
 end: 3 s
@@ -202,10 +182,7 @@ test('a node is not blamed for passing a rumor on a moment later than another on
     const actions = [{ kind: 'send', data, to: event.from } as const, { kind: 'timer', timer: 'later', after: 50 } as const];
     return { actions, lines: [] };
   };
-  const scenario = read(`
-nodes: 3
-topology: line
-programs: { nodes: n2, node: cat, interface: lines }
+  const scenario = read(`${PROGRAM_BETWEEN_OURS}
 settings: { extensions: 0 }
 timeline: { at: 0, say: { from: n1, text: a } }
 end: 300 ms
