@@ -67,7 +67,7 @@ test('with wait, a page after the last message comes once there is one, or empty
   control.accept('ann', 'awaited');
   expect(await page).toMatchObject({ messages: [{ text: 'awaited' }] });
   const backwards = client.listMessages({ newestFirst: true, wait: { seconds: 1n, nanos: 0 } });
-  expect(await callError(backwards)).toMatchObject({ reason: 'INVALID_REQUEST', message: /leave newest_first out/ });
+  expect(await callError(backwards)).toMatchObject({ reason: 'INVALID_REQUEST', message: expect.stringMatching(/leave newest_first out/) });
 });
 
 test('newest_first reads the log backwards, without a gap and without a repeat', async () => {
