@@ -136,9 +136,9 @@ assert: [inOrder, noneLost, { delivered: { within: 5 s } }]
 - **A share** is \`0.2\` or \`20%\`. Bytes are a number or \`64 KiB\`, \`200 MiB\`, \`1.5 GiB\`.
 - **Times count from the end of the warm-up.** During it nodes start and learn their peers; reports leave it out.
 - **Nodes** are given by name, or by patterns in which \`*\` stands for any characters and \`?\` for one. \`30%\` is a random share of them: \`{ at: 5 s, crash: 30% }\` draws from those that are up.
-- **Aliases** (\`*name\`) repeat the value behind their anchor (\`&name\`), also where \`--set\` or \`--vary\` has changed it. So a pattern that begins with \`*\` needs quotes.
+- **Aliases** (\`*name\`) repeat the value behind their anchor (\`&name\`), also where \`--set\` or \`--vary\` has changed it; an alias keeps its value where a whole map with the anchor inside is replaced. A pattern that begins with \`*\` needs quotes.
 - **One entry** of a list may stand without its dash.
-- **What has no effect**, as a setting of another spreading rule or a column of a graph, gets a note from \`network run\`, \`sweep\` and \`diff\`.
+- **What has no effect**, as a setting of another spreading rule or a column of a graph, gets a note from \`network run\`, \`sweep\` and \`diff\`. Such a setting is refused where nothing names a built-in rule.
 - **All mistakes** in a file are reported at once, each with its line and what to do instead.`;
 
 export function networkFileReference() {

@@ -55,8 +55,8 @@ describe('peerster network run', () => {
 
   test('--set changes settings of the file, in the run, its report and the command that repeats it', async () => {
     const path = file('set.yaml', `${KEPT}spreading: mongering\nsettings: {coin: 25%, antiEntropy: 700 ms}\n`);
-    const anchored = file('anchored.yaml', `${KEPT}warmUp: &time 1 s\n`);
-    expect((await network('run', anchored, '--spreading', 'mongering', '--set', 'coin=0.3')).status).toBe(0);
+    const withoutRule = file('no-rule.yaml', `${KEPT}settings: {fanOut: &two 2}\n`);
+    expect((await network('run', withoutRule, '--spreading', 'mongering', '--set', 'coin=0.3')).status).toBe(0);
     const { status, io } = await network('run', path, '--set', 'antiEntropy=300', '--set', 'antiEntropyJitter=20%', '--json', '-');
     expect([status, io.stderr]).toEqual([0, '']);
     const { provenance, summary } = JSON.parse(io.stdout);
@@ -74,7 +74,7 @@ describe('peerster network run', () => {
     ['loss=0,5%', 'peerster network sweep --vary takes several'],
     ['coin=2', 'coin=2: 2 must be a share, as 0.2 or 20%, from 0 to 1'],
     ['coin=0.9', 'coin is a setting of mongering, and nodes spread by tree unless told otherwise: add spreading: mongering'],
-    ['antiEntropy=often', 'antiEntropy=often: often must be a number of ms or a duration'],
+    ['antiEntropy=often', 'antiEntropy=often: "often" must be a number of ms or a duration'],
   ])('--set %s ends with 2 before anything runs', async (setting, message) => {
     const { status, io } = await network('run', file('kept.yaml', KEPT), '--set', setting);
     expect([status, io.stdout]).toEqual([2, '']);

@@ -4,7 +4,7 @@ import { existsSync, readFileSync, realpathSync, statSync } from 'node:fs';
 import { basename, dirname, extname, relative, resolve } from 'node:path';
 import { checkRuleName, isRuleName } from '../../core/dissemination/spreading-rules.js';
 import { PeersterError } from '../../core/protocol/errors.js';
-import { SETTING_NAMES, type Settings, settings } from '../../core/protocol/settings.js';
+import { SETTING_NAMES, settings } from '../../core/protocol/settings.js';
 import { findSpreadingRule } from '../../network/plugins/spreading-rule.js';
 import type { RuleRuns } from '../../report/comparison.js';
 import { type AttachedNode, mapCredentials } from '../../scenario/attached-node.js';
@@ -31,17 +31,24 @@ import { formatProgramFlags, type ProgramFlags, programChoicesFromFlags } from '
 
 /** The scenario of a network file as the options change it, but for its spreading rules: these are chosen by `variantsOf`. Throws UsageError. */
 export async function readChangedScenario(source: NetworkFileText, flags: ScenarioFlags, io: Io): Promise<Scenario> {
-  const { settings, changes } = parseChangedValues(flags.set);
-  if ((flags.spreading ?? flags.compare) !== undefined && changes.some(({ name }) => /^spreading\b/.test(name)))
+  const changes = (flags.set ?? []).map(parseChange);
+  const choosesRule = (flags.spreading ?? flags.compare) !== undefined;
+  if (choosesRule && changes.some(({ name }) => /^spreading\b/.test(name)))
     throw new UsageError("--spreading and --compare replace what --set says of it: parameters follow the path, as './my-rule.ts?fanOut=2'");
-  return applyFlags(await parseScenario(source, changes, io), flags, settings);
+  const isRuleReplaced = choosesRule || flags.attach !== undefined || formatProgramFlags(flags) !== ''; // beside programs nodes monger
+  return applyFlags(await parseScenario(source, changes, io, isRuleReplaced), flags);
 }
 
 /** The scenario of a network file with changed values. Every problem is a line on standard error; throws UsageError then. */
-export async function parseScenario({ file, text, sources }: NetworkFileText, changes: readonly FileChange[], io: Io): Promise<Scenario> {
+export async function parseScenario(
+  { file, text, sources }: NetworkFileText,
+  changes: readonly FileChange[],
+  io: Io,
+  isRuleReplaced = false,
+): Promise<Scenario> {
   const [label, folder] = [labelOf(file), dirname(file)];
   try {
-    const scenario = parseChangedNetworkFile(text, label, changes, (path) => readReferencedFile(folder, path, sources));
+    const scenario = parseChangedNetworkFile(text, label, changes, (path) => readReferencedFile(folder, path, sources), isRuleReplaced);
     await readRules(rulesOf(scenario), folder, sources);
     const name = scenario.name === '' ? basename(label, extname(label)) : scenario.name;
     return { ...mapPaths(scenario, (path) => resolve(folder, path)), name };
@@ -126,18 +133,16 @@ function readSource(folder: string, path: string, sources: ReadFile[]): Uint8Arr
   return bytes;
 }
 
-/** With --node or --directory nodes are external programs, whose interface decides on the engine. `changed`: settings over those of the file. */
-function applyFlags(scenario: Scenario, flags: ScenarioFlags, changed: Partial<Settings>): Scenario {
+/** With --node or --directory nodes are external programs, whose interface decides on the engine. */
+function applyFlags(scenario: Scenario, flags: ScenarioFlags): Scenario {
   const programs = programChoicesFromFlags(flags, scenario.programs);
   const attached = readAttachedNodes(flags, programs);
-  const named = { ...scenario, settings: { ...scenario.settings, ...changed } };
-  if (flags.attach !== undefined) return { ...named, engine: 'attached', attached };
-  return programs.length === 0 ? named : { ...named, engine: engineFor(programs), programs };
+  if (flags.attach !== undefined) return { ...scenario, engine: 'attached', attached };
+  return programs.length === 0 ? scenario : { ...scenario, engine: engineFor(programs), programs };
 }
 
-/** What --set changes in a network file. */
+/** What --set changes: settings, and the rest. */
 interface ChangedValues {
-  /** They are checked only when the spreading rule is known, which a flag may choose. */
   readonly settings: Readonly<Record<string, number>>;
   readonly changes: readonly FileChange[];
 }
@@ -149,8 +154,8 @@ function parseChangedValues(texts: readonly string[] = []): ChangedValues {
   for (const { name, value } of texts.map(parseChange)) {
     const path = findPath(name).join('.');
     const setting = SETTING_NAMES.find((each) => path === `settings.${each}`);
-    changes.push({ name, value, isForAliases: setting !== undefined });
-    if (setting !== undefined) settings[setting] = withUsageErrors(() => parseSetting(setting, value));
+    if (setting === undefined) changes.push({ name, value });
+    else settings[setting] = withUsageErrors(() => parseSetting(setting, value));
   }
   return { settings, changes };
 }
@@ -165,7 +170,7 @@ function parseChange(text: string): FileChange {
 /** Reads the values of --set where there is no network file, but only settings. Throws UsageError. */
 export function parseChangedSettings(texts: readonly string[]): ChangedValues['settings'] {
   const { settings, changes } = parseChangedValues(texts);
-  const other = changes.find(({ isForAliases }) => !isForAliases);
+  const [other] = changes;
   if (other !== undefined) throw new UsageError(`--set ${formatChange(other)}: ${other.name} is no setting; docs/settings.md has them all`);
   return settings;
 }

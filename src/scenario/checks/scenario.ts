@@ -31,8 +31,11 @@ import { assignmentProblems, errorOf, problemOf, problemOfWork, type ScenarioPro
 /** Larger graphs are only made when their network is opened. */
 const MOST_CHECKED_NODES = 20_000;
 
-/** All problems of a scenario, so that they can be corrected at once. An empty list: it can be opened and played; then notes say what has no effect. */
-export function* checkScenario(scenario: Scenario, addNote: AddNote = () => {}): Incremental<ScenarioProblem[]> {
+/**
+ * All problems of a scenario, so that they can be corrected at once. An empty list: it can be opened and played; then notes say what has no effect.
+ * `isRuleReplaced`: an option chooses the spreading rule, so settings need not fit that of the scenario.
+ */
+export function* checkScenario(scenario: Scenario, addNote: AddNote = () => {}, isRuleReplaced = false): Incremental<ScenarioProblem[]> {
   const sizeError = sizeProblem(scenario.engine, scenario.nodes.length) ?? effortProblem(scenario);
   if (sizeError !== undefined) return [{ where: scenario.nodes, message: sizeError }];
   const { links, problem } = yield* tryResolveLinks(scenario);
@@ -41,6 +44,7 @@ export function* checkScenario(scenario: Scenario, addNote: AddNote = () => {}):
   const possibleLinks = scenario.links.filter(({ fault }) => !faultProblems.some(({ where }) => where === fault));
   const problems = [
     ...nodeProblems(scenario),
+    ...(isRuleReplaced ? [] : idleSettingProblems(scenario)),
     ...programProblems(scenario),
     ...faultProblems,
     ...topologyProblems,
@@ -103,6 +107,10 @@ function linkProblems({ links, nodes }: Scenario): readonly ScenarioProblem[] {
   return links.flatMap((linkFault) => problemOf(linkFault.fault, () => faults.add(linkFault)));
 }
 
+function* idleSettingProblems(scenario: Scenario): Generator<ScenarioProblem> {
+  for (const each of settingsWithoutRule(scenario)) yield* problemOf(each, () => checkSettingsOfNodes(each, spreadingOf(scenario)));
+}
+
 /** Problems of the nodes: invalid or repeated names, invalid settings, overrides of unknown nodes. */
 function* nodeProblems(scenario: Scenario): Generator<ScenarioProblem> {
   const { overrides, nodes } = scenario;
@@ -113,7 +121,6 @@ function* nodeProblems(scenario: Scenario): Generator<ScenarioProblem> {
     seen.add(node.name);
   }
   yield* problemOf(scenario.settings, () => settings(scenario.settings));
-  for (const each of settingsWithoutRule(scenario)) yield* problemOf(each, () => checkSettingsOfNodes(each, spreadingOf(scenario)));
   for (const part of [scenario, ...overrides])
     if ((part.spreading ?? spreadingOf(scenario)) === 'simple')
       yield* problemOf(part, () => checkSettingsOfSimpleMode({ ...scenario.settings, ...part.settings }));

@@ -18,11 +18,12 @@ export function parseChangedNetworkFile(
   file: string,
   changes: readonly FileChange[],
   load: (path: string) => string,
+  isRuleReplaced = false,
 ): Scenario {
   const commented = [text, ...changes.map((change) => `# ${formatChange(change)}`)].join('\n'); // so a problem with a value has a line of its own
   const read = function* (contents: unknown, context: ParseContext): Incremental<Scenario | undefined> {
     if (isMap(contents) && changes.length > 0) applyChanges(contents, changes, text.length, context);
-    return yield* readNetwork(contents, context);
+    return yield* readNetwork(contents, context, isRuleReplaced);
   };
   const { value, notes } = runToCompletion(readYamlFile(commented, file, load, read));
   return { ...value, notes };
@@ -34,19 +35,12 @@ function applyChanges(contents: YAMLMap, changes: readonly FileChange[], length:
   context.findTargets();
   for (const change of changes) {
     end += `\n# ${formatChange(change)}`.length;
-    if (change.isForAliases === true && !hasAnchor(contents.get('settings', true))) continue;
     const [{ node: value }] = parseValues(change.value, end - change.value.length) as [WrittenValue];
     const path = findPath(change.name);
     if (path[0] === 'links' && path.length > 1 && !isIndex(path[1])) setOfLinks(contents, path.slice(1), value, context);
     else setAt(contents, path, value, context);
     context.findTargets();
   }
-}
-
-function hasAnchor(part: Node | undefined): boolean {
-  let isFound = false;
-  visit(part ?? null, { Value: (_key, { anchor }) => void (isFound ||= anchor !== undefined) });
-  return isFound;
 }
 
 /** Changes the only entry of `links` that says this, or adds one for all links. */
@@ -128,8 +122,6 @@ export interface FileChange {
   readonly name: string;
   /** As it is written in a list in brackets, on one line. */
   readonly value: string;
-  /** A setting that the caller applies and checks later, once it knows the spreading rule: the text gets it only where an alias may repeat it. */
-  readonly isForAliases?: boolean;
 }
 
 export function formatChange({ name, value }: FileChange): string {
