@@ -82,7 +82,7 @@ function noteEarlyEnd(scenario: Scenario): string[] {
   const cause = isIdle
     ? 'nothing is published, so a run ends with its warm-up'
     : 'a run ends as soon as all nodes have all texts, and with it what the rule sends and records';
-  return [`${cause}; to go on, add: end: 10 s`];
+  return [`${cause}; for a run of a fixed length, add a line as end: 10 s`];
 }
 
 function ownSettings(parts: readonly Ruled[]): Partial<Settings>[] {
