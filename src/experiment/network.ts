@@ -153,7 +153,7 @@ export class Network {
     atStart(() => {
       if (this.recorder.deliveryTable.published.length === 0) this.restartRecording(); // what users of a server have sent already is not forgotten
     });
-    this.player.begin(timeline, start);
+    this.player.begin(timeline, start); // its first entries are recorded, and may add the senders of a workload
     atStart(() => stableNames(workloads).forEach((name, at) => this.generator.start(workloads[at] as Workload, start, name)));
   }
 

@@ -10,7 +10,7 @@ import { type InitialState, planTimeline } from '../scenario/timeline/plan-timel
 import { describeAction, type TimelineAction, type TimelineEntry } from '../scenario/timeline/timeline-entry.js';
 import { createMessageText, dueTimes, type Workload } from '../scenario/workload.js';
 
-export interface ReplayedCommand {
+export interface TimedCommand {
   /** ms from now, to the µs. */
   readonly at: number;
   /** `settle`: what was done before at the same time has its effects in it before the next one. */
@@ -42,7 +42,7 @@ export class TimelinePlayer {
    */
   play(entries: readonly TimelineEntry[], startTime = this.engine.time.now, initial = currentState(this.engine, this.faults)): number {
     const planned = this.check(entries, initial);
-    this.faults.takeIds(planned.flatMap(({ action }) => (action.do === 'fault' ? [action.fault.id as string] : [])));
+    this.faults.reserve(planned.flatMap(({ action }) => (action.do === 'fault' ? [action.fault.id as string] : [])));
     for (const { at, action } of planned) this.schedule(startTime + at, () => this.execute(action));
     return startTime + (planned.at(-1)?.at ?? 0);
   }
@@ -58,7 +58,7 @@ export class TimelinePlayer {
    * Schedules commands, as those of a replay. They are checked when they are due, because others may have changed the network by then: those that contradict it
    * are failures then. `onDue`: called with the place of each before it is done.
    */
-  replay(commands: readonly ReplayedCommand[], onDue: (place: number) => void): number {
+  playCommands(commands: readonly TimedCommand[], onDue: (place: number) => void): number {
     const { now } = this.engine.time;
     let hasSettled = false;
     for (const [place, { at, action }] of commands.entries()) {
@@ -97,19 +97,19 @@ export class TimelinePlayer {
   }
 
   /** `act` is to call `execute`, which counts down. */
-  private schedule(time: number, act: () => unknown): void {
+  private schedule(time: number, act: () => unknown, exactly?: 'plan'): void {
     this.pending++;
     if (time <= this.engine.time.now) void act();
-    else this.cancellations.push(this.engine.time.at(time, () => void act()));
+    else this.cancellations.push(this.engine.time.at(time, () => void act(), exactly));
   }
 
   /** The same exactly then, and after all that is due by then: as a command that somebody gives at that time. */
   private scheduleCommand(exactTime: number, act: () => void): void {
     this.pending++;
-    this.cancellations.push(this.engine.time.at(exactTime, act, true));
+    this.cancellations.push(this.engine.time.at(exactTime, act, 'command'));
   }
 
-  private checkAndExecute(action: ReplayedCommand['action']): void {
+  private checkAndExecute(action: TimedCommand['action']): void {
     const { now } = this.engine.time;
     if (action === 'settle') {
       this.pending--;
@@ -129,7 +129,7 @@ export class TimelinePlayer {
   /** By then another fault may have its id. */
   private scheduleEndOfLastFault(time: number, heal: TimelineAction): void {
     const fault = this.faults.list().at(-1) as ActiveFault;
-    this.schedule(time, () => (this.faults.list().includes(fault) ? this.execute(heal) : this.pending--));
+    this.schedule(time, () => (this.faults.list().includes(fault) ? this.execute(heal) : this.pending--), 'plan');
   }
 
   /** Reports errors, and never rejects. */

@@ -4746,7 +4746,7 @@ type PlayTimelineRequest struct {
 	Network string `protobuf:"bytes,1,opt,name=network,proto3" json:"network,omitempty"`
 	// In any order; with `check_when_due` those of one time are done in this one.
 	Entries []*TimelineEntry `protobuf:"bytes,2,rep,name=entries,proto3" json:"entries,omitempty"`
-	// Each entry is checked when it is due, instead of all now: other plans may have changed the network by then. That is what a replay needs. `failure`
+	// Entries are not checked now, but only when they are due: other plans may have changed the network by then. That is what a replay needs. `failure`
 	// of the network has the first one that could not be done.
 	CheckWhenDue  bool `protobuf:"varint,3,opt,name=check_when_due,json=checkWhenDue,proto3" json:"check_when_due,omitempty"`
 	unknownFields protoimpl.UnknownFields

@@ -123,7 +123,7 @@ type NetworkServiceClient interface {
 	// A page of the faults in force.
 	ListFaults(ctx context.Context, in *ListFaultsRequest, opts ...grpc.CallOption) (*ListFaultsResponse, error)
 	// Plans commands for later. They are checked now: INVALID_ARGUMENT says which entry contradicts which, e.g. a restart of a node that
-	// is not down by then.
+	// is not down by then. One that other commands contradict later is the `failure` of the network.
 	PlayTimeline(ctx context.Context, in *PlayTimelineRequest, opts ...grpc.CallOption) (*PlayTimelineResponse, error)
 	// Lets time pass for a duration. On engines with real time the call waits.
 	Advance(ctx context.Context, in *AdvanceRequest, opts ...grpc.CallOption) (*AdvanceResponse, error)
@@ -507,7 +507,7 @@ type NetworkServiceServer interface {
 	// A page of the faults in force.
 	ListFaults(context.Context, *ListFaultsRequest) (*ListFaultsResponse, error)
 	// Plans commands for later. They are checked now: INVALID_ARGUMENT says which entry contradicts which, e.g. a restart of a node that
-	// is not down by then.
+	// is not down by then. One that other commands contradict later is the `failure` of the network.
 	PlayTimeline(context.Context, *PlayTimelineRequest) (*PlayTimelineResponse, error)
 	// Lets time pass for a duration. On engines with real time the call waits.
 	Advance(context.Context, *AdvanceRequest) (*AdvanceResponse, error)

@@ -59,7 +59,7 @@ export function saveNetwork(served: ServedNetwork): void {
     formerNames: [...formerNames, ...engine.names.filter((each) => !isKept.has(each))],
     savedAt: Date.now(),
     numbering: numberings.last,
-    endedFaults: [...served.network.faults.takenIds, ...ending.map(({ id }) => id)]
+    endedFaults: [...served.network.faults.endedIds, ...ending.map(({ id }) => id)]
       .filter((id) => !id.startsWith(RETURNING))
       .slice(-MOST_ENDED),
   });
@@ -111,7 +111,7 @@ export async function restoreNetwork(
   call: CallContext,
 ): Promise<void> {
   numberings.first = hasData ? numbering : Math.max(numberings.first, numbering + 1);
-  inForce.takeIds(endedFaults);
+  inForce.noteEnded(endedFaults);
   const asAdded = new Map(added.map((node) => api.NewNode.fromJSON(node)).map((node) => [node.name, node]));
   const missing = nodes.filter(({ name }) => engine.find(name) === undefined);
   const toAdd = missing.map(({ name }) => api.NewNode.fromPartial({ ...asAdded.get(name), name, neighbours: [] })); // its file may have added it
@@ -120,7 +120,7 @@ export async function restoreNetwork(
   const has = new Set(engine.names.flatMap((name, node) => linksOf(engine, node).map((other) => formatLink(name, other))));
   await service.removeLinks({ network, links: parseLinks([...has].filter((link) => !had.has(link))) }, call);
   const faults = saved.map((fault) => api.Fault.fromJSON(fault)).flatMap((fault) => withoutTimePassed(fault, Date.now() - savedAt));
-  inForce.takeIds(saved.map((fault) => api.Fault.fromJSON(fault).id).filter((id) => !faults.some((fault) => fault.id === id)));
+  inForce.noteEnded(saved.map((fault) => api.Fault.fromJSON(fault).id).filter((id) => !faults.some((fault) => fault.id === id)));
   if (faults.length > 0) await service.addFaults({ network, faults }, call);
   const states = new Map(nodes.map(({ name, state }) => [name, state]));
   const select = (state: NodeState) => {

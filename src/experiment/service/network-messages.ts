@@ -15,7 +15,7 @@ import { durationProblem, type LinkFault } from '../../scenario/faults/fault.js'
 import type { KindDefinition, KindField } from '../../scenario/kinds.js';
 import { hasShares, type NodePatterns } from '../../scenario/node-patterns.js';
 import { ACTION_KINDS, type TimelineAction, type TimelineEntry } from '../../scenario/timeline/timeline-entry.js';
-import type { ReplayedCommand } from '../timeline-player.js';
+import type { TimedCommand } from '../timeline-player.js';
 import { NO_PROGRAMS, type ProgramPolicy } from './program-messages.js';
 import { readNodePatterns } from './select-nodes.js';
 import type { ServedNetwork, TimedFault } from './served-network.js';
@@ -95,7 +95,7 @@ export function readTimeline(engine: Engine, entries: readonly api.TimelineEntry
 }
 
 /** The same for the commands of a replay, whose times are exact. */
-export function readReplay(engine: Engine, entries: readonly api.TimelineEntry[], random: Random): ReplayedCommand[] {
+export function readReplay(engine: Engine, entries: readonly api.TimelineEntry[], random: Random): TimedCommand[] {
   return readEach(entries, ({ at, command }) => ({
     at: at === undefined ? 0 : toMilliseconds(at, 'at'),
     action: command?.$case === 'settle' ? 'settle' : readAction(engine, command, random),
@@ -134,8 +134,10 @@ function readLaterPatterns(engine: Engine, selection: api.NodeSelection | undefi
   try {
     return readNodePatterns(engine, selection, random);
   } catch (error) {
-    if (error instanceof PeersterError && error.code === 'UNKNOWN_NODE') return readUnresolvedPatterns(selection);
-    throw error;
+    const isUnknown = error instanceof PeersterError && error.code === 'UNKNOWN_NODE';
+    if (!isUnknown || selection?.count !== 0 || hasShares([selection.names])) throw error;
+    const { names } = selection;
+    return names.length === 1 ? names : names.flatMap((name) => readLaterPatterns(engine, { ...selection, names: [name] }, random));
   }
 }
 

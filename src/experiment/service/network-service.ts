@@ -14,7 +14,7 @@ import { describeSettings } from '../../node/grpc/methods/describe-node.js';
 import { LocalNodeRoute, NODE_METADATA, type NodeRoute, routedMethods } from '../../node/grpc/node-route.js';
 import type { ActiveFault } from '../../scenario/faults/active-faults.js';
 import { notesOf } from '../../scenario/spreading.js';
-import type { ReplayedCommand } from '../timeline-player.js';
+import type { TimedCommand } from '../timeline-player.js';
 import { checkAllNodesMethod } from './all-nodes.js';
 import { saveChange } from './kept-networks.js';
 import { addLinks, addNodes, commandNodes, removeLinks, restartNodes } from './methods/commands.js';
@@ -158,9 +158,9 @@ function playChecked(served: ServedNetwork, entries: readonly TimelineEntry[]): 
 }
 
 /** Notes each command when it is due, a fault with the nodes that were drawn for it. */
-function playCommands({ network, commands }: ServedNetwork, entries: readonly TimelineEntry[], read: readonly ReplayedCommand[]): number {
-  return network.player.replay(read, (place) => {
-    const { action } = read[place] as ReplayedCommand;
+function playCommands({ network, commands }: ServedNetwork, entries: readonly TimelineEntry[], read: readonly TimedCommand[]): number {
+  return network.player.playCommands(read, (place) => {
+    const { action } = read[place] as TimedCommand;
     if (action === 'settle' || action.do !== 'fault') return commands.add(entries[place]?.command as TimelineCommand);
     commands.add({ $case: 'fault', value: toFaultMessage(action.fault.id ?? '', action.fault, action.duration) });
   });

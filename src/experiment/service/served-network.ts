@@ -274,7 +274,7 @@ class TimedFaults {
   /** Heals those of these faults that are still in force; no ids: all. Returns them. Throws UNKNOWN_FAULT, before any is healed, for one that there never was. */
   heal(requested: readonly string[]): string[] {
     const inForce = this.list().map(({ id }) => id);
-    const unknown = requested.find((id) => !this.faults.isKnown(id));
+    const unknown = requested.find((id) => !inForce.includes(id) && !this.faults.hasEnded(id));
     if (unknown !== undefined)
       throw apiError('UNKNOWN_FAULT', (say) => `there is no fault "${unknown}"; ${say('ListFaults')} tells which are in force`);
     const ids = requested.length === 0 ? inForce : inForce.filter((id) => requested.includes(id));
@@ -291,7 +291,7 @@ class TimedFaults {
     if (duration === undefined) return;
     const { time } = this.engine;
     const at = time.now + duration;
-    this.expiries.set(id, { at, cancel: time.at(at, () => this.expire(id), true) });
+    this.expiries.set(id, { at, cancel: time.at(at, () => this.expire(id), 'command') });
   }
 
   /** A timeline may have healed the fault before, and even added another one with its id. */

@@ -51,6 +51,6 @@ export interface EventLoop {
 export const EVENT_LOOP: EventLoop = {
   now: () => performance.now(),
   soon: (act) => void (typeof setImmediate === 'function' ? setImmediate(act) : setTimeout(act)),
-  afterPromises: (act) => (typeof setImmediate === 'function' ? queueMicrotask(() => process.nextTick(act)) : void setTimeout(act)),
+  afterPromises: (act) => (typeof process === 'object' ? queueMicrotask(() => process.nextTick(act)) : EVENT_LOOP.soon(act)),
   later: (ms, act) => void setTimeout(act, ms),
 };

@@ -41,7 +41,8 @@ export class ActiveFaults {
   private rules: readonly CompiledFault[] = [];
   private copiers: readonly CompiledFault[] = [];
   private changers: readonly CompiledFault[] = [];
-  private readonly taken = new Set<string>();
+  private readonly ended = new Set<string>();
+  private readonly reserved = new Set<string>();
   private readonly names: string[] = [];
   private readonly listeners = new Set<FaultListener>();
   /** The number of faults without an id so far, by kind. */
@@ -112,19 +113,29 @@ export class ActiveFaults {
     return this.faults.some(({ active }) => active.id === id);
   }
 
-  /** Whether a fault of this id is in force, has ended or is planned. */
-  isKnown(id: string): boolean {
-    return this.isInForce(id) || this.taken.has(id);
+  /** Whether a fault of this id was in force earlier. */
+  hasEnded(id: string): boolean {
+    return this.ended.has(id);
   }
 
-  /** Of faults that have ended or are planned, the latest last. */
+  /** Of faults that were in force earlier, the latest last. */
+  get endedIds(): readonly string[] {
+    return [...this.ended];
+  }
+
+  /** Takes ids for those of faults that have ended: new ones get others. */
+  noteEnded(ids: readonly string[]): void {
+    for (const id of ids) this.ended.add(id);
+  }
+
+  /** Keeps ids for faults that are planned: those without an id get others. */
+  reserve(ids: readonly string[]): void {
+    for (const id of ids) this.reserved.add(id);
+  }
+
+  /** Of faults that have ended or are planned. */
   get takenIds(): readonly string[] {
-    return [...this.taken];
-  }
-
-  /** Notes the ids of such faults: those without an id get others. */
-  takeIds(ids: readonly string[]): void {
-    for (const id of ids) this.taken.add(id);
+    return [...this.ended, ...this.reserved];
   }
 
   /** Heals all but what links do from the beginning on. Returns the ids. */
@@ -182,7 +193,7 @@ export class ActiveFaults {
     this.faults = this.faults.filter(isKept);
     this.compile();
     for (const { active } of ended) {
-      this.taken.add(active.id);
+      this.ended.add(active.id);
       this.notify(active.id, false);
     }
   }
@@ -203,7 +214,7 @@ export class ActiveFaults {
       const count = (this.counts.get(kind) ?? 0) + 1;
       this.counts.set(kind, count);
       const id = `${kind}-${count}`;
-      if (!this.isKnown(id)) return id;
+      if (!this.isInForce(id) && !this.ended.has(id) && !this.reserved.has(id)) return id;
     }
   }
 

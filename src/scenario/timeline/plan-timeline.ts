@@ -95,7 +95,7 @@ class DryRun {
     const { random, names, goneNames = [], faults, takenIds = [] } = this.initial;
     this.madeFaults = new ActiveFaults(random, [...names, ...goneNames]);
     for (const fault of faults) this.madeFaults.add(fault, fault.isBase);
-    this.madeFaults.takeIds(takenIds);
+    this.madeFaults.reserve(takenIds);
     return this.madeFaults;
   }
 

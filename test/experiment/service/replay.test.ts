@@ -1,8 +1,9 @@
+import { type ClientError, Status } from 'nice-grpc';
 import { expect, onTestFailed, test } from 'vitest';
 import { Random } from '../../../src/core/protocol/random.js';
 import { type CreateNetworkRequest, type Fault, NetworkEngine, NodeMemory } from '../../../src/gen/peerster/v1alpha/network.js';
 import { callError } from '../../node/grpc/test-server.js';
-import { replay, seeds } from '../../support/seeds.js';
+import { replay as howToRepeat, seeds } from '../../support/seeds.js';
 import { durationOf, LINES_NODE, lineOf, networkRequest, startTestNetwork, startTestServer, type TestServer } from './test-server.js';
 
 /** A network file whose own plans fall on the same times as the commands below, several on each. */
@@ -47,7 +48,9 @@ function command({ networks, node }: TestServer, random: Random): Promise<unknow
     () => networks[pick('addLinks', 'removeLinks')]({ links: [{ a, b }] }),
     plan(['fault', fault], pick(['fault', fault], ['heal', {}], ['say', { node: b, text: 'planned' }])),
     plan(pick(['crash', nodes], ['restart', restart], ['add', added])),
-  )().catch(() => {});
+  )().catch((error: ClientError) => {
+    if ([Status.INTERNAL, Status.UNKNOWN, undefined].includes(error.code)) throw error;
+  });
 }
 
 /** Replaces the only network by its replay, and expects the same run. */
@@ -65,11 +68,12 @@ async function playAgain(networks: TestServer['networks'], failure = ''): Promis
 }
 
 test.each(seeds(12))('the replay of random commands is the same run: seed %i', async (seed) => {
-  onTestFailed(() => console.error(replay(seed)));
+  onTestFailed(() => console.error(howToRepeat(seed)));
   const [server, random] = [await startTestServer(), new Random(seed)];
   const file = FILE.replace('10-40 ms', DELAYS[seed % 3] as string) + (seed % 4 === 0 ? 'data: {}' : '');
   await server.networks.createNetwork({ shape: { $case: 'file', value: file }, seed: BigInt(seed), digest: true });
   for (let count = 0; count < 50; count++) await command(server, random);
+  expect((await server.networks.getReplay({})).replay?.commands.length).toBeGreaterThan(5);
   await playAgain(server.networks, (await server.networks.getNetwork({})).network?.failure);
 });
 
@@ -80,10 +84,20 @@ test('faults of a caller and those that are planned leave one another alone', as
   await networks.playTimeline({
     entries: [{ at: durationOf(100), command: { $case: 'fault', value: { ...fault, duration: durationOf(600) } } }],
   });
+  expect(await callError(networks.healFaults({ ids: ['loss-2'] }))).toMatchObject({ reason: 'UNKNOWN_FAULT' });
   expect((await networks.addFaults({ faults: [fault] })).ids).toEqual(['loss-3']); // the links and the file have one each
   await networks.advance({ duration: durationOf(600) });
   expect((await networks.healFaults({})).ids).toEqual(['loss-3', 'loss-4', 'loss-2']);
   await networks.advance({ duration: durationOf(600) });
+  await playAgain(networks);
+});
+
+test('a planned fault ends before the next one begins, also between two ms', async () => {
+  const { networks } = await startTestNetwork('ring', 4, { digest: true, seed: undefined });
+  const value = { id: 'same', kind: { $case: 'loss', value: 0.5 }, duration: durationOf(100) } as const;
+  await networks.advance({ duration: durationOf(0.25) });
+  await networks.playTimeline({ entries: [0, 100].map((at) => ({ at: durationOf(at), command: { $case: 'fault', value } })) });
+  await networks.advance({ duration: durationOf(1_500) });
   await playAgain(networks);
 });
 

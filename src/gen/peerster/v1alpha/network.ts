@@ -1312,7 +1312,7 @@ export interface PlayTimelineRequest {
   /** In any order; with `check_when_due` those of one time are done in this one. */
   entries: TimelineEntry[];
   /**
-   * Each entry is checked when it is due, instead of all now: other plans may have changed the network by then. That is what a replay needs. `failure`
+   * Entries are not checked now, but only when they are due: other plans may have changed the network by then. That is what a replay needs. `failure`
    * of the network has the first one that could not be done.
    */
   checkWhenDue: boolean;
@@ -14870,7 +14870,7 @@ export const NetworkServiceDefinition = {
     },
     /**
      * Plans commands for later. They are checked now: INVALID_ARGUMENT says which entry contradicts which, e.g. a restart of a node that
-     * is not down by then.
+     * is not down by then. One that other commands contradict later is the `failure` of the network.
      */
     playTimeline: {
       name: "PlayTimeline",
@@ -15081,7 +15081,7 @@ export interface NetworkServiceImplementation<CallContextExt = {}> {
   ): Promise<DeepPartial<ListFaultsResponse>>;
   /**
    * Plans commands for later. They are checked now: INVALID_ARGUMENT says which entry contradicts which, e.g. a restart of a node that
-   * is not down by then.
+   * is not down by then. One that other commands contradict later is the `failure` of the network.
    */
   playTimeline(
     request: PlayTimelineRequest,
@@ -15219,7 +15219,7 @@ export interface NetworkServiceClient<CallOptionsExt = {}> {
   ): Promise<ListFaultsResponse>;
   /**
    * Plans commands for later. They are checked now: INVALID_ARGUMENT says which entry contradicts which, e.g. a restart of a node that
-   * is not down by then.
+   * is not down by then. One that other commands contradict later is the `failure` of the network.
    */
   playTimeline(
     request: DeepPartial<PlayTimelineRequest>,

@@ -2198,7 +2198,7 @@ class PlayTimelineRequest(google.protobuf.message.Message):
     network: builtins.str
     """For which network."""
     check_when_due: builtins.bool
-    """Each entry is checked when it is due, instead of all now: other plans may have changed the network by then. That is what a replay needs. `failure`
+    """Entries are not checked now, but only when they are due: other plans may have changed the network by then. That is what a replay needs. `failure`
     of the network has the first one that could not be done.
     """
     @property

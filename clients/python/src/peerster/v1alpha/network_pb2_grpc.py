@@ -310,7 +310,7 @@ class NetworkServiceServicer(object):
 
     def PlayTimeline(self, request, context):
         """Plans commands for later. They are checked now: INVALID_ARGUMENT says which entry contradicts which, e.g. a restart of a node that
-        is not down by then.
+        is not down by then. One that other commands contradict later is the `failure` of the network.
         """
         context.set_code(grpc.StatusCode.UNIMPLEMENTED)
         context.set_details('Method not implemented!')

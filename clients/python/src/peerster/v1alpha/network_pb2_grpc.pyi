@@ -161,7 +161,7 @@ class NetworkServiceStub:
         peerster.v1alpha.network_pb2.PlayTimelineResponse,
     ]
     """Plans commands for later. They are checked now: INVALID_ARGUMENT says which entry contradicts which, e.g. a restart of a node that
-    is not down by then.
+    is not down by then. One that other commands contradict later is the `failure` of the network.
     """
 
     Advance: grpc.UnaryUnaryMultiCallable[
@@ -358,7 +358,7 @@ class NetworkServiceAsyncStub:
         peerster.v1alpha.network_pb2.PlayTimelineResponse,
     ]
     """Plans commands for later. They are checked now: INVALID_ARGUMENT says which entry contradicts which, e.g. a restart of a node that
-    is not down by then.
+    is not down by then. One that other commands contradict later is the `failure` of the network.
     """
 
     Advance: grpc.aio.UnaryUnaryMultiCallable[
@@ -591,7 +591,7 @@ class NetworkServiceServicer(metaclass=abc.ABCMeta):
         context: _ServicerContext,
     ) -> typing.Union[peerster.v1alpha.network_pb2.PlayTimelineResponse, collections.abc.Awaitable[peerster.v1alpha.network_pb2.PlayTimelineResponse]]:
         """Plans commands for later. They are checked now: INVALID_ARGUMENT says which entry contradicts which, e.g. a restart of a node that
-        is not down by then.
+        is not down by then. One that other commands contradict later is the `failure` of the network.
         """
 
     @abc.abstractmethod

@@ -2283,7 +2283,7 @@ export type PlayTimelineRequest = Message<"peerster.v1alpha.PlayTimelineRequest"
   entries: TimelineEntry[];
 
   /**
-   * Each entry is checked when it is due, instead of all now: other plans may have changed the network by then. That is what a replay needs. `failure`
+   * Entries are not checked now, but only when they are due: other plans may have changed the network by then. That is what a replay needs. `failure`
    * of the network has the first one that could not be done.
    *
    * @generated from field: bool check_when_due = 3;
@@ -4821,7 +4821,7 @@ export const NetworkService: GenService<{
   },
   /**
    * Plans commands for later. They are checked now: INVALID_ARGUMENT says which entry contradicts which, e.g. a restart of a node that
-   * is not down by then.
+   * is not down by then. One that other commands contradict later is the `failure` of the network.
    *
    * @generated from rpc peerster.v1alpha.NetworkService.PlayTimeline
    */
