@@ -3,7 +3,7 @@ import { fingerprint } from '../core/hashing/fingerprint.js';
 import { PeersterError } from '../core/protocol/errors.js';
 import { Random } from '../core/protocol/random.js';
 import type { Engine } from '../network/engine/engine.js';
-import type { ActiveFault, ActiveFaults } from '../scenario/faults/active-faults.js';
+import type { ActiveFaults } from '../scenario/faults/active-faults.js';
 import { threefry } from '../scenario/links/link-random.js';
 import { isNamed, type NodePatterns } from '../scenario/node-patterns.js';
 import { type InitialState, planTimeline } from '../scenario/timeline/plan-timeline.js';
@@ -37,33 +37,34 @@ export class TimelinePlayer {
   ) {}
 
   /**
-   * Schedules a timeline whose times count from `startTime`; what is due now is done at once. Returns when its last entry is due, in the network's time. Throws INVALID_REQUEST
-   * if an entry contradicts the network as it will be by then; nothing is scheduled then.
+   * Schedules a timeline whose times count from `startTime`; what is due now is done at once. Returns when its last entry is due, in the network's time. Throws as
+   * `plan`; nothing is scheduled then.
    */
-  play(entries: readonly TimelineEntry[], startTime = this.engine.time.now, initial = currentState(this.engine, this.faults)): number {
-    const planned = this.check(entries, initial);
-    this.faults.reserve(planned.flatMap(({ action }) => (action.do === 'fault' ? [action.fault.id as string] : [])));
+  play(entries: readonly TimelineEntry[], startTime = this.engine.time.now, initial?: InitialState): number {
+    const planned = this.plan(entries, initial);
     for (const { at, action } of planned) this.schedule(startTime + at, () => this.execute(action));
     return startTime + (planned.at(-1)?.at ?? 0);
   }
 
-  /** A timeline as it would be played from now on. Throws what `play` throws. */
-  check(entries: readonly TimelineEntry[], initial = currentState(this.engine, this.faults)): readonly TimelineEntry[] {
+  /** A timeline as it will be played, with the ids of its faults reserved. Throws INVALID_REQUEST if an entry contradicts the network as it will be by then. */
+  plan(entries: readonly TimelineEntry[], initial = currentState(this.engine, this.faults)): readonly TimelineEntry[] {
     const planned = planTimeline(entries, initial);
-    for (const { action } of planned) if (action.do === 'fault') this.engine.checkFault?.(action.fault);
+    const faults = planned.flatMap(({ action }) => (action.do === 'fault' ? [action.fault] : []));
+    for (const fault of faults) this.engine.checkFault?.(fault);
+    this.faults.reserve(faults.map(({ id }) => id as string));
     return planned;
   }
 
   /**
    * Schedules commands, as those of a replay. They are checked when they are due, because others may have changed the network by then: those that contradict it
-   * are failures then. `onDue`: called with the place of each before it is done.
+   * are failures then. `onDue`: called with each before it is done.
    */
-  playCommands(commands: readonly TimedCommand[], onDue: (place: number) => void): number {
+  playCommands(commands: readonly TimedCommand[], onDue: (action: TimelineAction) => void): number {
     const { now } = this.engine.time;
     let hasSettled = false;
-    for (const [place, { at, action }] of commands.entries()) {
+    for (const { at, action } of commands) {
       const act = (): void => {
-        onDue(place);
+        if (action !== 'settle') onDue(action);
         this.checkAndExecute(action);
       };
       if (at > 0 || hasSettled) this.scheduleCommand(now + at, act);
@@ -97,16 +98,16 @@ export class TimelinePlayer {
   }
 
   /** `act` is to call `execute`, which counts down. */
-  private schedule(time: number, act: () => unknown, exactly?: 'plan'): void {
+  private schedule(time: number, act: () => unknown): void {
     this.pending++;
     if (time <= this.engine.time.now) void act();
-    else this.cancellations.push(this.engine.time.at(time, () => void act(), exactly));
+    else this.cancellations.push(this.engine.time.at(time, () => void act()));
   }
 
   /** The same exactly then, and after all that is due by then: as a command that somebody gives at that time. */
   private scheduleCommand(exactTime: number, act: () => void): void {
     this.pending++;
-    this.cancellations.push(this.engine.time.at(exactTime, act, 'command'));
+    this.cancellations.push(this.engine.time.at(exactTime, act, true));
   }
 
   private checkAndExecute(action: TimedCommand['action']): void {
@@ -115,21 +116,18 @@ export class TimelinePlayer {
       this.pending--;
       return this.engine.time.settle();
     }
+    // Faults check themselves, and a dry run would have to copy all of them.
+    if (action.do === 'heal' || (action.do === 'fault' && action.duration === undefined && action.fault.id !== undefined))
+      return void this.execute(action);
     try {
-      const [first, end] = this.check([{ at: 0, action }], currentState(this.engine, this.faults, now));
-      void this.execute((first as TimelineEntry).action);
-      if (end !== undefined) this.scheduleEndOfLastFault(now + end.at, end.action);
+      const [first, ...later] = this.plan([{ at: 0, action }], currentState(this.engine, this.faults, now)) as [TimelineEntry];
+      void this.execute(first.action);
+      for (const { at, action: next } of later) this.schedule(now + at, () => this.execute(next));
     } catch (error) {
       this.pending--;
       const why = (error instanceof PeersterError && error.facts['why']) || messageOf(error);
       this.onFailure(new Error(`at ${Math.round(now)} ms: ${why}`, { cause: error }));
     }
-  }
-
-  /** By then another fault may have its id. */
-  private scheduleEndOfLastFault(time: number, heal: TimelineAction): void {
-    const fault = this.faults.list().at(-1) as ActiveFault;
-    this.schedule(time, () => (this.faults.list().includes(fault) ? this.execute(heal) : this.pending--), 'plan');
   }
 
   /** Reports errors, and never rejects. */
@@ -151,9 +149,12 @@ export class TimelinePlayer {
     const { engine, faults } = this;
     switch (action.do) {
       case 'fault':
+        engine.checkFault?.(action.fault);
         return faults.add(action.fault);
-      case 'heal':
-        return action.ids.length === 0 ? faults.healAll() : action.ids.map((id) => faults.isInForce(id) && faults.remove(id)); // a caller may have been first
+      case 'heal': {
+        const ids = action.ids.filter((id) => faults.isInForce(id) || !faults.hasEnded(id)); // a caller may have been first
+        return action.ids.length === 0 ? faults.healAll() : ids.map((id) => faults.remove(id));
+      }
       case 'add':
         return this.add(action);
       case 'restart':

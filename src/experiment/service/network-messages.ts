@@ -6,7 +6,7 @@ import type { Random } from '../../core/protocol/random.js';
 import type { Duration } from '../../gen/google/protobuf/duration.js';
 import * as api from '../../gen/peerster/v1alpha/network.js';
 import { countNetwork, type Engine } from '../../network/engine/engine.js';
-import { readFaultKind, readLinkSelection, readMemory, readWholeMs } from '../../network/engine/fault-messages.js';
+import { readFaultKind, readLinkSelection, readMemory, readWholeMs, toFaultMessage } from '../../network/engine/fault-messages.js';
 import { apiError } from '../../node/grpc/api-error.js';
 import { toDuration, toMilliseconds, toTimestamp } from '../../node/grpc/messages/durations.js';
 import { toEnum } from '../../node/grpc/messages/enums.js';
@@ -18,7 +18,7 @@ import { ACTION_KINDS, type TimelineAction, type TimelineEntry } from '../../sce
 import type { TimedCommand } from '../timeline-player.js';
 import { NO_PROGRAMS, type ProgramPolicy } from './program-messages.js';
 import { readNodePatterns } from './select-nodes.js';
-import type { ServedNetwork, TimedFault } from './served-network.js';
+import type { ServedNetwork, TimedFault, TimelineCommand } from './served-network.js';
 
 export function toNetworkMessage(served: ServedNetwork): api.Network {
   const { name, engine, network, createdAt, faults } = served;
@@ -127,6 +127,31 @@ function readAction(engine: Engine, command: api.TimelineEntry['command'], rando
     return [name, unit in READERS ? READERS[unit]?.(value as never) : value];
   });
   return { do: command.$case, ...Object.fromEntries(entries) } as TimelineAction;
+}
+
+/** The reverse of `readAction`. */
+export function toCommand(action: TimelineAction): TimelineCommand {
+  const select = (names: NodePatterns): api.NodeSelection => ({ names: [...names], all: false, count: 0 });
+  switch (action.do) {
+    case 'fault':
+      return { $case: 'fault', value: toFaultMessage(action.fault.id ?? '', action.fault, action.duration) };
+    case 'heal':
+      return { $case: 'heal', value: { ids: [...action.ids] } };
+    case 'add':
+      return { $case: 'add', value: api.NewNode.fromPartial(action as never) };
+    case 'restart':
+      return { $case: 'restart', value: { nodes: select(action.nodes), memory: toEnum(api.NodeMemory, action.memory) } };
+    case 'link':
+    case 'unlink':
+      return { $case: action.do, value: { a: action.ends[0], b: action.ends[1] } };
+    case 'say':
+      return { $case: 'say', value: { node: action.from, text: action.text } };
+    case 'crash':
+    case 'pause':
+    case 'resume':
+    case 'remove':
+      return { $case: action.do, value: select(action.nodes) };
+  }
 }
 
 /** A fault of a timeline may be on nodes that are added before it is due: names that are unknown now stay as they are written. */

@@ -14,6 +14,7 @@ import { describeSettings } from '../../node/grpc/methods/describe-node.js';
 import { LocalNodeRoute, NODE_METADATA, type NodeRoute, routedMethods } from '../../node/grpc/node-route.js';
 import type { ActiveFault } from '../../scenario/faults/active-faults.js';
 import { notesOf } from '../../scenario/spreading.js';
+import type { TimelineAction } from '../../scenario/timeline/timeline-entry.js';
 import type { TimedCommand } from '../timeline-player.js';
 import { checkAllNodesMethod } from './all-nodes.js';
 import { saveChange } from './kept-networks.js';
@@ -21,11 +22,11 @@ import { addLinks, addNodes, commandNodes, removeLinks, restartNodes } from './m
 import { notesOnOpening, openOrCreate } from './methods/create-network.js';
 import { getReplay, getReport, getRumor, listLines, listLinks, listNodes, listRumors } from './methods/queries.js';
 import { advance, awaitConverged, explainMissing, runUntil } from './methods/run-until.js';
-import { readFault, readReplay, readTimeline, toNetworkMessage } from './network-messages.js';
+import { readFault, readReplay, readTimeline, toCommand, toNetworkMessage } from './network-messages.js';
 import type { Networks } from './networks.js';
 import { policyFor } from './program-messages.js';
 import { describeNames, nodeNumber } from './select-nodes.js';
-import type { NetworkMethod, ServedNetwork, TimelineCommand } from './served-network.js';
+import type { NetworkMethod, ServedNetwork } from './served-network.js';
 import { watchNetwork } from './watch-network.js';
 
 /** NetworkService: a line for each method. */
@@ -140,30 +141,29 @@ function describeFault({ faults }: ServedNetwork, fault: ActiveFault): Fault {
 
 const playTimeline: NetworkMethod<'playTimeline'> = (served, { entries, checkWhenDue }) => {
   if (entries.length === 0) throw invalidRequest('the timeline has no entries');
-  const end = checkWhenDue
-    ? playCommands(served, entries, readReplay(served.engine, entries, served.random))
-    : playChecked(served, entries);
+  const end = checkWhenDue ? playCommands(served, readReplay(served.engine, entries, served.random)) : playChecked(served, entries);
   for (const { command } of entries) if (command?.$case === 'add') served.added.set(command.value.name, command.value);
   return { end: toDuration(end) };
 };
 
-/** In virtual time a timeline is played as its replay will be, so that the two cannot differ. */
+/** In virtual time the steps of a timeline are played as their replay will be, so that the two cannot differ. */
 function playChecked(served: ServedNetwork, entries: readonly TimelineEntry[]): number {
   const { engine, random, network } = served;
   const timeline = readTimeline(engine, entries, random);
   if (!engine.time.isVirtual) return network.player.play(timeline);
-  const end = engine.time.now + (network.player.check(timeline).at(-1)?.at ?? 0);
-  playCommands(served, entries, timeline);
-  return end;
+  const steps = network.player.plan(timeline).map(({ at, action }) => ({ at, action: asInReplay(action) }));
+  return playCommands(served, steps);
 }
 
-/** Notes each command when it is due, a fault with the nodes that were drawn for it. */
-function playCommands({ network, commands }: ServedNetwork, entries: readonly TimelineEntry[], read: readonly TimedCommand[]): number {
-  return network.player.playCommands(read, (place) => {
-    const { action } = read[place] as TimedCommand;
-    if (action === 'settle' || action.do !== 'fault') return commands.add(entries[place]?.command as TimelineCommand);
-    commands.add({ $case: 'fault', value: toFaultMessage(action.fault.id ?? '', action.fault, action.duration) });
-  });
+/** The end of a planned fault is a step of its own, and a replay has no field for its random sequence. */
+function asInReplay(action: TimelineAction): TimelineAction {
+  if (action.do !== 'fault') return action;
+  const { sequence: _, ...fault } = action.fault;
+  return { do: 'fault', fault };
+}
+
+function playCommands({ network, commands }: ServedNetwork, steps: readonly TimedCommand[]): number {
+  return network.player.playCommands(steps, (action) => commands.add(toCommand(action)));
 }
 
 /** What a server of networks serves. */

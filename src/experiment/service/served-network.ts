@@ -245,7 +245,9 @@ class TimedFaults {
     private readonly faults: ActiveFaults,
     /** Called with the id of a fault that has healed by itself. */
     private readonly onExpiry: (id: string) => void,
-  ) {}
+  ) {
+    faults.onChange((id) => this.cancelExpiry(id)); // a timeline may heal one, and add another with its id
+  }
 
   list(): readonly ActiveFault[] {
     return this.faults.list().filter(({ isBase }) => !isBase);
@@ -278,7 +280,7 @@ class TimedFaults {
     if (unknown !== undefined)
       throw apiError('UNKNOWN_FAULT', (say) => `there is no fault "${unknown}"; ${say('ListFaults')} tells which are in force`);
     const ids = requested.length === 0 ? inForce : inForce.filter((id) => requested.includes(id));
-    for (const id of ids) this.remove(id);
+    for (const id of ids) this.faults.remove(id);
     return ids;
   }
 
@@ -291,20 +293,17 @@ class TimedFaults {
     if (duration === undefined) return;
     const { time } = this.engine;
     const at = time.now + duration;
-    this.expiries.set(id, { at, cancel: time.at(at, () => this.expire(id), 'command') });
+    this.expiries.set(id, { at, cancel: time.at(at, () => this.expire(id), true) });
   }
 
-  /** A timeline may have healed the fault before, and even added another one with its id. */
   private expire(id: string): void {
-    if (!this.list().some((fault) => fault.id === id)) return void this.expiries.delete(id);
-    this.remove(id);
+    this.faults.remove(id);
     this.onExpiry(id);
   }
 
-  private remove(id: string): void {
+  private cancelExpiry(id: string): void {
     this.expiries.get(id)?.cancel();
     this.expiries.delete(id);
-    this.faults.remove(id);
   }
 }
 
@@ -346,8 +345,9 @@ class CommandHistory {
 
   /** Notes a command that is done now. */
   add(command: TimelineCommand): void {
-    const { now: at, rounds, isVirtual } = this.time;
-    if (isVirtual && this.commands.length <= MOST_COMMANDS && command.$case !== 'settle') this.commands.push({ at, rounds, command });
+    const { now: at, rounds, isVirtual, isMidway } = this.time;
+    if (isMidway === true) this.omit(`${command.$case} between the events of one ms: it comes after all of them`);
+    if (isVirtual && this.commands.length <= MOST_COMMANDS) this.commands.push({ at, rounds, command });
   }
 
   omit(command: string): void {

@@ -93,7 +93,7 @@ class DryRun {
   private get faults(): ActiveFaults {
     if (this.madeFaults !== undefined) return this.madeFaults;
     const { random, names, goneNames = [], faults, takenIds = [] } = this.initial;
-    this.madeFaults = new ActiveFaults(random, [...names, ...goneNames]);
+    this.madeFaults = new ActiveFaults(random, [...names, ...goneNames, ...this.nodes.added]);
     for (const fault of faults) this.madeFaults.add(fault, fault.isBase);
     this.madeFaults.reserve(takenIds);
     return this.madeFaults;
@@ -162,7 +162,7 @@ class DryRun {
     const neighbours = action.neighbours.length === 0 ? [] : this.nodes.resolve(action.neighbours, 'remove', at);
     for (const neighbour of neighbours) this.nodes.checkPresent(neighbour);
     this.nodes.add(name, at);
-    this.faults.addNode(name);
+    this.madeFaults?.addNode(name);
     for (const neighbour of neighbours) this.links.link(name, neighbour);
     return { ...action, neighbours };
   }
@@ -207,7 +207,7 @@ interface StateSince {
 /** The nodes of a network and their states, as a timeline changes them. Throws INVALID_REQUEST for what contradicts them. */
 class NodeStates {
   private readonly changes = new Map<string, StateSince>();
-  private readonly added: string[] = [];
+  readonly added: string[] = [];
 
   constructor(private readonly initial: InitialState) {}
 

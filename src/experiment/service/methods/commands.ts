@@ -7,7 +7,7 @@ import { type ApiSentence, apiError } from '../../../node/grpc/api-error.js';
 import type { ExternalProgram } from '../../../scenario/programs/external-program.js';
 import { checkCompany, checkEngine } from '../../../scenario/programs/program-check.js';
 import type { NodeState, ScenarioNode } from '../../../scenario/scenario-node.js';
-import { readSpreading, toNodeMessage } from '../network-messages.js';
+import { readSpreading, toCommand, toNodeMessage } from '../network-messages.js';
 import { checkWalls, type ProgramPolicy, readProgram } from '../program-messages.js';
 import { drawNodes, nodeNumber, selectNodes } from '../select-nodes.js';
 import type { ServedNetwork } from '../served-network.js';
@@ -38,7 +38,8 @@ export function addNodes(served: ServedNetwork, requests: readonly api.NewNode[]
     for (const [at, node] of requests.entries()) {
       const value = { ...node, name: names[at] as string, neighbours: [] };
       served.added.set(value.name, value);
-      served.commands.add({ $case: 'add', value });
+      if (value.program !== undefined) served.commands.omit(`the program of ${value.name}`);
+      served.commands.add({ $case: 'add', value: { ...value, program: undefined } });
     }
     for (const [at, { neighbours }] of requests.entries()) {
       for (const neighbour of neighbours) await link(served, nodes[at] as number, nodeNumber(engine, neighbour));
@@ -111,7 +112,7 @@ export function commandNodes(
     const { selected, changing } = selectToChange(served, selection, COMMANDS[name]);
     await Promise.all(changing.map((node) => served.engine[name](node)));
     const names = namesOf(served.engine, changing);
-    if (names.length > 0) served.commands.add({ $case: name, value: { names, all: false, count: 0 } });
+    if (names.length > 0) served.commands.add(toCommand({ do: name, nodes: names }));
     return { names: namesOf(served.engine, selected) };
   });
 }
@@ -131,8 +132,7 @@ export function restartNodes(
     const { selected, changing } = selectToChange(served, selection, RESTART);
     const memoryKind = readMemory(memory);
     await Promise.all(changing.map((node) => engine.restart(node, memoryKind)));
-    const nodes = { names: namesOf(engine, changing), all: false, count: 0 };
-    if (changing.length > 0) served.commands.add({ $case: 'restart', value: { nodes, memory } });
+    if (changing.length > 0) served.commands.add(toCommand({ do: 'restart', nodes: namesOf(engine, changing), memory: memoryKind }));
     return { nodes: selected.map((node) => toNodeMessage(engine, node)) };
   });
 }
