@@ -189,6 +189,13 @@ test('a replay says what it does not do again', async () => {
   expect((await networks.getReplay({})).omitted).toEqual(['addPeer at n1', 'a private message from n1']);
 });
 
+test('a replay says that it leaves out the program of an added node', async () => {
+  const { networks } = await startTestServer({ programs: { allowsPrograms: true } });
+  await networks.createNetwork(lineOf(LINES_NODE));
+  await networks.addNodes({ nodes: [{ name: 'own', program: LINES_NODE }] });
+  expect((await networks.getReplay({})).omitted).toEqual(['the program of own']);
+});
+
 test('a network in real time has no replay and no digest, and one in virtual time has a digest if it was asked for', async () => {
   const { networks } = await startTestNetwork('ring', 3, { engine: NetworkEngine.NETWORK_ENGINE_LOCAL, digest: true });
   expect(await callError(networks.getReplay({}))).toMatchObject({ reason: 'UNSUPPORTED' });
