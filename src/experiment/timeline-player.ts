@@ -204,16 +204,9 @@ export function currentState(engine: Engine, faults: ActiveFaults, start = 0): I
   const numberOf = (name: string) => engine.find(name);
   return {
     random: new Random(engine.seed).fork(`timeline from ${start}`),
-    // Most commands need no list of all nodes, and there may be a million.
-    get names() {
-      return engine.names.filter((_, node) => engine.state(node) !== 'gone');
-    },
-    get goneNames() {
-      return engine.names.filter((_, node) => engine.state(node) === 'gone');
-    },
-    get takenIds() {
-      return faults.takenIds;
-    },
+    names: () => engine.names.filter((_, node) => engine.state(node) !== 'gone'),
+    goneNames: () => engine.names.filter((_, node) => engine.state(node) === 'gone'),
+    takenIds: () => faults.takenIds,
     state: (name) => {
       const node = numberOf(name);
       return node === undefined ? undefined : engine.state(node);

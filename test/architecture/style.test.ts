@@ -60,6 +60,12 @@ describe('the style of the house', () => {
     expect(slowFields(`class {\n  ${body.join('\n  ')}\n}`)).toEqual(['a', 'b', 'e']);
   });
 
+  // Why: docs/decisions/large-networks.md. The one that there is holds no network but one with disks, where it made no difference.
+  test('what each run makes has no getter in an object literal', () => {
+    const ofRuns = SOURCES.filter(({ path }) => /^src\/(core|scenario|network|experiment|report)\//.test(path));
+    expect(found(ofRuns, /(?<= {4})[gs]et \w+(?=\()/g)).toEqual(['src/network/sim/emulated-network.ts: get incarnation']);
+  });
+
   test('nothing is left for later in the sources', () => {
     expect(SOURCES.filter(({ text }) => /\b(TODO|FIXME|XXX)\b/.test(text)).map(({ path }) => path)).toEqual([]);
   });

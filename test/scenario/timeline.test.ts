@@ -15,7 +15,7 @@ const base = new ActiveFaults(new Random(1), NAMES, [LOSS]);
 /** A line of nodes that are up, with one base fault `loss-1`. */
 const START: InitialState = {
   random: new Random(1),
-  names: NAMES,
+  names: () => NAMES,
   state: (name) => (NAMES.includes(name) ? 'up' : undefined),
   areLinked: (a, b) => Math.abs(NAMES.indexOf(a) - NAMES.indexOf(b)) === 1,
   faults: base.list(),
@@ -52,7 +52,7 @@ describe('the plan of a timeline', () => {
     const names = Array.from({ length: 10 }, (_, at) => `n${at}`);
     const planned = (seed: number) => {
       const random = new Random(seed);
-      const start = { ...START, random, names, state: () => 'up' as const, faults: [] };
+      const start = { ...START, random, names: () => names, state: () => 'up' as const, faults: [] };
       const cut: LinkFault = { on: { links: 'across', groups: [['n3', '25%'], ['*']] }, fault: { kind: 'cut' } };
       const entries = [on(1, 'crash', '30 %'), on(2, 'crash', '50%'), restart(3, '100%'), entry(4, { do: 'fault', fault: cut })];
       return planTimeline(entries, start).map(({ action }) =>

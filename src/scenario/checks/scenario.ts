@@ -161,7 +161,7 @@ export function initialStateOf({ nodes, links: base }: Scenario, links: Links | 
   const faults = new ActiveFaults(random, names, base);
   return {
     random,
-    names,
+    names: () => names,
     state: (name) => (numbers.has(name) ? 'up' : undefined),
     areLinked: (a, b) => {
       const [first, second] = [numbers.get(a), numbers.get(b)];

@@ -10,17 +10,17 @@ import type { TimelineAction, TimelineEntry } from './timeline-entry.js';
 
 /** A network as it is when a timeline begins. */
 export interface InitialState {
-  /** Of nodes that are not gone. */
-  readonly names: readonly string[];
+  /** Of nodes that are not gone. Most commands do not ask for them, and there may be a million. */
+  names(): readonly string[];
   /** Of those that are gone: faults in force may be on them. */
-  readonly goneNames?: readonly string[];
+  goneNames?(): readonly string[];
   /** Of a node that is or was there. */
   state(name: string): NodeState | undefined;
   areLinked(a: string, b: string): boolean;
   /** Those in force. */
   readonly faults: readonly ActiveFault[];
   /** What no fault without an id will be called. */
-  readonly takenIds?: readonly string[];
+  takenIds?(): readonly string[];
   /** Draws shares of the nodes: the same ones each time, for it is only forked. */
   readonly random: Random;
 }
@@ -92,10 +92,10 @@ class DryRun {
   /** Made for the first step that needs them: that takes time for each node. */
   private get faults(): ActiveFaults {
     if (this.madeFaults !== undefined) return this.madeFaults;
-    const { random, names, goneNames = [], faults, takenIds = [] } = this.initial;
-    this.madeFaults = new ActiveFaults(random, [...names, ...goneNames, ...this.nodes.added]);
-    for (const fault of faults) this.madeFaults.add(fault, fault.isBase);
-    this.madeFaults.reserve(takenIds);
+    const { initial } = this;
+    this.madeFaults = new ActiveFaults(initial.random, [...initial.names(), ...(initial.goneNames?.() ?? []), ...this.nodes.added]);
+    for (const fault of initial.faults) this.madeFaults.add(fault, fault.isBase);
+    this.madeFaults.reserve(initial.takenIds?.() ?? []);
     return this.madeFaults;
   }
 
@@ -244,7 +244,7 @@ class NodeStates {
 
   /** Those that are not gone. */
   present(): string[] {
-    return [...this.initial.names, ...this.added].filter((name) => this.find(name)?.state !== 'gone');
+    return [...this.initial.names(), ...this.added].filter((name) => this.find(name)?.state !== 'gone');
   }
 
   private matching(pattern: string): string[] {

@@ -43,7 +43,7 @@ const JOINS: Churn = {
 
 const planned = (entries: readonly TimelineEntry[]) =>
   planTimeline(entries, {
-    names: NAMES,
+    names: () => NAMES,
     state: (name) => (NAMES.includes(name) ? 'up' : undefined),
     areLinked: () => false,
     faults: [],

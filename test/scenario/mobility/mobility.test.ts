@@ -78,7 +78,7 @@ describe('moving nodes', () => {
       const { links, entries } = played(seed);
       const first = new Set(links.map((pair) => pair.toSorted().join('-')));
       const start = {
-        names: NAMES,
+        names: () => NAMES,
         state: () => 'up' as const,
         areLinked: (a: string, b: string) => first.has([a, b].toSorted().join('-')),
         faults: [],
