@@ -4,17 +4,14 @@
  */
 export class TimeQueue<T> {
   size = 0;
+  /** Time of the first item; Infinity for none. */
+  next = Number.POSITIVE_INFINITY;
   /** A heap: each time once. */
   private readonly times: number[] = [];
   private readonly lists = new Map<number, T[]>();
   /** The list of the earliest time, and the place of its next item. */
   private first: T[] | undefined;
   private place = 0;
-
-  /** Time of the first item; Infinity for none. */
-  get next(): number {
-    return this.times[0] ?? Number.POSITIVE_INFINITY;
-  }
 
   put(time: number, item: T): void {
     this.size++;
@@ -26,6 +23,7 @@ export class TimeQueue<T> {
     this.lists.set(time, [item]);
     if (time < this.next) this.leaveFirst();
     this.rise(time);
+    this.next = this.times[0] as number;
   }
 
   /** The first item, which stays. */
@@ -56,6 +54,7 @@ export class TimeQueue<T> {
     this.place = 0;
     const last = this.times.pop() as number;
     if (this.times.length > 0) this.sink(last);
+    this.next = this.times[0] ?? Number.POSITIVE_INFINITY;
   }
 
   private rise(time: number): void {

@@ -3,10 +3,11 @@ import { TimeQueue } from '../engine/time-queue.js';
 /** Whole ms ahead for which the wheel has a slot: more than links take, and than the usual period of anti-entropy. A power of two. */
 const SLOTS = 2_048;
 
-/** An item, and the one that was put before it for the same ms. */
-interface Entry<T> {
-  readonly item: T;
-  readonly before: Entry<T> | undefined;
+/** An item, and the one that was put after it for the same ms. After the last comes the first again: so one reference leads to both ends. */
+class Entry<T> {
+  after: Entry<T> = this;
+
+  constructor(readonly item: T) {}
 }
 
 /**
@@ -21,10 +22,8 @@ export class TimingWheel<T> {
   size = 0;
   /** Time of the first item; Infinity for none. */
   next = Number.POSITIVE_INFINITY;
-  /** By slot, the item that was put last, and through it those before. */
+  /** By slot, the item that was put last. */
   private readonly slots = new Array<Entry<T> | undefined>(SLOTS).fill(undefined);
-  /** What has left the slot of `start` and is not taken yet; the next one last. */
-  private readonly due: T[] = [];
   private readonly others = new TimeQueue<T>();
   private start = 0;
 
@@ -32,7 +31,11 @@ export class TimingWheel<T> {
     this.size++;
     if (time < this.next) this.next = time;
     if (!Number.isInteger(time) || time < this.start || time >= this.start + SLOTS) return this.others.put(time, item);
-    this.slots[slotOf(time)] = { item, before: this.slots[slotOf(time)] };
+    const last = this.slots[slotOf(time)];
+    const entry = (this.slots[slotOf(time)] = new Entry(item));
+    if (last === undefined) return;
+    entry.after = last.after;
+    last.after = entry;
   }
 
   /** Takes the first item if it is due by `now`. */
@@ -41,7 +44,7 @@ export class TimingWheel<T> {
     if (time > now) return undefined;
     this.size--;
     if (time > this.start) this.start = Math.ceil(time);
-    const item = this.others.take(time) ?? this.takeOfStart();
+    const item = this.others.next === time ? this.others.take(time) : this.takeOfStart();
     this.next = this.findNext();
     return item;
   }
@@ -50,19 +53,17 @@ export class TimingWheel<T> {
     const { next, size } = this.others;
     if (size === this.size) return next;
     let time = this.start;
-    if (this.due.length === 0) while (time < next && this.slots[slotOf(time)] === undefined) time++;
+    while (time < next && this.slots[slotOf(time)] === undefined) time++;
     return Math.min(time, next);
   }
 
   /** There must be an item. */
   private takeOfStart(): T {
-    if (this.due.length === 0) this.emptySlot(slotOf(this.start));
-    return this.due.pop() as T;
-  }
-
-  private emptySlot(slot: number): void {
-    for (let entry = this.slots[slot]; entry !== undefined; entry = entry.before) this.due.push(entry.item);
-    this.slots[slot] = undefined;
+    const last = this.slots[slotOf(this.start)] as Entry<T>;
+    const first = last.after;
+    if (first === last) this.slots[slotOf(this.start)] = undefined;
+    else last.after = first.after;
+    return first.item;
   }
 }
 
