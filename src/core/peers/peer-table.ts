@@ -11,7 +11,7 @@ export class PeerTable {
   protected configured: number;
   /** Places by peer, once there are many. */
   private indexes: Map<Peer, number> | undefined = undefined;
-  /** The peer that was last looked for, and its place: within one turn nearly all questions are about the same. */
+  /** The peer that was last looked for or at, and its place: within one turn nearly all questions are about the same. */
   private lastSought: Peer | undefined = undefined;
   private lastIndex = -1;
 
@@ -31,7 +31,8 @@ export class PeerTable {
 
   /** The peer at a place of `all`. */
   at(index: number): Peer {
-    return this.list.at(index) as Peer;
+    this.lastIndex = index;
+    return (this.lastSought = this.list.at(index) as Peer);
   }
 
   get configuredCount(): number {

@@ -199,7 +199,7 @@ export class Peers extends PeerTable {
     const candidates = this.candidateCount(except);
     for (let draws = 0; ; draws++) {
       const at = this.random.below(candidates);
-      const peer = list.at(at) as Peer;
+      const peer = this.at(at);
       if (peer === except) continue;
       if (at < this.configured || this.isWorthTrying(peer)) return peer;
       if (draws >= MAX_SILENT_DRAWS) return this.isStranger(peer) ? this.pickInsteadOf(peer, except) : peer;

@@ -13,14 +13,14 @@ const SMALL_DEGREE = 16;
 
 /** The neighbours of a node as a view of an unchanging graph, without memory of its own. */
 class GraphPeers implements PeerList {
+  readonly length: number;
+
   constructor(
     private readonly peers: readonly Peer[],
     private readonly links: Adjacency | CompleteGraph,
     private readonly node: number,
-  ) {}
-
-  get length(): number {
-    return this.links.degree(this.node);
+  ) {
+    this.length = links.degree(node);
   }
 
   at(place: number): Peer | undefined {
