@@ -21,8 +21,7 @@ export class Vector {
   /** Every origin, in order of first appearance. */
   all(): Status {
     if (this.fullStatus === undefined || this.fullVersion !== this.rumors.version) {
-      this.fullStatus = statusOf(this.rumors, this.abilities);
-      this.fullBytes = this.fullStatus.want.reduce((sum, want) => sum + sizeOfWant(want), 0);
+      ({ status: this.fullStatus, bytes: this.fullBytes } = wholeOf(this.rumors, this.abilities));
       this.fullVersion = this.rumors.version;
     }
     return this.fullStatus;
@@ -114,10 +113,16 @@ export class Vector {
 const EMPTY_STATUS = status([]);
 
 /** The last Statuses made by any node, whole ones by the versions of the vectors. Most nodes send what another has just sent, and share the object. */
-const wholes = new Array<Status>(64).fill(EMPTY_STATUS);
+const wholes = Array.from({ length: 64 }, (): WholeStatus => ({ status: EMPTY_STATUS, bytes: 0 }));
 let single = EMPTY_STATUS;
 /** The last one that any node has cut to so many bytes: many peers ask for the same. */
 let lastCut: CutStatus = { vector: undefined, version: -1, bytes: 0, isForReference: false, status: EMPTY_STATUS };
+
+interface WholeStatus {
+  readonly status: Status;
+  /** Of its entries. */
+  readonly bytes: number;
+}
 
 interface CutStatus {
   readonly vector: WeakRef<Vector> | undefined;
@@ -128,11 +133,13 @@ interface CutStatus {
 }
 
 /** All that these origins hold. */
-function statusOf({ origins, version }: Rumors, abilities: number): Status {
+function wholeOf({ origins, version }: Rumors, abilities: number): WholeStatus {
   const place = version % wholes.length;
-  const known = wholes[place] as Status;
-  if (known.abilities === abilities && hasExactlyWantsOf(known.want, origins)) return known;
-  return (wholes[place] = status(listWants(origins), ALL_ORIGINS, abilities));
+  const known = wholes[place] as WholeStatus;
+  if (known.status.abilities === abilities && hasExactlyWantsOf(known.status.want, origins)) return known;
+  const wants = listWants(origins);
+  const bytes = wants.reduce((sum, want) => sum + sizeOfWant(want), 0);
+  return (wholes[place] = { status: status(wants, ALL_ORIGINS, abilities), bytes });
 }
 
 /** Whether these are the entries of just these origins. */

@@ -61,9 +61,7 @@ export abstract class Simulator implements Outbox {
   /** The node whose turn it is, and what it has sent in this turn. */
   protected current = 0;
   private readonly outgoing = new TurnQueue();
-  /** A rumor is the same object in the whole network, as is a vector that several nodes have. They take turns, so each has a place. */
-  private readonly lastStatus = new LastSize();
-  private readonly lastOther = new LastSize();
+  private readonly sizes = new RecentSizes();
   private readonly decoded = new DecodeCache();
   private readonly digest: Digest | undefined;
   /** As those of the proxy between real sockets. Where there are any, datagrams are bytes. */
@@ -253,7 +251,7 @@ export abstract class Simulator implements Outbox {
   }
 
   sizeOf(packet: Packet | Bundle): number {
-    return (packet.kind === 'status' ? this.lastStatus : this.lastOther).of(packet);
+    return this.sizes.of(packet);
   }
 
   private readonly transmitPacket = (packet: Packet | Bundle, to: Peer): void => {
@@ -322,15 +320,21 @@ export abstract class Simulator implements Outbox {
   }
 }
 
-/** The size of the packet that was measured last. */
-class LastSize {
-  private packet: Packet | Bundle | undefined;
-  private bytes = 0;
+/** Places for the sizes of Statuses. */
+const STATUS_PLACES = 16;
+
+/**
+ * The sizes of the packets that were measured last. A rumor is the same object in the whole network, as is a vector that several nodes have. They take
+ * turns, so Statuses have places by the number of their entries, and all other packets one more.
+ */
+class RecentSizes {
+  private readonly places = Array.from({ length: STATUS_PLACES + 1 }, () => ({ packet: undefined as object | undefined, bytes: 0 }));
 
   of(packet: Packet | Bundle): number {
-    if (packet !== this.packet) this.bytes = encodedSize(packet);
-    this.packet = packet;
-    return this.bytes;
+    const place = this.places[packet.kind === 'status' ? packet.want.length % STATUS_PLACES : STATUS_PLACES]!;
+    if (packet === place.packet) return place.bytes;
+    place.packet = packet;
+    return (place.bytes = encodedSize(packet));
   }
 }
 
