@@ -33,7 +33,7 @@ const MOST_CHECKED_NODES = 20_000;
 
 /**
  * All problems of a scenario, so that they can be corrected at once. An empty list: it can be opened and played; then notes say what has no effect.
- * `isRuleReplaced`: an option chooses the spreading rule, so settings need not fit that of the scenario.
+ * `isRuleReplaced`: options choose the spreading rule, or bring programs or attached nodes, so settings need not fit that of the scenario.
  */
 export function* checkScenario(scenario: Scenario, addNote: AddNote = () => {}, isRuleReplaced = false): Incremental<ScenarioProblem[]> {
   const sizeError = sizeProblem(scenario.engine, scenario.nodes.length) ?? effortProblem(scenario);
