@@ -3,6 +3,7 @@ import { fingerprint } from '../core/hashing/fingerprint.js';
 import { PeersterError } from '../core/protocol/errors.js';
 import { Random } from '../core/protocol/random.js';
 import type { Engine } from '../network/engine/engine.js';
+import type { Time } from '../network/engine/time.js';
 import type { ActiveFaults } from '../scenario/faults/active-faults.js';
 import { threefry } from '../scenario/links/link-random.js';
 import { isNamed, type NodePatterns } from '../scenario/node-patterns.js';
@@ -67,7 +68,7 @@ export class TimelinePlayer {
         if (action !== 'settle') onDue(action);
         this.checkAndExecute(action);
       };
-      if (at > 0 || hasSettled) this.scheduleCommand(now + at, act);
+      if (at > 0 || hasSettled) this.scheduleExactly(now + at, act, 'as command');
       else if (action !== 'settle') this.schedule(now, act);
       else hasSettled = true; // before what is scheduled for now, events are played anyway
     }
@@ -104,10 +105,10 @@ export class TimelinePlayer {
     else this.cancellations.push(this.engine.time.at(time, () => void act()));
   }
 
-  /** The same exactly then, and after all that is due by then: as a command that somebody gives at that time. */
-  private scheduleCommand(exactTime: number, act: () => void): void {
+  /** The same to the µs: see `Time.at`. */
+  private scheduleExactly(...when: Required<Parameters<Time['at']>>): void {
     this.pending++;
-    this.cancellations.push(this.engine.time.at(exactTime, act, true));
+    this.cancellations.push(this.engine.time.at(...when));
   }
 
   private checkAndExecute(action: TimedCommand['action']): void {
@@ -117,12 +118,13 @@ export class TimelinePlayer {
       return this.engine.time.settle();
     }
     // Faults check themselves, and a dry run would have to copy all of them.
-    if (action.do === 'heal' || (action.do === 'fault' && action.duration === undefined && action.fault.id !== undefined))
+    const isHealOfSome = action.do === 'heal' && action.ids.length > 0;
+    if (isHealOfSome || (action.do === 'fault' && action.duration === undefined && action.fault.id !== undefined))
       return void this.execute(action);
     try {
-      const [first, ...later] = this.plan([{ at: 0, action }], currentState(this.engine, this.faults, now)) as [TimelineEntry];
-      void this.execute(first.action);
-      for (const { at, action: next } of later) this.schedule(now + at, () => this.execute(next));
+      const [first, end] = this.plan([{ at: 0, action }], currentState(this.engine, this.faults, now));
+      void this.execute((first as TimelineEntry).action);
+      if (end !== undefined) this.scheduleExactly(now + end.at, () => void this.execute(end.action), 'before commands');
     } catch (error) {
       this.pending--;
       const why = (error instanceof PeersterError && error.facts['why']) || messageOf(error);
@@ -151,10 +153,8 @@ export class TimelinePlayer {
       case 'fault':
         engine.checkFault?.(action.fault);
         return faults.add(action.fault);
-      case 'heal': {
-        const ids = action.ids.filter((id) => faults.isInForce(id) || !faults.hasEnded(id)); // a caller may have been first
-        return action.ids.length === 0 ? faults.healAll() : ids.map((id) => faults.remove(id));
-      }
+      case 'heal':
+        return this.heal(action.ids);
       case 'add':
         return this.add(action);
       case 'restart':
@@ -178,6 +178,13 @@ export class TimelinePlayer {
         this.given++;
         return engine.publish(this.find(action.from), action.text, true);
     }
+  }
+
+  /** `ids`: as they were planned, so none are none. A caller may have healed some before. Throws UNKNOWN_FAULT before any is healed. */
+  private heal(ids: readonly string[]): void {
+    const { faults } = this;
+    for (const id of ids) if (!faults.hasEnded(id)) faults.checkInForce(id);
+    for (const id of ids) if (faults.isInForce(id)) faults.remove(id);
   }
 
   /** Adds and links at the same time: virtual time does not wait for promises. The node has its number at once. */

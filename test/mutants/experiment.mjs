@@ -25,7 +25,7 @@ export const EXPERIMENT = [
   [
     'replayed-command-overtakes-what-happens-by-itself',
     'timeline-player.ts',
-    'hasSettled) this.scheduleCommand(',
+    'hasSettled) this.scheduleExactly(',
     'hasSettled) this.schedule(',
   ],
   [

@@ -118,7 +118,7 @@ type NetworkServiceClient interface {
 	RemoveLinks(ctx context.Context, in *RemoveLinksRequest, opts ...grpc.CallOption) (*RemoveLinksResponse, error)
 	// Puts faults in force, at once. ALREADY_EXISTS: a fault in force has the id.
 	AddFaults(ctx context.Context, in *AddFaultsRequest, opts ...grpc.CallOption) (*AddFaultsResponse, error)
-	// Ends some faults, or all. One that has ended already is left out of the answer. NOT_FOUND: there never was such a fault.
+	// Ends some faults, or all. One that has ended already is left out of the answer. NOT_FOUND: no such fault was ever added.
 	HealFaults(ctx context.Context, in *HealFaultsRequest, opts ...grpc.CallOption) (*HealFaultsResponse, error)
 	// A page of the faults in force.
 	ListFaults(ctx context.Context, in *ListFaultsRequest, opts ...grpc.CallOption) (*ListFaultsResponse, error)
@@ -502,7 +502,7 @@ type NetworkServiceServer interface {
 	RemoveLinks(context.Context, *RemoveLinksRequest) (*RemoveLinksResponse, error)
 	// Puts faults in force, at once. ALREADY_EXISTS: a fault in force has the id.
 	AddFaults(context.Context, *AddFaultsRequest) (*AddFaultsResponse, error)
-	// Ends some faults, or all. One that has ended already is left out of the answer. NOT_FOUND: there never was such a fault.
+	// Ends some faults, or all. One that has ended already is left out of the answer. NOT_FOUND: no such fault was ever added.
 	HealFaults(context.Context, *HealFaultsRequest) (*HealFaultsResponse, error)
 	// A page of the faults in force.
 	ListFaults(context.Context, *ListFaultsRequest) (*ListFaultsResponse, error)

@@ -181,7 +181,7 @@ const READERS: Partial<Record<KindField['unit'], (value: never) => unknown>> = {
   spreading: (value: string) => readSpreading(value),
 };
 
-/** Names and patterns as they are written: they are resolved when the entry is due. */
+/** Names and patterns as they are written: they are resolved when the entry is checked. */
 function readUnresolvedPatterns(selection: api.NodeSelection | readonly string[] | undefined): NodePatterns {
   if (selection === undefined) return [];
   if (!('names' in selection)) return selection;

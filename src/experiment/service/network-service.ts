@@ -140,7 +140,7 @@ function describeFault({ faults }: ServedNetwork, fault: ActiveFault): Fault {
 }
 
 const playTimeline: NetworkMethod<'playTimeline'> = (served, { entries, checkWhenDue }) => {
-  if (entries.length === 0) throw invalidRequest('the timeline has no entries');
+  if (entries.length === 0 && !checkWhenDue) throw invalidRequest('the timeline has no entries'); // a replay may have none
   const end = checkWhenDue ? playCommands(served, readReplay(served.engine, entries, served.random)) : playChecked(served, entries);
   for (const { command } of entries) if (command?.$case === 'add') served.added.set(command.value.name, command.value);
   return { end: toDuration(end) };
@@ -151,15 +151,16 @@ function playChecked(served: ServedNetwork, entries: readonly TimelineEntry[]): 
   const { engine, random, network } = served;
   const timeline = readTimeline(engine, entries, random);
   if (!engine.time.isVirtual) return network.player.play(timeline);
-  const steps = network.player.plan(timeline).map(({ at, action }) => ({ at, action: asInReplay(action) }));
-  return playCommands(served, steps);
+  const planned = network.player.plan(timeline);
+  playCommands(served, planned.flatMap(asInReplay));
+  return engine.time.now + (planned.at(-1)?.at ?? 0);
 }
 
-/** The end of a planned fault is a step of its own, and a replay has no field for its random sequence. */
-function asInReplay(action: TimelineAction): TimelineAction {
-  if (action.do !== 'fault') return action;
+/** The end of a planned fault is a step of its own, and a replay has no field for its random sequence. There a heal that has found no fault would heal all. */
+function asInReplay({ at, action }: TimedCommand & { action: TimelineAction }): readonly TimedCommand[] {
+  if (action.do !== 'fault') return action.do === 'heal' && action.ids.length === 0 ? [] : [{ at, action }];
   const { sequence: _, ...fault } = action.fault;
-  return { do: 'fault', fault };
+  return [{ at, action: { do: 'fault', fault } }];
 }
 
 function playCommands({ network, commands }: ServedNetwork, steps: readonly TimedCommand[]): number {

@@ -273,7 +273,7 @@ class TimedFaults {
     return ids;
   }
 
-  /** Heals those of these faults that are still in force; no ids: all. Returns them. Throws UNKNOWN_FAULT, before any is healed, for one that there never was. */
+  /** Heals those of these faults that are still in force; no ids: all. Returns them. Throws UNKNOWN_FAULT, before any is healed, for one that never was among them. */
   heal(requested: readonly string[]): string[] {
     const inForce = this.list().map(({ id }) => id);
     const unknown = requested.find((id) => !inForce.includes(id) && !this.faults.hasEnded(id));
@@ -293,7 +293,7 @@ class TimedFaults {
     if (duration === undefined) return;
     const { time } = this.engine;
     const at = time.now + duration;
-    this.expiries.set(id, { at, cancel: time.at(at, () => this.expire(id), true) });
+    this.expiries.set(id, { at, cancel: time.at(at, () => this.expire(id), 'as command') });
   }
 
   private expire(id: string): void {

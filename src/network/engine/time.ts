@@ -15,10 +15,10 @@ export interface Time {
   /** Throws INVALID_SETTING, and UNSUPPORTED in real time. */
   setSpeed(speed: number): void;
   /**
-   * Calls `act` once, at `at` or as soon after as possible. Returns a function that cancels it. Virtual time acts in whole ms, unless it `isCommand`:
-   * then as a caller would, to the µs and after all else that is due by then.
+   * Calls `act` once, at `at` or as soon after as possible. Returns a function that cancels it. Virtual time acts in whole ms, unless `exactly` is given:
+   * then to the µs, and before the commands of that time or as one of them, after all else that is due by then.
    */
-  at(at: number, act: () => void, isCommand?: boolean): () => void;
+  at(at: number, act: () => void, exactly?: 'before commands' | 'as command'): () => void;
   /** How often virtual time has gone on without leaving this very moment, to play what commands and planned actions have caused in it. */
   readonly rounds: number;
   /** Only some of the events of this very time have happened: a large network has too many for one turn of the process. */

@@ -34,8 +34,8 @@ const LEAST_SLEEP = 4;
  * The clock of an emulated network. Time passes while a call waits, or steadily if there is a speed. It stops as soon as the condition of a
  * wait may hold, so that the next command of the caller happens at that very time.
  *
- * The order at one time, on which replays rest: events of nodes; texts that have waited for these; what the network's file plans;
- * commands that callers have scheduled, with the ends of their faults; commands that they give. After each action, what it has let go on comes before the next one.
+ * The order at one time, on which replays rest: events of nodes; texts that have waited for these; what the network's file plans, and the ends of
+ * faults that were checked when due; commands that callers have scheduled, with the ends of their other faults; commands that they give. After each action, what it has let go on comes before the next one.
  */
 export class VirtualTime implements Time {
   readonly isVirtual = true;
@@ -91,9 +91,9 @@ export class VirtualTime implements Time {
     return holds;
   }
 
-  at(at: number, act: () => void, isCommand = false): () => void {
+  at(at: number, act: () => void, exactly?: 'before commands' | 'as command'): () => void {
     if (at === Number.POSITIVE_INFINITY) return () => {};
-    const callOff = this.actions.add(isCommand ? exactMs(at) : Math.ceil(at), act, isCommand);
+    const callOff = this.actions.add(exactly === undefined ? Math.ceil(at) : exactMs(at), act, exactly === 'as command');
     this.go(); // a wait that nothing else could end may wait for this
     return callOff;
   }

@@ -105,8 +105,13 @@ export class ActiveFaults {
 
   /** Heals one fault. Throws UNKNOWN_FAULT. */
   remove(id: string): void {
-    if (!this.isInForce(id)) throw new PeersterError('UNKNOWN_FAULT', `no fault is called "${id}"; ${this.describeActive()}`);
+    this.checkInForce(id);
     this.keep(({ active }) => active.id !== id);
+  }
+
+  /** Throws UNKNOWN_FAULT. */
+  checkInForce(id: string): void {
+    if (!this.isInForce(id)) throw new PeersterError('UNKNOWN_FAULT', `no fault is called "${id}"; ${this.describeActive()}`);
   }
 
   isInForce(id: string): boolean {

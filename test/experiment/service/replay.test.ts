@@ -28,7 +28,12 @@ function command({ networks, node }: TestServer, random: Random): Promise<unknow
   const kind = pick<Fault['kind']>({ $case: 'cut', value: {} }, { $case: 'loss', value: 0.5 });
   const fault = { id: pick('', '', 'named'), selection: { senders: nodes }, kind, duration: pick(undefined, durationOf(100)) };
   const restart = { nodes, memory: pick(NodeMemory.NODE_MEMORY_KEPT, NodeMemory.NODE_MEMORY_LOST) };
-  const added = { name: pick('late', 'later'), neighbours: [b] };
+  const added = {
+    name: pick('late', 'later'),
+    neighbours: [b],
+    spreading: pick('', 'mongering'),
+    settings: pick({}, { fanOut: 2 }),
+  };
   const plan =
     (...commands: [string, unknown][]) =>
     () =>
@@ -92,11 +97,12 @@ test('faults of a caller and those that are planned leave one another alone', as
   await playAgain(networks);
 });
 
-test('a planned fault ends before the next one begins, also between two ms', async () => {
+test.each([false, true])('a planned fault ends before the next one begins, also between two ms; when due: %s', async (checkWhenDue) => {
   const { networks } = await startTestNetwork('ring', 4, { digest: true, seed: undefined });
   const value = { id: 'same', kind: { $case: 'loss', value: 0.5 }, duration: durationOf(100) } as const;
   await networks.advance({ duration: durationOf(0.25) });
-  await networks.playTimeline({ entries: [0, 100].map((at) => ({ at: durationOf(at), command: { $case: 'fault', value } })) });
+  const entries = [0, 100].map((at) => ({ at: durationOf(at), command: { $case: 'fault', value } as const }));
+  await networks.playTimeline({ entries, checkWhenDue });
   await networks.advance({ duration: durationOf(1_500) });
   await playAgain(networks);
 });
@@ -108,13 +114,16 @@ test('a timeline heals the faults that it has found, also where one has ended si
     kind: { $case: 'loss', value: 0.5 } as const,
     duration: ms === undefined ? ms : durationOf(ms),
   });
-  await networks.addFaults({ faults: [loss('short', 100), loss('again', 400)] });
   const heal = { at: durationOf(200), command: { $case: 'heal', value: {} } } as const;
+  expect((await networks.playTimeline({ entries: [heal] })).end).toEqual(heal.at); // it has found none
+  await networks.addFaults({ faults: [loss('short', 100), loss('again', 400)] });
   await networks.playTimeline({ entries: [heal, { at: durationOf(300), command: { $case: 'fault', value: loss('again') } }] });
   await networks.addFaults({ faults: [loss('later')] });
   await networks.advance({ duration: durationOf(500) });
   expect((await networks.listFaults({})).faults.map(({ id }) => id)).toEqual(['later', 'again']);
   await playAgain(networks);
+  await networks.playTimeline({ entries: [{ command: { $case: 'heal', value: { ids: ['later', 'none'] } } }], checkWhenDue: true });
+  expect((await networks.listFaults({})).faults).toHaveLength(2);
 });
 
 test('no time passes for a planned text that waits for its node', async () => {

@@ -14850,7 +14850,7 @@ export const NetworkServiceDefinition = {
       responseStream: false,
       options: {},
     },
-    /** Ends some faults, or all. One that has ended already is left out of the answer. NOT_FOUND: there never was such a fault. */
+    /** Ends some faults, or all. One that has ended already is left out of the answer. NOT_FOUND: no such fault was ever added. */
     healFaults: {
       name: "HealFaults",
       requestType: HealFaultsRequest as typeof HealFaultsRequest,
@@ -15069,7 +15069,7 @@ export interface NetworkServiceImplementation<CallContextExt = {}> {
   ): Promise<DeepPartial<RemoveLinksResponse>>;
   /** Puts faults in force, at once. ALREADY_EXISTS: a fault in force has the id. */
   addFaults(request: AddFaultsRequest, context: CallContext & CallContextExt): Promise<DeepPartial<AddFaultsResponse>>;
-  /** Ends some faults, or all. One that has ended already is left out of the answer. NOT_FOUND: there never was such a fault. */
+  /** Ends some faults, or all. One that has ended already is left out of the answer. NOT_FOUND: no such fault was ever added. */
   healFaults(
     request: HealFaultsRequest,
     context: CallContext & CallContextExt,
@@ -15207,7 +15207,7 @@ export interface NetworkServiceClient<CallOptionsExt = {}> {
   ): Promise<RemoveLinksResponse>;
   /** Puts faults in force, at once. ALREADY_EXISTS: a fault in force has the id. */
   addFaults(request: DeepPartial<AddFaultsRequest>, options?: CallOptions & CallOptionsExt): Promise<AddFaultsResponse>;
-  /** Ends some faults, or all. One that has ended already is left out of the answer. NOT_FOUND: there never was such a fault. */
+  /** Ends some faults, or all. One that has ended already is left out of the answer. NOT_FOUND: no such fault was ever added. */
   healFaults(
     request: DeepPartial<HealFaultsRequest>,
     options?: CallOptions & CallOptionsExt,

@@ -295,7 +295,7 @@ class NetworkServiceServicer(object):
         raise NotImplementedError('Method not implemented!')
 
     def HealFaults(self, request, context):
-        """Ends some faults, or all. One that has ended already is left out of the answer. NOT_FOUND: there never was such a fault.
+        """Ends some faults, or all. One that has ended already is left out of the answer. NOT_FOUND: no such fault was ever added.
         """
         context.set_code(grpc.StatusCode.UNIMPLEMENTED)
         context.set_details('Method not implemented!')

@@ -148,7 +148,7 @@ class NetworkServiceStub:
         peerster.v1alpha.network_pb2.HealFaultsRequest,
         peerster.v1alpha.network_pb2.HealFaultsResponse,
     ]
-    """Ends some faults, or all. One that has ended already is left out of the answer. NOT_FOUND: there never was such a fault."""
+    """Ends some faults, or all. One that has ended already is left out of the answer. NOT_FOUND: no such fault was ever added."""
 
     ListFaults: grpc.UnaryUnaryMultiCallable[
         peerster.v1alpha.network_pb2.ListFaultsRequest,
@@ -345,7 +345,7 @@ class NetworkServiceAsyncStub:
         peerster.v1alpha.network_pb2.HealFaultsRequest,
         peerster.v1alpha.network_pb2.HealFaultsResponse,
     ]
-    """Ends some faults, or all. One that has ended already is left out of the answer. NOT_FOUND: there never was such a fault."""
+    """Ends some faults, or all. One that has ended already is left out of the answer. NOT_FOUND: no such fault was ever added."""
 
     ListFaults: grpc.aio.UnaryUnaryMultiCallable[
         peerster.v1alpha.network_pb2.ListFaultsRequest,
@@ -574,7 +574,7 @@ class NetworkServiceServicer(metaclass=abc.ABCMeta):
         request: peerster.v1alpha.network_pb2.HealFaultsRequest,
         context: _ServicerContext,
     ) -> typing.Union[peerster.v1alpha.network_pb2.HealFaultsResponse, collections.abc.Awaitable[peerster.v1alpha.network_pb2.HealFaultsResponse]]:
-        """Ends some faults, or all. One that has ended already is left out of the answer. NOT_FOUND: there never was such a fault."""
+        """Ends some faults, or all. One that has ended already is left out of the answer. NOT_FOUND: no such fault was ever added."""
 
     @abc.abstractmethod
     def ListFaults(

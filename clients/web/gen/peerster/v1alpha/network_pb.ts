@@ -4800,7 +4800,7 @@ export const NetworkService: GenService<{
     output: typeof AddFaultsResponseSchema;
   },
   /**
-   * Ends some faults, or all. One that has ended already is left out of the answer. NOT_FOUND: there never was such a fault.
+   * Ends some faults, or all. One that has ended already is left out of the answer. NOT_FOUND: no such fault was ever added.
    *
    * @generated from rpc peerster.v1alpha.NetworkService.HealFaults
    */
