@@ -60,8 +60,8 @@ describe('the style of the house', () => {
     expect(slowFields(`class {\n  ${body.join('\n  ')}\n}`)).toEqual(['a', 'b', 'e']);
   });
 
-  // Why: docs/decisions/large-networks.md. The one that there is holds no network but one with disks, where it made no difference.
-  test('what each run makes has no getter in an object literal', () => {
+  // Why: docs/decisions/large-networks.md. `incarnation` keeps only networks with disks alive, and these were no faster without it.
+  test('object literals of a run have no getters, but for one', () => {
     const ofRuns = SOURCES.filter(({ path }) => /^src\/(core|scenario|network|experiment|report)\//.test(path));
     expect(found(ofRuns, /(?<= {4})[gs]et \w+(?=\()/g)).toEqual(['src/network/sim/emulated-network.ts: get incarnation']);
   });

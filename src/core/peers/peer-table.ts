@@ -11,7 +11,7 @@ export class PeerTable {
   protected configured: number;
   /** Places by peer, once there are many. */
   private indexes: Map<Peer, number> | undefined = undefined;
-  /** The peer that was last looked for or at, and its place: within one turn nearly all questions are about the same. */
+  /** The peer of the last `indexOf` or `at`, and its place: within one turn nearly all questions are about the same. */
   private lastSought: Peer | undefined = undefined;
   private lastIndex = -1;
 
@@ -29,7 +29,7 @@ export class PeerTable {
     return this.list.length;
   }
 
-  /** The peer at a place of `all`. */
+  /** The peer at a place of `all`, from 0. It is remembered: the next questions are mostly about it. */
   at(index: number): Peer {
     this.lastIndex = index;
     return (this.lastSought = this.list.at(index) as Peer);

@@ -320,21 +320,21 @@ export abstract class Simulator implements Outbox {
   }
 }
 
-/** Places for the sizes of Statuses. */
+/** More than the lengths of vectors that are on their way at one time, unless many origins begin at once. */
 const STATUS_PLACES = 16;
 
 /**
- * The sizes of the packets that were measured last. A rumor is the same object in the whole network, as is a vector that several nodes have. They take
- * turns, so Statuses have places by the number of their entries, and all other packets one more.
+ * The sizes of the packets that were measured last. A rumor is the same object in the whole network, as is a vector that several nodes have. While a new
+ * origin spreads, vectors with and without it take turns: so the place of a Status depends on its length. All other packets share the last place.
  */
 class RecentSizes {
   private readonly places = Array.from({ length: STATUS_PLACES + 1 }, () => ({ packet: undefined as object | undefined, bytes: 0 }));
 
   of(packet: Packet | Bundle): number {
     const place = this.places[packet.kind === 'status' ? packet.want.length % STATUS_PLACES : STATUS_PLACES]!;
-    if (packet === place.packet) return place.bytes;
+    if (packet !== place.packet) place.bytes = encodedSize(packet);
     place.packet = packet;
-    return (place.bytes = encodedSize(packet));
+    return place.bytes;
   }
 }
 
