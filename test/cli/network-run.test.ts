@@ -30,7 +30,9 @@ describe('peerster network run', () => {
 
   test('times of links are exact to a microsecond, and headers count in their bandwidth', async () => {
     const links = 'links: { delay: 0.1 ms, bandwidth: 7400000 }'; // 74 bytes in 0.01 ms
-    const { io } = await network('run', file('near.yaml', `nodes: 4\ntopology: line\n${links}\nworkload: {from: n1, once: 0, size: 19}\n`));
+    const path = file('near.yaml', `nodes: 4\ntopology: line\n${links}\nworkload: {from: n1, once: 0, size: 19}\n`);
+    expect((await network('run', path, '--json', '-')).io.stdout).toMatch(/"completion": ?0\.33,/);
+    const { io } = await network('run', path);
     expect(io.stdout).toMatch(/time to 100 % +0\.33 ms +0\.3 ms\n/);
   });
 

@@ -1,4 +1,5 @@
 import { HEADER_BYTES } from '../../core/protocol/bounds.js';
+import { exactMs } from '../../scenario/links/link-rule.js';
 import type { EngineKind } from '../../scenario/scenario-node.js';
 import type { GraphMeasures } from '../../scenario/topology/measures.js';
 import { isOfRule, type LinkHistory, type Traffic, type TrafficLoad } from './link-history.js';
@@ -155,7 +156,7 @@ export function deliveryTimes(recorder: Recorder, upNodes: readonly number[]): D
     }
     spread.push(longest);
   }
-  const duration = published.length === 0 ? undefined : last - first;
+  const duration = published.length === 0 ? undefined : exactMs(last - first);
   return {
     spread: spreadOf(spread),
     completion: ages.length < published.length * upNodes.length ? undefined : duration,
@@ -228,7 +229,7 @@ function farthest(recorder: Recorder, { upNodes, linkHistory, leastDelay }: Repo
       const arrival = arrivals[node] ?? Number.POSITIVE_INFINITY;
       if (arrival === Number.POSITIVE_INFINITY) continue;
       most.hops = Math.max(most.hops, hops[node] as number);
-      most.ms = Math.max(most.ms, arrival - Math.max(publishedAt, recorder.startedAt(node)));
+      most.ms = Math.max(most.ms, exactMs(Math.max(0, arrival - Math.max(publishedAt, recorder.startedAt(node)))));
     }
   }
   return most;

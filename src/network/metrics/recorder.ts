@@ -99,7 +99,7 @@ export class Recorder implements NetworkObserver {
   /** The ms from the publication of a rumor, or from a node's later start, until the node held it; Infinity: it does not. */
   ageOf(rumor: RumorRecord, node: number): number {
     const began = Math.max(rumor.publishedAt, this.startedAt(node));
-    return rumor.holds(node) ? Math.max(0, rumor.acceptedAt(node) - began) : Number.POSITIVE_INFINITY;
+    return rumor.holds(node) ? exactMs(Math.max(0, rumor.acceptedAt(node) - began)) : Number.POSITIVE_INFINITY;
   }
 
   note(at: number, what: string): void {
