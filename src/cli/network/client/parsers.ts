@@ -37,7 +37,9 @@ const COMMANDS: readonly CommandDefinition[] = [
       new Option('--engine <name>', 'what runs the nodes').choices(ENGINE_KINDS),
       new Option('--data', 'the nodes keep their messages when they restart, and when their server does if it has --data'),
       attachOption(', as the server reaches them'),
-      new Option('--seed <number>', 'seed of all random choices').argParser(integerParser(0, Number.MAX_SAFE_INTEGER)),
+      new Option('--seed <number>', "seed of all random choices (default: the file's, or a random one)").argParser(
+        integerParser(0, Number.MAX_SAFE_INTEGER),
+      ),
       spreadingOption(', which takes a server with --rules (default: as the file says, or tree)'),
     ],
     examples: ['create examples/networks/broadcast.yaml --seed 7', 'create --topology regular:8 --nodes 100000 --network large'],

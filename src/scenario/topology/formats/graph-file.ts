@@ -40,7 +40,9 @@ function parseEdgeList(text: string, addNote: AddNote = () => {}): NamedGraph {
   const neighbours = header === undefined ? neighboursIn(rows) : undefined;
   if (neighbours !== undefined) return readAdjacencyList(neighbours, addNote);
   if (header === undefined && rows.some(({ fields }) => fields.length > 2))
-    addNote('only the two names in each line are read; begin with a line as source,target,delay_ms to say what else there is');
+    addNote(
+      'only the two names in each line are read; begin with a line as source,target,delay_ms to say what else there is, or each line as "NODE: " if all are neighbours',
+    );
   if (header === undefined && beginsAlone(rows))
     addNote(`its first line, "${rows[0]?.text}", is read as a link; if it names the columns, call the two ends source and target`);
   const links = header === undefined ? rows : rows.slice(1);

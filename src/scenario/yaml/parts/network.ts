@@ -284,7 +284,10 @@ const fields = record('a network', {
       'where the nodes live; emulated unless told otherwise, processes where there are programs with sockets, attached where attach names them',
   },
   attach: { shape: attachedNodes, about: 'a list of nodes that run already (docs/attached.md); its path from this file' },
-  seed: { shape: integer(0, Number.MAX_SAFE_INTEGER), about: 'of everything left to chance, unless --seed says another; 1 unless told' },
+  seed: {
+    shape: integer(0, Number.MAX_SAFE_INTEGER),
+    about: 'of everything left to chance, unless --seed says another; without either 1, and on a server a random one',
+  },
   nodes: { shape: nodes, about: 'how many nodes, or their names; those of the graph where it comes from a file' },
   topology: { shape: topology, about: 'who is linked with whom; nobody at first where nodes move' },
   settings: { shape: nodeSettings, about: 'of all nodes, over the defaults of docs/settings.md' },
