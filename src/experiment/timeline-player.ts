@@ -65,7 +65,7 @@ export class TimelinePlayer {
     let hasSettled = false;
     for (const { at, action } of commands) {
       const act = (): void => {
-        if (action !== 'settle') onDue(action);
+        if (action !== 'settle' && !this.isOutdated(action)) onDue(action);
         this.checkAndExecute(action);
       };
       if (at > 0 || hasSettled) this.scheduleExactly(now + at, act, 'as command');
@@ -132,8 +132,14 @@ export class TimelinePlayer {
     }
   }
 
+  /** Whether it is the end of a fault that was healed before, or never began. */
+  private isOutdated(action: TimelineAction): boolean {
+    return 'endOf' in action && !this.faults.list().some(({ id, fault }) => fault === action.endOf && action.ids.includes(id));
+  }
+
   /** Reports errors, and never rejects. */
   private async execute(action: TimelineAction): Promise<void> {
+    if (this.isOutdated(action)) return void this.pending--;
     const id = action.do === 'fault' ? ` (${action.fault.id})` : '';
     this.onAction(this.engine.time.now, `${describeAction(action)}${id}`);
     try {

@@ -177,7 +177,7 @@ function toCommand({ do: kind, ...fields }: Exclude<TimelineAction, { do: 'fault
     const { unit } = definitions[name] as KindFields[string];
     return [name === 'from' ? 'node' : name, name === 'neighbours' ? value : (MESSAGES[unit]?.(value as never) ?? value)] as const;
   });
-  return { $case: kind, value: values.length === 1 ? values[0]?.[1] : Object.fromEntries(values) } as DeepPartial<EntryMessage>['command'];
+  return { $case: kind, value: values.length === 1 ? values[0]?.[1] : Object.fromEntries(values) };
 }
 
 /** The first values of a kind with which a timeline can go on as it is by then. */

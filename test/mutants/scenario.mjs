@@ -31,8 +31,8 @@ export const SCENARIO = [
   [
     'duration-of-a-healed-fault-ends-its-successor',
     'timeline/plan-timeline.ts',
-    'this.placesById.get(id) === place ?',
-    'this.placesById.has(id) ?',
+    'this.placesById.get(id) !== place',
+    '!this.placesById.has(id)',
   ],
   ['paused-node-cannot-crash', 'timeline/plan-timeline.ts', "crash: { from: ['up', 'paused']", "crash: { from: ['up']"],
   [

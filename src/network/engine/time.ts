@@ -19,7 +19,7 @@ export interface Time {
    * then to the µs, and before the commands of that time or as one of them, after all else that is due by then.
    */
   at(at: number, act: () => void, exactly?: 'before commands' | 'as command'): () => void;
-  /** How often virtual time has gone on without leaving this very moment, to play what commands and planned actions have caused in it. */
+  /** How often virtual time has gone on without leaving this very moment, to play what commands and planned actions have caused in it, or its very first ms. */
   readonly rounds: number;
   /** Only some of the events of this very time have happened: a large network has too many for one turn of the process. */
   readonly isMidway?: boolean;

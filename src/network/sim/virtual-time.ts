@@ -184,7 +184,8 @@ export class VirtualTime implements Time {
     if (end === Number.POSITIVE_INFINITY && simulation.isQuiet) return false;
     const lastEvent = simulation.events + sliceEvents;
     const start = simulation.now;
-    const isNewRound = simulation.isDue && !simulation.isInterrupted;
+    const isFirst = start === 0 && this.rounds === 0; // commands before it come before what is planned for the first ms
+    const isNewRound = (simulation.isDue || isFirst) && !simulation.isInterrupted;
     simulation.runUntil(
       () => this.isPauseRequested || simulation.events >= lastEvent || this.conditions.anyHolds(),
       Math.max(0, end - simulation.now),

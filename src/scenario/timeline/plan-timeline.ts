@@ -145,10 +145,12 @@ class DryRun {
   /** A fault whose duration is over, unless it was healed before. */
   private endFault(at: number, place: number): readonly TimelineEntry[] {
     const id = this.idsByPlace.get(place) as string;
-    return this.placesById.get(id) === place ? [{ at, action: this.heal([id]) }] : NOTHING;
+    if (this.placesById.get(id) !== place) return NOTHING;
+    const { fault } = this.faults.list().find((each) => each.id === id) as ActiveFault;
+    return [{ at, action: { ...this.heal([id]), endOf: fault } }];
   }
 
-  private heal(named: readonly string[]): TimelineAction {
+  private heal(named: readonly string[]): TimelineAction & { do: 'heal' } {
     const ids = named.length === 0 ? this.faults.healAll() : named;
     if (named.length > 0) for (const id of named) this.faults.remove(id);
     for (const id of ids) this.placesById.delete(id);

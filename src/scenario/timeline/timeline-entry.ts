@@ -64,6 +64,8 @@ type Definitions = typeof ACTION_KINDS;
 export type TimelineAction =
   /** `duration`: ms after which it heals by itself; without one it stays until it is healed. */
   | { readonly do: 'fault'; readonly fault: LinkFault; readonly duration?: number }
+  /** In a plan, where a duration is over. `endOf`: that very fault, for a caller may have given its id to another one by then. */
+  | { readonly do: 'heal'; readonly ids: readonly string[]; readonly endOf: LinkFault['fault'] }
   | { readonly [K in keyof Definitions]: { readonly do: K } & KindValues<Definitions[K]['fields']> }[keyof Definitions];
 
 export interface TimelineEntry {

@@ -126,6 +126,27 @@ test('a timeline heals the faults that it has found, also where one has ended si
   expect((await networks.listFaults({})).faults).toHaveLength(2);
 });
 
+test('in a replay a command comes after what a wait has let happen in the first ms', async () => {
+  const { networks } = await startTestServer();
+  const file = 'nodes: 2\ntopology: line\nwarmUp: 0\nlinks: { delay: 10 ms }\nworkload: { once: 0 }\n';
+  await networks.createNetwork({ shape: { $case: 'file', value: file }, seed: 1n, digest: true });
+  await networks.advance({ duration: durationOf(0) }); // a text is due, and no event
+  await networks.crashNodes({ nodes: { names: ['n1'] } });
+  await networks.advance({ duration: durationOf(2_000) });
+  await playAgain(networks, (await networks.getNetwork({})).network?.failure);
+});
+
+test('the end of a planned fault leaves alone another one that has its id by then', async () => {
+  const { networks } = await startTestNetwork('ring', 4, { digest: true });
+  const fault = { id: 'same', kind: { $case: 'loss', value: 0.5 } } as const;
+  await networks.playTimeline({ entries: [{ command: { $case: 'fault', value: { ...fault, duration: durationOf(100) } } }] });
+  await networks.healFaults({});
+  await networks.addFaults({ faults: [fault] });
+  await networks.advance({ duration: durationOf(2_000) });
+  expect((await networks.listFaults({})).faults).toMatchObject([fault]);
+  await playAgain(networks);
+});
+
 test('no time passes for a planned text that waits for its node', async () => {
   const { networks } = await startTestServer();
   await networks.createNetwork({ shape: { $case: 'file', value: FILE.replace('warmUp: 100 ms', 'warmUp: 0 s') } });
