@@ -63,7 +63,9 @@ export class TimelinePlayer {
   playCommands(commands: readonly TimedCommand[], onDue: (action: TimelineAction) => void): number {
     const { now } = this.engine.time;
     let hasSettled = false;
-    for (const { at, action } of commands) {
+    for (const { at, action: given } of commands) {
+      // A replay has the faults in another order than they were given, and would number them otherwise.
+      const action = given !== 'settle' && given.do === 'fault' ? { ...given, fault: this.faults.withReservedId(given.fault) } : given;
       const act = (): void => {
         if (action !== 'settle' && !this.isOutdated(action)) onDue(action);
         this.checkAndExecute(action);
@@ -119,8 +121,7 @@ export class TimelinePlayer {
     }
     // Faults check themselves, and a dry run would have to copy all of them.
     const isHealOfSome = action.do === 'heal' && action.ids.length > 0;
-    if (isHealOfSome || (action.do === 'fault' && action.duration === undefined && action.fault.id !== undefined))
-      return void this.execute(action);
+    if (isHealOfSome || (action.do === 'fault' && action.duration === undefined)) return void this.execute(action);
     try {
       const [first, end] = this.plan([{ at: 0, action }], currentState(this.engine, this.faults, now));
       void this.execute((first as TimelineEntry).action);

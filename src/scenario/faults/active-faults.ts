@@ -138,6 +138,13 @@ export class ActiveFaults {
     for (const id of ids) this.reserved.add(id);
   }
 
+  /** Returns a fault for later with an id, which is kept for it. */
+  withReservedId(fault: LinkFault): LinkFault {
+    const id = fault.id ?? this.freeId(fault.fault.kind);
+    this.reserved.add(id);
+    return { ...fault, id };
+  }
+
   /** Of faults that have ended or are planned. */
   get takenIds(): readonly string[] {
     return [...this.ended, ...this.reserved];

@@ -90,9 +90,10 @@ test('faults of a caller and those that are planned leave one another alone', as
     entries: [{ at: durationOf(100), command: { $case: 'fault', value: { ...fault, duration: durationOf(600) } } }],
   });
   expect(await callError(networks.healFaults({ ids: ['loss-2'] }))).toMatchObject({ reason: 'UNKNOWN_FAULT' });
-  expect((await networks.addFaults({ faults: [fault] })).ids).toEqual(['loss-4']); // the links, the file and the timeline have one each
+  await networks.playTimeline({ entries: [{ at: durationOf(700), command: { $case: 'fault', value: fault } }], checkWhenDue: true });
+  expect((await networks.addFaults({ faults: [fault] })).ids).toEqual(['loss-5']); // the links, the file and each timeline have one
   await networks.advance({ duration: durationOf(600) });
-  expect((await networks.healFaults({})).ids).toEqual(['loss-4', 'loss-3', 'loss-2']);
+  expect((await networks.healFaults({})).ids).toEqual(['loss-5', 'loss-3', 'loss-2']);
   await networks.advance({ duration: durationOf(600) });
   await playAgain(networks);
 });
