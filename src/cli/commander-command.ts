@@ -110,6 +110,7 @@ function readEnvironment(command: Parser, { env }: Io): void {
 
 /** Not left to commander, for which a switch is on as soon as its variable exists, be it "false". */
 function parseValue(option: Option, variable: string, text: string): unknown {
+  if (option.variadic) return text.split(/[\s,]+/).filter((value) => value !== '');
   const value = option.required ? parseArgument(option, variable, text) : parseSwitch(text);
   if (value === undefined) throw new UsageError(`${variable} is "${text}"; it must be true or false`);
   return value;

@@ -110,6 +110,11 @@ describe('the command line', () => {
     expect([await main(argv, io), io.stderr]).toEqual([0, '']);
   });
 
+  test('the variable of an option with several values has them with commas between', async () => {
+    const io = new FakeIo({ PEERSTER_NETWORK_SERVE_ORIGIN: 'https://lab.example.org, nowhere' });
+    expect([await main(['network', 'serve', '--port', '0'], io), io.stderr]).toEqual([2, expect.stringContaining('"nowhere"')]);
+  });
+
   test('a flag in the manner of Go is told by its variable, unless it is given', async () => {
     const io = new FakeIo({ PEERSTER_UIPORT: '1', PEERSTER_STRICT: 'maybe' });
     await main(['client', '-strict=false', '-msg=x', '-UIPort=2'], io);
