@@ -101,6 +101,14 @@ export function decode(bytes: Uint8Array, dialect: Dialect): Packet | Bundle | D
   return reader.malformed ? 'malformed' : ruleMessage(rule, content, packet);
 }
 
+/** Whether a datagram that `decode` has read is its message alone, with tag and length as `encode` writes them. */
+export function hasOnlyMessage(bytes: Uint8Array): boolean {
+  reader.open(bytes, 0, bytes.length);
+  reader.tag();
+  reader.leave(reader.enter());
+  return reader.exact && reader.at === bytes.length;
+}
+
 function isMessageField(field: number): boolean {
   return field < 32 && ((FIELDS >>> field) & 1) === 1;
 }

@@ -1,8 +1,8 @@
 import { Node, type NodeOptions } from '../core/node.js';
 import type { Outbox, Peer } from '../core/protocol/context.js';
 import type { DropReason, EventKind, NodeEvent } from '../core/protocol/events.js';
-import { Ability, type Dialect, type Packet, type Rumor, type TreeStatus } from '../core/protocol/packet.js';
-import { type Bundle, bundle, decode, encode, encodedSize, rumorSizeInBundle, unbundle } from './codec.js';
+import { Ability, type Packet, type Rumor, type TreeStatus } from '../core/protocol/packet.js';
+import { type Bundle, bundle, decode, encode, encodedSize, hasOnlyMessage, rumorSizeInBundle, unbundle } from './codec.js';
 import { countedKind, type PacketCounters } from './packet-counters.js';
 
 /**
@@ -13,20 +13,19 @@ import { countedKind, type PacketCounters } from './packet-counters.js';
 export class Endpoint implements Outbox {
   readonly node: Node;
   private readonly sendQueue: SendQueue;
-  private readonly read: NonNullable<EndpointOptions['read']>;
 
   constructor(private readonly options: EndpointOptions) {
-    this.read = options.read ?? decode;
-    this.sendQueue = options.sendQueue ?? new SendQueue(options.host, options.counters);
+    this.sendQueue = new SendQueue(options.host, options.counters);
     this.node = new Node({ ...options, outbox: this });
   }
 
-  /** Reads a datagram. What is not understood is counted and changes nothing. */
+  /** Reads a datagram. What is not understood is counted and changes nothing. `bytes` must not change afterwards: a rumor is passed on in them. */
   onDatagram(bytes: Uint8Array, from: Peer, now: number): void {
     if (this.options.isSelf(from)) return this.drop('own-address', from, bytes.length);
-    const packet = this.read(bytes, this.node.peerDialect(from));
+    const packet = decode(bytes, this.node.peerDialect(from));
     if (typeof packet === 'string') return this.drop(packet, from, bytes.length);
     this.options.counters.countIn(countedKind(packet), bytes.length);
+    if (packet.kind === 'rumor') this.sendQueue.noteReceived(packet, bytes);
     this.node.at(now);
     receiveDatagram(this.node, packet, from, bytes.length);
   }
@@ -88,10 +87,6 @@ interface EndpointOptions extends Omit<NodeOptions, 'outbox'> {
   /** Whether anybody listens to events of this kind. */
   readonly wants: (kind: EventKind) => boolean;
   readonly emit: (event: NodeEvent) => void;
-  /** For endpoints of which each ends its turn before another begins one: they may share this. */
-  readonly sendQueue?: SendQueue;
-  /** In place of `decode`, which it must not differ from. */
-  readonly read?: (bytes: Uint8Array, dialect: Dialect) => Packet | Bundle | DropReason;
 }
 
 interface DatagramSender {
@@ -161,6 +156,13 @@ export class SendQueue {
   add(packet: Packet, to: Peer): void {
     if (isDataPacket(packet)) this.send(packet, encode(packet, 'course'), to);
     else this.queue.add(packet, to);
+  }
+
+  /** Keeps the datagram of a rumor, so that it is passed on without being written again. Not where it has more than the rumor: that would go on, too. */
+  noteReceived(rumor: Rumor, datagram: Uint8Array): void {
+    if (!hasOnlyMessage(datagram)) return;
+    this.lastPacket = rumor;
+    this.lastPacketBytes = datagram;
   }
 
   /** Sends everything. */

@@ -13,6 +13,7 @@ export const WIRE = [
     'this.node.endTurn();\n    this.sendQueue.flush(this.node);',
     'this.sendQueue.flush(this.node);\n    this.node.endTurn();',
   ],
+  ['what-came-beside-a-rumor-is-passed-on', 'endpoint.ts', 'if (!hasOnlyMessage(datagram)) return;', ''],
   ['course-nodes-get-bundles', 'endpoint.ts', "packet.kind === 'rumor' && node.peerCan(to, Ability.bundles)", "packet.kind === 'rumor'"],
   [
     'reference-nodes-get-the-text-as-destination',

@@ -1,5 +1,4 @@
 import { expect, test } from 'vitest';
-import { fromHex } from '../../src/core/hashing/hash.js';
 import type { Node } from '../../src/core/node.js';
 import {
   Ability,
@@ -20,6 +19,7 @@ import { type Bundle, decode, encode, encodedSize, unbundle } from '../../src/wi
 import { SendQueue, sendBatch } from '../../src/wire/endpoint.js';
 import { PacketCounters } from '../../src/wire/packet-counters.js';
 import { MemoryNetwork } from '../support/memory-network.js';
+import { fromHex, toHex } from './support/hex.js';
 
 /** Nobody is a stranger, and the node says nothing by itself. */
 const QUIET = { antiEntropy: 0, strangerFactor: 0 };
@@ -72,6 +72,20 @@ test.each([
   expect(unbundle(first as Packet)).toMatchObject(ids.map((id) => ({ kind: 'rumor', id })));
 });
 
+test.each([
+  ['as it came', '12080a015310011a0178'],
+  ['without a field of the packet behind it', '12080a015310011a0178f80101'],
+  ['without one before it', 'f8010112080a015310011a0178'],
+  ['with a length that is no longer than it must be', '1288000a015310011a0178'],
+])('a rumor is passed on %s', (_, came) => {
+  const { network, node, openPeer } = openNode();
+  const passed: string[] = [];
+  network.attach(network.peer(2), (bytes) => passed.push(toHex(bytes)));
+  node.command((core) => core.addPeer(network.peer(2)));
+  openPeer(1).send(fromHex(came));
+  expect(passed).toEqual(['12080a015310011a0178']);
+});
+
 test('what is no packet, or comes from the node itself, is counted by its reason, and teaches the node nobody', () => {
   const { network, node, openPeer } = openNode();
   openPeer(1).send(...[[], [0xff], [0x12, 0x05, 0x01], [0x4a, 0x00], [0x0a, 0x00, 0x12, 0x00]].map((bytes) => new Uint8Array(bytes)));
@@ -100,7 +114,7 @@ test('a search is answered with the files that match, as chunks from 1, to the n
     node.command(({ files }) => files.share({ name, metahash, chunkCount: 3, size: 24_576 }));
   const peer = openPeer(1);
   peer.send(rumor('S', 1, 'this way'), searchRequest('S', 3, ['nothing', 'the *']));
-  const found = searchResult('the file', fromHex(metahash) as Uint8Array, [1, 2, 3], 3);
+  const found = searchResult('the file', fromHex(metahash), [1, 2, 3], 3);
   expect(peer.received).toContainEqual(searchReply('A', 'S', 9, [found]));
 });
 
