@@ -48,6 +48,20 @@ describe('a rumor in a tree', () => {
     expect(rumorsOf(node.publish('y'))).toEqual(['Me 2 to 1', 'Me 2 to 3']);
   });
 
+  test.each([1, 15, 16, 20])('is told once to the last of %i neighbours, unless that one has shown to hold as much', (count) => {
+    const [parent, last] = [peer(99), peer(count)];
+    const node = inTree(parent, ...Array.from({ length: count }, (_, at) => peer(at + 1)));
+    const toldToLast = () => told(node.wait(300)).filter((entry) => entry.endsWith(` ${count}`));
+    node.receive(parent, rumor('Ann', 1, 'x'));
+    for (let at = 1; at <= count; at++) node.receive(peer(at), says('Ann', 2, at < count));
+    node.wait(300).skip();
+    for (const id of [2, 3]) node.receive(parent, rumor('Ann', id, 'x')).receive(last, says('Ann', id + 1));
+    expect(toldToLast()).toEqual([]);
+    node.receive(parent, rumor('Ann', 4, 'x')).receive(last, says('Ann', 5));
+    for (const id of [5, 6]) node.receive(parent, rumor('Ann', id, 'x'));
+    expect(toldToLast()).toEqual([`Ann 7 told to ${count}`]);
+  });
+
   test('goes on to those that want it from here; the others are told of it, late and together', () => {
     const node = inTree(a, b, c)
       .receive(a, rumor('Ann', 1, 'x'))
@@ -248,6 +262,11 @@ describe('in a tree, a hostile neighbour', () => {
     expect(asked.length).toBeLessThan(10_000 + 8 * 4_096 + 1);
     expect(told(node.wait(60_000))).toEqual([]);
     expect(node.node.vector()).toEqual([]);
+  });
+
+  test('that brings a first rumor just as it is asked for it gets one entry, which shows that rumor', () => {
+    const node = inTree(a).receive(a, says('Ann', 2));
+    expect(told(node.receive(a, rumor('Ann', 1, 'x')))).toEqual(['Ann 2 wanted of 1']);
   });
 
   test('that invents names without end keeps no neighbour from being asked for what it has', () => {

@@ -61,6 +61,8 @@ export const CORE = [
   ['known-rumor-is-not-acknowledged', 'dissemination/mongering.ts', 'this.onReceived(rumor, from, false);', ''],
   ['tree-keeps-its-first-parent', 'dissemination/tree-branch.ts', 'this.parent = peer;\n    this.extraParents', 'this.extraParents'],
   ['full-window-waits-for-its-acknowledgement', 'dissemination/tree-updates.ts', 'isHalfFull ? 0 : ACK_DELAY', 'ACK_DELAY'],
+  ['cancelled-entry-is-sent', 'dissemination/tree-updates.ts', 'this.stateOf(branch) === OPTIONAL', 'false'],
+  ['requested-origin-is-queued-twice', 'dissemination/tree-updates.ts', 'this.states?.has(subject.origin.name)', 'false'],
   ['tree-asks-for-nothing', 'dissemination/tree-updates.ts', 'this.request(missing.origin, holder);', 'void holder;'],
   ['tree-goes-to-who-does-not-want-it', 'dissemination/tree.ts', 'if (wish !== undefined) return wish;', ''],
   ['status-in-sync-is-answered', 'dissemination/replicator.ts', 'if (comparison.ahead.length > 0)', 'if (comparison.ahead.length >= 0)'],

@@ -1,13 +1,18 @@
 import type { Peer } from '../protocol/context.js';
+import type { Origin } from '../rumors/origin.js';
 
 /** A node's place in the tree of one origin: which neighbours send it the rumors, and which it sends them to. */
 export class Branch {
   readonly parents = new ParentChoice();
   /** Links between the origin and this node, by the way that the first rumor took; 0: not known. */
   hops = 0;
+  /** Kept by `EntryQueue`: two bits for each of the first neighbours. */
+  entryStates = 0;
   /** The neighbours that have said what they want: first those that want the rumors from this node, then those that get them elsewhere. */
   private wishers: readonly Peer[] = NOBODY;
   private childCount = 0;
+
+  constructor(readonly origin: Origin) {}
 
   /** Whether a neighbour wants the rumors from this node; undefined: it has not said. */
   wish(peer: Peer): boolean | undefined {

@@ -1,17 +1,21 @@
+import { NOTHING, withAnother } from '../collections.js';
 import type { Context, Peer } from '../protocol/context.js';
 import { type TreeEntry, treeStatus } from '../protocol/packet.js';
 import type { Settings } from '../protocol/settings.js';
 import type { Timer } from '../protocol/timers.js';
 import type { Rumors } from '../rumors/rumors.js';
+import type { Branch } from './tree-branch.js';
+
+/** The origin of an entry: its branch, or its name while it has none. */
+export type Subject = Branch | string;
 
 /** Makes the entry on an origin for one peer, as it is at that moment. */
-type Describe = (origin: string, peer: Peer) => TreeEntry;
+type Describe = (subject: Subject, peer: Peer) => TreeEntry;
 
 /** What one peer is to be sent. */
 interface PeerUpdates {
   readonly peer: Peer;
-  /** By origin: whether the peer waits for the entry. Others are left out where the peer turns out to hold as much. Undefined: nothing waits. */
-  origins: Map<string, boolean> | undefined;
+  readonly queue: EntryQueue;
   /** Rumors of the peer that they acknowledge soon. */
   rumorCount: number;
   /** Ms; Infinity while nothing waits. */
@@ -30,6 +34,8 @@ export class TreeUpdates implements Timer {
   private readonly waiting = new Set<PeerUpdates>();
   /** Ms at which the first entries are due; Infinity for never. */
   private nextDueAt = Number.POSITIVE_INFINITY;
+  /** Queues that were made so far. */
+  private queueCount = 0;
 
   constructor(
     private readonly context: Context,
@@ -38,9 +44,10 @@ export class TreeUpdates implements Timer {
   ) {}
 
   /** Adds the entry on an origin. `isAwaited`: the peer has sent rumors of this origin, or is to send some. */
-  add(peer: Peer, origin: string, isAwaited: boolean): void {
+  add(peer: Peer, branch: Branch, isAwaited: boolean): void {
     const updates = this.updatesFor(peer);
-    this.put(updates, origin, isAwaited, Math.max(this.context.now + ACK_DELAY, updates.sentAt + this.settings.treeUpdates));
+    updates.queue.add(branch, isAwaited);
+    this.hasten(updates, Math.max(this.context.now + ACK_DELAY, updates.sentAt + this.settings.treeUpdates));
   }
 
   /** What waits for the peer acknowledges one more of its rumors, and leaves soon: under load its window is full long before the next update. */
@@ -51,21 +58,22 @@ export class TreeUpdates implements Timer {
   }
 
   /** Adds it, and all that waits for the peer leaves at the end of this turn. */
-  addAtOnce(peer: Peer, origin: string): void {
-    this.put(this.updatesFor(peer), origin, true, this.context.now);
+  addAtOnce(peer: Peer, subject: Subject): void {
+    const updates = this.updatesFor(peer);
+    updates.queue.add(subject, true);
+    this.hasten(updates, this.context.now);
   }
 
   /** Rumors go to this peer in this turn: the entries for it go with them, unless it has got some a moment ago. With all rumors they would make these a third slower. */
   expedite(peer: Peer): void {
     const { now } = this.context;
     const updates = this.byPeer.get(peer);
-    if (updates?.origins !== undefined && now - updates.sentAt >= LEAST_PAUSE) this.hasten(updates, now);
+    if (updates?.queue.isEmpty === false && now - updates.sentAt >= LEAST_PAUSE) this.hasten(updates, now);
   }
 
   /** The peer holds as much as this node: it needs no entry, unless it waits for one. */
-  cancel(peer: Peer, origin: string): void {
-    const origins = this.byPeer.get(peer)?.origins;
-    if (origins?.get(origin) === false) origins.delete(origin);
+  cancel(peer: Peer, branch: Branch): void {
+    this.byPeer.get(peer)?.queue.cancel(branch);
   }
 
   forget(peer: Peer): void {
@@ -87,16 +95,10 @@ export class TreeUpdates implements Timer {
   private updatesFor(peer: Peer): PeerUpdates {
     let updates = this.byPeer.get(peer);
     if (updates === undefined) {
-      updates = { peer, origins: undefined, rumorCount: 0, dueAt: Number.POSITIVE_INFINITY, sentAt: 0 };
+      updates = { peer, queue: new EntryQueue(this.queueCount++), rumorCount: 0, dueAt: Number.POSITIVE_INFINITY, sentAt: 0 };
       this.byPeer.set(peer, updates);
     }
     return updates;
-  }
-
-  private put(updates: PeerUpdates, origin: string, isAwaited: boolean, dueAt: number): void {
-    updates.origins ??= new Map();
-    if (isAwaited || !updates.origins.has(origin)) updates.origins.set(origin, isAwaited);
-    this.hasten(updates, dueAt);
   }
 
   private hasten(updates: PeerUpdates, dueAt: number): void {
@@ -114,20 +116,14 @@ export class TreeUpdates implements Timer {
   }
 
   private send(updates: PeerUpdates): void {
-    const { peer, origins } = updates;
-    updates.origins = undefined;
+    const { peer, queue } = updates;
+    const entries = queue.take().map((subject) => this.describe(subject, peer));
     updates.rumorCount = 0;
     updates.dueAt = Number.POSITIVE_INFINITY;
     this.waiting.delete(updates);
-    if (origins === undefined || origins.size === 0) return;
-    updates.sentAt = this.context.now;
-    let entries: TreeEntry[] = [];
-    for (const origin of origins.keys()) {
-      if (entries.push(this.describe(origin, peer)) < MOST_ENTRIES) continue;
-      this.context.outbox.send(treeStatus(entries), peer);
-      entries = [];
-    }
-    if (entries.length > 0) this.context.outbox.send(treeStatus(entries), peer);
+    if (entries.length > 0) updates.sentAt = this.context.now;
+    for (let from = 0; from < entries.length; from += MOST_ENTRIES)
+      this.context.outbox.send(treeStatus(entries.slice(from, from + MOST_ENTRIES)), peer);
   }
 }
 
@@ -139,6 +135,72 @@ const LEAST_PAUSE = 100;
 
 /** Entries of one packet; with the longest names they just fit a datagram. */
 const MOST_ENTRIES = 240;
+
+/** The state of an origin in a queue. */
+const NOT_QUEUED = 0;
+const OPTIONAL = 1;
+const AWAITED = 2;
+
+/** Queues whose states fit `Branch.entryStates`: V8 keeps an integer of 30 bits without an object. */
+const QUEUES_IN_BITS = 15;
+
+/**
+ * The origins on which one neighbour is to get entries, each once, in the order in which they were added. The first queues of a node keep their states in
+ * the branches, which are at hand: a Map for each costs a text on sockets a few percent of its time (docs/decisions/large-networks.md).
+ */
+class EntryQueue {
+  /** What is cancelled stays here. If it is added again, its last place counts. */
+  private subjects: readonly Subject[] = NOTHING;
+  /** Of names, and of branches where this queue has no bits. */
+  private states: Map<Subject, number> | undefined = undefined;
+
+  /** `index`: from 0; no other queue of the node has had it. */
+  constructor(private readonly index: number) {}
+
+  /** Whether nothing was added since `take`. */
+  get isEmpty(): boolean {
+    return this.subjects.length === 0;
+  }
+
+  add(subject: Subject, isAwaited: boolean): void {
+    if (typeof subject !== 'string' && this.states?.has(subject.origin.name)) return; // it was requested before it had a branch
+    const state = this.stateOf(subject);
+    if (state === NOT_QUEUED) this.subjects = withAnother(this.subjects, subject);
+    if (state !== AWAITED) this.setState(subject, isAwaited ? AWAITED : OPTIONAL);
+  }
+
+  /** Takes a branch out, unless it is awaited. */
+  cancel(branch: Branch): void {
+    if (this.stateOf(branch) === OPTIONAL) this.setState(branch, NOT_QUEUED);
+  }
+
+  /** Empties the queue, and returns what was in it. */
+  take(): Subject[] {
+    const taken: Subject[] = [];
+    for (let at = this.subjects.length - 1; at >= 0; at--) {
+      const subject = this.subjects[at] as Subject;
+      if (this.stateOf(subject) !== NOT_QUEUED) taken.push(subject);
+      this.setState(subject, NOT_QUEUED);
+    }
+    this.subjects = NOTHING;
+    this.states = undefined;
+    return taken.reverse();
+  }
+
+  private stateOf(subject: Subject): number {
+    return this.hasBitsIn(subject) ? (subject.entryStates >> (2 * this.index)) & 0b11 : (this.states?.get(subject) ?? NOT_QUEUED);
+  }
+
+  private setState(subject: Subject, state: number): void {
+    const shift = 2 * this.index;
+    if (this.hasBitsIn(subject)) subject.entryStates = (subject.entryStates & ~(0b11 << shift)) | (state << shift);
+    else (this.states ??= new Map()).set(subject, state);
+  }
+
+  private hasBitsIn(subject: Subject): subject is Branch {
+    return this.index < QUEUES_IN_BITS && typeof subject !== 'string';
+  }
+}
 
 /** A neighbour that holds rumors which this node lacks: all below `nextId`. `at`: ms at which it would have brought the last of them. */
 export interface RumorHolder {

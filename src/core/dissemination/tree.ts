@@ -17,7 +17,7 @@ import type { Dissemination, Parts } from './dissemination.js';
 import { Mongering, type MongeringPeers } from './mongering.js';
 import type { StatusPolicy } from './replicator.js';
 import { Branch } from './tree-branch.js';
-import { ACK_DELAY, MissingRumors, type RumorHolder, TreeUpdates } from './tree-updates.js';
+import { ACK_DELAY, MissingRumors, type RumorHolder, type Subject, TreeUpdates } from './tree-updates.js';
 
 /**
  * One tree per origin (after Plumtree: Leitão et al. 2007, "Epidemic broadcast trees"): one neighbour, the parent, sends a node the rumors of an
@@ -51,7 +51,7 @@ export class Tree implements Dissemination, StatusPolicy {
     const { context, peers, rumors, settings } = parts;
     this.mongeredPeers = new MongeredPeers(peers);
     this.mongering = new Mongering(parts, this.mongeredPeers);
-    this.updates = new TreeUpdates(context, settings, (origin, peer) => this.describe(origin, peer));
+    this.updates = new TreeUpdates(context, settings, (subject, peer) => this.describe(subject, peer));
     this.missing = new MissingRumors(context, rumors, (origin, holder) => this.request(origin, holder));
     this.random = context.random.fork('tree');
     this.firstRumors = new FirstRumors(this.random);
@@ -73,7 +73,7 @@ export class Tree implements Dissemination, StatusPolicy {
     this.mongering.sessions.onAccepted();
     const hasParentBrought = branch.parents.onNew(rumor.id, this.knowsTrees(from) ? from : undefined, this.parts.context.now);
     if (hasParentBrought !== undefined) this.losses.note(!hasParentBrought);
-    for (const { peer, at } of this.missing.remove(rumor.origin, rumor.id)) this.compare(rumor.origin, branch, rumor.id, peer, at);
+    for (const { peer, at } of this.missing.remove(rumor.origin, rumor.id)) this.compare(branch, rumor.id, peer, at);
     this.acknowledge(rumor, branch, from, true);
     this.arrived.push({ rumor, branch, from });
   }
@@ -86,7 +86,7 @@ export class Tree implements Dissemination, StatusPolicy {
     const branch = this.findBranch(rumor.origin);
     if (this.knowsTrees(from)) {
       const { now, name } = this.parts.context;
-      if (rumor.origin !== name) this.announceTrial(rumor.origin, branch?.parents.onBrought(rumor.id, from, now));
+      if (branch !== undefined && rumor.origin !== name) this.announceTrial(branch, branch.parents.onBrought(rumor.id, from, now));
       this.noteHolder(rumor.origin, { peer: from, nextId: rumor.id, at: now }); // one before its turn shows a gap
     }
     this.acknowledge(rumor, branch, from, false);
@@ -137,10 +137,10 @@ export class Tree implements Dissemination, StatusPolicy {
   }
 
   /** After a Status of anti-entropy: what has just come here is on its way to the peer, too. If it is not, the peer will ask for it. */
-  isServed({ name, index }: Origin, peer: Peer): boolean {
+  isServed({ index }: Origin, peer: Peer): boolean {
     const branch = this.branches[index];
     if (branch === undefined || branch.parents.ageAt(this.parts.context.now) >= UNDER_WAY) return false;
-    this.updates.add(peer, name, false);
+    this.updates.add(peer, branch, false);
     return true;
   }
 
@@ -159,10 +159,10 @@ export class Tree implements Dissemination, StatusPolicy {
     if (heldNextId === 1) return;
     const branch = this.branchOf(origin);
     this.noteWish(entry, branch, from);
-    if (nextId >= heldNextId) this.updates.cancel(from, origin);
+    if (nextId >= heldNextId) this.updates.cancel(from, branch);
     if (origin === context.name) return;
-    if (branch.parents.adopt(from)) this.updates.add(from, origin, true);
-    if (nextId === heldNextId) this.compare(origin, branch, nextId - 1, from, at);
+    if (branch.parents.adopt(from)) this.updates.add(from, branch, true);
+    if (nextId === heldNextId) this.compare(branch, nextId - 1, from, at);
   }
 
   /** Notes whether a neighbour wants the rumors of an origin from here, and how far away that origin is. */
@@ -188,9 +188,9 @@ export class Tree implements Dissemination, StatusPolicy {
   }
 
   /** A neighbour would have brought a rumor at this time. */
-  private compare(origin: string, branch: Branch, id: number, peer: Peer, at: number): void {
-    this.announceTrial(origin, branch.parents.compare(id, peer, at));
-    if (branch.parents.addExtra(peer, this.extraParents)) this.updates.addAtOnce(peer, origin);
+  private compare(branch: Branch, id: number, peer: Peer, at: number): void {
+    this.announceTrial(branch, branch.parents.compare(id, peer, at));
+    if (branch.parents.addExtra(peer, this.extraParents)) this.updates.addAtOnce(peer, branch);
   }
 
   /** None under load: what the parent has not brought yet then waits for its turn, and is not lost. */
@@ -199,18 +199,18 @@ export class Tree implements Dissemination, StatusPolicy {
   }
 
   /** A neighbour that is tried as the parent gets an entry that says so, and some others one that shows that the rumors come earlier now. */
-  private announceTrial(origin: string, tried: Peer | undefined): void {
+  private announceTrial(branch: Branch, tried: Peer | undefined): void {
     if (tried === undefined) return;
     const { peers } = this.parts;
     for (let at = 0; at < Math.min(peers.count, MOST_ADVERTISED); at++)
-      if (this.knowsTrees(peers.at(at))) this.updates.add(peers.at(at), origin, true);
-    this.updates.add(tried, origin, true);
+      if (this.knowsTrees(peers.at(at))) this.updates.add(peers.at(at), branch, true);
+    this.updates.add(tried, branch, true);
   }
 
   private acknowledge(rumor: Rumor, branch: Branch | undefined, from: Peer, isNew: boolean): void {
     if (branch === undefined || !this.knowsTrees(from)) return this.mongering.onReceived(rumor, from, isNew);
     if (rumor.origin !== this.parts.context.name) branch.parents.addExtra(from, this.extraParents);
-    this.updates.add(from, rumor.origin, true);
+    this.updates.add(from, branch, true);
     if (!this.mongering.sessions.isLoaded) return;
     // `spread` leaves out who gets the origin elsewhere, as a parent does: what that one holds need not be noted.
     if (branch.wish(from) !== false) this.mongering.sessions.noteHeld(rumor, from);
@@ -233,8 +233,8 @@ export class Tree implements Dissemination, StatusPolicy {
       else if (!this.knowsTrees(peer)) hasMongeredPeer = true;
       else {
         const wish = branch.wish(peer);
-        if (this.isSentTo(peer, branch, wish, from === undefined)) this.send(rumor, wish, peer);
-        else if (advertised++ < MOST_ADVERTISED || !this.servedElsewhere.has(peer)) this.advertise(rumor, wish, peer);
+        if (this.isSentTo(peer, branch, wish, from === undefined)) this.send(rumor, branch, wish, peer);
+        else if (advertised++ < MOST_ADVERTISED || !this.servedElsewhere.has(peer)) this.advertise(branch, wish, peer);
       }
     }
     if (hasMongeredPeer) this.mongering.spread(rumor, from);
@@ -254,42 +254,48 @@ export class Tree implements Dissemination, StatusPolicy {
   }
 
   /** A neighbour that has not said what it wants learns how far away the origin is. */
-  private send(rumor: Rumor, wish: boolean | undefined, peer: Peer): void {
+  private send(rumor: Rumor, branch: Branch, wish: boolean | undefined, peer: Peer): void {
     this.mongering.sessions.offer(rumor, peer, true);
-    if (wish === undefined) this.updates.addAtOnce(peer, rumor.origin);
+    if (wish === undefined) this.updates.addAtOnce(peer, branch);
     else this.updates.expedite(peer);
   }
 
   /** A neighbour that has not said what it wants may be waiting. */
-  private advertise({ origin }: Rumor, wish: boolean | undefined, peer: Peer): void {
-    if (wish === undefined) this.updates.addAtOnce(peer, origin);
-    else this.updates.add(peer, origin, false);
+  private advertise(branch: Branch, wish: boolean | undefined, peer: Peer): void {
+    if (wish === undefined) this.updates.addAtOnce(peer, branch);
+    else this.updates.add(peer, branch, false);
   }
 
-  private describe(origin: string, peer: Peer): TreeEntry {
-    const nextId = this.parts.rumors.find(origin)?.nextId ?? 1;
-    const branch = this.findBranch(origin);
-    if (branch === undefined) return { origin, nextId, age: 0, isWanted: true, hops: 0 };
-    const { parents } = branch;
+  private describe(subject: Subject, peer: Peer): TreeEntry {
+    if (typeof subject === 'string') return this.describeRequested(subject, peer);
+    const { parents, origin } = subject;
     return {
-      origin,
-      nextId,
+      origin: origin.name,
+      nextId: origin.nextId,
       age: parents.ageAt(this.parts.context.now),
       isWanted: parents.isChosen(peer),
-      hops: this.hopsTo(peer, branch, origin),
+      hops: this.hopsTo(peer, subject),
     };
   }
 
+  /** Its first rumor may have come since the request was queued. */
+  private describeRequested(origin: string, peer: Peer): TreeEntry {
+    const branch = this.findBranch(origin);
+    if (branch !== undefined) return this.describe(branch, peer);
+    return { origin, nextId: this.parts.rumors.find(origin)?.nextId ?? 1, age: 0, isWanted: true, hops: 0 };
+  }
+
   /** Links between the origin and a neighbour that gets its rumors from here; 0: not known, or the neighbour has said what it wants. */
-  private hopsTo(peer: Peer, branch: Branch, origin: string): number {
-    if (origin === this.parts.context.name) return FROM_ORIGIN;
+  private hopsTo(peer: Peer, branch: Branch): number {
+    if (branch.origin.name === this.parts.context.name) return FROM_ORIGIN;
     return branch.hops > 0 && branch.wish(peer) === undefined ? branch.hops + 1 : 0;
   }
 
   /** The parent has not brought what others hold. One of these is asked for it, and tried. */
   private request(origin: string, { peer, nextId }: RumorHolder): void {
-    this.findBranch(origin)?.parents.try(peer, nextId - 1);
-    this.updates.addAtOnce(peer, origin);
+    const branch = this.findBranch(origin);
+    branch?.parents.try(peer, nextId - 1);
+    this.updates.addAtOnce(peer, branch ?? origin);
   }
 
   private knowsTrees(peer: Peer): boolean {
@@ -303,7 +309,8 @@ export class Tree implements Dissemination, StatusPolicy {
 
   /** Of an origin of which something is held. */
   private branchOf(name: string): Branch {
-    return (this.branches[(this.parts.rumors.find(name) as Origin).index] ??= new Branch());
+    const origin = this.parts.rumors.find(name) as Origin;
+    return (this.branches[origin.index] ??= new Branch(origin));
   }
 }
 
