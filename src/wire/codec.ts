@@ -104,7 +104,7 @@ export function decode(bytes: Uint8Array, dialect: Dialect): Packet | Bundle | D
 /** Whether a datagram that `decode` has read is its message alone, with tag and length as `encode` writes them. */
 export function hasOnlyMessage(bytes: Uint8Array): boolean {
   reader.open(bytes, 0, bytes.length);
-  reader.tag();
+  if ((reader.tag() & 7) !== WireType.bytes) return false;
   reader.leave(reader.enter());
   return reader.exact && reader.at === bytes.length;
 }

@@ -90,7 +90,7 @@ interface EndpointOptions extends Omit<NodeOptions, 'outbox'> {
 }
 
 interface DatagramSender {
-  /** Sends a datagram. The bytes are the host's from then on. */
+  /** Sends a datagram. The host may keep the bytes, and must not change them: they may go to several peers. */
   send(datagram: Uint8Array, to: Peer): void;
 }
 
@@ -138,7 +138,7 @@ const FEW_PACKETS = 8;
 /** The same as datagrams. */
 export class SendQueue {
   private readonly queue = new TurnQueue();
-  /** The last packet written and its bytes: a packet that goes to many, or a vector that has not changed, is written once. */
+  /** The last packet that was written, or rumor that came, and its bytes: a packet that goes to many, or a vector that has not changed, is written once. */
   private lastPacket: Packet | undefined;
   private lastPacketBytes: Uint8Array = new Uint8Array(0);
   private lastStatus: Packet | undefined;
@@ -158,7 +158,7 @@ export class SendQueue {
     else this.queue.add(packet, to);
   }
 
-  /** Keeps the datagram of a rumor, so that it is passed on without being written again. Not where it has more than the rumor: that would go on, too. */
+  /** Keeps the datagram of the last rumor that came, to pass it on without writing it again. Not where it has more than the rumor: that would go on, too. */
   noteReceived(rumor: Rumor, datagram: Uint8Array): void {
     if (!hasOnlyMessage(datagram)) return;
     this.lastPacket = rumor;

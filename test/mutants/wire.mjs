@@ -14,6 +14,7 @@ export const WIRE = [
     'this.sendQueue.flush(this.node);\n    this.node.endTurn();',
   ],
   ['what-came-beside-a-rumor-is-passed-on', 'endpoint.ts', 'if (!hasOnlyMessage(datagram)) return;', ''],
+  ['number-before-a-rumor-is-taken-for-its-length', 'codec.ts', '(reader.tag() & 7) !== WireType.bytes', 'reader.tag() < 0'],
   ['course-nodes-get-bundles', 'endpoint.ts', "packet.kind === 'rumor' && node.peerCan(to, Ability.bundles)", "packet.kind === 'rumor'"],
   [
     'reference-nodes-get-the-text-as-destination',

@@ -7,6 +7,7 @@ import {
   dataReply,
   type Packet,
   privateMessage,
+  type Rumor,
   rumor,
   searchReply,
   searchRequest,
@@ -72,18 +73,21 @@ test.each([
   expect(unbundle(first as Packet)).toMatchObject(ids.map((id) => ({ kind: 'rumor', id })));
 });
 
+const [RUMOR, UNKNOWN_FIELD] = ['12080a015310011a0178', 'f8010a']; // its value, 10, could pass for the length of the rumor
+
 test.each([
-  ['as it came', '12080a015310011a0178'],
-  ['without a field of the packet behind it', '12080a015310011a0178f80101'],
-  ['without one before it', 'f8010112080a015310011a0178'],
-  ['with a length that is no longer than it must be', '1288000a015310011a0178'],
-])('a rumor is passed on %s', (_, came) => {
-  const { network, node, openPeer } = openNode();
-  const passed: string[] = [];
-  network.attach(network.peer(2), (bytes) => passed.push(toHex(bytes)));
-  node.command((core) => core.addPeer(network.peer(2)));
-  openPeer(1).send(fromHex(came));
-  expect(passed).toEqual(['12080a015310011a0178']);
+  ['nothing else', RUMOR],
+  ['an unknown field behind it', RUMOR + UNKNOWN_FIELD],
+  ['an unknown field before it', UNKNOWN_FIELD + RUMOR],
+  ['a length of two bytes', `128800${RUMOR.slice(4)}`],
+])('a rumor whose datagram has %s is passed on alone, and written again only if need be', (_, hex) => {
+  const [came, sent] = [fromHex(hex), [] as Uint8Array[]];
+  const queue = new SendQueue({ send: (bytes) => sent.push(bytes) }, new PacketCounters());
+  const packet = decode(came, 'course') as Rumor;
+  queue.noteReceived(packet, came);
+  queue.add(packet, { host: '', port: 1 });
+  queue.flush({} as Node);
+  expect([sent.map(toHex), sent[0] === came]).toEqual([[RUMOR], hex === RUMOR]);
 });
 
 test('what is no packet, or comes from the node itself, is counted by its reason, and teaches the node nobody', () => {

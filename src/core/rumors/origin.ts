@@ -38,8 +38,6 @@ export class Origin {
    */
   passesLost = false;
   private texts: Rumor[] = [];
-  /** Whether the last of `texts` is a route rumor. To look there would make each new rumor wait for the memory of the one before. */
-  private endsWithRouteRumor = false;
   /** What an earlier run has left. */
   private restored: RestoredTexts | undefined = undefined;
   /** Texts at the front of `texts` that were forgotten; they are cut off when they are half of it. */
@@ -67,7 +65,7 @@ export class Origin {
 
   /** `nextId` for a later run. It cannot show the bytes of a last route rumor that is signed, and gets that one again. */
   get storedNextId(): number {
-    return this.endsWithRouteRumor ? Math.max(this.keptFrom, this.nextTextId) : this.nextId;
+    return this.texts.at(-1)?.text === '' ? Math.max(this.keptFrom, this.nextTextId) : this.nextId;
   }
 
   /** The newest rumor with a text; undefined while there is none. */
@@ -76,7 +74,8 @@ export class Origin {
   }
 
   private get newestOfRun(): Rumor | undefined {
-    return this.texts.at(this.endsWithRouteRumor ? -2 : -1);
+    const last = this.texts.at(-1);
+    return last?.text === '' ? this.texts.at(-2) : last;
   }
 
   /** The rumor that is held under an id; undefined when it is not, or no longer. */
@@ -88,8 +87,7 @@ export class Origin {
   /** Appends the next rumor: `next.id` must be `nextId`. */
   append(next: Rumor): void {
     this.removeRouteRumor();
-    this.endsWithRouteRumor = next.text === '' && next.raw !== undefined && next.raw.length <= BOUNDS.routeRumorBytes;
-    if (next.text !== '' || this.endsWithRouteRumor) this.insertText(this.texts.length, next);
+    if (next.text !== '' || (next.raw !== undefined && next.raw.length <= BOUNDS.routeRumorBytes)) this.insertText(this.texts.length, next);
     this.nextId = next.id + 1;
   }
 
@@ -214,8 +212,7 @@ export class Origin {
 
   /** Of the last rumor, if it is a route rumor that is kept. */
   private removeRouteRumor(): void {
-    if (this.endsWithRouteRumor) this.texts.pop();
-    this.endsWithRouteRumor = false;
+    if (this.texts.at(-1)?.text === '') this.texts.pop();
   }
 
   private insertText(at: number, text: Rumor): void {
