@@ -1,6 +1,7 @@
 import { describe, expect, test } from 'vitest';
 import type { Peer } from '../../src/core/protocol/context.js';
 import { rumor } from '../../src/core/protocol/packet.js';
+import { Origin } from '../../src/core/rumors/origin.js';
 import { EmulatedSignatures } from '../../src/network/sim/node-options.js';
 import { NodeHarness, peer, vector } from './node-harness.js';
 import { rumorEntry, SavedLog } from './saved-log.js';
@@ -155,4 +156,14 @@ describe.each([{ extensions: 1 }, { extensions: 0 }])('a node with a damaged log
     network.run(10);
     expect(textsOf(third, 'Bob')).toEqual(['3 text 3', '4 text 4']);
   });
+});
+
+test('a text that comes back behind a signed route rumor stays when the next one comes', () => {
+  const [origin, raw] = [new Origin('Me', undefined, 0), new Uint8Array(8)];
+  origin.append(rumor('Me', 1, '', raw));
+  origin.passRouteRumors(3);
+  origin.findLost(2);
+  origin.recover(rumor('Me', 2, 'found', raw));
+  origin.append(rumor('Me', 3, 'new', raw));
+  expect(origin.textsFrom(1).map(({ text }) => text)).toEqual(['found', 'new']);
 });

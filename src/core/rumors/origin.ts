@@ -38,6 +38,8 @@ export class Origin {
    */
   passesLost = false;
   private texts: Rumor[] = [];
+  /** Whether `texts` has ever had a route rumor. Most have not, and reading their last rumor would cost a cache miss with each new one. */
+  private hasKeptRouteRumor = false;
   /** What an earlier run has left. */
   private restored: RestoredTexts | undefined = undefined;
   /** Texts at the front of `texts` that were forgotten; they are cut off when they are half of it. */
@@ -88,6 +90,7 @@ export class Origin {
   append(next: Rumor): void {
     this.removeRouteRumor();
     if (next.text !== '' || (next.raw !== undefined && next.raw.length <= BOUNDS.routeRumorBytes)) this.insertText(this.texts.length, next);
+    if (next.text === '' && next.raw !== undefined) this.hasKeptRouteRumor = true;
     this.nextId = next.id + 1;
   }
 
@@ -212,7 +215,7 @@ export class Origin {
 
   /** Of the last rumor, if it is a route rumor that is kept. */
   private removeRouteRumor(): void {
-    if (this.texts.at(-1)?.text === '') this.texts.pop();
+    if (this.hasKeptRouteRumor && this.texts.at(-1)?.text === '') this.texts.pop();
   }
 
   private insertText(at: number, text: Rumor): void {
