@@ -1,5 +1,6 @@
 import { describe, expect, test } from 'vitest';
 import { SPREADING_RULES } from '../../src/core/dissemination/spreading-rules.js';
+import { BOUNDS } from '../../src/core/protocol/bounds.js';
 import type { Peer } from '../../src/core/protocol/context.js';
 import { Ability, ALL_ORIGINS, type Packet, rumor, status, type TreeEntry, treeStatus } from '../../src/core/protocol/packet.js';
 import { decode, encode } from '../../src/wire/codec.js';
@@ -48,7 +49,13 @@ describe('a rumor in a tree', () => {
     expect(rumorsOf(node.publish('y'))).toEqual(['Me 2 to 1', 'Me 2 to 3']);
   });
 
-  test.each([1, 15, 16, 20])('is told once to the last of %i neighbours, unless that one has shown to hold as much', (count) => {
+  test('that comes just as its unknown origin is asked for is shown by one entry', () => {
+    const node = inTree(a).receive(a, says('Ann', 2));
+    expect(told(node.receive(a, rumor('Ann', 1, 'x')))).toEqual(['Ann 2 wanted of 1']);
+  });
+
+  // The parent and 14 others have their states in bits.
+  test.each([1, 14, 15, 20])('is shown once to the last of %i neighbours, unless that one has shown to hold as much', (count) => {
     const [parent, last] = [peer(99), peer(count)];
     const node = inTree(parent, ...Array.from({ length: count }, (_, at) => peer(at + 1)));
     const toldToLast = () => told(node.wait(300)).filter((entry) => entry.endsWith(` ${count}`));
@@ -264,9 +271,12 @@ describe('in a tree, a hostile neighbour', () => {
     expect(node.node.vector()).toEqual([]);
   });
 
-  test('that brings a first rumor just as it is asked for it gets one entry, which shows that rumor', () => {
-    const node = inTree(a).receive(a, says('Ann', 2));
-    expect(told(node.receive(a, rumor('Ann', 1, 'x')))).toEqual(['Ann 2 wanted of 1']);
+  test('that has one entry queued and cancelled without end fills no memory: the queue leaves early', () => {
+    const node = inTree(a, b)
+      .receive(b, rumor('Ann', 1, 'x'))
+      .skip();
+    for (let round = 1; round < BOUNDS.origins; round++) node.receive(a, KNOWS_TREES, says('Ann', 2));
+    expect(told(node.receive(a, KNOWS_TREES))).toContain('Ann 2 told to 1');
   });
 
   test('that invents names without end keeps no neighbour from being asked for what it has', () => {

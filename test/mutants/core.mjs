@@ -63,6 +63,7 @@ export const CORE = [
   ['full-window-waits-for-its-acknowledgement', 'dissemination/tree-updates.ts', 'isHalfFull ? 0 : ACK_DELAY', 'ACK_DELAY'],
   ['cancelled-entry-is-sent', 'dissemination/tree-updates.ts', 'this.stateOf(branch) === OPTIONAL', 'false'],
   ['requested-origin-is-queued-twice', 'dissemination/tree-updates.ts', 'this.states?.has(subject.origin.name)', 'false'],
+  ['queue-of-entries-has-no-bound', 'dissemination/tree-updates.ts', 'updates.queue.length >= BOUNDS.origins', 'false'],
   ['tree-asks-for-nothing', 'dissemination/tree-updates.ts', 'this.request(missing.origin, holder);', 'void holder;'],
   ['tree-goes-to-who-does-not-want-it', 'dissemination/tree.ts', 'if (wish !== undefined) return wish;', ''],
   ['status-in-sync-is-answered', 'dissemination/replicator.ts', 'if (comparison.ahead.length > 0)', 'if (comparison.ahead.length >= 0)'],

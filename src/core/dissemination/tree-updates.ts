@@ -1,4 +1,5 @@
 import { NOTHING, withAnother } from '../collections.js';
+import { BOUNDS } from '../protocol/bounds.js';
 import type { Context, Peer } from '../protocol/context.js';
 import { type TreeEntry, treeStatus } from '../protocol/packet.js';
 import type { Settings } from '../protocol/settings.js';
@@ -48,6 +49,7 @@ export class TreeUpdates implements Timer {
     const updates = this.updatesFor(peer);
     updates.queue.add(branch, isAwaited);
     this.hasten(updates, Math.max(this.context.now + ACK_DELAY, updates.sentAt + this.settings.treeUpdates));
+    if (updates.queue.length >= BOUNDS.origins) this.hasten(updates, this.context.now); // a peer can have one origin cancelled and added without end
   }
 
   /** What waits for the peer acknowledges one more of its rumors, and leaves soon: under load its window is full long before the next update. */
@@ -68,7 +70,7 @@ export class TreeUpdates implements Timer {
   expedite(peer: Peer): void {
     const { now } = this.context;
     const updates = this.byPeer.get(peer);
-    if (updates?.queue.isEmpty === false && now - updates.sentAt >= LEAST_PAUSE) this.hasten(updates, now);
+    if (updates !== undefined && updates.queue.length > 0 && now - updates.sentAt >= LEAST_PAUSE) this.hasten(updates, now);
   }
 
   /** The peer holds as much as this node: it needs no entry, unless it waits for one. */
@@ -136,17 +138,19 @@ const LEAST_PAUSE = 100;
 /** Entries of one packet; with the longest names they just fit a datagram. */
 const MOST_ENTRIES = 240;
 
-/** The state of an origin in a queue. */
+/** The states of an origin in a queue. */
 const NOT_QUEUED = 0;
+/** Its entry is left out where the peer turns out to hold as much. */
 const OPTIONAL = 1;
+/** The peer waits for its entry. */
 const AWAITED = 2;
 
 /** Queues whose states fit `Branch.entryStates`: V8 keeps an integer of 30 bits without an object. */
 const QUEUES_IN_BITS = 15;
 
 /**
- * The origins on which one neighbour is to get entries, each once, in the order in which they were added. The first queues of a node keep their states in
- * the branches, which are at hand: a Map for each costs a text on sockets a few percent of its time (docs/decisions/large-networks.md).
+ * The origins on which one neighbour is to get entries, each once, in the order in which they were added. The first queues that a node ever has keep their
+ * states in the branches, which are at hand: a Map for each costs a text on sockets a few percent of its time (docs/decisions/large-networks.md).
  */
 class EntryQueue {
   /** What is cancelled stays here. If it is added again, its last place counts. */
@@ -157,9 +161,9 @@ class EntryQueue {
   /** `index`: from 0; no other queue of the node has had it. */
   constructor(private readonly index: number) {}
 
-  /** Whether nothing was added since `take`. */
-  get isEmpty(): boolean {
-    return this.subjects.length === 0;
+  /** With what is cancelled. */
+  get length(): number {
+    return this.subjects.length;
   }
 
   add(subject: Subject, isAwaited: boolean): void {
