@@ -88,7 +88,7 @@ interface Cells {
   readonly cells: readonly string[];
 }
 
-/** Durations are numbers of ms, sizes are numbers of bytes, and shares are from 0 to 1. Anything else is as it is written. `unit`: of bare numbers. */
+/** Durations are numbers of ms, sizes are numbers of bytes, and shares are from 0 to 1. Anything else is as it is written: `007` may be a name. `unit`: of bare numbers. */
 export function cellsOf(written: readonly string[], unit?: string): Cells {
   const values = written.map((value) => value.replaceAll(/^["']|["']$/g, ''));
   const numbers = values.map((value) => (/^[-+]?[\d.]+(e[-+]?\d+)?$/i.test(value) ? Number(value) : undefined));
@@ -97,6 +97,7 @@ export function cellsOf(written: readonly string[], unit?: string): Cells {
     return cells.includes(undefined) ? undefined : cells.map(String);
   };
   const hasUnits = numbers.includes(undefined);
+  if (!hasUnits && unit === undefined) return { unit, cells: values };
   const ms = hasUnits || unit === 'ms' ? convert((value) => duration.parse(value)) : undefined;
   if (ms !== undefined) return { unit: 'ms', cells: ms };
   const sizes = hasUnits || unit === 'bytes' ? convert((value) => bytes.parse(value)) : undefined;

@@ -54,6 +54,7 @@ test.each([
   [['0', '5%', '0.1'], undefined, ['0', '0.05', '0.1']],
   [['64 KiB', '1 MiB'], 'bytes', ['65536', '1048576']],
   [['20 ms', '20-50 ms'], undefined, ['20 ms', '20-50 ms']],
+  [['007', '7', '"1.10"', '1e3'], undefined, ['007', '7', '1.10', '1e3']],
   [['ring', 'regular:4'], undefined, ['ring', 'regular:4']],
 ] as const)('the values %j have one unit in a table', (values, unit, cells) => {
   expect(cellsOf(values)).toEqual({ unit, cells });
