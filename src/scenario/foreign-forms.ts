@@ -12,6 +12,7 @@ type Form = readonly [begin: RegExp, name: string, python?: string];
 const GRAPHS: readonly Form[] = [
   [/^\s*(?:strict\s+)?(?:di)?graph\b[^[\]\n]*\{/im, 'DOT', 'nx.to_dict_of_lists(nx.nx_pydot.read_dot("FILE"))'],
   [/^\s*[{[]/, 'JSON'],
+  [/^(?:(?:#|---)[^\n]*\n)*[^\s<]+:[ \t]*\r?\n[ \t]*- /, 'YAML'],
   [/^[ \t]*\*(?:vertices|network)/im, 'Pajek', 'nx.read_pajek("FILE")'],
   [/^\s*%%MatrixMarket/i, 'Matrix Market', 'nx.from_scipy_sparse_array(scipy.io.mmread("FILE"))'],
   [/^p (?:edge|col|sp) \d/m, 'DIMACS', 'line.split()[1:3] for line in open("FILE") if line[0] in "ea"'],
@@ -57,19 +58,33 @@ export function checkLinkRows(text: string, rows: readonly TextRow[], addNote: A
   const sign = /->|[:>/=~]/.exec(first.text)?.[0];
   if (sign !== undefined && rows.every((row) => row.fields.length === 1 && row.text.includes(sign)))
     throw lineError(first.line, `"${first.text}" is one word: write a blank or a comma in place of "${sign}"`);
-  const open = rows.find(({ fields }) => fields.slice(0, 2).some((name) => /^[([{][^)\]}]*$/.test(name)));
-  if (open !== undefined)
-    throw lineError(open.line, `"${open.text}": a bracket is not closed; in GraphML names may have commas and blanks in them`);
+  checkBrackets(rows);
   const names = new Set(rows.flatMap(({ fields }) => fields.slice(0, 2)));
   const isList = (name: string): boolean => /,\S/.test(name) && name.split(',').some((part) => names.has(part));
   const list = rows.find(({ fields }) => fields.slice(0, 2).some(isList));
   if (list !== undefined)
     throw lineError(list.line, `"${list.text}" has several names in one column: write a line for each link, as in: n1 n2`);
+  checkColons(rows);
   checkMatrix(first, others);
   checkContacts(rows);
   if (isTgf(text)) throw refusedGraph('TGF');
   checkLgl(text, rows, addNote);
   checkCounts(first, others, addNote);
+}
+
+/** Throws INVALID_REQUEST where one of the first two names of a line opens a bracket and does not close it. */
+export function checkBrackets(rows: readonly TextRow[]): void {
+  const open = rows.find(({ fields }) => fields.slice(0, 2).some((name) => /^[([{][^)\]}]*$/.test(name)));
+  if (open !== undefined)
+    throw lineError(open.line, `"${open.text}": a bracket is not closed; in GraphML names may have commas and blanks in them`);
+}
+
+/** Throws INVALID_REQUEST for lines as `a:b,c`, of which one names the node of another. Names may have colons, as `host:port` has. */
+function checkColons(rows: readonly TextRow[]): void {
+  if (!rows.every(({ fields }) => fields.findLastIndex((name) => name.includes(':')) === 0)) return;
+  const neighbours = new Set(rows.flatMap(({ fields }) => fields.join(':').split(':').slice(1)));
+  const row = rows.find(({ fields: [first = ''] }) => neighbours.has(first.slice(0, first.indexOf(':'))));
+  if (row !== undefined) throw lineError(row.line, `"${row.text}": if neighbours follow the colon, write a blank behind it in each line`);
 }
 
 /** Throws INVALID_REQUEST for a square of numbers, with the names of nodes above and before it, or with zeros from corner to corner. */

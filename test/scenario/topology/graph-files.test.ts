@@ -82,6 +82,7 @@ describe('an edge list', () => {
     ['1 2 3\n2 3\n4', ['1-2', '1-3', '2-3'], /^each line is read as a node/],
     ['a;b;c\nb;c', ['a-b', 'a-c', 'b-c'], /^each line is read as a node/],
     ['a: b, c\nb: c\nc:', ['a-b', 'a-c', 'b-c'], /^each line is read as a node/],
+    ["a: [b, 'c'] # two\nb: {c}\nc: []", ['a-b', 'a-c', 'b-c'], /^each line is read as a node/],
     ['a: "New York", b # the first\nb: c', ['a-New York', 'a-b', 'b-c'], /^each line is read as a node/],
     ['ann bob eve\nbob ann cid\ncid bob eve\neve cid ann', ['ann-bob', 'ann-eve', 'bob-cid', 'cid-eve'], /^each line is read as a node/],
     ['1 2 4\n2 1 3\n3 2 4\n4 3 1', ['1-2', '1-4', '2-3', '3-4'], /^each line is read as a node/],
@@ -175,6 +176,9 @@ describe('an edge list', () => {
     [',a,b\na,,1\nb,1,', 'this is an adjacency matrix'],
     ['3 4\n1 2\n2 3\n3 1\n1 2', 'line 1: "3 4" are the numbers of nodes and links: leave this line out'],
     ['hub a b c\na b', 'line 1: "hub a b c" has more than two names: if these are neighbours, begin each line as "NODE: "'],
+    ['a:b,c\nb:c', 'line 2: "b:c": if neighbours follow the colon, write a blank behind it'],
+    ['a:\n  - b\n  - c', 'this is YAML, which is not read'],
+    ['a: [b, c\nb: [c]', 'line 1: "a: [b, c": a bracket is not closed'],
     ['a->b\nb->c', 'line 1: "a->b" is one word: write a blank or a comma in place of "->"'],
     ['(0, 1) (0, 2) {}', 'line 1: "(0, 1) (0, 2) {}": a bracket is not closed'],
   ])('%j is refused, with its line where there is one', (text, message) => {

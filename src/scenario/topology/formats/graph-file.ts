@@ -1,4 +1,4 @@
-import { areMutual, checkGraphForm, checkLinkRows, HEAD_LENGTH, isNumber } from '../../foreign-forms.js';
+import { areMutual, checkBrackets, checkGraphForm, checkLinkRows, HEAD_LENGTH, isNumber } from '../../foreign-forms.js';
 import { type AddNote, lineError, parseRows, type TextRow, wordsOf } from '../../text-rows.js';
 import { runToCompletion } from '../incremental.js';
 import { parseGraphml } from './graphml.js';
@@ -70,12 +70,14 @@ function withoutArrows(rows: readonly TextRow[]): readonly TextRow[] {
   return haveArrows ? rows.map((row) => ({ ...row, fields: row.fields.toSpliced(1, 1) })) : rows;
 }
 
-/** A node and its neighbours, as people write them: `a: b, c`. */
+/** A node and its neighbours, as people write them: `a: b, c` or `a: [b, c]`. */
 const WITH_COLON = /^[^\s:"]+:(?:\s|$)/;
+const IN_BRACKETS = /^\s*[[{]([^[\]{}]*)[\]}],?\s*(?:#.*)?$/;
 
 function withoutColon(row: TextRow): TextRow {
   const colon = row.text.indexOf(':');
-  const [neighbours] = parseRows('\n'.repeat(row.line - 1) + row.text.slice(colon + 1)); // errors name the line
+  const list = row.text.slice(colon + 1).replace(IN_BRACKETS, (_, inner: string) => inner.replaceAll(/(?<=^|[\s,])'([^']*)'/g, '"$1"'));
+  const [neighbours] = parseRows('\n'.repeat(row.line - 1) + list); // errors name the line
   return { ...row, fields: [row.text.slice(0, colon), ...(neighbours?.fields ?? [])] };
 }
 
@@ -105,6 +107,7 @@ function neighboursIn(rows: readonly TextRow[]): readonly TextRow[] | undefined 
 }
 
 function readAdjacencyList(rows: readonly TextRow[], addNote: AddNote): NamedGraph {
+  checkBrackets(rows);
   addNote('each line is read as a node and its neighbours');
   const builder = new GraphBuilder();
   for (const { line, fields } of rows) {
