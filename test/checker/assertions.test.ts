@@ -2,6 +2,7 @@ import { describe, expect, test, vi } from 'vitest';
 import { ObstacleFinder } from '../../src/checker/missing-rumors.js';
 import { checkAssertion } from '../../src/checker/result.js';
 import { RunMonitor } from '../../src/checker/run-monitor.js';
+import { formatPercent as formatInTable } from '../../src/cli/output/format-values.js';
 import { status } from '../../src/core/protocol/packet.js';
 import { Random } from '../../src/core/protocol/random.js';
 import { settings } from '../../src/core/protocol/settings.js';
@@ -9,7 +10,7 @@ import type { Engine } from '../../src/network/engine/engine.js';
 import type { ObservedNodes } from '../../src/network/engine/network-observer.js';
 import type { NetworkReport } from '../../src/network/metrics/network-report.js';
 import { NO_NODE, Recorder } from '../../src/network/metrics/recorder.js';
-import type { Assertion } from '../../src/scenario/assertion.js';
+import { type Assertion, formatPercent } from '../../src/scenario/assertion.js';
 import { COURSE_2018 } from '../../src/scenario/courses/peerster.js';
 import { ActiveFaults } from '../../src/scenario/faults/active-faults.js';
 import type { LinkFault } from '../../src/scenario/faults/fault.js';
@@ -126,4 +127,8 @@ describe('the monitor of a run', () => {
     const silent = (await monitor.observations())?.violations.find(({ requirement, node }) => requirement === 'A1' && node === 'n0');
     expect(silent?.printed.map(({ at }) => at)).toContain(5_000);
   });
+});
+
+test('a small share is not shown as none, in assertions and in tables', () => {
+  expect([formatPercent(0), formatPercent(0.000_047), formatInTable(0.000_47)]).toEqual(['0 %', '0.0047 %', '0.047 %']);
 });

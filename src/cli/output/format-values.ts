@@ -26,8 +26,9 @@ export function formatDecimal(value: number): string {
   return Number.isFinite(value) && !Number.isInteger(value) ? value.toFixed(2) : formatNumber(value);
 }
 
-/** `99.9 %`. Never rounded up to 100 %. */
+/** `99.9 %`. Never rounded up to 100 %, nor down to 0. */
 export function formatPercent(share: number): string {
+  if (share > 0 && share < 0.001) return `${Number((share * 100).toPrecision(2))} %`;
   return `${(Math.floor(share * 1_000) / 10).toFixed(share === 1 ? 0 : 1)} %`;
 }
 
