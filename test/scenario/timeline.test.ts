@@ -115,6 +115,7 @@ describe('the plan of a timeline', () => {
     ['an empty text', [send(2, 'n1', '')], /a message needs a text/],
     ['something after a removal', [on(1, 'remove', 'n1'), on(2, 'pause', 'n1')], /pause n1: it is gone since 1 ms/],
     ['a name that is used again', [on(1, 'remove', 'n1'), add(2, 'n1')], /there is or was a node "n1"; take another name/],
+    ['a share that is no percentage', [on(1, 'crash', '0.3')], /a share of the nodes is written as 30%/],
     ['the name of nobody', [on(1, 'crash', 'x')], /no node is called "x" by then; add it before/],
     ['a node before it is added', [add(5, 'n4'), send(4, 'n4')], /entry 2 .*at 4 ms: no node is called "n4" by then/],
     ['a pattern that nobody fits', [on(1, 'crash', 'x*')], /no node is called like "x\*" by then/],

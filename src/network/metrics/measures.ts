@@ -43,7 +43,7 @@ export class RecordedMeasures {
     const isColumn = /^[a-z]\w*$/i.test(name) && !SAMPLE_COLUMNS.includes(name);
     if (!this.names.has(name) && (!isColumn || this.names.size === MOST_MEASURES))
       throw new TypeError(
-        `"${name}" cannot be a column: take up to ${MOST_MEASURES} names of a letter and then letters, digits and _, but for ${SAMPLE_COLUMNS.join()}`,
+        `"${name}" cannot be a column: take up to ${MOST_MEASURES} names of a letter and then letters, digits and _, and none of ${SAMPLE_COLUMNS.join(', ')}`,
       );
     this.samples(0);
     this.names.add(name);

@@ -272,7 +272,8 @@ class NodeStates {
 }
 
 function unknownNode(name: string): PeersterError {
-  return invalidRequest(`no node is called "${name}" by then; add it before`);
+  const advice = /^0?\.\d+$|%$/.test(name) ? 'a share of the nodes is written as 30%, and is 100% at most' : 'add it before';
+  return invalidRequest(`no node is called "${name}" by then; ${advice}`);
 }
 
 /** The links of a network, as a timeline changes them. Throws INVALID_REQUEST for what contradicts it. */

@@ -25,7 +25,7 @@ function durationIn(round: (exact: number) => number): ScalarShape<number> {
 function rangeIn(round: (exact: number) => number): ScalarShape<Range> {
   const one = durationIn(round);
   return quantity(
-    'a duration or a range of them with its unit, the shorter first, as 20 ms or 20-50 ms',
+    'a duration or a range of them with its unit, the shorter first, as 20 ms or 20-50 ms; the units are ms, s, min and h',
     { anyOf: [...(one.schema.anyOf as readonly object[]), { type: 'string', pattern: `^${RANGE}$` }] },
     (value) => {
       const match = typeof value === 'string' ? new RegExp(`^${RANGE}$`).exec(value) : null;
