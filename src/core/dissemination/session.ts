@@ -667,7 +667,7 @@ const SIGNED_SHARE = 0.4;
 /**
  * The progress of one peer on one origin: what it is known to hold, and what is in flight to it.
  *
- * Invariant: `inFlight` from `head` to `end` are ids, ascending, each followed by the time at which it was last sent.
+ * Invariant: `later` from `head` on are ids above `firstId`, ascending, each followed by the time at which it was last sent.
  */
 class Progress {
   previous: Progress | undefined = undefined;
@@ -689,10 +689,13 @@ class Progress {
   /** It is in the list `firstFlying` of its session, and the next one there. */
   isFlying = false;
   nextFlying: Progress | undefined = undefined;
-  /** An array with a single id is kept for the next one. */
-  private inFlight: number[] | undefined = undefined;
+  inFlightCount = 0;
+  /** The lowest id in flight, which is mostly the only one and then needs no array; 0 for none. And when it was last sent. */
+  private firstId = 0;
+  private firstAt = 0;
+  /** The others; undefined for none. */
+  private later: number[] | undefined = undefined;
   private head = 0;
-  private end = 0;
 
   constructor(
     readonly origin: Origin,
@@ -715,82 +718,81 @@ class Progress {
     if (this.repetitions++ === 0) this.repeatedSince = now;
   }
 
-  get inFlightCount(): number {
-    return (this.end - this.head) / 2;
+  /** The highest id in flight; 0 when there is none. */
+  get lastInFlightId(): number {
+    return this.later === undefined ? this.firstId : (this.later[this.later.length - 2] as number);
   }
 
   /** The lowest id in flight; Infinity when there is none. */
   get firstInFlightId(): number {
-    return this.head === this.end ? Number.POSITIVE_INFINITY : ((this.inFlight as number[])[this.head] as number);
-  }
-
-  /** The highest id in flight; 0 when there is none. */
-  get lastInFlightId(): number {
-    return this.head === this.end ? 0 : ((this.inFlight as number[])[this.end - 2] as number);
+    return this.inFlightCount === 0 ? Number.POSITIVE_INFINITY : this.firstId;
   }
 
   /** When the lowest id in flight was last sent; Infinity when there is none. */
   get firstSentAt(): number {
-    return this.head === this.end ? Number.POSITIVE_INFINITY : ((this.inFlight as number[])[this.head + 1] as number);
+    return this.inFlightCount === 0 ? Number.POSITIVE_INFINITY : this.firstAt;
   }
 
   /** When an id in flight was last sent; −Infinity if it is not in flight. */
   sentAt(id: number): number {
-    const { inFlight } = this;
-    if (inFlight === undefined || this.head === this.end) return Number.NEGATIVE_INFINITY;
-    const at = this.lowerBound(inFlight, id);
-    return at < this.end && inFlight[at] === id ? (inFlight[at + 1] as number) : Number.NEGATIVE_INFINITY;
+    const { later } = this;
+    if (id === this.firstId) return this.firstAt;
+    if (later === undefined) return Number.NEGATIVE_INFINITY;
+    const at = this.lowerBound(later, id);
+    return at < later.length && later[at] === id ? (later[at + 1] as number) : Number.NEGATIVE_INFINITY;
   }
 
   /** Notes that an id is sent now. Returns when it was last sent; −Infinity if it was not in flight. */
   markSent(id: number, now: number): number {
-    this.inFlight ??= [id, now];
-    const { inFlight } = this;
-    const at = this.lowerBound(inFlight, id);
-    const isFirst = at === this.end || inFlight[at] !== id;
-    const sentBefore = isFirst ? Number.NEGATIVE_INFINITY : (inFlight[at + 1] as number);
-    if (at < this.end && isFirst) inFlight.splice(at, 0, id, now);
-    inFlight[at] = id;
-    inFlight[at + 1] = now;
-    if (isFirst) this.end += 2;
+    const sentBefore = this.sentAt(id);
+    if (id > this.firstInFlightId) this.putLater(id, now);
+    else {
+      if (id < this.firstId) this.putLater(this.firstId, this.firstAt);
+      this.firstId = id;
+      this.firstAt = now;
+    }
+    if (sentBefore === Number.NEGATIVE_INFINITY) this.inFlightCount++;
     return sentBefore;
   }
 
   /** Takes the lowest id out of flight. There must be one. */
   shift(): number {
-    const inFlight = this.inFlight as number[];
-    const id = inFlight[this.head] as number;
-    this.head += 2;
-    if (this.head === this.end) this.resetInFlight();
-    else if (this.head >= COMPACT_FROM && this.head * 2 > this.end) this.compact(inFlight);
-    return id;
+    const { firstId, later } = this;
+    this.inFlightCount--;
+    this.firstId = later === undefined ? 0 : (later[this.head++] as number);
+    if (later === undefined) return firstId;
+    this.firstAt = later[this.head++] as number;
+    if (this.head === later.length || (this.head >= COMPACT_FROM && this.head * 2 > later.length)) {
+      this.later = this.head === later.length ? undefined : later.slice(this.head);
+      this.head = 0;
+    }
+    return firstId;
   }
 
   /** Takes everything out of flight. Returns how many that were. */
   clearInFlight(): number {
     const { inFlightCount } = this;
-    this.resetInFlight();
+    this.inFlightCount = this.firstId = this.head = 0;
+    this.later = undefined;
     return inFlightCount;
   }
 
-  private resetInFlight(): void {
-    if (this.end > 2) this.inFlight = undefined;
-    this.head = this.end = 0;
+  private putLater(id: number, sentAt: number): void {
+    const { later } = this;
+    if (later === undefined) return void (this.later = [id, sentAt]);
+    const at = this.lowerBound(later, id);
+    if (at === later.length) later.push(id, sentAt);
+    else if (later[at] === id) later[at + 1] = sentAt;
+    else later.splice(at, 0, id, sentAt);
   }
 
-  private compact(inFlight: readonly number[]): void {
-    this.inFlight = inFlight.slice(this.head, this.end);
-    this.end -= this.head;
-    this.head = 0;
+  /** Place of the first id in `later` that is at least `id`. */
+  private lowerBound(later: readonly number[], id: number): number {
+    return this.lastInFlightId < id ? later.length : this.search(later, id);
   }
 
-  /** Place of the first id in flight that is at least `id`. */
-  private lowerBound(inFlight: readonly number[], id: number): number {
-    return this.lastInFlightId < id ? this.end : this.search(inFlight, id);
-  }
-
-  private search(inFlight: readonly number[], id: number): number {
-    return 2 * lowerBound(this.head / 2, this.end / 2, (index) => (inFlight[2 * index] as number) < id);
+  private search(later: readonly number[], id: number): number {
+    return 2 * lowerBound(this.head / 2, later.length / 2, (index) => (later[2 * index] as number) < id);
   }
 }
 

@@ -1,42 +1,6 @@
 import type { Peer } from '../protocol/context.js';
 import type { Origin } from '../rumors/origin.js';
 
-/** A node's place in the tree of one origin: which neighbours send it the rumors, and which it sends them to. */
-export class Branch {
-  readonly parents = new ParentChoice();
-  /** Links between the origin and this node, by the way that the first rumor took; 0: not known. */
-  hops = 0;
-  /** Kept by `EntryQueue`: two bits for each of the first neighbours. */
-  entryStates = 0;
-  /** The neighbours that have said what they want: first those that want the rumors from this node, then those that get them elsewhere. */
-  private wishers: readonly Peer[] = NOBODY;
-  private childCount = 0;
-
-  constructor(readonly origin: Origin) {}
-
-  /** Whether a neighbour wants the rumors from this node; undefined: it has not said. */
-  wish(peer: Peer): boolean | undefined {
-    const at = this.wishers.indexOf(peer);
-    return at < 0 ? undefined : at < this.childCount;
-  }
-
-  setWish(peer: Peer, isWanted: boolean): void {
-    this.forgetWish(peer);
-    this.wishers = isWanted ? [peer].concat(this.wishers) : this.wishers.concat(peer);
-    if (isWanted) this.childCount++;
-  }
-
-  forget(peer: Peer): void {
-    this.forgetWish(peer);
-    this.parents.forget(peer);
-  }
-
-  private forgetWish(peer: Peer): void {
-    if (this.wish(peer) === true) this.childCount--;
-    this.wishers = without(this.wishers, peer);
-  }
-}
-
 /**
  * The neighbours that send a node the rumors of one origin: the parent, which brings them first, and extra parents where links lose much. The
  * entries of the others show when they would have brought a rumor. One that would have been quicker is tried: it sends the next rumor as well, and
@@ -159,6 +123,46 @@ class ParentChoice {
     this.rival = peer;
     this.lastLeadId = id;
     return ++this.lead === MIN_LEAD;
+  }
+}
+
+/**
+ * A node's place in the tree of one origin: which neighbours send it the rumors, and which it sends them to. It extends the choice of parents because each
+ * rumor and entry needs both, and would wait for two objects (docs/decisions/large-networks.md).
+ */
+export class Branch extends ParentChoice {
+  /** Links between the origin and this node, by the way that the first rumor took; 0: not known. */
+  hops = 0;
+  /** Kept by `EntryQueue`: two bits for each of the first neighbours. */
+  entryStates = 0;
+  /** The neighbours that have said what they want: first those that want the rumors from this node, then those that get them elsewhere. */
+  private wishers: readonly Peer[] = NOBODY;
+  private childCount = 0;
+
+  constructor(readonly origin: Origin) {
+    super();
+  }
+
+  /** Whether a neighbour wants the rumors from this node; undefined: it has not said. */
+  wish(peer: Peer): boolean | undefined {
+    const at = this.wishers.indexOf(peer);
+    return at < 0 ? undefined : at < this.childCount;
+  }
+
+  setWish(peer: Peer, isWanted: boolean): void {
+    this.forgetWish(peer);
+    this.wishers = isWanted ? [peer].concat(this.wishers) : this.wishers.concat(peer);
+    if (isWanted) this.childCount++;
+  }
+
+  override forget(peer: Peer): void {
+    this.forgetWish(peer);
+    super.forget(peer);
+  }
+
+  private forgetWish(peer: Peer): void {
+    if (this.wish(peer) === true) this.childCount--;
+    this.wishers = without(this.wishers, peer);
   }
 }
 

@@ -63,7 +63,7 @@ export class Tree implements Dissemination, StatusPolicy {
 
   onOwn(rumor: Rumor): void {
     const branch = this.branchOf(rumor.origin);
-    branch.parents.onOwn(this.parts.context.now);
+    branch.onOwn(this.parts.context.now);
     this.mongering.sessions.onAccepted();
     this.spread(rumor, branch, undefined);
   }
@@ -71,7 +71,7 @@ export class Tree implements Dissemination, StatusPolicy {
   onNew(rumor: Rumor, from: Peer): void {
     const branch = this.branchOf(rumor.origin);
     this.mongering.sessions.onAccepted();
-    const hasParentBrought = branch.parents.onNew(rumor.id, this.knowsTrees(from) ? from : undefined, this.parts.context.now);
+    const hasParentBrought = branch.onNew(rumor.id, this.knowsTrees(from) ? from : undefined, this.parts.context.now);
     if (hasParentBrought !== undefined) this.losses.note(!hasParentBrought);
     for (const { peer, at } of this.missing.remove(rumor.origin, rumor.id)) this.compare(branch, rumor.id, peer, at);
     this.acknowledge(rumor, branch, from, true);
@@ -86,7 +86,7 @@ export class Tree implements Dissemination, StatusPolicy {
     const branch = this.findBranch(rumor.origin);
     if (this.knowsTrees(from)) {
       const { now, name } = this.parts.context;
-      if (branch !== undefined && rumor.origin !== name) this.announceTrial(branch, branch.parents.onBrought(rumor.id, from, now));
+      if (branch !== undefined && rumor.origin !== name) this.announceTrial(branch, branch.onBrought(rumor.id, from, now));
       this.noteHolder(rumor.origin, { peer: from, nextId: rumor.id, at: now }); // one before its turn shows a gap
     }
     this.acknowledge(rumor, branch, from, false);
@@ -139,7 +139,7 @@ export class Tree implements Dissemination, StatusPolicy {
   /** After a Status of anti-entropy: what has just come here is on its way to the peer, too. If it is not, the peer will ask for it. */
   isServed({ index }: Origin, peer: Peer): boolean {
     const branch = this.branches[index];
-    if (branch === undefined || branch.parents.ageAt(this.parts.context.now) >= UNDER_WAY) return false;
+    if (branch === undefined || branch.ageAt(this.parts.context.now) >= UNDER_WAY) return false;
     this.updates.add(peer, branch, false);
     return true;
   }
@@ -161,7 +161,7 @@ export class Tree implements Dissemination, StatusPolicy {
     this.noteWish(entry, branch, from);
     if (nextId >= heldNextId) this.updates.cancel(from, branch);
     if (origin === context.name) return;
-    if (branch.parents.adopt(from)) this.updates.add(from, branch, true);
+    if (branch.adopt(from)) this.updates.add(from, branch, true);
     if (nextId === heldNextId) this.compare(branch, nextId - 1, from, at);
   }
 
@@ -171,7 +171,7 @@ export class Tree implements Dissemination, StatusPolicy {
     const hasRoom = known !== undefined || this.wishCount < MOST_WISHES || this.parts.peers.isConfigured(from);
     if (known === undefined && hasRoom) this.wishCount++;
     if (known !== isWanted && hasRoom) branch.setWish(from, isWanted);
-    const isFromBehind = branch.parents.isChosen(from); // it brings them here, and so they show no other way from here to it
+    const isFromBehind = branch.isChosen(from); // it brings them here, and so they show no other way from here to it
     if (!isWanted && !isFromBehind) this.servedElsewhere.add(from);
     if (branch.hops > 0 || hops === 0) return;
     branch.hops = Math.min(hops, MOST_HOPS);
@@ -189,8 +189,8 @@ export class Tree implements Dissemination, StatusPolicy {
 
   /** A neighbour would have brought a rumor at this time. */
   private compare(branch: Branch, id: number, peer: Peer, at: number): void {
-    this.announceTrial(branch, branch.parents.compare(id, peer, at));
-    if (branch.parents.addExtra(peer, this.extraParents)) this.updates.addAtOnce(peer, branch);
+    this.announceTrial(branch, branch.compare(id, peer, at));
+    if (branch.addExtra(peer, this.extraParents)) this.updates.addAtOnce(peer, branch);
   }
 
   /** None under load: what the parent has not brought yet then waits for its turn, and is not lost. */
@@ -209,7 +209,7 @@ export class Tree implements Dissemination, StatusPolicy {
 
   private acknowledge(rumor: Rumor, branch: Branch | undefined, from: Peer, isNew: boolean): void {
     if (branch === undefined || !this.knowsTrees(from)) return this.mongering.onReceived(rumor, from, isNew);
-    if (rumor.origin !== this.parts.context.name) branch.parents.addExtra(from, this.extraParents);
+    if (rumor.origin !== this.parts.context.name) branch.addExtra(from, this.extraParents);
     this.updates.add(from, branch, true);
     if (!this.mongering.sessions.isLoaded) return;
     // `spread` leaves out who gets the origin elsewhere, as a parent does: what that one holds need not be noted.
@@ -250,7 +250,7 @@ export class Tree implements Dissemination, StatusPolicy {
     if (wish !== undefined) return wish;
     if (isOwn) return true;
     const neighbours = Math.max(1, this.parts.peers.count - 1);
-    return !branch.parents.isChosen(peer) && this.firstRumors.isSent(branch.hops, neighbours, 1 + this.extraParents);
+    return !branch.isChosen(peer) && this.firstRumors.isSent(branch.hops, neighbours, 1 + this.extraParents);
   }
 
   /** A neighbour that has not said what it wants learns how far away the origin is. */
@@ -268,12 +268,12 @@ export class Tree implements Dissemination, StatusPolicy {
 
   private describe(subject: Subject, peer: Peer): TreeEntry {
     if (typeof subject === 'string') return this.describeRequested(subject, peer);
-    const { parents, origin } = subject;
+    const { origin } = subject;
     return {
       origin: origin.name,
       nextId: origin.nextId,
-      age: parents.ageAt(this.parts.context.now),
-      isWanted: parents.isChosen(peer),
+      age: subject.ageAt(this.parts.context.now),
+      isWanted: subject.isChosen(peer),
       hops: this.hopsTo(peer, subject),
     };
   }
@@ -294,7 +294,7 @@ export class Tree implements Dissemination, StatusPolicy {
   /** The parent has not brought what others hold. One of these is asked for it, and tried. */
   private request(origin: string, { peer, nextId }: RumorHolder): void {
     const branch = this.findBranch(origin);
-    branch?.parents.try(peer, nextId - 1);
+    branch?.try(peer, nextId - 1);
     this.updates.addAtOnce(peer, branch ?? origin);
   }
 

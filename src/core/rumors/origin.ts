@@ -40,6 +40,9 @@ export class Origin {
   private texts: Rumor[] = [];
   /** Whether `texts` has ever had a route rumor. Most have not, and reading their last rumor would cost a cache miss with each new one. */
   private hasKeptRouteRumor = false;
+  /** The text that was appended last, with its id: most acknowledgements are of it, and need not wait for `texts` then. */
+  private newest: Rumor | undefined = undefined;
+  private newestId = 0;
   /** What an earlier run has left. */
   private restored: RestoredTexts | undefined = undefined;
   /** Texts at the front of `texts` that were forgotten; they are cut off when they are half of it. */
@@ -83,7 +86,7 @@ export class Origin {
   /** The rumor that is held under an id; undefined when it is not, or no longer. */
   get(id: number): Rumor | undefined {
     if (id >= this.nextId || id < this.keptFrom) return undefined;
-    return this.textAt(id) ?? rumor(this.name, id, '');
+    return id === this.newestId ? this.newest : (this.textAt(id) ?? rumor(this.name, id, ''));
   }
 
   /** Appends the next rumor: `next.id` must be `nextId`. */
@@ -91,6 +94,10 @@ export class Origin {
     this.removeRouteRumor();
     if (next.text !== '' || (next.raw !== undefined && next.raw.length <= BOUNDS.routeRumorBytes)) this.insertText(this.texts.length, next);
     if (next.text === '' && next.raw !== undefined) this.hasKeptRouteRumor = true;
+    if (next.text !== '') {
+      this.newest = next;
+      this.newestId = next.id;
+    }
     this.nextId = next.id + 1;
   }
 
@@ -192,6 +199,7 @@ export class Origin {
   /** Forgets the texts up to and including `id`. */
   forget(id: number): void {
     this.keptFrom = Math.max(this.keptFrom, id + 1);
+    if (id >= this.newestId) this.newest = undefined;
     if (this.lost !== undefined && this.lost.from < this.keptFrom) this.findLost(this.keptFrom, this.lost.to);
     if (this.restored !== undefined && this.restored.lastId < this.keptFrom) this.restored = undefined;
     this.forgottenCount = this.lowerBound(id + 1);
