@@ -164,7 +164,7 @@ export function formatMs(value: number): string {
     : `${Number((value / 1_000).toFixed(1))} s`;
 }
 
-/** Rounded down, so that 100 % means all. Below 0.1 % it has two digits, so that 0 % means none. */
+/** Rounded down, so that 100 % means all. Below 0.1 % to the nearest two digits, so that 0 % means none. */
 export function formatPercent(share: number): string {
   if (share < 0.001) return `${Number((share * 100).toPrecision(2))} %`;
   return `${Number((Math.floor(share * 10_000) / 100).toFixed(2))} %`;

@@ -12,7 +12,6 @@ type Form = readonly [begin: RegExp, name: string, python?: string];
 const GRAPHS: readonly Form[] = [
   [/^\s*(?:strict\s+)?(?:di)?graph\b[^[\]\n]*\{/im, 'DOT', 'nx.to_dict_of_lists(nx.nx_pydot.read_dot("FILE"))'],
   [/^\s*[{[]/, 'JSON'],
-  [/^(?:(?:#|---)[^\n]*\n)*[^\s<]+:[ \t]*\r?\n[ \t]*- /, 'YAML'],
   [/^[ \t]*\*(?:vertices|network)/im, 'Pajek', 'nx.read_pajek("FILE")'],
   [/^\s*%%MatrixMarket/i, 'Matrix Market', 'nx.from_scipy_sparse_array(scipy.io.mmread("FILE"))'],
   [/^p (?:edge|col|sp) \d/m, 'DIMACS', 'line.split()[1:3] for line in open("FILE") if line[0] in "ea"'],
@@ -65,6 +64,7 @@ export function checkLinkRows(text: string, rows: readonly TextRow[], addNote: A
   if (list !== undefined)
     throw lineError(list.line, `"${list.text}" has several names in one column: write a line for each link, as in: n1 n2`);
   checkColons(rows);
+  if (others.some(({ text }) => text.startsWith('- ')) && /:(?:\s|$)/.test(text)) throw refusedGraph('YAML');
   checkMatrix(first, others);
   checkContacts(rows);
   if (isTgf(text)) throw refusedGraph('TGF');
@@ -79,12 +79,18 @@ export function checkBrackets(rows: readonly TextRow[]): void {
     throw lineError(open.line, `"${open.text}": a bracket is not closed; in GraphML names may have commas and blanks in them`);
 }
 
-/** Throws INVALID_REQUEST for lines as `a:b,c`, of which one names the node of another. Names may have colons, as `host:port` has. */
+/** Throws INVALID_REQUEST for lines as `a:b,c`, each of another node, where one of these is a neighbour, too. Names may have colons, as addresses have. */
 function checkColons(rows: readonly TextRow[]): void {
-  if (!rows.every(({ fields }) => fields.findLastIndex((name) => name.includes(':')) === 0)) return;
-  const neighbours = new Set(rows.flatMap(({ fields }) => fields.join(':').split(':').slice(1)));
-  const row = rows.find(({ fields: [first = ''] }) => neighbours.has(first.slice(0, first.indexOf(':'))));
-  if (row !== undefined) throw lineError(row.line, `"${row.text}": if neighbours follow the colon, write a blank behind it in each line`);
+  if (!rows.every(({ text, fields: [first = ''] }) => first.includes(':') && text.split(':').length === 2)) return;
+  const lists = rows.map(({ fields }) => fields.join(':').split(':'));
+  if (new Set(lists.map(([node]) => node)).size < rows.length) return;
+  const neighbours = new Set(lists.flatMap(([node, ...others]) => others.filter((other) => other !== node)));
+  const row = rows[lists.findIndex(([node = '']) => neighbours.has(node))];
+  if (row !== undefined)
+    throw lineError(
+      row.line,
+      `"${row.text}": if neighbours follow the colon, write a blank behind it in each line; else call the columns source and target in a first line`,
+    );
 }
 
 /** Throws INVALID_REQUEST for a square of numbers, with the names of nodes above and before it, or with zeros from corner to corner. */

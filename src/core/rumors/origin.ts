@@ -38,7 +38,7 @@ export class Origin {
    */
   passesLost = false;
   private texts: Rumor[] = [];
-  /** Whether `texts` has ever had a route rumor. Most have not, and reading their last rumor would cost a cache miss with each new one. */
+  /** Whether `texts` may have a route rumor. Most never do, and reading their last rumor would cost a cache miss with each new one. */
   private hasKeptRouteRumor = false;
   /** The text that was appended last, with its id: most acknowledgements are of it, and need not wait for `texts` then. */
   private newest: Rumor | undefined = undefined;

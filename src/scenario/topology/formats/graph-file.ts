@@ -28,7 +28,7 @@ const SECOND_END = /^(?:target|to|dst|dest|destination)(?: ?node)?(?: ?id)?$|^no
  * only the two names are read. An adjacency list is read, too: a line for each node with its neighbours. Throws INVALID_REQUEST with the line.
  */
 function parseEdgeList(text: string, addNote: AddNote = () => {}): NamedGraph {
-  const rows = withoutArrows(parseRows(text));
+  const rows = withoutArrows(parseRows(withoutBrackets(text)));
   if (rows.length > 0 && rows.every((row) => WITH_COLON.test(row.text))) return readAdjacencyList(rows.map(withoutColon), addNote);
   checkLinkRows(text, rows, addNote);
   const leader = rows.find(({ fields }) => fields.length > 1);
@@ -64,20 +64,25 @@ function noteComments(text: string, { line: first, separator, fields }: TextRow,
   if (lines.length > 0) addNote(`left out as comments: ${countLines(lines)}; a name that begins with # or % must be in quotes`);
 }
 
+/** A node and a list of names, as YAML and Python write them: `a: [b, c]`, `'a': {'b', 'c'}`. No map, as `{b: 5}`, and nothing that begins a comment. */
+const IN_BRACKETS = /^('?)([^\s:"'[\]]+)\1:[ \t]+[[{]((?:(?!: )[^[\]{}#%\r\n])*)[\]}],?(?=[ \t]*(?:#|$))/gm;
+
+function withoutBrackets(text: string): string {
+  return text.replaceAll(IN_BRACKETS, (_, _quote, node, list) => `${node}: ${list.replaceAll(/(?<=^|[\s,])'([^']*)'/g, '"$1"')}`);
+}
+
 /** Links as people write them: `a -> b`, `a -- b`. */
 function withoutArrows(rows: readonly TextRow[]): readonly TextRow[] {
   const haveArrows = rows.length > 0 && rows.every(({ fields: [, arrow = ''] }) => /^<?[-=]+>?$/.test(arrow));
   return haveArrows ? rows.map((row) => ({ ...row, fields: row.fields.toSpliced(1, 1) })) : rows;
 }
 
-/** A node and its neighbours, as people write them: `a: b, c` or `a: [b, c]`. */
+/** A node and its neighbours, as people write them: `a: b, c`. */
 const WITH_COLON = /^[^\s:"]+:(?:\s|$)/;
-const IN_BRACKETS = /^\s*[[{]([^[\]{}]*)[\]}],?\s*(?:#.*)?$/;
 
 function withoutColon(row: TextRow): TextRow {
   const colon = row.text.indexOf(':');
-  const list = row.text.slice(colon + 1).replace(IN_BRACKETS, (_, inner: string) => inner.replaceAll(/(?<=^|[\s,])'([^']*)'/g, '"$1"'));
-  const [neighbours] = parseRows('\n'.repeat(row.line - 1) + list); // errors name the line
+  const [neighbours] = parseRows('\n'.repeat(row.line - 1) + row.text.slice(colon + 1)); // errors name the line
   return { ...row, fields: [row.text.slice(0, colon), ...(neighbours?.fields ?? [])] };
 }
 
@@ -107,7 +112,7 @@ function neighboursIn(rows: readonly TextRow[]): readonly TextRow[] | undefined 
 }
 
 function readAdjacencyList(rows: readonly TextRow[], addNote: AddNote): NamedGraph {
-  checkBrackets(rows);
+  checkBrackets(rows.filter(({ text }) => !/: +"/.test(text)));
   addNote('each line is read as a node and its neighbours');
   const builder = new GraphBuilder();
   for (const { line, fields } of rows) {
