@@ -6,7 +6,11 @@ import { Node } from 'peerster';
 
 const folder = await mkdtemp(join(tmpdir(), 'peerster-example-'));
 const alice = await Node.open({ name: 'alice' });
-const bob = await Node.open({ name: 'bob', peers: [alice.gossipAddress], folders: { downloads: join(folder, '_Downloads') } });
+const bob = await Node.open({
+  name: 'bob',
+  peers: [alice.gossipAddress],
+  folders: { downloads: join(folder, '_Downloads') },
+});
 
 // Each needs a route to the other, and learns it from the other's messages.
 await Promise.all([alice.send('hello from alice'), bob.send('hello from bob')]);

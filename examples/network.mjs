@@ -10,6 +10,7 @@ console.log((await network.explain({ origin: 'n1', id: 1, node: 'n6' })).text);
 
 await network.heal([cut]);
 await network.awaitConverged();
-for await (const { origin, id, text } of network.node('n6').messages()) console.log(`n6 holds ${origin} ${id}: ${text}`);
+for await (const { origin, id, text } of network.node('n6').messages())
+  console.log(`n6 holds ${origin} ${id}: ${text}`);
 
 await network.close();

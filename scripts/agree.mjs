@@ -13,7 +13,11 @@ import { parseArgs, promisify } from 'node:util';
 process.chdir(fileURLToPath(new URL('..', import.meta.url)));
 const execute = promisify(execFile);
 const { values } = parseArgs({
-  options: { runs: { type: 'string', default: '10' }, only: { type: 'string' }, check: { type: 'boolean', default: false } },
+  options: {
+    runs: { type: 'string', default: '10' },
+    only: { type: 'string' },
+    check: { type: 'boolean', default: false },
+  },
 });
 
 const FILES = ['broadcast', 'cars', 'fire', 'partition', 'bursts', 'churn'].filter(
@@ -66,7 +70,9 @@ async function measure(file, engine) {
   if (broken !== '') console.error(broken);
   loads.push(Math.round(loadavg()[0]));
   const { summary } = JSON.parse(text);
-  console.error(`${file}, ${engine}: ${CHECKED_NUMBERS.map(([what]) => `${what} ${summary.numbers[what]?.median}`).join(', ')}`);
+  console.error(
+    `${file}, ${engine}: ${CHECKED_NUMBERS.map(([what]) => `${what} ${summary.numbers[what]?.median}`).join(', ')}`,
+  );
   found.set(`${file} ${engine}`, { numbers: summary.numbers, broken: broken !== '' });
 }
 
@@ -96,7 +102,9 @@ ${Math.max(...loads)}. Nodes in processes that wait for a busy machine are late:
 }
 
 function row(file, [what, words, digits]) {
-  const [emulated, ...real] = ENGINES.map((engine) => found.get(`${file} ${engine}`).numbers[what]?.median ?? undefined);
+  const [emulated, ...real] = ENGINES.map(
+    (engine) => found.get(`${file} ${engine}`).numbers[what]?.median ?? undefined,
+  );
   const isHeld = CHECKED_NUMBERS.some(([name]) => name === what);
   const parts = real.map((value) => {
     if (value === undefined || emulated === undefined) return { text: 'never', isOff: isHeld };

@@ -6,7 +6,8 @@ import { chromium } from 'playwright-core';
 const NAMES = ['chromium-headless-shell', 'chromium', 'chromium-browser', 'google-chrome', 'google-chrome-stable'];
 
 /** What to do where there is none. */
-export const BROWSER_HINT = 'install Chromium (Debian: apt-get install chromium-headless-shell) or name a browser in PEERSTER_BROWSER';
+export const BROWSER_HINT =
+  'install Chromium (Debian: apt-get install chromium-headless-shell) or name a browser in PEERSTER_BROWSER';
 
 /** The program that is started: that of PEERSTER_BROWSER, or the first on the PATH; undefined where there is none. */
 export function findBrowser() {
@@ -20,5 +21,8 @@ export async function launchBrowser() {
   if (program === undefined) throw new Error(`there is no browser: ${BROWSER_HINT}`);
   const isRoot = process.getuid?.() === 0;
   const path = spawnSync('sh', ['-c', 'command -v "$1"', 'sh', program], { encoding: 'utf8' }).stdout.trim();
-  return chromium.launch({ executablePath: path, args: ['--enable-unsafe-swiftshader', ...(isRoot ? ['--no-sandbox'] : [])] });
+  return chromium.launch({
+    executablePath: path,
+    args: ['--enable-unsafe-swiftshader', ...(isRoot ? ['--no-sandbox'] : [])],
+  });
 }

@@ -16,8 +16,18 @@ const root = join(dirname(fileURLToPath(import.meta.url)), '..');
 const dist = join(root, 'dist');
 const { version } = JSON.parse(readFileSync(join(root, 'package.json'), 'utf8'));
 const commit = findCommit();
-const facts = { PEERSTER_VERSION: JSON.stringify(version), ...(commit !== undefined && { PEERSTER_COMMIT: JSON.stringify(commit) }) };
-const common = { absWorkingDir: root, bundle: true, platform: 'node', target: 'node20', logLevel: 'warning', charset: 'ascii' };
+const facts = {
+  PEERSTER_VERSION: JSON.stringify(version),
+  ...(commit !== undefined && { PEERSTER_COMMIT: JSON.stringify(commit) }),
+};
+const common = {
+  absWorkingDir: root,
+  bundle: true,
+  platform: 'node',
+  target: 'node20',
+  logLevel: 'warning',
+  charset: 'ascii',
+};
 
 await main();
 
@@ -77,7 +87,8 @@ function writeCache(id, text) {
     timeout: 20_000,
   });
   if (made.status !== 0) {
-    const reason = made.error?.code === 'ETIMEDOUT' ? 'the machine is too busy; build again later' : made.stderr.slice(-2_000);
+    const reason =
+      made.error?.code === 'ETIMEDOUT' ? 'the machine is too busy; build again later' : made.stderr.slice(-2_000);
     console.warn(`build: the program's trial run failed, so there is no code cache and it starts slowly:\n${reason}`);
     return;
   }

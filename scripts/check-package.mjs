@@ -57,7 +57,9 @@ async function publintProblems(tarball) {
 async function attwProblems(tarball) {
   const { problems = [], types } = await checkPackage(createPackageFromTarballData(tarball));
   if (types === false) return ['attw: there are no types'];
-  const ours = problems.filter(({ resolutionKind }) => resolutionKind === undefined || CHECKED_RESOLUTIONS.has(resolutionKind));
+  const ours = problems.filter(
+    ({ resolutionKind }) => resolutionKind === undefined || CHECKED_RESOLUTIONS.has(resolutionKind),
+  );
   return ours.map(({ kind, ...where }) => `attw: ${kind} ${JSON.stringify(where)}`);
 }
 

@@ -116,8 +116,13 @@ export const FORMS = {
     [`vendor/${codec}/codec.go`]: 'package protobuf\n\nconst Name = "codec"\n',
   }),
   'with a Makefile': (files) => ({ ...files, 'go.mod': MODULE, Makefile: MAKEFILE }),
-  'from Windows': (files) => Object.fromEntries(Object.entries(files).map(([path, text]) => [path, text.replaceAll('\n', '\r\n')])),
-  'with a client in Python': ({ 'client/main.go': _go, ...files }) => ({ ...files, 'go.mod': MODULE, 'client/client.py': PYTHON_CLIENT }),
+  'from Windows': (files) =>
+    Object.fromEntries(Object.entries(files).map(([path, text]) => [path, text.replaceAll('\n', '\r\n')])),
+  'with a client in Python': ({ 'client/main.go': _go, ...files }) => ({
+    ...files,
+    'go.mod': MODULE,
+    'client/client.py': PYTHON_CLIENT,
+  }),
   'with packages of GOPATH': (files) => ({
     ...files,
     'about/about.go': 'package about\n\nconst Name = "Ann"\n',

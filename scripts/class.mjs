@@ -28,9 +28,9 @@ const JUDGED = ['G1', 'G2', 'G3', 'G5', 'G10', 'G13', 'G14', 'A1', 'W5'];
 
 const [, names] = /variants = \[\]string\{([^}]+)\}/.exec(readFileSync(`${SOURCES}/variants.go`, 'utf8'));
 const WAYS = ['', ...[...names.matchAll(/"(.+)"/g)].map(([, name]) => name)];
-const FAULTS = [...readFileSync(`${root}test/foreign/mutants.ts`, 'utf8').matchAll(/^ {2}'([a-z0-9-]+)': '([A-Z]\d+)',$/gm)].flatMap(
-  ([, name, requirement]) => (JUDGED.includes(requirement) ? [name] : []),
-);
+const FAULTS = [
+  ...readFileSync(`${root}test/foreign/mutants.ts`, 'utf8').matchAll(/^ {2}'([a-z0-9-]+)': '([A-Z]\d+)',$/gm),
+].flatMap(([, name, requirement]) => (JUDGED.includes(requirement) ? [name] : []));
 
 /** Minutes after which the grading is stopped, to be continued. */
 const STOPPED_AFTER = 4;
@@ -63,7 +63,10 @@ function handInSince2021(student) {
   const faults = [...source.matchAll(/([a-z-]+): a r/g)].map(([, name]) => name);
   const fault = student % 5 === 3 ? faults[Math.floor(student / 5) % faults.length] : '';
   const path = ['main.mjs', 'peer/main.mjs', 'node/src/index.mjs'][student % 3];
-  return [fault ? `wrong ${fault}` : `right ${path}`, { [path]: Buffer.from(source.replace("FAULT = ''", `FAULT = '${fault}'`)) }];
+  return [
+    fault ? `wrong ${fault}` : `right ${path}`,
+    { [path]: Buffer.from(source.replace("FAULT = ''", `FAULT = '${fault}'`)) },
+  ];
 }
 
 /** Each in the folder that Moodle names after its participant. */

@@ -53,7 +53,9 @@ if (process.argv[1] === fileURLToPath(import.meta.url)) {
   const [what, ...names] = process.argv.slice(2);
   if (what === 'generate') await generateClients();
   else if (what === 'test' && names.every((name) => name in CLIENTS)) {
-    process.exitCode = (await conclude(await testClients(names.length > 0 ? names : undefined, { isThorough: true }))).status;
+    process.exitCode = (
+      await conclude(await testClients(names.length > 0 ? names : undefined, { isThorough: true }))
+    ).status;
   } else {
     console.error('usage: node scripts/clients.mjs generate | test [python|go|typescript]');
     process.exitCode = 2;

@@ -41,7 +41,9 @@ const STATEMENTS = {
   "Kubernetes' schemas allow the Indexed Job of a sweep": () => validateManifests(['examples/scale/kubernetes.yaml']),
   "Kubernetes' schemas allow what network files are rendered to, strictly": async () => {
     writeFileSync(join(folder, 'mixed.yaml'), MIXED_NODES);
-    const examples = ['broadcast', 'cars', 'churn', 'fire', 'partition'].map((name) => resolve(`examples/networks/${name}.yaml`));
+    const examples = ['broadcast', 'cars', 'churn', 'fire', 'partition'].map((name) =>
+      resolve(`examples/networks/${name}.yaml`),
+    );
     const manifests = [];
     for (const file of [...examples, join(folder, 'mixed.yaml')])
       for (const options of [[], ['--insecure'], ['--tls', join(folder, 'certificates')]]) {
@@ -83,7 +85,8 @@ async function playOnContainers(platform) {
   const [run, remove] = commands.splice(-2);
   try {
     await must('sh', ['-ec', commands.join('\n')], { env });
-    for (const [, port] of readFileSync(join(to, 'nodes.yaml'), 'utf8').matchAll(/127\.0\.0\.1:(\d+)/g)) await awaitPort(port);
+    for (const [, port] of readFileSync(join(to, 'nodes.yaml'), 'utf8').matchAll(/127\.0\.0\.1:(\d+)/g))
+      await awaitPort(port);
     const report = await must('sh', ['-c', run], { env, cwd: to });
     assert.match(report, /10 nodes, regular:4, attached[^]*outcome {2}PASS/);
   } finally {
@@ -107,7 +110,8 @@ async function awaitPort(port) {
 }
 
 mkdirSync(programs);
-for (const [name, text] of Object.entries(PROGRAMS)) writeFileSync(join(programs, name), `#!/bin/sh\n${text}\n`, { mode: 0o755 });
+for (const [name, text] of Object.entries(PROGRAMS))
+  writeFileSync(join(programs, name), `#!/bin/sh\n${text}\n`, { mode: 0o755 });
 try {
   const words = process.argv.slice(2);
   const outcomes = [];

@@ -22,7 +22,14 @@ async function warmUp(main) {
   const sink = openSync('/dev/null', 'w');
   const stop = new AbortController();
   const complaints = [];
-  const io = { env: {}, outFd: sink, errFd: sink, stopSignal: () => stop.signal, out() {}, err: (text) => complaints.push(text) };
+  const io = {
+    env: {},
+    outFd: sink,
+    errFd: sink,
+    stopSignal: () => stop.signal,
+    out() {},
+    err: (text) => complaints.push(text),
+  };
   const port = await freePort();
   const node = main(['node', `-UIPort=${port}`, '-gossipAddr=127.0.0.1:0'], io);
   await main(['client', `-UIPort=${port}`, '-msg=warm'], io);

@@ -26,7 +26,8 @@ const tls = mkdtempSync(join(tmpdir(), 'peerster-tls-'));
 const backups = mkdtempSync(join(tmpdir(), 'peerster-backups-'));
 chownSync(backups, 65_534, 65_534);
 const podman = (...argv) => must('podman', argv);
-const compose = (...argv) => must('podman-compose', ['--project-name', 'peerster', '--file', 'examples/containers/compose.yaml', ...argv]);
+const compose = (...argv) =>
+  must('podman-compose', ['--project-name', 'peerster', '--file', 'examples/containers/compose.yaml', ...argv]);
 const inspect = async ({ container }, format) => (await podman('inspect', '--format', format, container)).trim();
 /** A command of this machine for a node in a container. */
 const accessTo = ({ address }) => ({ PEERSTER_ADDRESS: address, PEERSTER_TLS: tls });
@@ -44,9 +45,15 @@ const STATEMENTS = {
     for (const line of (await podman('logs', ALICE.container)).trim().split('\n')) JSON.parse(line);
   },
   'what one node sends arrives at the third, by commands outside that have the three files of a client': async () => {
-    for (const file of ['ca.pem', 'client.pem', 'client-key.pem']) await podman('cp', `${ALICE.container}:/data/tls/${file}`, tls);
+    for (const file of ['ca.pem', 'client.pem', 'client-key.pem'])
+      await podman('cp', `${ALICE.container}:/data/tls/${file}`, tls);
     await peerster(ALICE, 'send', 'hello');
-    await peerster(CAROL, 'call', 'AwaitRumors', JSON.stringify({ origins: [{ origin: 'alice', lastId: 1 }], timeout: '30s' }));
+    await peerster(
+      CAROL,
+      'call',
+      'AwaitRumors',
+      JSON.stringify({ origins: [{ origin: 'alice', lastId: 1 }], timeout: '30s' }),
+    );
   },
   'without these files nobody gets in': async () => {
     await assert.rejects(must('node', ['dist/peerster.cjs', 'send', '--address', ALICE.address, 'hello']));
@@ -62,7 +69,12 @@ const STATEMENTS = {
     await besideNode('peerster_alice', 'log', 'backup', '/data', '/backups/monday');
     await must('sha256sum', ['--check', 'SHA256SUMS'], { cwd: join(backups, 'monday') });
     await peerster(ALICE, 'send', 'after the backup');
-    await peerster(CAROL, 'call', 'AwaitRumors', JSON.stringify({ origins: [{ origin: 'alice', lastId: 3 }], timeout: '30s' }));
+    await peerster(
+      CAROL,
+      'call',
+      'AwaitRumors',
+      JSON.stringify({ origins: [{ origin: 'alice', lastId: 3 }], timeout: '30s' }),
+    );
     await podman('rm', '--force', '--time=0', ALICE.container);
     await podman('volume', 'rm', 'peerster_alice');
     await besideNode('peerster_alice', 'log', 'restore', '/backups/monday', '/data');

@@ -14,7 +14,9 @@ import { loadCharts, toPicture } from './pictures.mjs';
 
 process.chdir(fileURLToPath(new URL('..', import.meta.url)));
 if (spawnSync('prometheus', ['--version']).status !== 0) {
-  console.error('dashboard: there is no program "prometheus"; install it, on Debian: apt-get install --no-install-recommends prometheus');
+  console.error(
+    'dashboard: there is no program "prometheus"; install it, on Debian: apt-get install --no-install-recommends prometheus',
+  );
   process.exit(1);
 }
 
@@ -87,7 +89,15 @@ async function startNodes(relay) {
   for (const name of ['n1', 'n2', 'n3', 'n4', 'n5']) {
     const peers = name === 'n5' ? [relay.sides[1].address] : nodes.map(({ gossipAddress }) => gossipAddress);
     if (name === 'n4') peers.push(relay.sides[0].address);
-    const flags = [`-name=${name}`, '-UIPort=0', '-GUIPort=0', '-gossipAddr=127.0.0.1:0', '-metrics=0', '-output=none', '-ready'];
+    const flags = [
+      `-name=${name}`,
+      '-UIPort=0',
+      '-GUIPort=0',
+      '-gossipAddr=127.0.0.1:0',
+      '-metrics=0',
+      '-output=none',
+      '-ready',
+    ];
     const child = spawn(process.execPath, ['dist/peerster.cjs', 'node', ...flags, `-peers=${peers}`], {
       stdio: ['ignore', 'pipe', 'inherit'],
     });
@@ -99,11 +109,17 @@ async function startNodes(relay) {
 }
 
 async function startPrometheus(nodes) {
-  const targets = nodes.map(({ name, metrics }) => `{ targets: ['${new URL(metrics).host}'], labels: { instance: ${name} } }`);
+  const targets = nodes.map(
+    ({ name, metrics }) => `{ targets: ['${new URL(metrics).host}'], labels: { instance: ${name} } }`,
+  );
   const job = `{ job_name: peerster, static_configs: [${targets}] }`;
   writeFileSync(join(folder, 'prometheus.yml'), `global: { scrape_interval: 1s }\nscrape_configs: [${job}]\n`);
   const port = await freePort();
-  const flags = [`--config.file=${folder}/prometheus.yml`, `--storage.tsdb.path=${folder}/data`, `--web.listen-address=127.0.0.1:${port}`];
+  const flags = [
+    `--config.file=${folder}/prometheus.yml`,
+    `--storage.tsdb.path=${folder}/data`,
+    `--web.listen-address=127.0.0.1:${port}`,
+  ];
   children.push(spawn('prometheus', [...flags, '--log.level=error'], { stdio: ['ignore', 'inherit', 'inherit'] }));
   return `http://127.0.0.1:${port}`;
 }
@@ -122,7 +138,11 @@ function publish(nodes) {
   const send = () => {
     const { page } = nodes[count % nodes.length];
     const body = JSON.stringify({ text: `message ${count++}` });
-    void fetch(`${page}/peerster.v1.NodeService/SendMessage`, { method: 'POST', headers: { 'content-type': 'application/json' }, body });
+    void fetch(`${page}/peerster.v1.NodeService/SendMessage`, {
+      method: 'POST',
+      headers: { 'content-type': 'application/json' },
+      body,
+    });
   };
   const timer = setInterval(send, 1_000 / MESSAGES_PER_SECOND);
   return () => clearInterval(timer);
@@ -146,7 +166,11 @@ async function fillPanel(url, title, { start, end }) {
       });
   }
   if (series.length === 0) throw new Error(`${title}: Prometheus has nothing for it`);
-  return { title, unit: fieldConfig.defaults.unit, series: series.filter(({ values }) => values.some(([, value]) => value > 0)) };
+  return {
+    title,
+    unit: fieldConfig.defaults.unit,
+    series: series.filter(({ values }) => values.some(([, value]) => value > 0)),
+  };
 }
 
 /** Pixels of a panel, and panels side by side. */
@@ -159,21 +183,40 @@ async function draw(panels, range, cut) {
     const place = `translate(${(at % COLUMNS) * WIDTH} ${Math.floor(at / COLUMNS) * HEIGHT})`;
     return `<g transform="${place}">${drawPanel(panel, range, cut, charts)}</g>`;
   });
-  const chart = charts.svgPicture(COLUMNS * WIDTH, Math.ceil(panels.length / COLUMNS) * HEIGHT, 'Panels of the dashboard', drawn.join(''));
+  const chart = charts.svgPicture(
+    COLUMNS * WIDTH,
+    Math.ceil(panels.length / COLUMNS) * HEIGHT,
+    'Panels of the dashboard',
+    drawn.join(''),
+  );
   const looks = COLOURS.map(
     (colour) => `.${colour}{stroke:var(--${colour});stroke-width:1.5;fill:none}\n.of-${colour}{fill:var(--${colour})}`,
   );
   const classes = ['tick', 'axis', 'grid', 'late', ...COLOURS.flatMap((colour) => [colour, `of-${colour}`])];
   const style = `${charts.STYLE}\n.late{fill:var(--late)}\n${looks.join('\n')}\n`;
-  return toPicture(chart, `Five nodes, ${MESSAGES_PER_SECOND} messages a second. In the shaded time n5 is cut off.`, style, classes);
+  return toPicture(
+    chart,
+    `Five nodes, ${MESSAGES_PER_SECOND} messages a second. In the shaded time n5 is cut off.`,
+    style,
+    classes,
+  );
 }
 
 function drawPanel({ title, unit, series }, { start, end }, cut, { createScale, escapeMarkup }) {
   const x = (time) => Math.round(50 + ((WIDTH - 62) * (time - start)) / (end - start));
-  const finite = series.map(({ name, values }) => ({ name, points: values.filter(([, value]) => Number.isFinite(value)) }));
-  const y = createScale(1.05 * Math.max(...finite.flatMap(({ points }) => points.map(([, value]) => value))), HEIGHT - 12, 44);
+  const finite = series.map(({ name, values }) => ({
+    name,
+    points: values.filter(([, value]) => Number.isFinite(value)),
+  }));
+  const y = createScale(
+    1.05 * Math.max(...finite.flatMap(({ points }) => points.map(([, value]) => value))),
+    HEIGHT - 12,
+    44,
+  );
   const height = (value) => y(value).toFixed(1);
-  const names = finite.slice(0, 5).map(({ name }, at) => `<tspan class="of-${colourOf(at)}">${escapeMarkup(name)} </tspan>`);
+  const names = finite
+    .slice(0, 5)
+    .map(({ name }, at) => `<tspan class="of-${colourOf(at)}">${escapeMarkup(name)} </tspan>`);
   return [
     `<text class="axis" x="12" y="16" style="font-weight:600">${escapeMarkup(title)}</text><text x="12" y="31" style="font-size:10px">${names.join('')}</text>`,
     `<rect class="late" x="${x(cut[0])}" y="38" width="${x(cut[1]) - x(cut[0])}" height="${HEIGHT - 50}"/>`,
@@ -182,7 +225,8 @@ function drawPanel({ title, unit, series }, { start, end }, cut, { createScale, 
       return `<path class="grid" d="M50,${height(value)}H${WIDTH - 12}"/>${label}`;
     }),
     ...finite.map(
-      ({ points }, at) => `<path class="${colourOf(at)}" d="M${points.map(([time, value]) => `${x(time)},${height(value)}`).join('L')}"/>`,
+      ({ points }, at) =>
+        `<path class="${colourOf(at)}" d="M${points.map(([time, value]) => `${x(time)},${height(value)}`).join('L')}"/>`,
     ),
   ].join('');
 }

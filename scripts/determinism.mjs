@@ -40,7 +40,10 @@ const play = `(async () => {
 })()`;
 writeFileSync(`${folder}/run.cjs`, `${outputFiles[0].text}\n${play}.then(console.log);\n`);
 const page = `${outputFiles[0].text}\n${play}.then((text) => (document.body.textContent = text));`;
-writeFileSync(`${folder}/run.html`, `<meta charset="utf-8"><body></body><script>${page.replaceAll('</script', '<\\/script')}</script>\n`);
+writeFileSync(
+  `${folder}/run.html`,
+  `<meta charset="utf-8"><body></body><script>${page.replaceAll('</script', '<\\/script')}</script>\n`,
+);
 
 const runs = { 'Node 20, the other core busy': withBusyCore(() => onNode(20)), 'Node 22': onNode(22), ...inBrowser() };
 process.exit(compare(runs) ? 0 : 1);
@@ -60,7 +63,13 @@ function inBrowser() {
     return {};
   }
   const since = performance.now();
-  const flags = ['--headless', '--no-sandbox', '--disable-gpu', `--virtual-time-budget=${BROWSER_TIMEOUT}`, '--dump-dom'];
+  const flags = [
+    '--headless',
+    '--no-sandbox',
+    '--disable-gpu',
+    `--virtual-time-budget=${BROWSER_TIMEOUT}`,
+    '--dump-dom',
+  ];
   const digests = read(output(browser, [...flags, `file://${folder}/run.html`]));
   console.log(`${browser}: ${digests.length} runs in ${seconds(since)}`);
   return { [browser]: digests };
@@ -93,7 +102,11 @@ function output(program, args) {
 }
 
 function read(text) {
-  return [...text.matchAll(/^(?:.*>)?run (\d+) ([0-9a-f]{64}) ([^<\n]*)/gm)].map(([, seed, digest, fault]) => ({ seed, digest, fault }));
+  return [...text.matchAll(/^(?:.*>)?run (\d+) ([0-9a-f]{64}) ([^<\n]*)/gm)].map(([, seed, digest, fault]) => ({
+    seed,
+    digest,
+    fault,
+  }));
 }
 
 function seconds(since) {
@@ -106,10 +119,14 @@ function compare(all) {
   const wrong = [];
   if (expected.length !== seeds) wrong.push(`${first} played ${expected.length} of ${seeds} runs`);
   if (new Set(expected.map(({ digest }) => digest)).size !== seeds) wrong.push('two seeds made the same run');
-  for (const { seed, fault } of expected) if (fault !== '') wrong.push(`seed ${seed}: ${fault}; replay with: make sim SEED=${seed}`);
+  for (const { seed, fault } of expected)
+    if (fault !== '') wrong.push(`seed ${seed}: ${fault}; replay with: make sim SEED=${seed}`);
   for (const [name, digests] of others) {
     const at = expected.findIndex(({ digest }, index) => digests[index]?.digest !== digest);
-    if (at >= 0) wrong.push(`${name} and ${first} go different ways from seed ${expected[at].seed}: make sim SEED=${expected[at].seed}`);
+    if (at >= 0)
+      wrong.push(
+        `${name} and ${first} go different ways from seed ${expected[at].seed}: make sim SEED=${expected[at].seed}`,
+      );
   }
   for (const line of wrong.slice(0, 10)) console.error(line);
   if (wrong.length === 0) console.log(`${seeds} seeds, the same digests everywhere: ${Object.keys(all).join('; ')}`);

@@ -44,4 +44,5 @@ if (process.argv.includes('--check') && stale.length > 0) {
   console.error(`${stale.join(', ')}: not what the sources say; run make docs, and commit.`);
   process.exit(1);
 }
-if (!process.argv.includes('--check')) console.log(stale.length > 0 ? `written: ${stale.join(', ')}` : 'nothing to write');
+if (!process.argv.includes('--check'))
+  console.log(stale.length > 0 ? `written: ${stale.join(', ')}` : 'nothing to write');

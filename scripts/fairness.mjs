@@ -58,7 +58,18 @@ async function playUnder(load) {
 
 async function play(load, seed, count) {
   const json = join(folder, `fairness-${load}-${seed}.json`);
-  const argv = ['dist/peerster.cjs', 'network', 'run', 'examples/networks/grade.yaml', '--seed', seed, '--runs', count, '--json', json];
+  const argv = [
+    'dist/peerster.cjs',
+    'network',
+    'run',
+    'examples/networks/grade.yaml',
+    '--seed',
+    seed,
+    '--runs',
+    count,
+    '--json',
+    json,
+  ];
   try {
     await promisify(execFile)(process.execPath, argv.map(String), { maxBuffer: 2 ** 26 });
   } catch (error) {
@@ -72,7 +83,9 @@ async function play(load, seed, count) {
 function machineOf({ runs: all }) {
   const machines = all.map(({ result }) => result.machine);
   const most = (pick) => Math.max(...machines.map(pick));
-  const pressure = machines.map(({ pressure: share }) => share ?? Number.NaN).toSorted((a, b) => a - b)[Math.floor(machines.length / 2)];
+  const pressure = machines.map(({ pressure: share }) => share ?? Number.NaN).toSorted((a, b) => a - b)[
+    Math.floor(machines.length / 2)
+  ];
   return `late by ${Math.round(most(({ late }) => late.most))} ms at most, work up to ${most(({ slowdown }) => slowdown.p90).toFixed(1)} times its best, others kept a processor from nodes for up to ${Math.round(100 * most(({ starved }) => starved))} % of the time, somebody waited ${Math.round(100 * pressure)} % of the time`;
 }
 

@@ -14,10 +14,15 @@ const isNoted = (file) => readFileSync(`${FROZEN}/${file}`, 'utf8') === withoutC
 
 /** Returns what is wrong; empty: nothing. */
 function findProblem(mustNote) {
-  const { status } = spawnSync('node_modules/.bin/buf', ['breaking', 'proto', '--against', FROZEN], { stdio: 'inherit' });
-  if (status !== 0) return 'This breaks programs of other versions: add a new field or method beside the old one, which stays.';
+  const { status } = spawnSync('node_modules/.bin/buf', ['breaking', 'proto', '--against', FROZEN], {
+    stdio: 'inherit',
+  });
+  if (status !== 0)
+    return 'This breaks programs of other versions: add a new field or method beside the old one, which stays.';
   if (mustNote) for (const file of FILES) writeFileSync(`${FROZEN}/${file}`, withoutComments(file));
-  return FILES.every(isNoted) ? '' : 'Something was added to frozen definitions: run make generate, and commit scripts/frozen.';
+  return FILES.every(isNoted)
+    ? ''
+    : 'Something was added to frozen definitions: run make generate, and commit scripts/frozen.';
 }
 
 const problem = findProblem(process.argv[2] === 'note');

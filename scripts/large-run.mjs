@@ -10,7 +10,14 @@ const ROOM = '--max-old-space-size=8192';
 /** `changes`: as `--set` takes them. Returns the report of the run, and its cost. */
 export function playMillion(...changes) {
   const began = performance.now();
-  const words = ['network', 'run', 'test/bench/million.yaml', '--json', '-', ...changes.flatMap((change) => ['--set', change])];
+  const words = [
+    'network',
+    'run',
+    'test/bench/million.yaml',
+    '--json',
+    '-',
+    ...changes.flatMap((change) => ['--set', change]),
+  ];
   const run = spawnSync(process.execPath, [ROOM, '--import', MEASURE, 'dist/peerster.cjs', ...words], {
     encoding: 'utf8',
     maxBuffer: 64 << 20,

@@ -55,7 +55,9 @@ function sum(numbers) {
 }
 
 function reportRooms(verdicts, secondsOf) {
-  console.log('\n| room | faults | caught | files of tests | their lines | seconds |\n| --- | --- | --- | --- | --- | --- |');
+  console.log(
+    '\n| room | faults | caught | files of tests | their lines | seconds |\n| --- | --- | --- | --- | --- | --- |',
+  );
   for (const room of new Set(verdicts.map(({ mutant }) => mutant.room))) {
     const own = verdicts.filter(({ mutant }) => mutant.room === room);
     const caught = own.filter((one) => one.caught !== undefined);
@@ -68,7 +70,8 @@ function reportRooms(verdicts, secondsOf) {
 
 function chooseMutants(asked) {
   const unknown = asked.find((text) => !MUTANTS.some(({ name, room }) => text === name || text === room));
-  if (unknown === undefined) return MUTANTS.filter(({ name, room }) => asked.length === 0 || asked.includes(name) || asked.includes(room));
+  if (unknown === undefined)
+    return MUTANTS.filter(({ name, room }) => asked.length === 0 || asked.includes(name) || asked.includes(room));
   console.error(`there is no mutant and no room "${unknown}"; the files of test/mutants list them`);
   return process.exit(2);
 }

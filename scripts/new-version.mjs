@@ -40,6 +40,9 @@ function nameChanges() {
     process.exitCode = 1;
     return;
   }
-  writeFileSync('CHANGELOG.md', `${before}${UNRELEASED}\n## [${version}] - ${new Date().toISOString().slice(0, 10)}\n${after}`);
+  writeFileSync(
+    'CHANGELOG.md',
+    `${before}${UNRELEASED}\n## [${version}] - ${new Date().toISOString().slice(0, 10)}\n${after}`,
+  );
   git('add', 'CHANGELOG.md');
 }

@@ -8,7 +8,14 @@ const root = fileURLToPath(new URL('..', import.meta.url));
 export async function loadCharts(...files) {
   const outfile = `${root}.cache/charts.mjs`;
   const contents = files.map((file) => `export * from './src/report/${file}.ts';`).join('');
-  await build({ stdin: { contents, resolveDir: root }, outfile, bundle: true, platform: 'node', format: 'esm', logLevel: 'warning' });
+  await build({
+    stdin: { contents, resolveDir: root },
+    outfile,
+    bundle: true,
+    platform: 'node',
+    format: 'esm',
+    logLevel: 'warning',
+  });
   return import(outfile);
 }
 

@@ -54,9 +54,16 @@ function standIn(file) {
 const withoutNode = {
   name: 'without-node',
   setup(bundler) {
-    bundler.onResolve({ filter: /^(events|node:.*)$/ }, ({ path }) => ({ path, namespace: 'node', sideEffects: false }));
+    bundler.onResolve({ filter: /^(events|node:.*)$/ }, ({ path }) => ({
+      path,
+      namespace: 'node',
+      sideEffects: false,
+    }));
     bundler.onLoad({ filter: /.*/, namespace: 'node' }, ({ path }) => ({
-      contents: path in STAND_INS ? `module.exports = require(${JSON.stringify(standIn(STAND_INS[path]))})` : 'module.exports = {}',
+      contents:
+        path in STAND_INS
+          ? `module.exports = require(${JSON.stringify(standIn(STAND_INS[path]))})`
+          : 'module.exports = {}',
       resolveDir: root,
     }));
     bundler.onResolve({ filter: /^\..*\.js$/ }, ({ path, kind, resolveDir }) => {
@@ -74,5 +81,7 @@ if (process.argv[1] === fileURLToPath(import.meta.url)) {
   mkdirSync(dirname(out), { recursive: true });
   await buildPlayground(out);
   const kilobytes = Math.ceil(gzipSync(readFileSync(out)).length / 1_000);
-  console.log(`The playground is one file of ${kilobytes} kB as web servers send it. Open it: ${pathToFileURL(out).href}`);
+  console.log(
+    `The playground is one file of ${kilobytes} kB as web servers send it. Open it: ${pathToFileURL(out).href}`,
+  );
 }

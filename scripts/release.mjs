@@ -41,8 +41,15 @@ async function tryAll(tarball, wheel) {
   const env = { PATH: `${join(prefix, 'bin')}:${process.env.PATH}` };
   try {
     await must('npm', ['install', '--global', '--prefix', prefix, '--no-audit', '--no-fund', tarball]);
-    const hasVersion = check('the command says its version', 'sh', ['-c', `peerster --version | grep -q '^${version} '`], { env });
-    return (await Promise.all([hasVersion, tryNpm(tarball, env), tryPython(wheel, env), tryGoRelease(modules, version, env)])).flat();
+    const hasVersion = check(
+      'the command says its version',
+      'sh',
+      ['-c', `peerster --version | grep -q '^${version} '`],
+      { env },
+    );
+    return (
+      await Promise.all([hasVersion, tryNpm(tarball, env), tryPython(wheel, env), tryGoRelease(modules, version, env)])
+    ).flat();
   } finally {
     rmSync(prefix, { recursive: true, force: true });
   }

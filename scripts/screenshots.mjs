@@ -49,7 +49,11 @@ async function film({ size, play }, colorScheme) {
 }
 
 async function request(url, method, message, headers = {}) {
-  const init = { method: 'POST', headers: { 'content-type': 'application/json', ...headers }, body: JSON.stringify(message) };
+  const init = {
+    method: 'POST',
+    headers: { 'content-type': 'application/json', ...headers },
+    body: JSON.stringify(message),
+  };
   const response = await fetch(`${url}peerster.${method.startsWith('Node') ? 'v1' : 'v1alpha'}.${method}`, init);
   if (!response.ok) throw new Error(`${method}: ${await response.text()}`);
   return response.json();

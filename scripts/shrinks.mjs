@@ -44,7 +44,9 @@ function rowOf({ name }, proof) {
 }
 
 function select(faults, asked) {
-  return faults.filter(({ name, file }) => asked.length === 0 || asked.some((text) => `${name} ${file}`.includes(text)));
+  return faults.filter(
+    ({ name, file }) => asked.length === 0 || asked.some((text) => `${name} ${file}`.includes(text)),
+  );
 }
 
 const NODE_COLUMNS = [
@@ -85,8 +87,10 @@ async function proveNodes(asked) {
       `| ${[fault.name, language, seed, nodes, steps, messages, datagrams ?? 'no story', played, seconds.toFixed(1), ...answers].join(' | ')} |`,
     );
     if (asked.length === 0) continue;
-    const lines = story?.steps.map(({ at, kind, from, to = '', text }) => `${kind} ${at} ms ${from} ${to} ${text}`) ?? [];
-    if (language === 'mjs' && proof.picture !== undefined) writeFileSync(`docs/media/wrong-${fault.name}.svg`, proof.picture);
+    const lines =
+      story?.steps.map(({ at, kind, from, to = '', text }) => `${kind} ${at} ms ${from} ${to} ${text}`) ?? [];
+    if (language === 'mjs' && proof.picture !== undefined)
+      writeFileSync(`docs/media/wrong-${fault.name}.svg`, proof.picture);
     console.log(['', proof.failure, ...lines, story?.requirement, '', proof.file].join('\n'));
   }
   console.log(
@@ -106,7 +110,8 @@ for (const fault of faults) {
   if (proof !== undefined && isGood(proof)) good++;
   if (proof !== undefined && proof.eventsApart <= 1) named++;
   console.log(`| ${rowOf(fault, proof).join(' | ')} |`);
-  if (asked.length > 0 && proof !== undefined) console.log(`\n${proof.failure}\ndecided ${proof.moment}\n\n${proof.file}`);
+  if (asked.length > 0 && proof !== undefined)
+    console.log(`\n${proof.failure}\ndecided ${proof.moment}\n\n${proof.file}`);
 }
 console.log(
   `\n${good} of ${faults.length}: ${MOST_NODES} nodes and ${MOST_STEPS} steps at the most, within a minute, and the same run twice`,

@@ -11,14 +11,20 @@ import { formatProtocolsPage, playProtocols } from './study/protocols.mjs';
 import { drawProtocols } from './study/protocols-figure.mjs';
 
 process.chdir(fileURLToPath(new URL('..', import.meta.url)));
-const { values, positionals } = parseArgs({ options: { runs: { type: 'string', default: '30' } }, allowPositionals: true });
+const { values, positionals } = parseArgs({
+  options: { runs: { type: 'string', default: '30' } },
+  allowPositionals: true,
+});
 const isChosen = (study) => positionals.length === 0 || positionals.includes(study);
 
 const NETWORK = { loss: ['0', '20%'], topology: ['torus:8', 'regular:4', 'preferential:2'] };
 const MONGERING = { spreading: ['mongering'], fanOut: ['1', '2', '4'], coin: ['0.2', '0.5', '0.8'] };
 
 if (isChosen('spreading')) {
-  const combinations = [...sweep('tree', { spreading: ['tree'], ...NETWORK }), ...sweep('mongering', { ...MONGERING, ...NETWORK })];
+  const combinations = [
+    ...sweep('tree', { spreading: ['tree'], ...NETWORK }),
+    ...sweep('mongering', { ...MONGERING, ...NETWORK }),
+  ];
   write('spreading', formatPage(combinations), drawFigure(combinations));
 }
 if (isChosen('protocols')) {

@@ -12,7 +12,9 @@ import { parseArgs } from 'node:util';
 import { must, run } from './check/run.mjs';
 
 process.chdir(fileURLToPath(new URL('..', import.meta.url)));
-const { values } = parseArgs({ options: { runs: { type: 'string', default: '10000' }, parts: { type: 'string', default: '20' } } });
+const { values } = parseArgs({
+  options: { runs: { type: 'string', default: '10000' }, parts: { type: 'string', default: '20' } },
+});
 const parts = Number(values.parts);
 const SWEEP = ['network', 'sweep', 'examples/networks/bursts.yaml', '--runs', values.runs];
 
@@ -40,7 +42,9 @@ async function playAll(to) {
 
 /** Kills a part after up to so many seconds, unless it is complete before. */
 async function playAndKill(to, part, seconds) {
-  const child = spawn(process.execPath, ['dist/peerster.cjs', ...SWEEP, '--to', to, '--part', `${part}/${parts}`], { stdio: 'ignore' });
+  const child = spawn(process.execPath, ['dist/peerster.cjs', ...SWEEP, '--to', to, '--part', `${part}/${parts}`], {
+    stdio: 'ignore',
+  });
   const timer = setTimeout(() => child.kill('SIGKILL'), Math.random() * seconds * 1_000);
   await once(child, 'exit');
   clearTimeout(timer);

@@ -18,9 +18,14 @@ export function buildTypes(root, { isNeeded = false } = {}) {
     return;
   }
   const [program, ...argv] = existsSync(tsc) ? [tsc] : borrowedCompiler(root);
-  const result = spawnSync(program, [...argv, '-p', join(root, 'scripts/tsconfig.types.json')], { cwd: root, stdio: 'inherit' });
+  const result = spawnSync(program, [...argv, '-p', join(root, 'scripts/tsconfig.types.json')], {
+    cwd: root,
+    stdio: 'inherit',
+  });
   if (result.status === 0) return;
-  console.error('build: the program is ready, but its types could not be made. `npm pack --ignore-scripts` packs it without them.');
+  console.error(
+    'build: the program is ready, but its types could not be made. `npm pack --ignore-scripts` packs it without them.',
+  );
   process.exit(1);
 }
 

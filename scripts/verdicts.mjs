@@ -26,14 +26,16 @@ const { values, positionals } = parseArgs({
 });
 
 const MUTANTS = Object.fromEntries(
-  [...readFileSync(`${root}test/foreign/mutants.ts`, 'utf8').matchAll(/^ {2}'([a-z0-9-]+)': '([A-Z]\d+)',$/gm)].map((found) =>
-    found.slice(1),
+  [...readFileSync(`${root}test/foreign/mutants.ts`, 'utf8').matchAll(/^ {2}'([a-z0-9-]+)': '([A-Z]\d+)',$/gm)].map(
+    (found) => found.slice(1),
   ),
 );
 const VARIANTS = [
   'plain',
   ...[
-    .../variants = \[\]string\{([^}]+)\}/.exec(readFileSync(`${root}test/foreign/go-node/variants.go`, 'utf8'))[1].matchAll(/"(.+)"/g),
+    .../variants = \[\]string\{([^}]+)\}/
+      .exec(readFileSync(`${root}test/foreign/go-node/variants.go`, 'utf8'))[1]
+      .matchAll(/"(.+)"/g),
   ].map(([, name]) => name),
 ];
 
@@ -49,7 +51,9 @@ function build() {
 function makeBusy() {
   const script = `for (;;) { const end = performance.now() + 50; while (performance.now() < end);
     Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, 50); }`;
-  const busy = Array.from({ length: availableParallelism() }, () => spawn(process.execPath, ['-e', script], { stdio: 'ignore' }));
+  const busy = Array.from({ length: availableParallelism() }, () =>
+    spawn(process.execPath, ['-e', script], { stdio: 'ignore' }),
+  );
   const stop = () => busy.forEach((child) => child.kill('SIGKILL'));
   process.once('exit', stop);
   return stop;
@@ -60,7 +64,9 @@ async function judge(name, argv) {
   const json = `${RESULTS}/${name}.json`;
   const words = [`${root}dist/peerster.cjs`, ...argv.map((word) => (word === '--json' ? `--json=${json}` : word))];
   const options = { maxBuffer: 2 ** 28 };
-  const errors = await new Promise((resolve) => execFile(process.execPath, words, options, (_, __, stderr) => resolve(stderr)));
+  const errors = await new Promise((resolve) =>
+    execFile(process.execPath, words, options, (_, __, stderr) => resolve(stderr)),
+  );
   try {
     return JSON.parse(readFileSync(json, 'utf8'));
   } catch {
@@ -70,7 +76,15 @@ async function judge(name, argv) {
 
 async function conform(name, nodeFlag, ...flags) {
   const client = ['--client', `${NODE}/client`];
-  const { requirements, failures } = await judge(name, ['conform', '--json', ...flags, ...client, '--', `${NODE}/Peerster`, nodeFlag]);
+  const { requirements, failures } = await judge(name, [
+    'conform',
+    '--json',
+    ...flags,
+    ...client,
+    '--',
+    `${NODE}/Peerster`,
+    nodeFlag,
+  ]);
   const broken = requirements.filter(({ state }) => state === 'broken').map(({ requirement }) => requirement);
   return [...failures.map((failure) => failure.split('\n', 1)[0]), ...broken];
 }
@@ -154,6 +168,8 @@ rmSync(RESULTS, { recursive: true, force: true });
 mkdirSync(RESULTS, { recursive: true });
 await playHalf(false);
 await playHalf(true);
-const escaped = [...convicted].filter(([, times]) => times < CONVICTED * Number(values['mutant-runs'])).map(([mutant]) => mutant);
+const escaped = [...convicted]
+  .filter(([, times]) => times < CONVICTED * Number(values['mutant-runs']))
+  .map(([mutant]) => mutant);
 console.log(`${total.accused} accusations of correct nodes; convicted too rarely: ${escaped.join(', ') || 'none'}`);
 process.exitCode = total.accused + escaped.length === 0 ? 0 : 1;

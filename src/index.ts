@@ -1,12 +1,25 @@
 // The package as a library: `import { Network, Node } from 'peerster'`.
 
-export type { CreateRule, PerPeer, RuleNode, RuleParameters, SpreadingRule } from './core/dissemination/spreading-rule.js';
+export type {
+  CreateRule,
+  PerPeer,
+  RuleNode,
+  RuleParameters,
+  SpreadingRule,
+} from './core/dissemination/spreading-rule.js';
 export { BOUNDS } from './core/protocol/bounds.js';
 export type { Peer } from './core/protocol/context.js';
 export { type ErrorCode, PeersterError } from './core/protocol/errors.js';
 export { type DropReason, EVENT_KINDS, type EventKind, type Match, type NodeEvent } from './core/protocol/events.js';
 export type { Rumor, Status, Want } from './core/protocol/packet.js';
-export { CONSTANTS, DEFAULT_SETTINGS, SETTING_NAMES, type SettingName, type Settings, settings } from './core/protocol/settings.js';
+export {
+  CONSTANTS,
+  DEFAULT_SETTINGS,
+  SETTING_NAMES,
+  type SettingName,
+  type Settings,
+  settings,
+} from './core/protocol/settings.js';
 export { EmbeddedNetwork as Network } from './experiment/embedded-network.js';
 export type {
   AwaitOptions,

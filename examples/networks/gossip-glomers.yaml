@@ -2,7 +2,8 @@
 name: gossip-glomers
 about: Does every text arrive at every node within 600 ms, for fewer than 30 messages for each operation, half of which are reads?
 
-nodes: [n0, n1, n2, n3, n4, n5, n6, n7, n8, n9, n10, n11, n12, n13, n14, n15, n16, n17, n18, n19, n20, n21, n22, n23, n24]
+nodes:
+  [n0, n1, n2, n3, n4, n5, n6, n7, n8, n9, n10, n11, n12, n13, n14, n15, n16, n17, n18, n19, n20, n21, n22, n23, n24]
 topology: star
 links: { delay: 100 ms }
 

@@ -26,7 +26,10 @@ export default (node: RuleNode<typeof parameters>): SpreadingRule => {
   };
   const pick = (from: Iterable<string>, count: number): string[] => {
     const all = [...from];
-    return Array.from({ length: Math.min(count, all.length) }, () => all.splice(random.below(all.length), 1)[0] as string);
+    return Array.from(
+      { length: Math.min(count, all.length) },
+      () => all.splice(random.below(all.length), 1)[0] as string,
+    );
   };
   const anyActive = (except = ''): Peer | undefined => {
     const [chosen = ''] = pick(active.keys(), 2).filter((each) => each !== except);
@@ -122,7 +125,8 @@ export default (node: RuleNode<typeof parameters>): SpreadingRule => {
 function read(content: Uint8Array): { kind: Kind; steps: number; addresses: string[] } | undefined {
   try {
     const [kind, steps, ...addresses] = JSON.parse(new TextDecoder().decode(content));
-    const areShort = addresses.length <= 8 && addresses.every((each: unknown) => typeof each === 'string' && each.length <= 100);
+    const areShort =
+      addresses.length <= 8 && addresses.every((each: unknown) => typeof each === 'string' && each.length <= 100);
     return KINDS.includes(kind) && steps <= 16 && areShort ? { kind, steps, addresses } : undefined;
   } catch {
     return undefined;

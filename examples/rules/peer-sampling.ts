@@ -23,7 +23,9 @@ export default (node: RuleNode<typeof parameters>): SpreadingRule => {
 
   const pick = (from: Iterable<string>, count: number): string[] => {
     const rest = [...from];
-    return Array.from({ length: Math.min(count, rest.length) }, () => rest.splice(node.random.below(rest.length), 1)).flat();
+    return Array.from({ length: Math.min(count, rest.length) }, () =>
+      rest.splice(node.random.below(rest.length), 1),
+    ).flat();
   };
   const findOldest = (): string[] =>
     healer === 0 ? [] : [...view.keys()].sort((a, b) => (view.get(b) ?? 0) - (view.get(a) ?? 0)).slice(0, healer);
@@ -45,7 +47,8 @@ export default (node: RuleNode<typeof parameters>): SpreadingRule => {
   /** `sent`: what the other node has got. */
   const merge = (received: readonly Entry[], sent: readonly string[]): void => {
     count(-1);
-    for (const [address, age] of received) if (address !== node.address) view.set(address, Math.min(age, view.get(address) ?? age));
+    for (const [address, age] of received)
+      if (address !== node.address) view.set(address, Math.min(age, view.get(address) ?? age));
     for (const address of [...findOldest(), ...sent.slice(0, swapper)]) if (view.size > size) view.delete(address);
     for (const address of pick(view.keys(), view.size - size)) view.delete(address);
     for (const [address, age] of view) view.set(address, age + 1);
@@ -81,7 +84,9 @@ type Entry = readonly [address: string, age: number];
 function read(content: Uint8Array): [kind?: string, ...entries: Entry[]] {
   try {
     const [kind, ...entries] = JSON.parse(new TextDecoder().decode(content));
-    const areEntries = entries.every(([address, age]: Entry) => typeof address === 'string' && address.length < 50 && age >= 0);
+    const areEntries = entries.every(
+      ([address, age]: Entry) => typeof address === 'string' && address.length < 50 && age >= 0,
+    );
     return areEntries ? [kind, ...entries] : [];
   } catch {
     return [];

@@ -22,7 +22,9 @@ export function firstLine(text) {
 /** The outcomes of a program's tests; where it failed and none of them did, the program itself has failed. */
 export function withProgram(outcomes, { name, status, said }) {
   const isExplained = status === 0 || outcomes.some((one) => one.status === 'failed');
-  return isExplained ? outcomes : [...outcomes, { name, status: 'failed', note: firstLine(said) || `ended with ${status}` }];
+  return isExplained
+    ? outcomes
+    : [...outcomes, { name, status: 'failed', note: firstLine(said) || `ended with ${status}` }];
 }
 
 /** `51 passed, 0 failed`, and how many were skipped if any were. */
@@ -60,5 +62,6 @@ function list(label, outcomes) {
 function listSlowest(outcomes) {
   const slowest = outcomes.filter(({ seconds }) => seconds > 1).toSorted((a, b) => b.seconds - a.seconds);
   if (slowest.length > 0) console.log('\nthe slowest:');
-  for (const { name, seconds } of slowest.slice(0, SLOWEST)) console.log(`  ${seconds.toFixed(1).padStart(5)} s  ${name}`);
+  for (const { name, seconds } of slowest.slice(0, SLOWEST))
+    console.log(`  ${seconds.toFixed(1).padStart(5)} s  ${name}`);
 }

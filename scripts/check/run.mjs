@@ -11,7 +11,11 @@ export function run(program, argv, { cwd, env = {}, isPatient = false } = {}) {
     let said = '';
     let out = '';
     const command = [...(isPatient ? ['nice', '-n', '10'] : []), program, ...argv];
-    const child = spawn(command[0], command.slice(1), { cwd, env: { ...process.env, ...env }, stdio: ['ignore', 'pipe', 'pipe'] });
+    const child = spawn(command[0], command.slice(1), {
+      cwd,
+      env: { ...process.env, ...env },
+      stdio: ['ignore', 'pipe', 'pipe'],
+    });
     child.stdout.setEncoding('utf8').on('data', (text) => {
       out += text;
       said += text;
@@ -35,7 +39,10 @@ export async function check(name, program, argv, options) {
   const { status, said } = await run(program, argv, options);
   const seconds = (performance.now() - since) / 1_000;
   console.log(`${status === 0 ? ' ok ' : 'FAIL'}  ${name} (${seconds.toFixed(1)} s)`);
-  const skipped = (said.match(/^SKIP .*$/gm) ?? []).map((line) => ({ name: line.slice('SKIP '.length).trim(), status: 'skipped' }));
+  const skipped = (said.match(/^SKIP .*$/gm) ?? []).map((line) => ({
+    name: line.slice('SKIP '.length).trim(),
+    status: 'skipped',
+  }));
   if (status === 0) return [{ name, status: 'passed', seconds }, ...skipped];
   console.log(`${[program, ...argv].join(' ')}\n${said}`);
   return [{ name, status: 'failed', note: firstLine(said) }, ...skipped];

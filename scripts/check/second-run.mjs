@@ -14,8 +14,11 @@ export async function rerunFailed(outcomes) {
   if (failed.length === 0 || failed.length > MOST) return outcomes;
   console.log(`\nOnce more, by themselves:\n${failed.map(({ name }) => `  ${name}`).join('\n')}`);
   const second = [];
-  for (const rerun of new Set(failed.map((one) => one.rerun))) second.push(...(await rerun(failed.filter((one) => one.rerun === rerun))));
-  return outcomes.map((one) => (failed.includes(one) && hasPassed(one.name, second) ? { ...one, status: 'passed', isSecond: true } : one));
+  for (const rerun of new Set(failed.map((one) => one.rerun)))
+    second.push(...(await rerun(failed.filter((one) => one.rerun === rerun))));
+  return outcomes.map((one) =>
+    failed.includes(one) && hasPassed(one.name, second) ? { ...one, status: 'passed', isSecond: true } : one,
+  );
 }
 
 /** Whether a test passed; of a file or a group of tests, whether all in it did. */

@@ -7,7 +7,10 @@ import { rerunnable } from '../check/second-run.mjs';
 import { tryGoClone } from '../packages/go.mjs';
 
 const MODULE = 'clients/go';
-const GENERATORS = ['google.golang.org/protobuf/cmd/protoc-gen-go@v1.36.6', 'google.golang.org/grpc/cmd/protoc-gen-go-grpc@v1.5.1'];
+const GENERATORS = [
+  'google.golang.org/protobuf/cmd/protoc-gen-go@v1.36.6',
+  'google.golang.org/grpc/cmd/protoc-gen-go-grpc@v1.5.1',
+];
 
 /** Why nothing of it can be run here; undefined if it can. */
 export function goIsMissing() {
@@ -34,14 +37,25 @@ const NODE = 'examples/node';
  */
 export async function testGo({ isThorough }) {
   const flags = isThorough ? ['-vet=all', '-race', '-tags=thorough'] : ['-vet=off'];
-  const more = () => [check(`go: vet ${NODE}`, 'go', ['vet', './...'], { cwd: NODE }), rerunnable(() => tryGoClone(ENV))];
-  return (await Promise.all([...[MODULE, GRADER, NODE_LIBRARY].map((cwd) => tests(cwd, flags)), ...(isThorough ? more() : [])])).flat();
+  const more = () => [
+    check(`go: vet ${NODE}`, 'go', ['vet', './...'], { cwd: NODE }),
+    rerunnable(() => tryGoClone(ENV)),
+  ];
+  return (
+    await Promise.all([
+      ...[MODULE, GRADER, NODE_LIBRARY].map((cwd) => tests(cwd, flags)),
+      ...(isThorough ? more() : []),
+    ])
+  ).flat();
 }
 
 /** Runs the tests of a module, or some functions of them. */
 async function tests(cwd, flags, names = []) {
   const only = names.length > 0 ? ['-run', `^(${names.join('|')})$`] : [];
-  const { status, out, said } = await run('go', ['test', ...flags, '-count=1', '-json', ...only, './...'], { cwd, env: ENV });
+  const { status, out, said } = await run('go', ['test', ...flags, '-count=1', '-json', ...only, './...'], {
+    cwd,
+    env: ENV,
+  });
   const events = readEvents(out);
   const text = events.map(({ Output }) => Output ?? '').join('');
   if (status !== 0) console.log(text || said);
@@ -66,7 +80,9 @@ function outcomesOf(cwd, events) {
   return events
     .filter(({ Action, Test }) => Test !== undefined && Action in STATUS)
     .map(({ Action, Test, Elapsed }) => {
-      const output = events.filter((event) => event.Test === Test && event.Action === 'output').map((event) => event.Output);
+      const output = events
+        .filter((event) => event.Test === Test && event.Action === 'output')
+        .map((event) => event.Output);
       const note = firstLine(output.filter((line) => !/^\s*(===|---)/.test(line)).join(''));
       return {
         name: `${cwd} ${Test}`,

@@ -11,8 +11,13 @@ export function readJunit(path) {
   const parser = new SaxesParser();
   parser.on('opentag', ({ name, attributes }) => {
     if (name === 'testcase')
-      outcomes.push({ name: `${attributes.file}::${attributes.name}`, status: 'passed', seconds: Number(attributes.time) });
-    else if (name in STATUS) Object.assign(outcomes.at(-1), { status: STATUS[name], note: firstLine(attributes.message) });
+      outcomes.push({
+        name: `${attributes.file}::${attributes.name}`,
+        status: 'passed',
+        seconds: Number(attributes.time),
+      });
+    else if (name in STATUS)
+      Object.assign(outcomes.at(-1), { status: STATUS[name], note: firstLine(attributes.message) });
   });
   if (existsSync(path)) parser.write(readFileSync(path, 'utf8')).close();
   return outcomes;

@@ -37,7 +37,9 @@ export function pythonIsMissing() {
 /** Generates clients/python/src/peerster/v1, v1alpha and peerster.sync. */
 export async function generatePython() {
   const bin = await makeEnvironment();
-  const out = ['python_out', 'grpc_python_out', 'mypy_out', 'mypy_grpc_out'].map((plugin) => `--${plugin}=quiet:${PACKAGE}/src`);
+  const out = ['python_out', 'grpc_python_out', 'mypy_out', 'mypy_grpc_out'].map(
+    (plugin) => `--${plugin}=quiet:${PACKAGE}/src`,
+  );
   const plain = out.map((option) => (option.startsWith('--mypy') ? option : option.replace('quiet:', '')));
   const env = { PATH: `${bin}:${process.env.PATH}` };
   await must(join(bin, 'python'), ['-m', 'grpc_tools.protoc', '-Iproto', ...plain, ...PROTOS], { env });
@@ -51,7 +53,10 @@ export async function generatePython() {
 export async function testPython({ isThorough }) {
   const bin = await makeEnvironment();
   const checks = [
-    check('python: types, strictly', join(bin, 'mypy'), [`--cache-dir=${ROOT}/.cache/mypy`], { cwd: PACKAGE, isPatient: true }),
+    check('python: types, strictly', join(bin, 'mypy'), [`--cache-dir=${ROOT}/.cache/mypy`], {
+      cwd: PACKAGE,
+      isPatient: true,
+    }),
     ...(isThorough ? [rerunnable(() => testNewUser(bin))] : []),
   ];
   return (await Promise.all([...checks, tests(bin)])).flat();
@@ -108,7 +113,8 @@ async function install(bin, packages) {
   const pip = ['install', '--quiet', '--disable-pip-version-check', '--no-compile'];
   const { status } = await run(join(bin, 'pip'), [...pip, 'uv']);
   const uv = ['pip', 'install', '--quiet', '--python', join(bin, 'python'), ...packages];
-  if (status !== 0 || (await run(join(bin, 'uv'), uv)).status !== 0) await must(join(bin, 'pip'), [...pip, ...packages]);
+  if (status !== 0 || (await run(join(bin, 'uv'), uv)).status !== 0)
+    await must(join(bin, 'pip'), [...pip, ...packages]);
 }
 
 if (process.argv[1] === fileURLToPath(import.meta.url)) await makeEnvironment();

@@ -14,7 +14,11 @@ async function install(packages) {
   console.log(`Installing ${packages.join(' ')} …`);
   await must('apt-get', ['update', '--quiet']);
   const env = { DEBIAN_FRONTEND: 'noninteractive' };
-  await must('apt-get', ['install', '--option=DPkg::Lock::Timeout=300', '--yes', '--quiet', '--no-install-recommends', ...packages], {
-    env,
-  });
+  await must(
+    'apt-get',
+    ['install', '--option=DPkg::Lock::Timeout=300', '--yes', '--quiet', '--no-install-recommends', ...packages],
+    {
+      env,
+    },
+  );
 }

@@ -52,5 +52,16 @@ async function makeBaseImage() {
 export async function buildNodeImage(base) {
   const argument = `BASE=${base ?? (await makeBaseImage())}`;
   const file = 'examples/containers/Dockerfile';
-  await must('podman', ['build', '--format', 'docker', '--build-arg', argument, '--file', file, '--tag', 'peerster', '.']);
+  await must('podman', [
+    'build',
+    '--format',
+    'docker',
+    '--build-arg',
+    argument,
+    '--file',
+    file,
+    '--tag',
+    'peerster',
+    '.',
+  ]);
 }

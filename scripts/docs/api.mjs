@@ -10,7 +10,11 @@ const FILES = [
     'Try any of it with `peerster call METHOD JSON`, `grpcurl -plaintext 127.0.0.1:10000 list` or `buf curl`.',
   ],
   ['peerster/v1alpha/network.proto', 'A network', '[Networks by hand](networks.md) shows it at work.'],
-  ['peerster/v1alpha/attachment.proto', 'A node in a run', '[Nodes that run already](attached.md) tells what it is for.'],
+  [
+    'peerster/v1alpha/attachment.proto',
+    'A node in a run',
+    '[Nodes that run already](attached.md) tells what it is for.',
+  ],
 ];
 // Field numbers of FileDescriptorProto and its parts, as they stand in the paths of SourceCodeInfo.
 const [MESSAGES, ENUMS, SERVICES, FIELDS, VALUES, METHODS, SYNTAX] = [4, 5, 6, 2, 2, 2, 12];
@@ -18,7 +22,10 @@ const [MESSAGES, ENUMS, SERVICES, FIELDS, VALUES, METHODS, SYNTAX] = [4, 5, 6, 2
 const SCALARS = { TYPE_MESSAGE: '', TYPE_ENUM: '' };
 
 function describe() {
-  const json = execFileSync('node_modules/.bin/buf', ['build', 'proto', '-o', '-#format=json'], { encoding: 'utf8', maxBuffer: 64 << 20 });
+  const json = execFileSync('node_modules/.bin/buf', ['build', 'proto', '-o', '-#format=json'], {
+    encoding: 'utf8',
+    maxBuffer: 64 << 20,
+  });
   const { file } = JSON.parse(json);
   return FILES.map(([name, title, hint]) => ({ title, hint, ...withComments(file.find((one) => one.name === name)) }));
 }
@@ -45,7 +52,8 @@ const linked = (name) => (name.includes('.') ? `\`${name}\`` : `[${name}](${anch
 function typeOf(field, nested) {
   const entry = nested.find(({ name, options }) => options?.mapEntry === true && field.typeName?.endsWith(`.${name}`));
   if (entry !== undefined) return `map of ${entry.field.map((one) => typeOf(one, [])).join(' to ')}`;
-  const name = field.type in SCALARS ? linked(short(field.typeName)) : `\`${field.type.slice('TYPE_'.length).toLowerCase()}\``;
+  const name =
+    field.type in SCALARS ? linked(short(field.typeName)) : `\`${field.type.slice('TYPE_'.length).toLowerCase()}\``;
   if (field.label === 'LABEL_REPEATED') return `repeated ${name}`;
   return field.proto3Optional ? `optional ${name}` : name;
 }
@@ -57,7 +65,8 @@ function method(call, lines) {
 
 function message({ name, field = [], oneofDecl = [], nestedType = [] }, at, say) {
   const rows = field.map((one, index) => {
-    const choice = one.oneofIndex !== undefined && !one.proto3Optional ? ` (one of \`${oneofDecl[one.oneofIndex].name}\`)` : '';
+    const choice =
+      one.oneofIndex !== undefined && !one.proto3Optional ? ` (one of \`${oneofDecl[one.oneofIndex].name}\`)` : '';
     return `| ${one.number} | \`${one.name}\`${choice} | ${typeOf(one, nestedType)} | ${sentence(say(MESSAGES, at, FIELDS, index))} |`;
   });
   const table = rows.length > 0 ? `\n| | field | type | |\n| --: | --- | --- | --- |\n${rows.join('\n')}\n` : '';
@@ -65,7 +74,9 @@ function message({ name, field = [], oneofDecl = [], nestedType = [] }, at, say)
 }
 
 function enumeration({ name, value }, at, say) {
-  const rows = value.map((one, index) => `| ${one.number ?? 0} | \`${one.name}\` | ${sentence(say(ENUMS, at, VALUES, index))} |`);
+  const rows = value.map(
+    (one, index) => `| ${one.number ?? 0} | \`${one.name}\` | ${sentence(say(ENUMS, at, VALUES, index))} |`,
+  );
   return `### ${name}\n\n${say(ENUMS, at).join('\n')}\n\n| | value | |\n| --: | --- | --- |\n${rows.join('\n')}\n`;
 }
 

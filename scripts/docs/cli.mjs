@@ -6,7 +6,13 @@ import { buildSync } from 'esbuild';
 /** Returns what reads the help of a command: in this process, for there are forty commands. */
 function helpReader() {
   const outfile = resolve('.cache/cli.cjs');
-  const options = { bundle: true, platform: 'node', format: 'cjs', external: ['esbuild'], define: { PEERSTER_VERSION: '""' } };
+  const options = {
+    bundle: true,
+    platform: 'node',
+    format: 'cjs',
+    external: ['esbuild'],
+    define: { PEERSTER_VERSION: '""' },
+  };
   buildSync({ ...options, entryPoints: ['src/cli/main.ts'], outfile, logLevel: 'warning' });
   const { main } = createRequire(import.meta.url)(outfile);
   return async (command) => {

@@ -9,5 +9,9 @@ export function gradingSchema() {
   const entryPoints = ['src/experiment/grading/grading-file.ts'];
   buildSync({ entryPoints, bundle: true, packages: 'external', format: 'cjs', platform: 'node', outfile });
   const { schema } = createRequire(import.meta.url)(outfile).grading;
-  return formatSchema(schema, 'A grading file of peerster', 'peerster grade takes it; docs/grading-file.md explains it.');
+  return formatSchema(
+    schema,
+    'A grading file of peerster',
+    'peerster grade takes it; docs/grading-file.md explains it.',
+  );
 }

@@ -5,7 +5,13 @@ import { buildSync } from 'esbuild';
 
 function network() {
   const outfile = resolve('.cache/network-file.cjs');
-  buildSync({ entryPoints: ['src/scenario/yaml/parts/network.ts'], bundle: true, format: 'cjs', platform: 'node', outfile });
+  buildSync({
+    entryPoints: ['src/scenario/yaml/parts/network.ts'],
+    bundle: true,
+    format: 'cjs',
+    platform: 'node',
+    outfile,
+  });
   return createRequire(import.meta.url)(outfile).network;
 }
 
@@ -41,11 +47,14 @@ function shared(schema) {
   const written = (part) => {
     if (typeof part !== 'object' || part === null) return part;
     const text = JSON.stringify(part);
-    if (isSchema(part) && counts.get(text) > 1 && text.length > WORTH_A_NAME) return { $ref: `#/$defs/${nameOf(text, part)}` };
+    if (isSchema(part) && counts.get(text) > 1 && text.length > WORTH_A_NAME)
+      return { $ref: `#/$defs/${nameOf(text, part)}` };
     return inside(part);
   };
   const inside = (part) =>
-    Array.isArray(part) ? part.map(written) : Object.fromEntries(Object.entries(part).map(([key, value]) => [key, written(value)]));
+    Array.isArray(part)
+      ? part.map(written)
+      : Object.fromEntries(Object.entries(part).map(([key, value]) => [key, written(value)]));
   const nameOf = (text, part) => {
     if (!names.has(text)) {
       names.set(text, { name: `part${names.size + 1}` });
@@ -76,7 +85,8 @@ function wordFor({ type, pattern = '', enum: values, const: only, ...rest }) {
   if (pattern !== '') return 'range';
   if (type === 'number' || type === 'integer') return bounds({ type, ...rest });
   return (
-    { object: 'map', array: 'list', string: 'text', boolean: '`true`, `false`' }[type] ?? (rest.minLength === undefined ? 'text' : 'name')
+    { object: 'map', array: 'list', string: 'text', boolean: '`true`, `false`' }[type] ??
+    (rest.minLength === undefined ? 'text' : 'name')
   );
 }
 
@@ -93,7 +103,13 @@ const table = (rows) => `| | | |\n| --- | --- | --- |\n${rows.map(row).join('\n'
 function mapsOf(schema) {
   const options = schema.anyOf ?? [schema];
   return options.flatMap((option) =>
-    option.type === 'array' ? mapsOf(option.items) : option.anyOf ? mapsOf(option) : option.type === 'object' ? [option] : [],
+    option.type === 'array'
+      ? mapsOf(option.items)
+      : option.anyOf
+        ? mapsOf(option)
+        : option.type === 'object'
+          ? [option]
+          : [],
   );
 }
 

@@ -2,7 +2,8 @@
 import { readFileSync } from 'node:fs';
 import { load } from './load.mjs';
 
-const grouped = (number) => (Number.isInteger(number) ? String(number).replace(/\B(?=(\d{3})+$)/g, ',') : String(number));
+const grouped = (number) =>
+  Number.isInteger(number) ? String(number).replace(/\B(?=(\d{3})+$)/g, ',') : String(number);
 
 function settingRow([name, { unit, about, value, min, max, spreading }]) {
   const rule = spreading === undefined ? '' : `; only with \`spreading: ${spreading}\``;
@@ -23,7 +24,8 @@ function boundComments(source) {
 /** A constant of a source file: a whole number, or a product of some. */
 function constantOf(file, name) {
   const [, value] = new RegExp(`^const ${name} = ([\\d_ *]+);`, 'm').exec(readFileSync(`src/${file}`, 'utf8')) ?? [];
-  if (value === undefined) throw new Error(`src/${file} has no constant ${name}: bring scripts/docs/settings.mjs along`);
+  if (value === undefined)
+    throw new Error(`src/${file} has no constant ${name}: bring scripts/docs/settings.mjs along`);
   return value
     .replaceAll('_', '')
     .split('*')
@@ -33,9 +35,11 @@ function constantOf(file, name) {
 /** What a node keeps of what others send: the things, how many there are at most, and about the bytes of each. Those of messages and origins rest on measurements, the others are estimates. */
 function memoryRows(bounds) {
   const behind =
-    constantOf('core/dissemination/replicator.ts', 'MANY_SESSIONS') * constantOf('core/dissemination/replicator.ts', 'MAX_BEHIND');
+    constantOf('core/dissemination/replicator.ts', 'MANY_SESSIONS') *
+    constantOf('core/dissemination/replicator.ts', 'MAX_BEHIND');
   const missing =
-    constantOf('core/dissemination/tree-updates.ts', 'MOST_ORIGINS') * constantOf('core/dissemination/tree-updates.ts', 'MOST_HOLDERS');
+    constantOf('core/dissemination/tree-updates.ts', 'MOST_ORIGINS') *
+    constantOf('core/dissemination/tree-updates.ts', 'MOST_HOLDERS');
   return [
     ['messages of the log, with long names', 'core/rumors/log.ts', bounds.logEntries, 550],
     ['their texts, two bytes a character, and signatures', 'core/rumors/log.ts', bounds.logBytes, 2],
@@ -44,14 +48,39 @@ function memoryRows(bounds) {
     ['their texts', 'core/rumors/rumors.ts', bounds.heldBytes, 2],
     ['learnt peers, with their sessions', 'core/peers/peers.ts', bounds.learntPeers, 16_000],
     ['origins on which peers are behind', 'core/dissemination/replicator.ts', behind, 150],
-    ['wishes of neighbours in trees', 'core/dissemination/tree.ts', constantOf('core/dissemination/tree.ts', 'MOST_WISHES'), 8],
+    [
+      'wishes of neighbours in trees',
+      'core/dissemination/tree.ts',
+      constantOf('core/dissemination/tree.ts', 'MOST_WISHES'),
+      8,
+    ],
     ['holders of missing rumors', 'core/dissemination/tree-updates.ts', missing, 60],
-    ['ways back, and requests and messages that may come again', 'core/unicast, core/search', 3 * bounds.returnRoutes, 400],
+    [
+      'ways back, and requests and messages that may come again',
+      'core/unicast, core/search',
+      3 * bounds.returnRoutes,
+      400,
+    ],
     ['chunk numbers that searches found', 'core/search/searches.ts', 3 * bounds.foundChunks, 8],
     ['blocks that are being read', 'core/files/files.ts', bounds.waitingReads, 9_000],
-    ['bytes that wait to be sent', 'node/udp/udp-socket.ts', constantOf('node/udp/udp-socket.ts', 'MAX_PENDING_BYTES'), 1],
-    ['datagrams that wait to be sent', 'node/udp/udp-socket.ts', constantOf('node/udp/udp-socket.ts', 'MAX_PENDING_SENDS'), 500],
-    ['addresses', 'node/udp/addresses/address-book.ts', 2 * constantOf('node/udp/addresses/address-book.ts', 'GENERATION_SIZE'), 300],
+    [
+      'bytes that wait to be sent',
+      'node/udp/udp-socket.ts',
+      constantOf('node/udp/udp-socket.ts', 'MAX_PENDING_BYTES'),
+      1,
+    ],
+    [
+      'datagrams that wait to be sent',
+      'node/udp/udp-socket.ts',
+      constantOf('node/udp/udp-socket.ts', 'MAX_PENDING_SENDS'),
+      500,
+    ],
+    [
+      'addresses',
+      'node/udp/addresses/address-book.ts',
+      2 * constantOf('node/udp/addresses/address-book.ts', 'GENERATION_SIZE'),
+      300,
+    ],
     ['public keys', 'node/ed25519.ts', constantOf('node/ed25519.ts', 'MOST_KEYS'), 2_000],
     ['the program itself', '', 1, 30_000_000],
   ];

@@ -6,7 +6,9 @@ const SHOWN = 12;
 
 function hexOf(bytes) {
   const pairs = Array.from(bytes, (byte) => byte.toString(16).padStart(2, '0'));
-  return pairs.length <= SHOWN ? pairs.join(' ') : `${pairs.slice(0, SHOWN - 3).join(' ')} … ${pairs.slice(-2).join(' ')}`;
+  return pairs.length <= SHOWN
+    ? pairs.join(' ')
+    : `${pairs.slice(0, SHOWN - 3).join(' ')} … ${pairs.slice(-2).join(' ')}`;
 }
 
 function valueOf(value) {

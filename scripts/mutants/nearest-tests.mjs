@@ -7,13 +7,16 @@ const FAR = /^test\/(e2e|simulation|hostile|clients\/live)\//;
 const IMPORT = /(?:from|import\(?) ?'(\.{1,2}\/[^']+)'/g;
 
 const walk = (folder) => readdirSync(folder, { recursive: true, encoding: 'utf8' }).map((path) => join(folder, path));
-const isTest = (path) => /(\.test\.ts|^clients\/python\/tests\/test_.*\.py|^clients\/go\/.*_test\.go)$/.test(path) && !FAR.test(path);
+const isTest = (path) =>
+  /(\.test\.ts|^clients\/python\/tests\/test_.*\.py|^clients\/go\/.*_test\.go)$/.test(path) && !FAR.test(path);
 const wordsOf = (path) => path.replace(/\.test\.|_test\.|^clients\/\w+\/|\.\w+$/g, '.').split(/[/._-]+/);
 
 let importers;
 /** For each source the sources that import it. */
 function readImporters() {
-  const sources = ['src', 'test', 'clients/web', 'clients/typescript'].flatMap(walk).filter((path) => /\.tsx?$/.test(path));
+  const sources = ['src', 'test', 'clients/web', 'clients/typescript']
+    .flatMap(walk)
+    .filter((path) => /\.tsx?$/.test(path));
   const found = new Map();
   for (const from of sources)
     for (const [, path] of readFileSync(from, 'utf8').matchAll(IMPORT)) {
@@ -37,7 +40,9 @@ function distancesTo(file) {
 export function testsOf(file) {
   const words = new Set(wordsOf(file));
   const distances =
-    file.endsWith('.ts') || file.endsWith('.tsx') ? distancesTo(file) : new Map(walk(client(file)).map((path) => [path, 0]));
+    file.endsWith('.ts') || file.endsWith('.tsx')
+      ? distancesTo(file)
+      : new Map(walk(client(file)).map((path) => [path, 0]));
   const strangeness = (path) => distances.get(path) - 2 * wordsOf(path).filter((word) => words.has(word)).length;
   return [...distances.keys()].filter(isTest).toSorted((a, b) => strangeness(a) - strangeness(b));
 }

@@ -23,18 +23,31 @@ const runLimited = (argv, mutant, options) =>
 /** Adds a failure where the time was over before one test had failed. */
 function withLimit(outcomes, { status, said }, [file]) {
   if (status === 0 || outcomes.some((one) => one.status === 'failed')) return outcomes;
-  if (status !== OUT_OF_TIME) throw new Error(`the tests could not be run (status ${status}): ${said.trim().slice(-1_000)}`);
+  if (status !== OUT_OF_TIME)
+    throw new Error(`the tests could not be run (status ${status}): ${said.trim().slice(-1_000)}`);
   return [...outcomes, { file, test: 'the time limit', status: 'failed', seconds: LIMIT_S }];
 }
 
 async function runTypescript(files, mutant) {
   const report = `.cache/mutant-${mutant?.name ?? 'none'}.json`;
   rmSync(report, { force: true });
-  const options = ['--project', 'unit', '--project', 'networks', '--reporter=json', `--outputFile=${report}`, '--no-file-parallelism'];
+  const options = [
+    '--project',
+    'unit',
+    '--project',
+    'networks',
+    '--reporter=json',
+    `--outputFile=${report}`,
+    '--no-file-parallelism',
+  ];
   const env = mutant === undefined ? {} : { PEERSTER_MUTANT: mutant.name };
-  const ended = await runLimited(['node_modules/.bin/vitest', 'run', ...options, ...(mutant ? ['--bail=1'] : []), ...files], mutant, {
-    env,
-  });
+  const ended = await runLimited(
+    ['node_modules/.bin/vitest', 'run', ...options, ...(mutant ? ['--bail=1'] : []), ...files],
+    mutant,
+    {
+      env,
+    },
+  );
   const results = existsSync(report) ? JSON.parse(readFileSync(report, 'utf8')).testResults : [];
   rmSync(report, { force: true });
   const outcomes = results.flatMap(({ name, assertionResults }) =>
@@ -56,7 +69,10 @@ async function runPython(files, mutant) {
   mkdirSync(folder, { recursive: true });
   if (mutant !== undefined) {
     cpSync('clients/python/src', folder, { recursive: true });
-    writeFileSync(resolve(folder, relative('clients/python/src', mutant.file)), mutated(mutant, readFileSync(mutant.file, 'utf8')));
+    writeFileSync(
+      resolve(folder, relative('clients/python/src', mutant.file)),
+      mutated(mutant, readFileSync(mutant.file, 'utf8')),
+    );
     env.PYTHONPATH = folder;
   }
   const report = resolve(folder, 'report.xml');
@@ -94,7 +110,15 @@ async function runModule(module, files, mutant) {
   }
   writeFileSync(`${overlay}.json`, JSON.stringify({ Replace }));
   const packages = [...new Set(files.map((file) => `./${relative(module, dirname(file))}`))];
-  const argv = ['go', 'test', '-json', '-count=1', `-overlay=${overlay}.json`, ...(mutant ? ['-failfast'] : []), ...packages];
+  const argv = [
+    'go',
+    'test',
+    '-json',
+    '-count=1',
+    `-overlay=${overlay}.json`,
+    ...(mutant ? ['-failfast'] : []),
+    ...packages,
+  ];
   const ended = await runLimited(argv, mutant, { cwd: module, env: programHere() });
   for (const ending of ['go', 'json']) rmSync(`${overlay}.${ending}`, { force: true });
   const folders = [...new Set(files.map(dirname))];

@@ -36,7 +36,8 @@ export async function packGo(folder, version) {
 /** Makes a repository of the modules as they are now, with the tags of a release. Resolves to its path. */
 async function makeRepository(path, version) {
   const env = { GIT_DIR: path, GIT_WORK_TREE: process.cwd() };
-  const git = (...argv) => must('git', ['-c', 'user.name=release', '-c', 'user.email=release@localhost', ...argv], { env });
+  const git = (...argv) =>
+    must('git', ['-c', 'user.name=release', '-c', 'user.email=release@localhost', ...argv], { env });
   await git('init', '--quiet');
   await git('add', 'LICENSE', ...GO_MODULES);
   await git('commit', '--quiet', '--message', version);
@@ -55,7 +56,10 @@ export async function tryGoRelease(folder, version, env) {
     GOFLAGS: '-modcacherw',
   };
   try {
-    return await tryGo('go: the released module in an empty one', `go get ${released(version).join(' ')}\ngo test`, { ...env, ...sources });
+    return await tryGo('go: the released module in an empty one', `go get ${released(version).join(' ')}\ngo test`, {
+      ...env,
+      ...sources,
+    });
   } finally {
     rmSync(cache, { recursive: true, force: true });
   }
@@ -63,7 +67,11 @@ export async function tryGoRelease(folder, version, env) {
 
 /** The same for somebody who has a clone, with the commands of the README. */
 export function tryGoClone(env) {
-  return tryGo('go: the module of a clone in an empty one', exampleOf(README, 'sh').replaceAll('/path/to/peerster', process.cwd()), env);
+  return tryGo(
+    'go: the module of a clone in an empty one',
+    exampleOf(README, 'sh').replaceAll('/path/to/peerster', process.cwd()),
+    env,
+  );
 }
 
 function tryGo(name, commands, env) {

@@ -19,5 +19,8 @@ export function tryNpm(tarball, env) {
     npm install --no-audit --no-fund '${tarball}'
     node example.js`;
   const files = { 'example.js': exampleOf('clients/typescript/README.md', 'ts') };
-  return tryInEmptyFolder('npm: the package in an empty folder, and the example of its README', commands, { files, env });
+  return tryInEmptyFolder('npm: the package in an empty folder, and the example of its README', commands, {
+    files,
+    env,
+  });
 }

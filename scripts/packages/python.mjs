@@ -22,5 +22,8 @@ export function tryPython(wheel, env) {
     env/bin/pip install --quiet --disable-pip-version-check --no-compile '${wheel}'
     env/bin/python example.py`;
   const files = { 'example.py': exampleOf(join(SOURCES, 'README.md'), 'python') };
-  return tryInEmptyFolder('python: the wheel in an empty environment, and the example of its README', commands, { files, env });
+  return tryInEmptyFolder('python: the wheel in an empty environment, and the example of its README', commands, {
+    files,
+    env,
+  });
 }

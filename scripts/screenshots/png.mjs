@@ -10,7 +10,8 @@ export function readPng(file) {
   const chunks = [...chunksOf(file)];
   const header = chunks.find(({ name }) => name === 'IHDR').data;
   const [width, height, channels] = [header.readUInt32BE(0), header.readUInt32BE(4), CHANNELS[header[9]]];
-  if (header[8] !== 8 || channels === undefined) throw new Error(`a PNG of ${header[8]} bits and colour type ${header[9]}`);
+  if (header[8] !== 8 || channels === undefined)
+    throw new Error(`a PNG of ${header[8]} bits and colour type ${header[9]}`);
   const rows = inflateSync(Buffer.concat(chunks.filter(({ name }) => name === 'IDAT').map(({ data }) => data)));
   return { width, height, channels, pixels: unfilter(rows, width * channels, height, channels) };
 }
@@ -33,7 +34,9 @@ function unfilter(rows, stride, height, channels) {
       const left = column < channels ? 0 : pixels[at - channels];
       const above = row === 0 ? 0 : pixels[at - stride];
       const corner = row === 0 || column < channels ? 0 : pixels[at - stride - channels];
-      pixels[at] = rows[row * (stride + 1) + 1 + column] + [0, left, above, (left + above) >> 1, nearest(left, above, corner)][filter];
+      pixels[at] =
+        rows[row * (stride + 1) + 1 + column] +
+        [0, left, above, (left + above) >> 1, nearest(left, above, corner)][filter];
     }
   }
   return pixels;
@@ -56,13 +59,22 @@ export function writeMovingPng(pictures, delays) {
   let sequence = 0;
   const frames = pictures.flatMap((picture, index) => {
     const before = pictures[index - 1];
-    const area = before === undefined ? { left: 0, top: 0, right: width, bottom: height } : changedArea(before, picture);
+    const area =
+      before === undefined ? { left: 0, top: 0, right: width, bottom: height } : changedArea(before, picture);
     const control = frameControl(sequence++, area, delays[index]);
     const data = deflateSync(changedPixels(before, picture, area), { level: 9 });
-    return before === undefined ? [control, chunk('IDAT', data)] : [control, chunk('fdAT', Buffer.concat([number(sequence++), data]))];
+    return before === undefined
+      ? [control, chunk('IDAT', data)]
+      : [control, chunk('fdAT', Buffer.concat([number(sequence++), data]))];
   });
   const animation = Buffer.concat([number(pictures.length), number(0)]);
-  return Buffer.concat([SIGNATURE, chunk('IHDR', header), chunk('acTL', animation), ...frames, chunk('IEND', Buffer.alloc(0))]);
+  return Buffer.concat([
+    SIGNATURE,
+    chunk('IHDR', header),
+    chunk('acTL', animation),
+    ...frames,
+    chunk('IEND', Buffer.alloc(0)),
+  ]);
 }
 
 /** The smallest rectangle with all differences; one pixel where there is none. */
@@ -87,8 +99,10 @@ function changedPixels(before, { width, channels, pixels }, { left, top, right, 
   for (let y = top; y < bottom; y++)
     for (let x = left; x < right; x++) {
       const from = (y * width + x) * channels;
-      const isSame = before !== undefined && [0, 1, 2].every((channel) => pixels[from + channel] === before.pixels[from + channel]);
-      if (!isSame) rows.set([pixels[from], pixels[from + 1], pixels[from + 2], 255], (y - top) * stride + 1 + (x - left) * 4);
+      const isSame =
+        before !== undefined && [0, 1, 2].every((channel) => pixels[from + channel] === before.pixels[from + channel]);
+      if (!isSame)
+        rows.set([pixels[from], pixels[from + 1], pixels[from + 2], 255], (y - top) * stride + 1 + (x - left) * 4);
     }
   return rows;
 }

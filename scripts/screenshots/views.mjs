@@ -54,10 +54,19 @@ export const VIEWS = [
     /** A conversation of two nodes, and a file that one has and the other finds. */
     async play({ page, api, url, shoot }) {
       const names = ['ann', 'bob', 'eve'];
-      await api('NetworkService/CreateNetwork', { name: 'friends', seed: 1, topology: { name: 'complete', nodes: 3 }, names });
+      await api('NetworkService/CreateNetwork', {
+        name: 'friends',
+        seed: 1,
+        topology: { name: 'complete', nodes: 3 },
+        names,
+      });
       await api('NetworkService/SetSpeed', { network: 'friends', speed: 5 });
-      const speak = (node, message) => api('NodeService/SendMessage', message, { 'peerster-network': 'friends', 'peerster-node': node });
-      await fetch(`${url}files/minutes.txt?network=friends&node=bob`, { method: 'PUT', body: 'What we agreed on.\n'.repeat(500) });
+      const speak = (node, message) =>
+        api('NodeService/SendMessage', message, { 'peerster-network': 'friends', 'peerster-node': node });
+      await fetch(`${url}files/minutes.txt?network=friends&node=bob`, {
+        method: 'PUT',
+        body: 'What we agreed on.\n'.repeat(500),
+      });
       await page.goto(`${url}#/friends/ann`);
       await speak('eve', { text: 'The meeting is at noon.' });
       await page.locator('.message', { hasText: 'The meeting is at noon.' }).waitFor();

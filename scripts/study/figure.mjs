@@ -51,11 +51,17 @@ function drawPanel(combinations, most) {
   const lines = ways.map((way) => combinations.filter(({ fanOut }) => fanOut === way));
   const drawn = lines.map((points, line) => {
     const pixels = (column, scale, unit) =>
-      points.map((each) => ['', '_low', '_high'].map((bound) => Math.round(scale(each[column + bound] / unit) * 10) / 10));
+      points.map((each) =>
+        ['', '_low', '_high'].map((bound) => Math.round(scale(each[column + bound] / unit) * 10) / 10),
+      );
     const [costs, times] = [pixels(COST, x, 1), pixels(TIME, y, 1_000)];
-    const whiskers = costs.map(([cost, low, high], at) => `M${low},${times[at][0]}H${high}M${cost},${times[at][1]}V${times[at][2]}`);
+    const whiskers = costs.map(
+      ([cost, low, high], at) => `M${low},${times[at][0]}H${high}M${cost},${times[at][1]}V${times[at][2]}`,
+    );
     const trend = costs.map(([cost], at) => `${cost},${times[at][0]}`).join('L');
-    const dots = costs.map(([cost], at) => `<path class="dot" transform="translate(${cost} ${times[at][0]})" d="${shapeOf(line)}"/>`);
+    const dots = costs.map(
+      ([cost], at) => `<path class="dot" transform="translate(${cost} ${times[at][0]})" d="${shapeOf(line)}"/>`,
+    );
     return `<g class="rule${line}"><path class="trend" d="M${trend}"/><path class="whisker" d="${whiskers.join('')}"/>${dots.join('')}</g>`;
   });
   return svgPicture(WIDTH, HEIGHT, '', axes + drawn.join(''));

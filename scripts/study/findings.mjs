@@ -4,10 +4,12 @@ const [TIME, COST] = ['time_to_100_ms', 'datagrams_per_delivery'];
 
 /** Sentences for the page. `combinations`: rows of medians.csv. Throws an Error for one that the figures contradict. */
 export function findingsOf(combinations) {
-  const select = (wanted) => combinations.filter((each) => Object.entries(wanted).every(([column, value]) => each[column] === value));
+  const select = (wanted) =>
+    combinations.filter((each) => Object.entries(wanted).every(([column, value]) => each[column] === value));
   const findings = [trees, fanOut, coin, losses, hubs].map((find) => find(select));
   const wrong = findings.filter(({ holds }) => !holds).map(({ text }) => text);
-  if (wrong.length > 0) throw new Error(`the figures say otherwise, write these anew in scripts/study/findings.mjs:\n${wrong.join('\n')}`);
+  if (wrong.length > 0)
+    throw new Error(`the figures say otherwise, write these anew in scripts/study/findings.mjs:\n${wrong.join('\n')}`);
   return findings.map(({ text }) => text);
 }
 
@@ -19,7 +21,8 @@ function trees(select) {
       `**Without losses trees are cheapest.** They take ${range(tree, COST)} datagrams for each delivery, mongering ${range(mongering, COST)}. Trees are also sooner ` +
       `than mongering with a fan-out of 1: ${range(tree, TIME)} ms against ${range(slow, TIME)} ms.`,
     holds:
-      most(tree, COST) < least(mongering, COST) && tree.every((each) => each[`${TIME}_high`] - least(alike(slow, each), `${TIME}_low`) < 0),
+      most(tree, COST) < least(mongering, COST) &&
+      tree.every((each) => each[`${TIME}_high`] - least(alike(slow, each), `${TIME}_low`) < 0),
   };
 }
 
@@ -64,7 +67,9 @@ function losses(select) {
 
 function hubs(select) {
   const [even, hubs] = ['regular:4', 'preferential:2'].map((topology) => select({ topology, loss: '0.2' }));
-  const slower = hubs.filter((each) => Number(each[TIME]) > Number(even.find((other) => isSameWay(each, other))[TIME])).length;
+  const slower = hubs.filter(
+    (each) => Number(each[TIME]) > Number(even.find((other) => isSameWay(each, other))[TIME]),
+  ).length;
   return {
     text:
       `**Hubs do not help.** Where a few nodes have many links, most others have only two. With losses ${slower} of the ${hubs.length} ways to spread are ` +

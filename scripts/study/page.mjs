@@ -61,7 +61,9 @@ peerster network sweep docs/studies/spreading.yaml --vary spreading=mongering --
 function formatRow({ topology, loss }, combinations) {
   const cells = WAYS.flatMap(({ way }) => {
     const wanted = { topology, loss, ...way };
-    const found = combinations.find((each) => Object.entries(wanted).every(([column, value]) => each[column] === value));
+    const found = combinations.find((each) =>
+      Object.entries(wanted).every(([column, value]) => each[column] === value),
+    );
     return [formatMedian(found, 'time_to_100_ms', 0), formatMedian(found, 'datagrams_per_delivery', 1)];
   });
   return `| \`${topology}\` | ${Number(loss) * 100} % | ${cells.join(' | ')} |`;

@@ -18,7 +18,12 @@ export function drawProtocols({ pull, hyparview, pushSum, sampling }) {
     const [left, top] = [(at % 2) * SIZE.width, Math.floor(at / 2) * (SIZE.height + 26)];
     return `<g transform="translate(${left} ${top})"><text class="axis" x="62" y="8">${title}</text><g transform="translate(0 12)">${content}</g></g>`;
   });
-  const figure = svgPicture(2 * SIZE.width, 2 * (SIZE.height + 26), 'Four protocols, measured and published', drawn.join(''));
+  const figure = svgPicture(
+    2 * SIZE.width,
+    2 * (SIZE.height + 26),
+    'Four protocols, measured and published',
+    drawn.join(''),
+  );
   return toPicture(figure, 'Measured, and published', STYLE, ['tick', 'axis', 'base', 'grid', 'trend', 'dot', 'bar']);
 }
 
@@ -29,7 +34,9 @@ function drawPull(pull) {
     SIZE,
   );
   const mark = (place, { traffic, residue }) =>
-    residue === 0 ? '' : `<path class="dot" transform="translate(${x(traffic)} ${y(Math.log10(residue))})" d="${shapeOf(place)}"/>`;
+    residue === 0
+      ? ''
+      : `<path class="dot" transform="translate(${x(traffic)} ${y(Math.log10(residue))})" d="${shapeOf(place)}"/>`;
   const all = [pull.map(({ published }) => published), pull].map((figures, place) => {
     return `<g class="rule${place}">${figures.map((each) => mark(place, each)).join('')}</g>`;
   });
@@ -51,7 +58,9 @@ function drawInDegrees(inDegrees) {
 
 function drawVariance(curves) {
   const rounds = curves[0].map((_, round) => round);
-  const measured = rounds.map((round) => curves.reduce((sum, curve) => sum + Math.log10(curve[round].variance) / curves.length, 0));
+  const measured = rounds.map((round) =>
+    curves.reduce((sum, curve) => sum + Math.log10(curve[round].variance) / curves.length, 0),
+  );
   const published = rounds.map((round) => measured[0] + round * Math.log10(0.495));
   const { x, y, axes } = createPlot(
     { name: 'rounds', most: rounds.length - 1 },
@@ -68,8 +77,15 @@ function drawSampling(sampling) {
   const shares = sampling.map(({ inDegrees }) =>
     degrees.map((from) => inDegrees.filter((each) => each >= from && each < from + 4).length / inDegrees.length),
   );
-  const all = [degrees.map((from) => [0, 1, 2, 3].reduce((sum, more) => sum + inRandomGraph(from + more), 0)), ...shares];
-  const { x, y, axes } = createPlot({ name: 'views', most: 80 }, { name: 'share of the nodes', most: Math.max(...all.flat()) }, SIZE);
+  const all = [
+    degrees.map((from) => [0, 1, 2, 3].reduce((sum, more) => sum + inRandomGraph(from + more), 0)),
+    ...shares,
+  ];
+  const { x, y, axes } = createPlot(
+    { name: 'views', most: 80 },
+    { name: 'share of the nodes', most: Math.max(...all.flat()) },
+    SIZE,
+  );
   const lines = all.map((values, place) =>
     line(
       place,

@@ -18,7 +18,15 @@ const CRASHED = { '50 %': '02468', '80 %': '02345689' };
 /** Plays everything. Returns the measurements; throws an Error where they are far from what was published. */
 export function playProtocols(runs) {
   const pullBy = (k, cycle) => {
-    const played = play('pull.yaml', runs, `.k=${k}`, `.cycle=${cycle}`, `warmUp=${14 * cycle}ms`, `end=${40 * cycle}ms`, 'assert=[]');
+    const played = play(
+      'pull.yaml',
+      runs,
+      `.k=${k}`,
+      `.cycle=${cycle}`,
+      `warmUp=${14 * cycle}ms`,
+      `end=${40 * cycle}ms`,
+      'assert=[]',
+    );
     return pullFigures(played, cycle);
   };
   const crash = (ends) => `timeline=[{ at: 0, crash: [${[...ends].map((end) => `'*${end}'`).join()}] }]`;
@@ -27,8 +35,13 @@ export function playProtocols(runs) {
     runs,
     pull: DEMERS.map((published) => ({ published, ...pullBy(published.k, 1_000) })),
     shortRounds: pullBy(1, 70),
-    crashes: Object.entries(CRASHED).map(([share, ends]) => [share, mean(play('hyparview.yaml', 5, crash(ends), 'assert=[]'), 'residue')]),
-    pushSum: play('push-sum.yaml', 5).map(({ measures }) => measures.estimate.curve.filter(({ ms }) => ms > 0 && ms % 1_000 === 0)),
+    crashes: Object.entries(CRASHED).map(([share, ends]) => [
+      share,
+      mean(play('hyparview.yaml', 5, crash(ends), 'assert=[]'), 'residue'),
+    ]),
+    pushSum: play('push-sum.yaml', 5).map(({ measures }) =>
+      measures.estimate.curve.filter(({ ms }) => ms > 0 && ms % 1_000 === 0),
+    ),
     sampling: Object.entries(samplings).map(([name, [healer, swapper]]) => {
       const reports = play('peer-sampling.yaml', 3, `.healer=${healer}`, `.swapper=${swapper}`, 'end=100s');
       return { name, inDegrees: reports.flatMap(({ measures }) => measures.in_degree.values) };
@@ -49,9 +62,20 @@ function playLargeHyparview() {
 function play(file, runs, ...changes) {
   mkdirSync('.cache/study', { recursive: true });
   const options = changes.flatMap((change) => ['--set', change.replace(/^\./, 'spreading.parameters.')]);
-  const argv = ['network', 'run', `examples/networks/${file}`, '--runs', String(runs), '--json', '.cache/study/protocol.json', ...options];
+  const argv = [
+    'network',
+    'run',
+    `examples/networks/${file}`,
+    '--runs',
+    String(runs),
+    '--json',
+    '.cache/study/protocol.json',
+    ...options,
+  ];
   console.log(file, ...changes);
-  const { status } = spawnSync(process.execPath, ['dist/peerster.cjs', ...argv], { stdio: ['ignore', 'ignore', 'inherit'] });
+  const { status } = spawnSync(process.execPath, ['dist/peerster.cjs', ...argv], {
+    stdio: ['ignore', 'ignore', 'inherit'],
+  });
   if (status !== 0) process.exit(status ?? 1);
   return JSON.parse(readFileSync('.cache/study/protocol.json', 'utf8')).runs.map(({ report }) => report);
 }
@@ -85,7 +109,9 @@ function check({ pull, shortRounds, hyparview, crashes, pushSum, sampling }) {
   const claims = {
     'pull has the published traffic and times': pull.every(
       ({ published, traffic, mean: middle, last }) =>
-        near(traffic, published.traffic, 0.03) && near(middle, published.mean, 0.08) && near(last, published.last, 0.08),
+        near(traffic, published.traffic, 0.03) &&
+        near(middle, published.mean, 0.08) &&
+        near(last, published.last, 0.08),
     ),
     'rounds of 70 ms and of 1,000 ms agree within 2 %': near(shortRounds.traffic, pull[0].traffic, 0.02),
     'HyParView has the published distances':
@@ -97,7 +123,8 @@ function check({ pull, shortRounds, hyparview, crashes, pushSum, sampling }) {
     'swapping balances in-degrees best': swapper < 30 && swapper < healer && healer < neither,
   };
   const wrong = Object.keys(claims).filter((claim) => !claims[claim]);
-  if (wrong.length > 0) throw new Error(`the figures say otherwise:\n${wrong.join('\n')}\n${JSON.stringify({ pull, shortRounds })}`);
+  if (wrong.length > 0)
+    throw new Error(`the figures say otherwise:\n${wrong.join('\n')}\n${JSON.stringify({ pull, shortRounds })}`);
 }
 
 /** The page in Markdown. */

@@ -10,5 +10,7 @@ export function formatShare(share: number): string {
 
 /** The first `most` bytes in hex. */
 export function formatHex(bytes: Uint8Array, most: number): string {
-  return Buffer.from(bytes.subarray(0, most)).toString('hex') + (bytes.length > most ? `… (${bytes.length} bytes)` : '');
+  return (
+    Buffer.from(bytes.subarray(0, most)).toString('hex') + (bytes.length > most ? `… (${bytes.length} bytes)` : '')
+  );
 }

@@ -29,7 +29,10 @@ interface ObservedNetwork {
 }
 
 /** Finds the texts that running nodes hold and others lack. `most`: entries to list. */
-export function findMissing(network: ObservedNetwork & { readonly texts: ConvergenceTarget }, most: number): MissingSummary {
+export function findMissing(
+  network: ObservedNetwork & { readonly texts: ConvergenceTarget },
+  most: number,
+): MissingSummary {
   const { engine, recorder, texts } = network;
   const missingAt = recorder.countsArrivals ? findInAnyOrder(network) : findInOrder(engine, texts);
   const missing: MissingRumor[] = [];
@@ -95,7 +98,13 @@ export type Obstacle =
   /** `silent`: neighbours of the part that is cut off, which are down or paused. */
   | { readonly kind: 'no-path'; readonly silent: readonly number[] }
   | { readonly kind: 'cut'; readonly from: number; readonly to: number; readonly faults: readonly string[] }
-  | { readonly kind: 'lossy'; readonly from: number; readonly to: number; readonly faults: readonly string[]; readonly share: number }
+  | {
+      readonly kind: 'lossy';
+      readonly from: number;
+      readonly to: number;
+      readonly faults: readonly string[];
+      readonly share: number;
+    }
   /** `due`: ms until the next anti-entropy of the holder or the node; Infinity: it is off; undefined: not known. */
   | { readonly kind: 'waiting'; readonly from: number; readonly to: number; readonly due: number | undefined }
   | { readonly kind: 'on-its-way'; readonly hops: number };
@@ -127,18 +136,24 @@ export class ObstacleFinder {
     const { holders, hops } = this.spreadOf(missing);
     if (holders.length === 0) return [{ kind: 'no-holder' }];
     const distance = hops.byNode[missing.node] as number;
-    if (distance < 0) return hops.isComplete ? this.cutsAround(missing.node) : this.cutsBeside(missing.node, hops.byNode);
+    if (distance < 0)
+      return hops.isComplete ? this.cutsAround(missing.node) : this.cutsBeside(missing.node, hops.byNode);
     if (distance === 1) return this.obstaclesBeside(missing.node, hops.byNode);
     const onItsWay: Obstacle = { kind: 'on-its-way', hops: distance };
     return [onItsWay, ...this.lossesBeside(missing.node, hops.byNode)].slice(0, MOST_OBSTACLES);
   }
 
-  private spreadOf({ origin, first }: MissingRumor): { readonly holders: readonly number[]; readonly hops: HopDistances } {
+  private spreadOf({ origin, first }: MissingRumor): {
+    readonly holders: readonly number[];
+    readonly hops: HopDistances;
+  } {
     const key = `${first} ${origin}`;
     const known = this.cache.get(key);
     if (known !== undefined) return known;
     const { engine } = this;
-    const holders = [...engine.names.keys()].filter((node) => engine.state(node) === 'up' && holds(this.network, node, origin, first));
+    const holders = [...engine.names.keys()].filter(
+      (node) => engine.state(node) === 'up' && holds(this.network, node, origin, first),
+    );
     const found = { holders, hops: hopsFrom(engine, holders, (from, to) => !this.isCut(from, to)) };
     this.cache.set(key, found);
     return found;
@@ -172,7 +187,8 @@ export class ObstacleFinder {
     const cuts: Obstacle[] = [];
     for (const from of this.engine.neighbours(node)) {
       if (hops[from] !== 0 || !this.isCut(from, node)) continue;
-      if (cuts.push({ kind: 'cut', from, to: node, faults: this.lossBetween(from, node).faults }) === MOST_OBSTACLES) break;
+      if (cuts.push({ kind: 'cut', from, to: node, faults: this.lossBetween(from, node).faults }) === MOST_OBSTACLES)
+        break;
     }
     return cuts.length > 0 ? cuts : this.obstaclesBeside(node, hops);
   }
@@ -180,7 +196,9 @@ export class ObstacleFinder {
   /** The obstacles where a neighbour holds the rumor. */
   private obstaclesBeside(node: number, hops: Int32Array): readonly Obstacle[] {
     const near = [...this.engine.neighbours(node)].filter((other) => hops[other] === 0);
-    const waiting = near.map((from): Obstacle => ({ kind: 'waiting', from, to: node, due: this.nextAntiEntropy(from, node) }));
+    const waiting = near.map(
+      (from): Obstacle => ({ kind: 'waiting', from, to: node, due: this.nextAntiEntropy(from, node) }),
+    );
     return [...this.lossesBeside(node, hops), ...waiting].slice(0, MOST_OBSTACLES);
   }
 
@@ -240,7 +258,11 @@ interface HopDistances {
 }
 
 /** The hops from the nearest start to each node, over nodes that are up and links that are open. */
-function hopsFrom(engine: Engine, starts: readonly number[], isOpen: (from: number, to: number) => boolean): HopDistances {
+function hopsFrom(
+  engine: Engine,
+  starts: readonly number[],
+  isOpen: (from: number, to: number) => boolean,
+): HopDistances {
   const hops = new Int32Array(engine.names.length).fill(-1);
   const queue = [...starts];
   for (const start of starts) hops[start] = 0;
@@ -278,7 +300,8 @@ export function formatObstacle(obstacle: Obstacle, nameOf: NameOf): string {
     case 'lossy':
       return `${formatShare(obstacle.share)} of what ${nameOf(obstacle.from)} sends to ${nameOf(obstacle.to)} is lost${formatFaults(obstacle.faults)}`;
     case 'waiting':
-      if (obstacle.due === Number.POSITIVE_INFINITY) return `neighbour ${nameOf(obstacle.from)} holds it, and anti-entropy is off`;
+      if (obstacle.due === Number.POSITIVE_INFINITY)
+        return `neighbour ${nameOf(obstacle.from)} holds it, and anti-entropy is off`;
       return `neighbour ${nameOf(obstacle.from)} holds it${obstacle.due === undefined ? ': anti-entropy will bring it' : `; one of the two tells what it holds in ${Math.ceil(obstacle.due)} ms`}`;
     case 'on-its-way':
       return `on its way: the nearest node that holds it is ${obstacle.hops} hops away`;

@@ -99,14 +99,18 @@ export function resultOf(
   const reasons = [
     ...crashes,
     ...failures,
-    ...violations.map(({ requirement, node, description, at }) => `${requirement}: ${node} ${description} (${formatSeconds(at)})`),
+    ...violations.map(
+      ({ requirement, node, description, at }) => `${requirement}: ${node} ${description} (${formatSeconds(at)})`,
+    ),
     ...assertionResults.filter(({ isKept }) => !isKept).map(({ assertion, measured }) => `${assertion}: ${measured}`),
   ];
   const unfit = observations?.machine?.unfit ?? [];
   const isCertain = crashes.length > 0 || assertionResults.some((result) => result.isCertain);
   const isKnown = reasons.length > assertionResults.filter((result) => result.isUnknown).length;
-  const outcome: Outcome = reasons.length === 0 ? 'PASS' : isCertain || (isKnown && unfit.length === 0) ? 'FAIL' : 'INVALID';
-  const remarks = outcome === 'INVALID' ? unfit.map((why) => `the machine was not fit: ${why}`) : (observations?.overloads ?? []);
+  const outcome: Outcome =
+    reasons.length === 0 ? 'PASS' : isCertain || (isKnown && unfit.length === 0) ? 'FAIL' : 'INVALID';
+  const remarks =
+    outcome === 'INVALID' ? unfit.map((why) => `the machine was not fit: ${why}`) : (observations?.overloads ?? []);
   return {
     outcome,
     remark: observations?.remark,
@@ -125,7 +129,13 @@ export function describeViolation(
   printed: readonly PrintedLine[],
 ): Violation {
   const datagrams = evidence.map(({ at, from, to, bytes }) => {
-    return { at, from: nameOf(from), to: nameOf(to), summary: describeDatagram(bytes), bytes: formatHex(bytes, SHOWN_BYTES) };
+    return {
+      at,
+      from: nameOf(from),
+      to: nameOf(to),
+      summary: describeDatagram(bytes),
+      bytes: formatHex(bytes, SHOWN_BYTES),
+    };
   });
   const statement = TRAFFIC_REQUIREMENTS[violation.requirement];
   return { ...violation, statement, node: nameOf(violation.node), evidence: datagrams, printed };
@@ -143,7 +153,10 @@ export interface EvidenceItem {
 }
 
 /** The evidence for a violation and what its node printed, in order of time. `most`: number of datagrams, the last ones. */
-export function evidenceItems({ node, evidence, printed }: Violation, most = Number.POSITIVE_INFINITY): readonly EvidenceItem[] {
+export function evidenceItems(
+  { node, evidence, printed }: Violation,
+  most = Number.POSITIVE_INFINITY,
+): readonly EvidenceItem[] {
   const datagrams = evidence
     .slice(Math.max(0, evidence.length - most))
     .map(({ at, from, to, summary: says, bytes }): EvidenceItem => ({ at, who: `${from} -> ${to}`, says, bytes }));
@@ -188,15 +201,22 @@ function measure(assertion: Assertion, run: RecordedRun): Measurement {
   if (isBounded(assertion)) return measureNumber(assertion, run);
   if (assertion.kind === 'keeps') {
     const broken = run.violations.find(({ requirement }) => requirement === assertion.requirement);
-    return { isKept: broken === undefined, measured: broken === undefined ? 'kept' : `${run.names[broken.node]} ${broken.description}` };
+    return {
+      isKept: broken === undefined,
+      measured: broken === undefined ? 'kept' : `${run.names[broken.node]} ${broken.description}`,
+    };
   }
   const deadline = deadlineOf(assertion);
   if (deadline !== undefined) return measureDelivered(deadline, run);
   if (!run.isOrdered) return { isKept: true, measured: 'not judged: these nodes hold sets, which have no order' };
   const { count, examples } = run.report().disorder;
-  const skips = (early: Disorder, { origin, id }: Disorder) => early.origin === origin && early.expected <= id && id < early.id;
-  const twice = examples.find((each, at) => each.id < each.expected && !examples.slice(0, at).some((early) => skips(early, each)));
-  if (twice === undefined) return { isKept: count === 0, measured: count === 0 ? 'all in order' : `${count} out of order` };
+  const skips = (early: Disorder, { origin, id }: Disorder) =>
+    early.origin === origin && early.expected <= id && id < early.id;
+  const twice = examples.find(
+    (each, at) => each.id < each.expected && !examples.slice(0, at).some((early) => skips(early, each)),
+  );
+  if (twice === undefined)
+    return { isKept: count === 0, measured: count === 0 ? 'all in order' : `${count} out of order` };
   const measured = `${run.names[twice.node]} processed message ${twice.id} of ${twice.origin} twice`;
   return { isKept: false, measured, isCertain: true };
 }
@@ -204,7 +224,8 @@ function measure(assertion: Assertion, run: RecordedRun): Measurement {
 function measureDelivered({ to, share, within, by }: Deadline, run: RecordedRun): Measurement {
   const pairs = [...pairsOf(run, to)];
   const { published } = run.recorder.deliveryTable;
-  if (pairs.length === 0) return { isKept: false, measured: published.length === 0 ? 'nothing was published' : 'no such node lives' };
+  if (pairs.length === 0)
+    return { isKept: false, measured: published.length === 0 ? 'nothing was published' : 'no such node lives' };
   const inTime = pairs.filter(
     ({ age, published }) => age !== undefined && age <= (within ?? age) && published + age <= (by ?? published + age),
   );
@@ -230,7 +251,9 @@ function formatMissing(missing: readonly Pair[], names: readonly string[]): stri
     const more = nodes.length > MOST_LISTED ? ` and ${nodes.length - MOST_LISTED} more` : '';
     return `message ${rumor.id} of ${rumor.origin} never reached ${nodes.slice(0, MOST_LISTED).join(', ')}${more}`;
   });
-  return [...listed, ...(rumors.length > MOST_LISTED ? [`and ${rumors.length - MOST_LISTED} more messages`] : [])].join('; ');
+  return [...listed, ...(rumors.length > MOST_LISTED ? [`and ${rumors.length - MOST_LISTED} more messages`] : [])].join(
+    '; ',
+  );
 }
 
 function measureNumber(assertion: BoundedAssertion, run: RecordedRun): Measurement {
@@ -239,7 +262,10 @@ function measureNumber(assertion: BoundedAssertion, run: RecordedRun): Measureme
   if (Number.isNaN(value)) return { isKept: false, measured: 'not known', isUnknown: true };
   const isShare = assertionDefinition(assertion).fields['atLeast']?.unit === 'share';
   const measured = isShare ? formatPercent(value) : Number.isInteger(value) ? String(value) : value.toFixed(2);
-  return { isKept: value >= atLeast && value <= atMost, measured: Number.isFinite(value) ? measured : 'nothing was delivered' };
+  return {
+    isKept: value >= atLeast && value <= atMost,
+    measured: Number.isFinite(value) ? measured : 'nothing was delivered',
+  };
 }
 
 /** The number that an assertion is about. */
@@ -259,7 +285,12 @@ export function* pairsOf({ recorder, living, names, began }: RecordedRun, to: No
   for (const rumor of recorder.deliveryTable.published) {
     for (const node of selected) {
       const published = Math.max(rumor.publishedAt, recorder.startedAt(node)) - began;
-      yield { rumor, node, published, age: rumor.holds(node) ? Math.max(0, rumor.acceptedAt(node) - began - published) : undefined };
+      yield {
+        rumor,
+        node,
+        published,
+        age: rumor.holds(node) ? Math.max(0, rumor.acceptedAt(node) - began - published) : undefined,
+      };
     }
   }
 }

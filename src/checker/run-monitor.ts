@@ -1,5 +1,10 @@
 import type { Engine, PrintedLine } from '../network/engine/engine.js';
-import type { ObservedNodes, RunObserver, RunObserverFactory, TrafficObservers } from '../network/engine/network-observer.js';
+import type {
+  ObservedNodes,
+  RunObserver,
+  RunObserverFactory,
+  TrafficObservers,
+} from '../network/engine/network-observer.js';
 import type { Time } from '../network/engine/time.js';
 import type { Course } from '../scenario/courses/course.js';
 import { type Links, toTopology } from '../scenario/topology/links.js';

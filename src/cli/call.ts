@@ -34,7 +34,11 @@ export const callCommand = commanderCommand((io) =>
     EXAMPLES,
   )
     .argument('[method]', 'its name, with its service if several have it')
-    .argument('[json]', 'the request in proto3 JSON; a stream of requests has one per line; "-" reads standard input', '{}')
+    .argument(
+      '[json]',
+      'the request in proto3 JSON; a stream of requests has one per line; "-" reads standard input',
+      '{}',
+    )
     .option('--timeout <seconds>', 'deadline of the call')
     .action(async (method: string | undefined, json: string, flags: CallFlags) => {
       if (method === undefined) io.out(listMethods().map(formatMethod).join(''));
@@ -98,13 +102,17 @@ function deadlineOf({ timeout }: CallFlags): { deadline?: number } {
 }
 
 /** `INVALID_ARGUMENT (TEXT_TOO_LONG): what was wrong`. An error of a node has a reason; one of the connection has none. */
-async function describeFailure({ code, details: text, metadata }: ServiceError, { address, timeout }: CallFlags): Promise<string> {
+async function describeFailure(
+  { code, details: text, metadata }: ServiceError,
+  { address, timeout }: CallFlags,
+): Promise<string> {
   const trailer = Trailer({ [DETAILS_KEY]: metadata?.get(DETAILS_KEY) ?? [] });
   const error = await toCallError(new ClientError('call', Status[status[code] as keyof typeof Status], text), trailer);
   const { reason, details } = error;
   if (reason !== '' && reason !== 'UNTRUSTED_SERVER') return `${Status[error.code]} (${reason}): ${details}`;
   if (error.code === Status.DEADLINE_EXCEEDED) return `DEADLINE_EXCEEDED: not over within --timeout ${timeout}`;
-  if (error.code === Status.UNAVAILABLE) return `UNAVAILABLE: no node answers at ${address}; --address says where it is`;
+  if (error.code === Status.UNAVAILABLE)
+    return `UNAVAILABLE: no node answers at ${address}; --address says where it is`;
   return `${Status[error.code]}: ${details}`;
 }
 
@@ -131,7 +139,9 @@ export function listMethods(): readonly DescMethod[] {
 export function findMethod(name: string): DescMethod {
   const normalized = name.replace(/^\//, '').replaceAll('/', '.').toLowerCase();
   const methods = listMethods();
-  const found = methods.find((method) => `.${method.parent.typeName}.${method.name}`.toLowerCase().endsWith(`.${normalized}`));
+  const found = methods.find((method) =>
+    `.${method.parent.typeName}.${method.name}`.toLowerCase().endsWith(`.${normalized}`),
+  );
   if (found !== undefined) return found;
   const near = suggestSpelling(
     name,

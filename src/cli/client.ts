@@ -9,7 +9,8 @@ async function run(values: FlagValues, io: Io): Promise<number> {
   const request = parseClientRequest(values);
   if (typeof request === 'string') {
     io.out(`${request}\n`);
-    if (request === BAD_COMBINATION) io.err('peerster client: say what to do, e.g. -msg=hello; -help lists the combinations\n');
+    if (request === BAD_COMBINATION)
+      io.err('peerster client: say what to do, e.g. -msg=hello; -help lists the combinations\n');
     return 1;
   }
   const host = values.text('UIAddr') as string;
@@ -46,10 +47,18 @@ export const CLIENT_FLAGS: readonly Flag[] = [
   { name: 'token-file', value: 'FILE', about: 'file with a token that the node knows' },
   { name: 'msg', value: 'TEXT', about: 'a text for all nodes, or with -dest for one' },
   { name: 'dest', alias: 'Dest', value: 'NAME', about: 'the destination of a text, or the node to download from' },
-  { name: 'file', value: 'NAME', about: 'alone: share this file of _SharedFiles; with -request: save the download under this name' },
+  {
+    name: 'file',
+    value: 'NAME',
+    about: 'alone: share this file of _SharedFiles; with -request: save the download under this name',
+  },
   { name: 'index', value: 'NAME', about: 'share this file of _SharedFiles, as -file alone does' },
   { name: 'request', value: 'HASH', about: 'download the file with this metahash (64 hex digits)' },
-  { name: 'keywords', value: 'A,B', about: 'search for files whose names contain one of these; * stands for any characters' },
+  {
+    name: 'keywords',
+    value: 'A,B',
+    about: 'search for files whose names contain one of these; * stands for any characters',
+  },
   { name: 'budget', value: 'N', about: 'how many nodes a search may reach; without it the search widens by itself' },
   { name: 'strict', about: 'exit with 1 if the command had no effect, instead of a warning and 0' },
 ];
@@ -82,7 +91,13 @@ standard error and exits with 0, like a program that sends one datagram; with
 `;
 
 /** `peerster client`: one command to a node, as the course programs' client gives it. */
-export const clientCommand = goCommand({ usage: CLIENT_USAGE, flags: CLIENT_FLAGS, notes: CLIENT_NOTES, isDeployed: false, run });
+export const clientCommand = goCommand({
+  usage: CLIENT_USAGE,
+  flags: CLIENT_FLAGS,
+  notes: CLIENT_NOTES,
+  isDeployed: false,
+  run,
+});
 
 /** The node that is called, with the credentials for it. */
 interface NodeTarget extends CredentialFlags {
@@ -96,7 +111,11 @@ const NODE_TIMEOUT = 3_000;
 const SHARE_TIMEOUT = 600_000;
 
 /** A refused connection is tried again quickly: the wait is short and the node is near. */
-const CHANNEL = { 'grpc.initial_reconnect_backoff_ms': 50, 'grpc.max_reconnect_backoff_ms': 200, 'grpc.enable_http_proxy': 0 };
+const CHANNEL = {
+  'grpc.initial_reconnect_backoff_ms': 50,
+  'grpc.max_reconnect_backoff_ms': 200,
+  'grpc.enable_http_proxy': 0,
+};
 
 /** What a method answers first. */
 type Response = api.SendMessageResponse | api.SearchFilesResponse | api.DownloadFileResponse | api.ShareFileResponse;
@@ -109,7 +128,8 @@ type Response = api.SendMessageResponse | api.SearchFilesResponse | api.Download
 async function call(node: NodeTarget, { method, request }: ClientRequest): Promise<Response> {
   const [client, metadata] = await connect(node);
   const { name, requestType, responseType } = api.NodeServiceDefinition.methods[method];
-  const serialize = (message: object): Buffer => Buffer.from(requestType.encode(requestType.fromPartial(message) as never).finish());
+  const serialize = (message: object): Buffer =>
+    Buffer.from(requestType.encode(requestType.fromPartial(message) as never).finish());
   const deserialize = (bytes: Buffer): Response => responseType.decode(bytes);
   const connectedBy = Date.now() + NODE_TIMEOUT;
   return new Promise<Response>((resolve, reject) => {
@@ -160,14 +180,20 @@ export function parseClientRequest(values: FlagValues): ClientRequest | typeof B
       return { method: 'sendMessage', request: { text: valueOf('msg'), destination: valueOf('dest') } };
     case 'file':
     case 'index':
-      return { method: 'shareFile', request: { content: { $case: 'path', value: valueOf('file') || valueOf('index') } } };
+      return {
+        method: 'shareFile',
+        request: { content: { $case: 'path', value: valueOf('file') || valueOf('index') } },
+      };
     case 'file request':
     case 'dest file request':
       return requestDownload(valueOf('request'), valueOf('file'), valueOf('dest'));
     case 'keywords':
     case 'keywords budget': {
       const budget = parseInteger('-budget', valueOf('budget') || '0', 0, Number.MAX_SAFE_INTEGER);
-      return { method: 'searchFiles', request: { keywords: valueOf('keywords').split(',').filter(Boolean), budget: BigInt(budget) } };
+      return {
+        method: 'searchFiles',
+        request: { keywords: valueOf('keywords').split(',').filter(Boolean), budget: BigInt(budget) },
+      };
     }
     default:
       return BAD_COMBINATION;
@@ -176,5 +202,8 @@ export function parseClientRequest(values: FlagValues): ClientRequest | typeof B
 
 function requestDownload(hash: string, name: string, source: string): ClientRequest | typeof BAD_HASH {
   if (!/^[0-9a-fA-F]{64}$/.test(hash)) return BAD_HASH;
-  return { method: 'downloadFile', request: { metahash: hash.toLowerCase(), name, sources: source === '' ? [] : [source] } };
+  return {
+    method: 'downloadFile',
+    request: { metahash: hash.toLowerCase(), name, sources: source === '' ? [] : [source] },
+  };
 }

@@ -57,7 +57,8 @@ function configure(parser: Parser, io: Io): void {
   parser.helpOption('-h, --help', 'this help').helpCommand(false);
   takeNegativeValues(parser);
   const namesVariables = parser.options.some((option) => isVariableNamed(option, parser));
-  const styleTitle = (title: string): string => (title === 'Options:' && namesVariables ? 'Options [and environment variables]:' : title);
+  const styleTitle = (title: string): string =>
+    title === 'Options:' && namesVariables ? 'Options [and environment variables]:' : title;
   parser.configureHelp({ styleTitle, optionDescription: (option) => formatOption(option, parser) });
 }
 
@@ -67,7 +68,9 @@ function takeNegativeValues(parser: Parser): void {
   parser.parseOptions = (argv) => {
     const { operands, unknown } = parseOptions(argv);
     const isValue = parser.commands.length === 0 && /^-[\d.]/.test(unknown[0] ?? '');
-    return isValue ? { operands: [...operands, ...unknown.slice(0, 1)], unknown: unknown.slice(1) } : { operands, unknown };
+    return isValue
+      ? { operands: [...operands, ...unknown.slice(0, 1)], unknown: unknown.slice(1) }
+      : { operands, unknown };
   };
 }
 
@@ -88,10 +91,12 @@ function checkWords(command: Parser): void {
     const name = option.attributeName();
     if (command.getOptionValueSource(name) !== 'cli') continue;
     const check = /<(file|folder)>/.test(option.flags) ? checkTypedPath : checkTyped;
-    for (const value of [command.getOptionValue(name)].flat()) if (typeof value === 'string') check(option.long as string, value);
+    for (const value of [command.getOptionValue(name)].flat())
+      if (typeof value === 'string') check(option.long as string, value);
   }
   for (const [i, argument] of command.registeredArguments.entries())
-    if (/^(file|folder)$/.test(argument.name()) && [command.processedArgs[i]].flat().includes('')) checkTyped(`<${argument.name()}>`, '');
+    if (/^(file|folder)$/.test(argument.name()) && [command.processedArgs[i]].flat().includes(''))
+      checkTyped(`<${argument.name()}>`, '');
 }
 
 /** A variable names the network that there is: not the one that is to be created. */
@@ -104,7 +109,8 @@ function readEnvironment(command: Parser, { env }: Io): void {
     const variable = optionVariable(option, command);
     const text = readVariable(env, variable);
     const isGiven = command.getOptionValueSource(option.attributeName()) === 'cli';
-    if (text !== undefined && !isGiven) command.setOptionValueWithSource(option.attributeName(), parseValue(option, variable, text), 'env');
+    if (text !== undefined && !isGiven)
+      command.setOptionValueWithSource(option.attributeName(), parseValue(option, variable, text), 'env');
   }
 }
 
@@ -127,8 +133,12 @@ function parseArgument({ parseArg }: Option, variable: string, text: string): un
 function formatOption(option: Option, parser: Parser): string {
   if (option.long === '--help') return option.description;
   const value = option.negate ? '' : (option.defaultValueDescription ?? String(option.defaultValue ?? ''));
-  const facts = [option.argChoices?.join(', ') ?? '', value === '' ? '' : `default ${value}`].filter((fact) => fact !== '');
-  const variable = isVariableNamed(option, parser) ? ` [${optionVariable(option, parser)}${option.negate ? '=false' : ''}]` : '';
+  const facts = [option.argChoices?.join(', ') ?? '', value === '' ? '' : `default ${value}`].filter(
+    (fact) => fact !== '',
+  );
+  const variable = isVariableNamed(option, parser)
+    ? ` [${optionVariable(option, parser)}${option.negate ? '=false' : ''}]`
+    : '';
   return `${option.description}${facts.length === 0 ? '' : ` (${facts.join('; ')})`}${variable}`;
 }
 
@@ -151,7 +161,9 @@ export interface CredentialFlags {
 
 export function addCredentialOptions(parser: Parser): Parser {
   return parser
-    .addOption(new ConnectionOption('--tls <folder>', 'folder of certificates, for a server that speaks TLS (docs/remote.md)'))
+    .addOption(
+      new ConnectionOption('--tls <folder>', 'folder of certificates, for a server that speaks TLS (docs/remote.md)'),
+    )
     .addOption(new ConnectionOption('--token-file <file>', 'file with a token that the server knows'));
 }
 
@@ -193,7 +205,8 @@ export function parseDelayRange(text: string): DelayRange {
 /** ms of a duration with its unit, as 500ms or 2s. Throws UsageError. */
 export function parseMs(text: string, label: string): number {
   const ms = parseText(duration, text);
-  if (ms === undefined) throw new UsageError(`${label} is "${text}"; it must be a duration with its unit, as 500ms, 2s or 1min`);
+  if (ms === undefined)
+    throw new UsageError(`${label} is "${text}"; it must be a duration with its unit, as 500ms, 2s or 1min`);
   return ms;
 }
 
@@ -218,7 +231,10 @@ export function parseUiAddress(text: string): string {
 }
 
 const ADVICE: ReadonlyMap<string, string> = new Map([
-  ['lines', '; a node written with gossipnode has sockets, too: leave this option out. "peerster conform" checks others: docs/lines.md'],
+  [
+    'lines',
+    '; a node written with gossipnode has sockets, too: leave this option out. "peerster conform" checks others: docs/lines.md',
+  ],
   ['maelstrom', '; "peerster network run FILE --node COMMAND --interface maelstrom" plays it: docs/maelstrom.md'],
   ['http', '; "peerster grade --profile 2021" has this interface without the option: docs/course-since-2021.md'],
 ]);
@@ -227,6 +243,8 @@ const ADVICE: ReadonlyMap<string, string> = new Map([
 export function interfaceOption(about: string, ...known: readonly ProgramInterface[]): Option {
   return new Option('--interface <name>', about).argParser((name) => {
     if (known.some((each) => each === name)) return name;
-    throw new InvalidArgumentError(`This command checks nodes that have ${known.join(' or ')}${ADVICE.get(name) ?? ''}.`);
+    throw new InvalidArgumentError(
+      `This command checks nodes that have ${known.join(' or ')}${ADVICE.get(name) ?? ''}.`,
+    );
   });
 }

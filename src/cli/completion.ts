@@ -81,7 +81,10 @@ function escapeWord(word: string): string {
 
 const SHELLS: Readonly<Record<'bash' | 'zsh' | 'fish', Shell>> = {
   bash: { script: BASH, format: ({ word }) => escapeWord(word) },
-  zsh: { script: ZSH, format: ({ word, about }) => `${word.replaceAll(':', String.raw`\:`)}${about === '' ? '' : `:${about}`}` },
+  zsh: {
+    script: ZSH,
+    format: ({ word, about }) => `${word.replaceAll(':', String.raw`\:`)}${about === '' ? '' : `:${about}`}`,
+  },
   fish: { script: FISH, format: ({ word, about }) => `${word}\t${about}` },
 };
 
@@ -113,10 +116,13 @@ async function candidatesAt(place: Place, typed: string, io: Io): Promise<readon
   const { parser, takesOption, value } = place;
   const [, name = ''] = /^(--?[^=]+)=/.exec(typed) ?? [];
   const option = takesOption ? findOption(parser, name) : undefined;
-  if (option?.required === true) return (await valuesOf(option, place, io)).map((each) => ({ word: `${name}=${each}`, about: '' }));
+  if (option?.required === true)
+    return (await valuesOf(option, place, io)).map((each) => ({ word: `${name}=${each}`, about: '' }));
   const help = parser.createHelp();
   if (takesOption && typed.startsWith('-'))
-    return help.visibleOptions(parser).flatMap((each) => namesOf(each).map((word) => ({ word, about: each.description })));
+    return help
+      .visibleOptions(parser)
+      .flatMap((each) => namesOf(each).map((word) => ({ word, about: each.description })));
   const subcommands = takesOption ? help.visibleCommands(parser) : [];
   const values = value === undefined ? [] : await valuesOf(value, place, io);
   return [
@@ -160,13 +166,20 @@ const PATIENCE = 500;
 const MOST_NAMES = 200;
 
 /** The names of the networks at the server that the command would call, or of the nodes of one; none where no server of networks answers at once. */
-async function servedNames(what: 'networks' | 'nodes', { parser, given }: Place, { env }: Io): Promise<readonly string[]> {
+async function servedNames(
+  what: 'networks' | 'nodes',
+  { parser, given }: Place,
+  { env }: Io,
+): Promise<readonly string[]> {
   const valueOf = (option: string, variable: string) => given.get(option) ?? readVariable(env, variable);
   const address: unknown = valueOf('--address', 'PEERSTER_ADDRESS') ?? findOption(parser, '--address')?.defaultValue;
   if (typeof address !== 'string') return [];
   const { connectToServer } = await import('../../clients/typescript/src/connect.js');
   const options = { signal: AbortSignal.timeout(PATIENCE) };
-  const credentials = { tls: valueOf('--tls', 'PEERSTER_TLS'), tokenFile: valueOf('--token-file', 'PEERSTER_TOKEN_FILE') };
+  const credentials = {
+    tls: valueOf('--tls', 'PEERSTER_TLS'),
+    tokenFile: valueOf('--token-file', 'PEERSTER_TOKEN_FILE'),
+  };
   let server: ServerConnection | undefined;
   try {
     server = connectToServer(parseUiAddress(address), await readCredentials(credentials));

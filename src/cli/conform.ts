@@ -3,9 +3,18 @@ import { statSync } from 'node:fs';
 import { resolve } from 'node:path';
 import { InvalidArgumentError, Option, Command as Parser } from 'commander';
 import { requirementsNamed } from '../checker/conformance/checks/all.js';
-import { type HarnessOptions, harnessOptionsFor, type Profile, profileOf } from '../checker/conformance/harness/harness.js';
+import {
+  type HarnessOptions,
+  harnessOptionsFor,
+  type Profile,
+  profileOf,
+} from '../checker/conformance/harness/harness.js';
 import { CHAPTERS, type Requirement } from '../checker/conformance/requirement.js';
-import { type ConformanceOptions, type ConformanceResult, runConformance } from '../checker/conformance/run-conformance.js';
+import {
+  type ConformanceOptions,
+  type ConformanceResult,
+  runConformance,
+} from '../checker/conformance/run-conformance.js';
 import { withBuiltPrograms } from '../experiment/open-network.js';
 import { splitFailure } from '../network/processes/supervisor/process-handle.js';
 import { conformanceReport, conformanceToJson, conformanceToJunit } from '../report/conformance/report.js';
@@ -22,7 +31,14 @@ import {
   type ProgramInterface,
 } from '../scenario/programs/external-program.js';
 import { commanderCommand, integerParser, interfaceOption } from './commander-command.js';
-import { checkWalls, commandWords, isolate, readIsolated, showRecipes, withAbsoluteFiles } from './external-programs.js';
+import {
+  checkWalls,
+  commandWords,
+  isolate,
+  readIsolated,
+  showRecipes,
+  withAbsoluteFiles,
+} from './external-programs.js';
 import { allowsColor, type Io, UsageError, withUsageErrors, writeOutput } from './io.js';
 import { ProgressLine } from './output/format-values.js';
 
@@ -59,7 +75,10 @@ export const conformCommand = commanderCommand((io: Io) =>
     )
     .argument('[command...]', 'command that starts the node, after --; with --directory it is found by the files there')
     .option('--client <command>', "command of its client (default: this program's, which nodes of this program need)")
-    .option('--directory <folder>', 'folder of the program; each node runs in a copy of it, where its commands find their files')
+    .option(
+      '--directory <folder>',
+      'folder of the program; each node runs in a copy of it, where its commands find their files',
+    )
     .option(
       '--sandbox',
       'run node and client in a sandbox: they see a copy of --directory (default: your working folder), loopback, and nothing else (Linux)',
@@ -72,7 +91,11 @@ export const conformCommand = commanderCommand((io: Io) =>
         .default({ ack: 1_000, antiEntropy: 1_000 } satisfies Profile, '1')
         .argParser(parseProfile),
     )
-    .option('--only <names>', 'only these requirements, sections or chapters of docs/guide, as G5,M,rumors', parseRequirements)
+    .option(
+      '--only <names>',
+      'only these requirements, sections or chapters of docs/guide, as G5,M,rumors',
+      parseRequirements,
+    )
     .option('--attempts <number>', 'how often a requirement must be broken to count as broken', integerParser(1, 20), 3)
     .option('--jobs <number>', 'number of nodes that are judged at the same time', integerParser(1, 64), 6)
     .addOption(interfaceOption(INTERFACE, 'sockets', 'lines'))
@@ -92,17 +115,23 @@ async function conform(command: readonly string[], flags: ConformFlags, io: Io):
   const program = programOf(command, flags);
   if (directory !== undefined || sandbox) return checkBuilt(program, flags, io);
   if (command.length === 0)
-    throw new UsageError('say which command starts the node, as peerster conform -- ./Peerster, or name its folder with --directory');
+    throw new UsageError(
+      'say which command starts the node, as peerster conform -- ./Peerster, or name its folder with --directory',
+    );
   return check(command, { ...program, directory }, flags, io);
 }
 
 async function check(command: readonly string[], program: ExternalProgram, flags: ConformFlags, io: Io): Promise<void> {
   const findFiles = () => (program.directory === undefined ? withAbsoluteFiles(program) : program);
-  const harnessOptions = withUsageErrors(() => harnessOptionsFor(findFiles(), flags.profile, io.stopSignal()), 'INVALID_SETTING');
+  const harnessOptions = withUsageErrors(
+    () => harnessOptionsFor(findFiles(), flags.profile, io.stopSignal()),
+    'INVALID_SETTING',
+  );
   io.keepStatus();
   const results = await runChecks(harnessOptions, flags, io);
   const format = process.stdout.isTTY && allowsColor(io) ? paint : plainText;
-  if (flags.json !== '-') for (const line of conformanceReport(results, flags.verbose === true)) io.out(`${format(line)}\n`);
+  if (flags.json !== '-')
+    for (const line of conformanceReport(results, flags.verbose === true)) io.out(`${format(line)}\n`);
   if (flags.json !== undefined) writeOutput(flags.json, conformanceToJson(command, results), io);
   if (flags.junit !== undefined) writeOutput(flags.junit, conformanceToJunit(command, results), io);
   const broken = results.requirements.flatMap(({ requirement, state }) => (state === 'broken' ? [requirement] : []));
@@ -183,7 +212,9 @@ export function parseProfile(text: string): Profile {
   for (const part of /^\d/.test(text) ? [`ack=${text}`, `anti-entropy=${text}`] : text.split(',')) {
     const [, name, seconds] = /^ *(ack|anti-entropy)=(\d+(?:\.\d+)?) *$/.exec(part) ?? [];
     if (!(Number(seconds) > 0 && Number(seconds) <= 3_600))
-      throw new InvalidArgumentError(`"${text}" is no profile; it is 2018, 2019, a number of seconds, or ack=1,anti-entropy=10.`);
+      throw new InvalidArgumentError(
+        `"${text}" is no profile; it is 2018, 2019, a number of seconds, or ack=1,anti-entropy=10.`,
+      );
     times[name as keyof typeof times] = 1_000 * Number(seconds);
   }
   return { ack: times.ack, antiEntropy: times['anti-entropy'] };

@@ -27,7 +27,9 @@ docs/course-since-2021.md has more.`;
 /** `peerster course`. */
 export const courseCommand = commanderCommand((io: Io) =>
   new Parser('peerster course')
-    .description("Runs a node of the course since 2021: JSON over UDP, controlled over HTTP, as the course's own program.")
+    .description(
+      "Runs a node of the course since 2021: JSON over UDP, controlled over HTTP, as the course's own program.",
+    )
     .addCommand(
       new Parser('start')
         .description('Starts a node, until Ctrl-C.')
@@ -35,14 +37,25 @@ export const courseCommand = commanderCommand((io: Io) =>
         .option('--proxyaddr <address>', 'address for HTTP', '127.0.0.1:0')
         .addOption(duration('--antientropy', 'between two Statuses to a random neighbour; 0: none', '0s'))
         .addOption(duration('--heartbeat', 'between two messages that show others the way here; 0: none', '0s'))
-        .addOption(duration('--acktimeout', 'after which a rumor without acknowledgement goes to another neighbour', '3s'))
-        .option('--continuemongering <probability>', 'that a node in sync sends another one its Status', parseFraction, 0.5)
+        .addOption(
+          duration('--acktimeout', 'after which a rumor without acknowledgement goes to another neighbour', '3s'),
+        )
+        .option(
+          '--continuemongering <probability>',
+          'that a node in sync sends another one its Status',
+          parseFraction,
+          0.5,
+        )
         .option('--storagefolder <folder>', 'folder for files and names (default: in memory)')
         .option('--chunksize <bytes>', 'of a file', integerParser(1, 48_000), 8_192)
         .addOption(duration('--backoffinitial', 'after which a request for a chunk is repeated', '2s'))
         .option('--backofffactor <number>', 'by which each further wait is longer', integerParser(1, 100), 2)
         .option('--backoffretry <number>', 'repetitions', integerParser(0, 100), 5)
-        .option('--uiport <port>', 'port for the page and the gRPC API of this node (default: none)', integerParser(0, 65_535))
+        .option(
+          '--uiport <port>',
+          'port for the page and the gRPC API of this node (default: none)',
+          integerParser(0, 65_535),
+        )
         .addOption(new Option('--totalpeers <number>').hideHelp())
         .addOption(new Option('--paxosid <number>').hideHelp())
         .addOption(new Option('--paxosproposerretry <duration>').hideHelp())
@@ -75,7 +88,10 @@ async function start(flags: StartFlags, io: Io): Promise<void> {
   try {
     const { host, port } = parseAddress(flags.proxyaddr, 'bind');
     const bound = await openPort(http, host, port).catch((error: unknown) => {
-      throw new PeersterError('INVALID_ADDRESS', `cannot serve HTTP on ${flags.proxyaddr}: ${reasonOf(error, '--proxyaddr')}`);
+      throw new PeersterError(
+        'INVALID_ADDRESS',
+        `cannot serve HTTP on ${flags.proxyaddr}: ${reasonOf(error, '--proxyaddr')}`,
+      );
     });
     const proxy = formatAddress({ host, port: bound });
     const page = flags.uiport === undefined ? undefined : await servePage(node, flags.uiport);
@@ -90,11 +106,15 @@ async function start(flags: StartFlags, io: Io): Promise<void> {
   }
 }
 
-const NO_FILES = 'this node shares, finds and downloads files only at its --proxyaddr, under /datasharing: docs/course-since-2021.md';
+const NO_FILES =
+  'this node shares, finds and downloads files only at its --proxyaddr, under /datasharing: docs/course-since-2021.md';
 
 /** Returns the URL. What serves it is loaded only here: the tests give a program five seconds to start, and start many at once. */
 async function servePage({ core }: JsonNode, port: number): Promise<string> {
-  const [{ serveNode }, { serveWeb }] = await Promise.all([import('../node/grpc/serve-node.js'), import('../node/grpc/web/web-server.js')]);
+  const [{ serveNode }, { serveWeb }] = await Promise.all([
+    import('../node/grpc/serve-node.js'),
+    import('../node/grpc/web/web-server.js'),
+  ]);
   const options = { host: '127.0.0.1', port, insecure: false, version: VERSION, noFiles: NO_FILES };
   const server = await serveNode(core, { ...options, labels: { ...UI_PORT, port: 'page', portFlag: '--uiport' } });
   core.info.uiAddress = server.address;

@@ -61,7 +61,12 @@ async function* explainAll(args: readonly string[], flags: DecodeFlags, io: Io):
   else yield* explainLines(flags, io);
 }
 
-async function* explainFile(file: string, args: readonly string[], flags: DecodeFlags, io: Io): AsyncGenerator<ExplainedDatagram> {
+async function* explainFile(
+  file: string,
+  args: readonly string[],
+  flags: DecodeFlags,
+  io: Io,
+): AsyncGenerator<ExplainedDatagram> {
   if (args.length > 0) throw new UsageError('give either datagrams as hex or --pcap, not both');
   const warn = (line: string) => io.err(`peerster decode: ${file}: ${line}\n`);
   try {
@@ -139,7 +144,8 @@ async function* explainCapture(
   }
   if (skipped.fragments > 0)
     warn(`${skipped.fragments} fragments of datagrams were left out; capture where they are whole, e.g. on loopback`);
-  if (skipped.truncated > 0) warn(`${skipped.truncated} datagrams were cut short by the capture and left out; capture with tcpdump -s 0`);
+  if (skipped.truncated > 0)
+    warn(`${skipped.truncated} datagrams were cut short by the capture and left out; capture with tcpdump -s 0`);
 }
 
 function explainDatagram(
@@ -244,7 +250,12 @@ const VLAN_TAGS = new Set([0x8100, 0x88a8, 0x9100]);
 function packetOf(frame: DataView, [header, typeAt]: LinkLayer): DataView | undefined {
   if (typeAt === undefined) return frame.byteLength < header ? undefined : subview(frame, header);
   let tags = 0;
-  while (typeAt === header - 2 && typeAt + tags + 2 <= frame.byteLength && VLAN_TAGS.has(frame.getUint16(typeAt + tags))) tags += 4;
+  while (
+    typeAt === header - 2 &&
+    typeAt + tags + 2 <= frame.byteLength &&
+    VLAN_TAGS.has(frame.getUint16(typeAt + tags))
+  )
+    tags += 4;
   if (frame.byteLength < header + tags || !IP_TYPES.has(frame.getUint16(typeAt + tags))) return undefined;
   return subview(frame, header + tags);
 }
@@ -274,12 +285,15 @@ const PCAPNG = 0x0a0d_0d0a;
 export function openCapture(file: Uint8Array): Capture {
   const view = new DataView(file.buffer, file.byteOffset, file.byteLength);
   if (view.byteLength >= 4 && view.getUint32(0) === PCAPNG) {
-    throw new Error('it is a pcapng file; convert it first: tcpdump -r FILE -w FILE.pcap, or editcap -F pcap FILE FILE.pcap');
+    throw new Error(
+      'it is a pcapng file; convert it first: tcpdump -r FILE -w FILE.pcap, or editcap -F pcap FILE FILE.pcap',
+    );
   }
   if (view.byteLength < FILE_HEADER) throw new Error('it is not a pcap file: it is shorter than a header');
   const isLittleEndian = [MICROSECONDS, NANOSECONDS].includes(view.getUint32(0, true));
   const magic = view.getUint32(0, isLittleEndian);
-  if (magic !== MICROSECONDS && magic !== NANOSECONDS) throw new Error('it is not a pcap file: it begins with other bytes');
+  if (magic !== MICROSECONDS && magic !== NANOSECONDS)
+    throw new Error('it is not a pcap file: it begins with other bytes');
   const linkType = view.getUint32(20, isLittleEndian) & 0xffff;
   return { linkType, frames: readFrames(view, isLittleEndian, magic === NANOSECONDS ? 1e-9 : 1e-6) };
 }

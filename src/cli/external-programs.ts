@@ -58,7 +58,11 @@ export function resolveFiles(words: readonly string[]): readonly string[] {
 /** A program that runs in other folders, with absolute paths for the files of the user's folder that its commands name. */
 export function withAbsoluteFiles(program: ExternalProgram): ExternalProgram {
   const find = (command: string) => resolveFiles(splitShellWords(command)).map(quoteShellWord).join(' ');
-  return { ...program, node: find(program.node), client: program.client === undefined ? undefined : find(program.client) };
+  return {
+    ...program,
+    node: find(program.node),
+    client: program.client === undefined ? undefined : find(program.client),
+  };
 }
 
 /** Whether a word can only be a path. */

@@ -55,7 +55,11 @@ const FALSE = new Set(['0', 'f', 'F', 'false', 'FALSE', 'False']);
  * Reads `-x=v`, `-x v`, `--x=v` and `--x v`; flags that are not given come from the environment. Throws UsageError, HelpRequested.
  * Unlike Go it refuses other arguments, because a forgotten dash would silently hide every flag after it.
  */
-export function parseFlags(flags: readonly Flag[], argv: readonly string[], env: Readonly<Record<string, string | undefined>>): FlagValues {
+export function parseFlags(
+  flags: readonly Flag[],
+  argv: readonly string[],
+  env: Readonly<Record<string, string | undefined>>,
+): FlagValues {
   const given = new Map<string, readonly string[]>();
   for (let i = 0; i < argv.length; ) i += readFlag(flags, argv, i, given);
   const typed = new Set(given.keys());
@@ -80,7 +84,12 @@ export function flagVariable({ name, variable }: Flag): string {
 }
 
 /** Reads the flag at `i` and returns how many arguments it took. */
-function readFlag(flags: readonly Flag[], argv: readonly string[], i: number, given: Map<string, readonly string[]>): number {
+function readFlag(
+  flags: readonly Flag[],
+  argv: readonly string[],
+  i: number,
+  given: Map<string, readonly string[]>,
+): number {
   const match = /^--?([^-=][^=]*)(?:=(.*))?$/s.exec(argv[i] as string);
   if (match === null) throw new UsageError(`"${argv[i]}" is not a flag; flags are written -name=value`);
   const [, name, attached] = match as unknown as [string, string, string | undefined];
@@ -119,7 +128,9 @@ export function formatFlags(flags: readonly Flag[], namesVariables: boolean): st
 }
 
 function formatFlag(flag: Flag, namesVariables: boolean): string {
-  const spellings = [flag.name, flag.alias ?? []].flat().map((name) => `-${name}${isSwitch(flag) ? '' : `=${flag.value}`}`);
+  const spellings = [flag.name, flag.alias ?? []]
+    .flat()
+    .map((name) => `-${name}${isSwitch(flag) ? '' : `=${flag.value}`}`);
   const fallback = flag.fallback === undefined ? '' : ` (default ${flag.fallback})`;
   return `  ${spellings.join(', ')}${namesVariables ? `  [${flagVariable(flag)}]` : ''}\n      ${flag.about}${fallback}\n`;
 }

@@ -7,7 +7,12 @@ import { tmpdir } from 'node:os';
 import { dirname, join, relative, resolve } from 'node:path';
 import { Option, Command as Parser } from 'commander';
 import { suggestSpelling } from '../core/protocol/spelling.js';
-import { type ClassSubmissions, findSubmissions, participantOf, type Submission } from '../experiment/grading/find-submissions.js';
+import {
+  type ClassSubmissions,
+  findSubmissions,
+  participantOf,
+  type Submission,
+} from '../experiment/grading/find-submissions.js';
 import {
   askTeacher,
   type ClassGrades,
@@ -18,7 +23,13 @@ import {
   type SubmissionResult,
 } from '../experiment/grading/grade-class.js';
 import { writeReports, writeTexts } from '../experiment/grading/grade-reports.js';
-import { commandsOf, type GivenCommands, type Grading, isOf, parseGradingFile } from '../experiment/grading/grading-file.js';
+import {
+  commandsOf,
+  type GivenCommands,
+  type Grading,
+  isOf,
+  parseGradingFile,
+} from '../experiment/grading/grading-file.js';
 import {
   chooseJobs,
   deservesRepetition,
@@ -79,10 +90,16 @@ const gradeSubmissions = commanderCommand((io: Io) =>
     .argument('<folder...>', 'folders or archives with submissions')
     .option('--grading <file>', 'the networks, checks and points (default: three networks, and peerster conform)')
     .addOption(
-      new Option('--profile <year>', 'the year of the course, by whose timeouts the default grading goes').choices(Object.keys(YEARS)),
+      new Option('--profile <year>', 'the year of the course, by whose timeouts the default grading goes').choices(
+        Object.keys(YEARS),
+      ),
     )
     .addOption(
-      new Option('--homework <number>', 'of the course: what later ones ask for is not checked (default: 3)').choices(['1', '2', '3']),
+      new Option('--homework <number>', 'of the course: what later ones ask for is not checked (default: 3)').choices([
+        '1',
+        '2',
+        '3',
+      ]),
     )
     .option('--to <folder>', 'folder for grades and reports', 'grades')
     .option(
@@ -120,12 +137,18 @@ async function grade(paths: readonly string[], flags: GradeFlags, io: Io): Promi
   const { build, node, client } = flags;
   const commands = { build, node, client };
   const grading = { ...readGrading(flags, io), commands };
-  const programs = [{ student: '' }, ...grading.programs].map(({ student }) => programIn('.', commandsOf(grading, student), false)); // these commands may be wrong
+  const programs = [{ student: '' }, ...grading.programs].map(({ student }) =>
+    programIn('.', commandsOf(grading, student), false),
+  ); // these commands may be wrong
   const clients = programs.flatMap(({ client }) => (client === undefined ? [] : parseClientWords(client)));
   const { ui: _, ...asked } = COURSE_2018.programs.clientFlags;
-  const unasked = Object.keys(asked).flatMap((each) => (clients.some((client) => !client.has(each)) ? `{${each}}` : []));
+  const unasked = Object.keys(asked).flatMap((each) =>
+    clients.some((client) => !client.has(each)) ? `{${each}}` : [],
+  );
   if (unasked.length > 0 && grading.conform !== undefined)
-    io.err(`warning: the command of a client has no ${unasked.join(', ')}: what needs that is not judged, and costs nothing\n`);
+    io.err(
+      `warning: the command of a client has no ${unasked.join(', ')}: what needs that is not judged, and costs nothing\n`,
+    );
   const isSandboxed = findWalls(flags, io);
   const program = findBuiltProgram();
   const supervisor = SupervisorClient.open(program);
@@ -150,7 +173,9 @@ async function gradeFound(paths: readonly string[], grader: GraderOptions, flags
   const { grading, scratch } = grader;
   const except = createFolder(to);
   if (paths.some((path) => realpathSync(path) === except))
-    throw new UsageError(`${to} has the submissions, and results in it would be taken for some: name another folder with --to`);
+    throw new UsageError(
+      `${to} has the submissions, and results in it would be taken for some: name another folder with --to`,
+    );
   const found = await findSubmissions(paths, { scratch, except });
   checkSubmissions(found.submissions, to);
   showFound(found, io);
@@ -169,7 +194,10 @@ function programIn(directory: string, commands: GivenCommands, isSandboxed: bool
 function findWalls({ trust = false }: GradeFlags, io: Io): boolean {
   const reason = findMissingWalls();
   if (reason === undefined) return true;
-  if (!trust) throw new UsageError(`submissions would run with your own rights: ${reason}; or give --trust if you trust them all`);
+  if (!trust)
+    throw new UsageError(
+      `submissions would run with your own rights: ${reason}; or give --trust if you trust them all`,
+    );
   io.err(`warning: submissions run with your own rights: ${reason}\n`);
   return false;
 }
@@ -180,7 +208,9 @@ function createFolder(folder: string): string {
     ensureFolder(folder);
     return realpathSync(folder);
   } catch (error) {
-    throw new UsageError(`cannot write grades to ${folder}: ${(error as Error).message}; name another folder with --to`);
+    throw new UsageError(
+      `cannot write grades to ${folder}: ${(error as Error).message}; name another folder with --to`,
+    );
   }
 }
 
@@ -188,15 +218,24 @@ function createFolder(folder: string): string {
 function checkSubmissions(submissions: readonly Submission[], to: string): void {
   if (submissions.every(({ folder }) => folder === undefined)) {
     const [first] = submissions;
-    throw new UsageError(`no submission has a program${first === undefined ? '' : `: of ${first.name}, ${first.problem}`}`);
+    throw new UsageError(
+      `no submission has a program${first === undefined ? '' : `: of ${first.name}, ${first.problem}`}`,
+    );
   }
-  const around = submissions.find(({ folder }) => folder !== undefined && !relative(folder, realpathSync(to)).startsWith('..'));
+  const around = submissions.find(
+    ({ folder }) => folder !== undefined && !relative(folder, realpathSync(to)).startsWith('..'),
+  );
   if (around !== undefined)
-    throw new UsageError(`the folder for grades, ${to}, is in the submission of ${around.name}: name another one with --to`);
+    throw new UsageError(
+      `the folder for grades, ${to}, is in the submission of ${around.name}: name another one with --to`,
+    );
 }
 
 /** The grading of a file, or the default one. Every problem of the file is a line on standard error; throws UsageError then. */
-function readGrading({ grading: file, profile, homework }: Pick<GradeFlags, 'grading' | 'profile' | 'homework'>, io: Io): Grading {
+function readGrading(
+  { grading: file, profile, homework }: Pick<GradeFlags, 'grading' | 'profile' | 'homework'>,
+  io: Io,
+): Grading {
   if (file !== undefined && (profile ?? homework) !== undefined)
     throw new UsageError(
       'the grading file says the year and the homework: write "profile" and "homework" into it, and leave out the options',
@@ -211,7 +250,9 @@ function readGrading({ grading: file, profile, homework }: Pick<GradeFlags, 'gra
     if (!(error instanceof YamlFileError)) throw error;
     io.err(`${error.message}\n`);
     const count = error.problems.length;
-    throw new UsageError(`${file} has ${count === 1 ? 'a problem' : `${count} problems`}; docs/grading-file.md says what can be written`);
+    throw new UsageError(
+      `${file} has ${count === 1 ? 'a problem' : `${count} problems`}; docs/grading-file.md says what can be written`,
+    );
   }
 }
 
@@ -239,7 +280,9 @@ const UNDECIDED_STATUS = 3;
 /** Writes all reports, and shows where they are and what a teacher should look at. Throws ExitError where a submission has no final grade. */
 async function reportGrades(folder: string, graded: ClassGrades, io: Io): Promise<void> {
   await writeReports(folder, graded);
-  io.out(`\ngrades  ${join(folder, 'grades.csv')}, and grades.xlsx for spreadsheets\npage    ${join(folder, 'index.html')}\n`);
+  io.out(
+    `\ngrades  ${join(folder, 'grades.csv')}, and grades.xlsx for spreadsheets\npage    ${join(folder, 'index.html')}\n`,
+  );
   const remarks = [askTeacher(findClassBreaches(graded)) ?? [], ...graded.grades.map((grade) => grade.remarks)].flat();
   for (const remark of new Set(remarks)) io.out(`warning  ${remark}\n`);
   const doubts = new Set(graded.grades.flatMap((grade) => grade.doubts));
@@ -265,12 +308,18 @@ interface GradeFlags {
 }
 
 /** Grades the submissions that have no final result of an earlier command, and returns the grades of all. Reports of what is known are there all the time. */
-async function gradeAll(submissions: readonly Submission[], grader: GraderOptions, flags: GradeFlags, io: Io): Promise<ClassGrades> {
+async function gradeAll(
+  submissions: readonly Submission[],
+  grader: GraderOptions,
+  flags: GradeFlags,
+  io: Io,
+): Promise<ClassGrades> {
   const { to, jobs = chooseJobs(), again = [] } = flags;
   const store = new ResultStore(join(to, 'results'));
   const candidates = await findCandidates(submissions, store, grader, again);
   const results = new Map<string, SubmissionResult>();
-  for (const { known } of candidates) if (known !== undefined && known.isLate !== true) results.set(known.submission, known);
+  for (const { known } of candidates)
+    if (known !== undefined && known.isLate !== true) results.set(known.submission, known);
   const judged = () => judgeTogether(submissions, results, grader.grading);
   const before = judged();
   const remaining = candidates
@@ -295,7 +344,9 @@ async function gradeAll(submissions: readonly Submission[], grader: GraderOption
   if (grader.signal.aborted) {
     await writeReports(to, grades());
     const { length } = judged().filter((result) => !deservesRepetition(result));
-    throw new Error(`stopped: ${length} of ${submissions.length} are graded; the same command continues with the others`);
+    throw new Error(
+      `stopped: ${length} of ${submissions.length} are graded; the same command continues with the others`,
+    );
   }
   return grades();
 }
@@ -307,7 +358,9 @@ function judgeTogether(
   { sharesFailures }: Grading,
 ): readonly SubmissionResult[] {
   const resultOf = ({ name }: Submission) => results.get(name) ?? notYetGraded(name);
-  const common = sharesFailures ? [] : findCommonFailures(submissions.filter(({ folder }) => folder !== undefined).map(resultOf));
+  const common = sharesFailures
+    ? []
+    : findCommonFailures(submissions.filter(({ folder }) => folder !== undefined).map(resultOf));
   return submissions.map((submission) => ({
     ...(common.find((result) => result.submission === submission.name) ?? resultOf(submission)),
     participant: participantOf(submission),
@@ -330,12 +383,16 @@ async function findCandidates(
   const unknown = again.find((student) => !names.some((name) => isOf(student, name)));
   const near = suggestSpelling(unknown ?? '', names);
   if (unknown !== undefined)
-    throw new UsageError(`there is no submission of "${unknown}"${near === undefined ? '' : `; did you mean "${near}"?`}`);
+    throw new UsageError(
+      `there is no submission of "${unknown}"${near === undefined ? '' : `; did you mean "${near}"?`}`,
+    );
   const program = createHash('sha256').update(readFileSync(findBuiltProgram())).digest('hex');
   const candidates: QueuedSubmission[] = [];
   for (const submission of submissions) {
     const fingerprint = await fingerprintOf(submission, { grading, isSandboxed, program });
-    const known = again.some((student) => isOf(student, submission.name)) ? undefined : store.read(submission.name, fingerprint);
+    const known = again.some((student) => isOf(student, submission.name))
+      ? undefined
+      : store.read(submission.name, fingerprint);
     candidates.push({ submission, fingerprint, known });
   }
   return candidates;
@@ -369,7 +426,9 @@ class ClassDisplay {
     const points = `${String(grade.total ?? '-').padStart(5)} of ${grading.maximum}`;
     if (grade.result.failure === undefined) this.seconds.push(grade.result.seconds);
     this.progressLine.clear();
-    this.io.out(`${`${place}  ${submission.padEnd(24)} ${points}  ${firstReason(grade) || grade.doubts.join('; ')}`.trimEnd()}\n`);
+    this.io.out(
+      `${`${place}  ${submission.padEnd(24)} ${points}  ${firstReason(grade) || grade.doubts.join('; ')}`.trimEnd()}\n`,
+    );
     this.update();
   }
 
@@ -399,7 +458,9 @@ class ClassDisplay {
 /** Shows which submissions were found, what was left out, and who has handed in no program. */
 function showFound({ submissions, skipped }: ClassSubmissions, io: Io): void {
   const { length } = submissions;
-  io.out(`${length === 1 ? 'one submission' : `${length} submissions`}: ${submissions.map(({ name }) => name).join(', ')}\n`);
+  io.out(
+    `${length === 1 ? 'one submission' : `${length} submissions`}: ${submissions.map(({ name }) => name).join(', ')}\n`,
+  );
   for (const { path, reason } of skipped) io.out(`left out    ${path}: ${reason}\n`);
   for (const { name, problem } of submissions) if (problem !== undefined) io.out(`no program  ${name}: ${problem}\n`);
 }

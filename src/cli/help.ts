@@ -77,7 +77,9 @@ export function tryFastPath(argv: readonly string[], io: Pick<Io, 'out' | 'err'>
   }
   if (name === 'help' && /^(help|version)$/.test(rest[0] as string)) {
     io.out(
-      rest[0] === 'help' ? HELP : 'Usage: peerster version\n\nPrints the version of the program, and the commit that it was built from.\n',
+      rest[0] === 'help'
+        ? HELP
+        : 'Usage: peerster version\n\nPrints the version of the program, and the commit that it was built from.\n',
     );
     return 0;
   }

@@ -157,7 +157,8 @@ export class UsageError extends Error {}
  * in silence. Throws UsageError.
  */
 export function checkTyped(option: string, value: string): void {
-  if (value === '') throw new UsageError(`${option} is empty: give it a value, or leave it out (is a shell variable not set?)`);
+  if (value === '')
+    throw new UsageError(`${option} is empty: give it a value, or leave it out (is a shell variable not set?)`);
 }
 
 /** The same for a path. One that begins with a dash is more likely the next option, whose own value got lost. Throws UsageError. */

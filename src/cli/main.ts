@@ -26,7 +26,8 @@ const LOADERS: Readonly<Record<Exclude<CommandName, 'help' | 'version'>, () => P
   course: async () => (await import('./course.js')).courseCommand,
   keys: async () => (await import('./node/keys.js')).keysCommand,
   decode: async () => (await import('./decode.js')).decodeCommand,
-  completion: async () => (await import('./completion.js')).completionCommand((name) => (isLoadable(name) ? LOADERS[name]() : undefined)),
+  completion: async () =>
+    (await import('./completion.js')).completionCommand((name) => (isLoadable(name) ? LOADERS[name]() : undefined)),
 };
 
 /** Runs a command line without the program's name and returns its exit status: 0 done, 1 failed, 2 used wrongly. Never throws. */
@@ -63,7 +64,8 @@ function reportError(name: string, error: unknown, io: Io): number {
   const message = error instanceof Error ? error.message : String(error);
   io.err(`peerster ${name}: ${toOneLine(message)}\n`);
   if (error instanceof ExplainedError && error.explanation !== '') io.err(`${error.explanation}\n`);
-  if (!(error instanceof PeersterError) && io.env.PEERSTER_DEBUG !== undefined && error instanceof Error) io.err(`${error.stack}\n`);
+  if (!(error instanceof PeersterError) && io.env.PEERSTER_DEBUG !== undefined && error instanceof Error)
+    io.err(`${error.stack}\n`);
   return 1;
 }
 

@@ -74,7 +74,11 @@ export class Node {
     this.sequenceRecovery = new SequenceRecovery(
       this.parts,
       this.parts.rumors,
-      { mustWait, nextOwnId: options.storage?.restored.nextOwnId ?? 1, isDoubtful: options.storage?.restored.isDoubtful ?? false },
+      {
+        mustWait,
+        nextOwnId: options.storage?.restored.nextOwnId ?? 1,
+        isDoubtful: options.storage?.restored.isDoubtful ?? false,
+      },
       this,
     );
     if (!simple) this.startAntiEntropy();
@@ -107,7 +111,9 @@ export class Node {
 
   /** Whether own ids that are issued now are free for certain: all neighbours have said which they know, or had the time for it. */
   get areIdsFinal(): boolean {
-    return this.isSettled && (this.sequenceRecovery?.isFinal !== false || this.copies.holdersOf(0) >= this.neighbours.length);
+    return (
+      this.isSettled && (this.sequenceRecovery?.isFinal !== false || this.copies.holdersOf(0) >= this.neighbours.length)
+    );
   }
 
   /** Which neighbours hold own rumors; noted from the first call on. */
@@ -164,7 +170,8 @@ export class Node {
       case 'tree':
         return this.rule.onTreeStatus?.(packet, from);
       case 'ruleMessage':
-        if (!this.dissemination?.onRuleMessage?.(packet, from) && packet.greeting === undefined) this.drop('not-in-mode', from);
+        if (!this.dissemination?.onRuleMessage?.(packet, from) && packet.greeting === undefined)
+          this.drop('not-in-mode', from);
         return;
       case 'simple':
         return this.simpleMode?.receive(packet, from);
@@ -252,7 +259,8 @@ export class Node {
   listOriginsBeyondLog(isKeyNoted: (name: string) => boolean): readonly RestoredOrigin[] {
     const chains = this.signer?.chains;
     const isLacking = (origin: Origin): boolean =>
-      chains !== undefined && (chains.hasLostKey(origin) || (chains.keyOf(origin.name) !== undefined && !isKeyNoted(origin.name)));
+      chains !== undefined &&
+      (chains.hasLostKey(origin) || (chains.keyOf(origin.name) !== undefined && !isKeyNoted(origin.name)));
     return this.parts.rumors.listBeyondLog(isLacking).map(({ name, storedNextId, nextHop }) => ({
       name,
       nextId: storedNextId,
@@ -331,9 +339,12 @@ export class Node {
   private makeSigner({ name, signing, storage }: NodeOptions): RumorSigner {
     if (signing === undefined) throw new PeersterError('UNSUPPORTED', 'this node has no keys to sign with');
     if (this.parts.rumors.areSpreadInAnyOrder)
-      throw invalidSetting('signatures is 1: a signed rumor is checked after those before it, and the spreading rule takes any order');
+      throw invalidSetting(
+        'signatures is 1: a signed rumor is checked after those before it, and the spreading rule takes any order',
+      );
     const signer = new RumorSigner(name, this.parts.random, this.parts.rumors, signing(name));
-    for (const origin of storage?.restored.origins ?? []) signer.chains.restore(origin, this.parts.rumors.find(origin.name)?.lastText);
+    for (const origin of storage?.restored.origins ?? [])
+      signer.chains.restore(origin, this.parts.rumors.find(origin.name)?.lastText);
     return signer;
   }
 
@@ -351,7 +362,8 @@ export class Node {
   /** Anti-entropy begins, and a peer is told at once that this node is there: its answer shows whether the name was here before. */
   private startAntiEntropy(): void {
     const antiEntropy = new AntiEntropy(this.parts, this);
-    for (let at = 0; at < Math.min(this.settings.greet, this.parts.peers.count); at++) antiEntropy.sendVector(this.parts.peers.at(at));
+    for (let at = 0; at < Math.min(this.settings.greet, this.parts.peers.count); at++)
+      antiEntropy.sendVector(this.parts.peers.at(at));
   }
 
   private startRouteRumors(period: number): void {
@@ -399,7 +411,8 @@ export class Node {
   }
 
   private answerTo({ challenge, want: asked, scope }: Status): Status {
-    const held = scope.kind === 'listed' ? asked.map(({ identifier }) => want(identifier, this.nextId(identifier))) : [];
+    const held =
+      scope.kind === 'listed' ? asked.map(({ identifier }) => want(identifier, this.nextId(identifier))) : [];
     return { ...addressCheck(undefined, challenge, this.parts.vector.abilities), want: held };
   }
 
@@ -486,7 +499,10 @@ class NodeParts extends Timers implements Context, Parts, GuardedOutbox {
     this.peers = new Peers(this, options.settings, options.isSelf, options.peers, listener, options.abilitiesOf);
     this.rumors = new Rumors(this, this.peers, memoryBounds(options.memory), takesAnyOrder);
     const { extensions, signatures } = options.settings;
-    this.vector = new Vector(this.rumors, extensions === 0 ? 0 : Ability.bundles | abilities | (signatures * Ability.signatures));
+    this.vector = new Vector(
+      this.rumors,
+      extensions === 0 ? 0 : Ability.bundles | abilities | (signatures * Ability.signatures),
+    );
     if (storage !== undefined && this.gate !== undefined) this.restore(storage.restored, this.gate);
   }
 
@@ -528,5 +544,8 @@ class NodeParts extends Timers implements Context, Parts, GuardedOutbox {
 
 /** Whether the user of the node of this name has caused the packet. `UnicastServices` holds back what others write in its name. */
 function isRequestOf(name: string, packet: Packet): boolean {
-  return (packet.kind === 'private' || packet.kind === 'dataRequest' || packet.kind === 'searchRequest') && packet.origin === name;
+  return (
+    (packet.kind === 'private' || packet.kind === 'dataRequest' || packet.kind === 'searchRequest') &&
+    packet.origin === name
+  );
 }

@@ -123,7 +123,9 @@ export class Network {
   async conclude(): Promise<CheckedReport> {
     const failure = await externalFailure(this.engine, this.player.endedByThemselves(), this.parts.firstFailure.error);
     if (failure === undefined) return this.evaluate();
-    return failure.facts['late'] === undefined ? this.evaluate([], [failure.message]) : this.evaluate([failure.message]);
+    return failure.facts['late'] === undefined
+      ? this.evaluate([], [failure.message])
+      : this.evaluate([failure.message]);
   }
 
   /** Plays warm-up, timeline and workload to the end, or until `isEnough` returns true. Throws as `run` does when `signal` is aborted. */
@@ -154,7 +156,9 @@ export class Network {
       if (this.recorder.deliveryTable.published.length === 0) this.restartRecording(); // what users of a server have sent already is not forgotten
     });
     this.player.begin(timeline, start); // its first entries are recorded, and may add the senders of a workload
-    atStart(() => stableNames(workloads).forEach((name, at) => this.generator.start(workloads[at] as Workload, start, name)));
+    atStart(() =>
+      stableNames(workloads).forEach((name, at) => this.generator.start(workloads[at] as Workload, start, name)),
+    );
   }
 
   /** Broken requirements of external nodes, by time. */
@@ -186,13 +190,17 @@ export class Network {
   async evaluate(failures: readonly string[] = [], crashes: readonly string[] = []): Promise<CheckedReport> {
     const report = this.report();
     const ended = describeEndedNodes(this.engine, this.down);
-    const wasKilled = [...this.engine.names.keys()].some((node) => this.engine.externalNode?.(node)?.wasKilled) || undefined;
+    const wasKilled =
+      [...this.engine.names.keys()].some((node) => this.engine.externalNode?.(node)?.wasKilled) || undefined;
     const recordedRun = this.recordedRun(() => report);
     const assertionResults = this.scenario.assertions.map((assertion) => checkAssertion(assertion, recordedRun));
     return {
       report,
       assertionResults,
-      result: { ...resultOf(assertionResults, await this.parts.observers?.observations(), failures, [...crashes, ...ended]), wasKilled },
+      result: {
+        ...resultOf(assertionResults, await this.parts.observers?.observations(), failures, [...crashes, ...ended]),
+        wasKilled,
+      },
     };
   }
 
@@ -311,16 +319,23 @@ function isOfEmulatedDisk(failure: Error, { kind }: Engine, { data }: Scenario):
  * The failure of an external program in a run, if it is none of a node that ended. `ended`: all nodes that did. `first`: the first action
  * that failed, mostly because of them. Throws where a program of ours is to blame, with its last line: the error of a user's rule, for instance.
  */
-async function externalFailure(engine: Engine, ended: readonly number[], first: Error | undefined): Promise<PeersterError | undefined> {
+async function externalFailure(
+  engine: Engine,
+  ended: readonly number[],
+  first: Error | undefined,
+): Promise<PeersterError | undefined> {
   const ownNodes = ended.filter((node) => engine.externalNode?.(node) === undefined);
   const [firstNode] = ownNodes;
   if (firstNode !== undefined) {
     const lastLine = (await engine.printed(firstNode))?.at(-1)?.text ?? engine.failureOf?.(firstNode);
-    throw first ?? new Error(`ended by itself: ${namesOf(engine, ownNodes)} (${lastLine ?? 'is its machine at fault?'})`);
+    throw (
+      first ?? new Error(`ended by itself: ${namesOf(engine, ownNodes)} (${lastLine ?? 'is its machine at fault?'})`)
+    );
   }
   if (ended.length > 0 || first === undefined) return undefined;
   const cause = first.cause ?? first;
-  if (cause instanceof PeersterError && cause.code === 'PROGRAM_FAILED') return new PeersterError(cause.code, first.message, cause.facts);
+  if (cause instanceof PeersterError && cause.code === 'PROGRAM_FAILED')
+    return new PeersterError(cause.code, first.message, cause.facts);
   throw first;
 }
 

@@ -27,7 +27,10 @@ import { resolveLinksIncrementally } from '../scenario/topology/resolve-links.js
 import { type FirstFailure, Network } from './network.js';
 
 interface OpenNetworkOptions
-  extends Pick<EngineOptions, 'audit' | 'hasCallers' | 'programStarter' | 'uiPort' | 'hasPrivateNodes' | 'loop' | 'dataFolder' | 'setUp'> {
+  extends Pick<
+    EngineOptions,
+    'audit' | 'hasCallers' | 'programStarter' | 'uiPort' | 'hasPrivateNodes' | 'loop' | 'dataFolder' | 'setUp'
+  > {
   /** Instead of the scenario's. */
   readonly engine?: EngineKind;
   /** Instead of the scenario's. */
@@ -47,18 +50,36 @@ interface OpenNetworkOptions
  */
 export async function openNetwork(
   given: Scenario,
-  { engine: kind = given.engine, seed = given.seed ?? 1, observers: factories = [], firstFaults = [], ...options }: OpenNetworkOptions = {},
+  {
+    engine: kind = given.engine,
+    seed = given.seed ?? 1,
+    observers: factories = [],
+    firstFaults = [],
+    ...options
+  }: OpenNetworkOptions = {},
 ): Promise<Network> {
   const scenario = await withRecipes(given);
   const random = new Random(seed);
   const schedule = await runInSlices(planScenario(scenario, random), options.setUp);
-  const links = await runInSlices(resolveLinksIncrementally(schedule.topology, scenario.nodes, random.fork('topology')), options.setUp);
+  const links = await runInSlices(
+    resolveLinksIncrementally(schedule.topology, scenario.nodes, random.fork('topology')),
+    options.setUp,
+  );
   const faults = faultsOf(scenario, random, firstFaults);
   const firstFailure: FirstFailure = { error: undefined };
-  const { rule, rules, areOfCourse, measures } = await loadRules(scenario, options.rule, (failure) => (firstFailure.error ??= failure));
+  const { rule, rules, areOfCourse, measures } = await loadRules(
+    scenario,
+    options.rule,
+    (failure) => (firstFailure.error ??= failure),
+  );
   if (kind === 'emulated' && rule.isSimple === true) checkSimpleModeLinks(links);
   if (kind === 'attached') checkAttached({ ...scenario, timeline: schedule.entries });
-  const observers = await createObservers({ ...scenario, engine: kind }, factories, { isTree: rules.has('tree'), areOfCourse }, links);
+  const observers = await createObservers(
+    { ...scenario, engine: kind },
+    factories,
+    { isTree: rules.has('tree'), areOfCourse },
+    links,
+  );
   let texts: ConvergenceTarget | undefined;
   const engine = await openObserved(kind, observers, {
     ...options,
@@ -73,10 +94,22 @@ export async function openNetwork(
     rules,
     data: scenario.data,
   });
-  engine.observe({ onNodeChange: (_at, node, change) => change === 'added' && faults.addNode(engine.names[node] as string) });
+  engine.observe({
+    onNodeChange: (_at, node, change) => change === 'added' && faults.addNode(engine.names[node] as string),
+  });
   return new Network(
     { ...scenario, timeline: schedule.entries, spreading: rule.name },
-    { engine, faults, links, random, texts: texts ?? new ConvergenceTarget(engine), firstFailure, rules, measures, observers },
+    {
+      engine,
+      faults,
+      links,
+      random,
+      texts: texts ?? new ConvergenceTarget(engine),
+      firstFailure,
+      rules,
+      measures,
+      observers,
+    },
   );
 }
 
@@ -92,7 +125,10 @@ async function withRecipes(scenario: Scenario): Promise<Scenario> {
 }
 
 /** Calls `play` with the processes of external programs, for all runs that it plays one after another in virtual time. Undefined: no scenario has any. */
-export async function withProgramPool<T>(scenarios: readonly Scenario[], play: (pool?: ProgramPool) => Promise<T>): Promise<T> {
+export async function withProgramPool<T>(
+  scenarios: readonly Scenario[],
+  play: (pool?: ProgramPool) => Promise<T>,
+): Promise<T> {
   if (!scenarios.some(hasExternalNodes)) return play();
   const { ProgramPool } = await import('../network/lines/program-pool.js');
   const pool = new ProgramPool();
@@ -120,7 +156,11 @@ export async function withBuiltPrograms<T>(
 }
 
 /** Opens an engine whose traffic is observed from the first datagram on. */
-async function openObserved(kind: EngineKind, observers: RunMonitor | undefined, options: EngineOptions): Promise<Engine> {
+async function openObserved(
+  kind: EngineKind,
+  observers: RunMonitor | undefined,
+  options: EngineOptions,
+): Promise<Engine> {
   try {
     const engine = await openEngine(kind, { ...options, createObservers: observers?.attach });
     observers?.start(engine);
@@ -147,7 +187,10 @@ function namesOf({ nodes }: Scenario): readonly string[] {
 }
 
 /** What the links of a network do, for engines that ask for each datagram, and for nodes that play it themselves. */
-function linkOptions(scenario: Scenario, faults: ActiveFaults): Pick<EngineOptions, 'behaviour' | 'playedLinks' | 'attached'> {
+function linkOptions(
+  scenario: Scenario,
+  faults: ActiveFaults,
+): Pick<EngineOptions, 'behaviour' | 'playedLinks' | 'attached'> {
   const { describedLinks: described, attached } = scenario;
   const behaviour = described.length === 0 ? faults : new DescribedLinks(described, namesOf(scenario), faults);
   return { behaviour, playedLinks: { faults, described }, attached };
@@ -169,7 +212,10 @@ async function createObservers(
   const isChecked = hasDatagrams(scenario);
   if (!isChecked && factories.length === 0) return undefined;
   if (scenario.engine === 'attached')
-    throw new PeersterError('UNSUPPORTED', 'no datagrams of attached nodes come here; take another engine for captures and logs of them');
+    throw new PeersterError(
+      'UNSUPPORTED',
+      'no datagrams of attached nodes come here; take another engine for captures and logs of them',
+    );
   const { RunMonitor: Monitor } = await import('../checker/run-monitor.js');
   if (!isChecked) return new Monitor(undefined, factories);
   const { ackTimeout, antiEntropy } = settings(scenario.settings);
@@ -214,7 +260,12 @@ async function loadRules(
     return { ...rule, create: (parts) => rule.create(parts, measures.record) };
   };
   const rules = new Map(await Promise.all(names.map(async (name) => [name, await find(name)] as const)));
-  return { rule: rules.get(spreadingOf(chosen)) as NamedSpreadingRule, rules, areOfCourse: names.every(isOfCourse), measures };
+  return {
+    rule: rules.get(spreadingOf(chosen)) as NamedSpreadingRule,
+    rules,
+    areOfCourse: names.every(isOfCourse),
+    measures,
+  };
 }
 
 /**

@@ -42,13 +42,18 @@ export async function runAll(scenario: Scenario, options: RunAllOptions): Promis
 /** Builds external programs once for all runs, and starts those of emulated nodes no more often than necessary. */
 function runWithPrograms(scenario: Scenario, options: RunAllOptions): Promise<readonly ScenarioRun[]> {
   const { programs } = scenario;
-  if (options.engine === 'emulated') return withProgramPool([scenario], (programPool) => runEach(scenario, options, programPool));
+  if (options.engine === 'emulated')
+    return withProgramPool([scenario], (programPool) => runEach(scenario, options, programPool));
   if (options.runs === 1 || !programs.some(({ program }) => program.build.length > 0 || needsRecipe(program)))
     return runEach(scenario, options);
   return withBuiltPrograms(programs, options.signal, (built) => runEach({ ...scenario, programs: built }, options));
 }
 
-async function runEach(scenario: Scenario, options: RunAllOptions, programStarter?: ProgramPool): Promise<readonly ScenarioRun[]> {
+async function runEach(
+  scenario: Scenario,
+  options: RunAllOptions,
+  programStarter?: ProgramPool,
+): Promise<readonly ScenarioRun[]> {
   const runs: ScenarioRun[] = [];
   const isRepeated = programStarter !== undefined && options.sameSeed === true;
   let first: TurnLog | undefined;
@@ -74,7 +79,15 @@ async function runOne(
   const audit = digest !== undefined || turns !== undefined || invariants ? { digest, turns, invariants } : undefined;
   const setUp = { signal, onProgress: (progress: BuildProgress) => options.onSetUpProgress?.(number, progress) };
   const observers = options.observersOf?.(number);
-  const network = await openNetwork(scenario, { engine, seed, hasCallers: false, audit, programStarter, observers, setUp });
+  const network = await openNetwork(scenario, {
+    engine,
+    seed,
+    hasCallers: false,
+    audit,
+    programStarter,
+    observers,
+    setUp,
+  });
   try {
     const outcome = await network.run(signal, (progress) => onProgress?.(number, progress));
     const seconds = (performance.now() - startedAt) / 1_000;
@@ -95,7 +108,9 @@ interface BrokenAssertion {
 
 type FailedRun = Pick<AssertionResult, 'measured'> & Pick<ScenarioRun, 'seed'>;
 
-export function brokenAssertions(runs: readonly Pick<ScenarioRun, 'seed' | 'assertionResults'>[]): readonly BrokenAssertion[] {
+export function brokenAssertions(
+  runs: readonly Pick<ScenarioRun, 'seed' | 'assertionResults'>[],
+): readonly BrokenAssertion[] {
   return (runs[0]?.assertionResults ?? []).flatMap(({ assertion }, at) => {
     const failed = runs.flatMap(({ seed, assertionResults }) => {
       const { isKept = true, measured = '' } = assertionResults[at] ?? {};

@@ -65,7 +65,10 @@ export class TimelinePlayer {
     let hasSettled = false;
     for (const { at, action: given } of commands) {
       // A replay has the faults in another order than they were given, and would number them otherwise.
-      const action = given !== 'settle' && given.do === 'fault' ? { ...given, fault: this.faults.withReservedId(given.fault) } : given;
+      const action =
+        given !== 'settle' && given.do === 'fault'
+          ? { ...given, fault: this.faults.withReservedId(given.fault) }
+          : given;
       const act = (): void => {
         if (action !== 'settle' && !this.isOutdated(action)) onDue(action);
         this.checkAndExecute(action);
@@ -80,7 +83,8 @@ export class TimelinePlayer {
   /** Plays the timeline of a scenario. Whoever wrote it could not know which nodes end by themselves before: they count as up. */
   begin(entries: readonly TimelineEntry[], startTime: number): void {
     const initial = currentState(this.engine, this.faults);
-    const state = (name: string) => (initial.state(name) === 'down' && this.hasEnded(this.find(name)) ? 'up' : initial.state(name));
+    const state = (name: string) =>
+      initial.state(name) === 'down' && this.hasEnded(this.find(name)) ? 'up' : initial.state(name);
     this.play(entries, startTime, { ...initial, state });
   }
 
@@ -135,7 +139,10 @@ export class TimelinePlayer {
 
   /** Whether it is the end of a fault that was healed before, or never began. */
   private isOutdated(action: TimelineAction): boolean {
-    return 'endOf' in action && !this.faults.list().some(({ id, fault }) => fault === action.endOf && action.ids.includes(id));
+    return (
+      'endOf' in action &&
+      !this.faults.list().some(({ id, fault }) => fault === action.endOf && action.ids.includes(id))
+    );
   }
 
   /** Reports errors, and never rejects. */
@@ -147,7 +154,9 @@ export class TimelinePlayer {
       await this.apply(action);
     } catch (error) {
       this.onFailure(
-        new Error(`at ${Math.round(this.engine.time.now)} ms, when ${describeAction(action)}: ${messageOf(error)}`, { cause: error }),
+        new Error(`at ${Math.round(this.engine.time.now)} ms, when ${describeAction(action)}: ${messageOf(error)}`, {
+          cause: error,
+        }),
       );
     } finally {
       this.pending--;
@@ -199,7 +208,10 @@ export class TimelinePlayer {
     const { do: _, neighbours, ...node } = action;
     const added = this.engine.add(node);
     if (this.engine.find(node.name) === undefined) return added; // which rejects, and says why
-    return Promise.all([added, ...neighbours.map((neighbour) => this.engine.link(this.find(node.name), this.find(neighbour)))]);
+    return Promise.all([
+      added,
+      ...neighbours.map((neighbour) => this.engine.link(this.find(node.name), this.find(neighbour))),
+    ]);
   }
 
   private forEachNode(names: NodePatterns, command: (node: number) => Promise<void>): Promise<unknown> {
@@ -342,7 +354,8 @@ export class NodeDraw {
   /** Undefined: no node is up. */
   draw(random: Random): number | undefined {
     const { engine, hashes } = this;
-    for (let node = hashes.length; node < engine.names.length; node++) hashes.push(fingerprint(engine.names[node] as string));
+    for (let node = hashes.length; node < engine.names.length; node++)
+      hashes.push(fingerprint(engine.names[node] as string));
     const [key0, key1] = [random.next(), random.next()];
     let drawn: number | undefined;
     let lowest = Number.POSITIVE_INFINITY;

@@ -48,7 +48,10 @@ const ENGINES: Readonly<Record<EngineKind, () => Promise<Open>>> = {
 export async function openEngine(kind: EngineKind, options: EngineOptions): Promise<Engine> {
   if (options.audit !== undefined && kind !== 'emulated') {
     const advice = 'take the engine "emulated" for digests and invariants';
-    throw new PeersterError('UNSUPPORTED', `what happens outside virtual time cannot be looked at turn by turn; ${advice}`);
+    throw new PeersterError(
+      'UNSUPPORTED',
+      `what happens outside virtual time cannot be looked at turn by turn; ${advice}`,
+    );
   }
   if (options.data !== undefined && options.data !== RELIABLE_DISK && kind !== 'emulated')
     throw new PeersterError(

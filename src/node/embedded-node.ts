@@ -41,7 +41,9 @@ export class EmbeddedNode implements AsyncDisposable {
 
   /** Throws INVALID_NAME, INVALID_ADDRESS (also for a port in use), INVALID_SETTING or DISK_FAILED; nothing is left open then. */
   static async open(options: EmbeddedNodeOptions): Promise<EmbeddedNode> {
-    const node = new EmbeddedNode(await openUdpNode({ ...options, gossipAddress: options.gossipAddress ?? '127.0.0.1:0' }));
+    const node = new EmbeddedNode(
+      await openUdpNode({ ...options, gossipAddress: options.gossipAddress ?? '127.0.0.1:0' }),
+    );
     try {
       if (options.uiPort !== undefined) await node.serve(options.uiPort, options);
     } catch (error) {
@@ -76,7 +78,9 @@ export class EmbeddedNode implements AsyncDisposable {
    */
   async send(text: string, { to }: SendOptions = {}): Promise<Message> {
     await this.udp.ready();
-    const { entry, position } = this.udp.command((node) => (to === undefined ? node.publish(text) : node.services.sendPrivate(text, to)));
+    const { entry, position } = this.udp.command((node) =>
+      to === undefined ? node.publish(text) : node.services.sendPrivate(text, to),
+    );
     await this.udp.storage?.saved();
     return messageOf(entry, position, (at) => this.udp.wallTime(at));
   }
@@ -201,7 +205,10 @@ export class EmbeddedNode implements AsyncDisposable {
     return messageOf(log.at(position), position, (at) => this.udp.wallTime(at));
   }
 
-  private async serve(port: number, { uiHost: host = '127.0.0.1', insecure = false, tls, tokenFile }: EmbeddedNodeOptions): Promise<void> {
+  private async serve(
+    port: number,
+    { uiHost: host = '127.0.0.1', insecure = false, tls, tokenFile }: EmbeddedNodeOptions,
+  ): Promise<void> {
     const { serveNode } = await import('./grpc/serve-node.js'); // gRPC is heavy: loaded only where it is served
     this.server = await serveNode(this.udp, { host, port, insecure, tls, tokenFile, version: VERSION });
     this.udp.info.uiAddress = this.server.address;
@@ -310,7 +317,9 @@ export class NodeFiles {
     { as = metahash, from = [], signal }: DownloadOptions = {},
   ): AsyncGenerator<TransferProgress, FileSummary> {
     const sources = typeof from === 'string' ? [from] : from;
-    const download = this.control.command(({ files, routes }) => files.download(metahash, as, routes.destinationsCalled(sources)));
+    const download = this.control.command(({ files, routes }) =>
+      files.download(metahash, as, routes.destinationsCalled(sources)),
+    );
     yield* followDownload(this.control, this.notifier, download, signal);
     signal?.throwIfAborted();
     if (download.error !== undefined) throw download.error;
@@ -357,5 +366,14 @@ export interface Message {
 function messageOf(entry: Entry, position: number, wallTime: (at: number) => number): Message {
   const { kind, origin, id, text, destination, receivedFrom } = entry;
   const time = new Date(wallTime(entry.at));
-  return { number: position + 1, kind, origin, id, text, destination, receivedFrom: receivedFrom && formatAddress(receivedFrom), time };
+  return {
+    number: position + 1,
+    kind,
+    origin,
+    id,
+    text,
+    destination,
+    receivedFrom: receivedFrom && formatAddress(receivedFrom),
+    time,
+  };
 }

@@ -34,7 +34,9 @@ export function openSigning(name: string, files: SigningFiles, history: SigningH
   const isNewKey = path === undefined || !existsSync(path);
   const host = new Ed25519(path === undefined ? generateKey() : openKeyFile(path));
   if (files.keys !== undefined && path === undefined)
-    throw invalidRequest(`a list of keys cannot have the key of "${name}", a new one for each start: add -sign-key=FILE or -data=FOLDER`);
+    throw invalidRequest(
+      `a list of keys cannot have the key of "${name}", a new one for each start: add -sign-key=FILE or -data=FOLDER`,
+    );
   const keys = files.keys === undefined ? undefined : new KeyListFile(files.keys);
   if (keys !== undefined) checkOwnKey(name, host.key, keys, files.keys as string);
   const isHistoryWhole = isNewKey || (history?.signingKey !== undefined && !history.isNewIncarnation);
@@ -55,7 +57,8 @@ function checkSameKey(name: string, path: string, signingKey: string): void {
 function checkOwnKey(name: string, key: Uint8Array, keys: KeyList, path: string): void {
   const listed = keys.get(name);
   if (listed !== undefined && areEqual(listed, key)) return;
-  const what = listed === undefined ? `has no key for "${name}"` : `has another key for "${name}" than this node signs with`;
+  const what =
+    listed === undefined ? `has no key for "${name}"` : `has another key for "${name}" than this node signs with`;
   throw invalidRequest(`${path} ${what}: write "${formatKey(name, key)}" there, at every node`);
 }
 

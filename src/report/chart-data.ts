@@ -6,7 +6,9 @@ import type { RecordedNetwork } from './results.js';
 export interface ChartData {
   /** The tree along which the first rumor spread; undefined: there is none, or it is too large for a chart. */
   readonly infection: { readonly rumor: string; readonly tree: readonly Infection[] } | undefined;
-  readonly map: { readonly nodes: readonly MapNode[]; readonly links: readonly (readonly [number, number])[] } | undefined;
+  readonly map:
+    | { readonly nodes: readonly MapNode[]; readonly links: readonly (readonly [number, number])[] }
+    | undefined;
   /** The links between the source and each delivery. */
   readonly hops: readonly number[];
   /** Datagrams sent by each living node. */
@@ -32,7 +34,11 @@ function infectionOf(rumor: RumorRecord, names: readonly string[]): ChartData['i
   const tree = holders.map((node) => {
     const from = rumor.deliveredBy(node);
     const name = names[node] as string;
-    return { node: name, from: from === NO_NODE ? undefined : names[from], at: rumor.acceptedAt(node) - rumor.publishedAt };
+    return {
+      node: name,
+      from: from === NO_NODE ? undefined : names[from],
+      at: rumor.acceptedAt(node) - rumor.publishedAt,
+    };
   });
   return { rumor: `${rumor.origin}:${rumor.id}`, tree };
 }
@@ -57,7 +63,9 @@ function mapOf({ engine, recorder }: RecordedNetwork, living: readonly number[])
   );
   const { published } = recorder.deliveryTable;
   const nodes = living.map((node) => {
-    const ages = published.map((rumor) => (rumor.holds(node) ? rumor.acceptedAt(node) - rumor.publishedAt : Number.POSITIVE_INFINITY));
+    const ages = published.map((rumor) =>
+      rumor.holds(node) ? rumor.acceptedAt(node) - rumor.publishedAt : Number.POSITIVE_INFINITY,
+    );
     const slowest = ages.reduce((most, age) => Math.max(most, age), 0);
     const isReached = ages.length > 0 && slowest < Number.POSITIVE_INFINITY;
     return { name: engine.names[node] as string, reached: isReached ? slowest : undefined };

@@ -87,7 +87,14 @@ export function measuresCsv(rules: readonly RuleRuns[]): string {
   const rows = rules.flatMap(({ scenario, engine, runs, samples }) =>
     runs.flatMap(({ seed }, run) =>
       (samples[run] ?? []).flatMap(({ ms, values }) =>
-        [...values].map(([node, of]) => [seed, engine, spreadingOf(scenario), ms, node, ...names.map((name) => of[name] ?? '')]),
+        [...values].map(([node, of]) => [
+          seed,
+          engine,
+          spreadingOf(scenario),
+          ms,
+          node,
+          ...names.map((name) => of[name] ?? ''),
+        ]),
       ),
     ),
   );
@@ -149,7 +156,8 @@ function formatSuite({ name, className, seconds, isInvalid = false, cases }: Jun
 }
 
 function contentOf({ broken, skipped }: JunitCase, element: string): string {
-  if (broken !== undefined) return `<${element} message="${escapeMarkup(broken.message)}">${escapeMarkup(broken.details)}</${element}>`;
+  if (broken !== undefined)
+    return `<${element} message="${escapeMarkup(broken.message)}">${escapeMarkup(broken.details)}</${element}>`;
   return skipped === undefined ? '' : `<skipped message="${escapeMarkup(skipped)}"/>`;
 }
 

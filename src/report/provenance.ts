@@ -63,5 +63,10 @@ export interface SourceFile {
 }
 
 function describeSource(path: string, bytes: Uint8Array): SourceFile {
-  return { path, bytes: bytes.length, sha256: hashOf(bytes), ...(bytes.length <= MOST_TEXT_BYTES && { text: decodeText(bytes) }) };
+  return {
+    path,
+    bytes: bytes.length,
+    sha256: hashOf(bytes),
+    ...(bytes.length <= MOST_TEXT_BYTES && { text: decodeText(bytes) }),
+  };
 }

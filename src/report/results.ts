@@ -140,8 +140,15 @@ const STEPS = 60;
 
 export function summarise(runs: Reports): Summary {
   const names = Object.keys(NUMBERS) as SummaryNumber[];
-  const numbers = Object.fromEntries(names.map((name) => [name, distributionOf(runs.map(({ report }) => numberOf(report, name)))]));
-  return { runs: runs.length, numbers: numbers as Summary['numbers'], measures: summariseMeasures(runs), curve: curveOf(runs) };
+  const numbers = Object.fromEntries(
+    names.map((name) => [name, distributionOf(runs.map(({ report }) => numberOf(report, name)))]),
+  );
+  return {
+    runs: runs.length,
+    numbers: numbers as Summary['numbers'],
+    measures: summariseMeasures(runs),
+    curve: curveOf(runs),
+  };
 }
 
 /** The mean over the runs. */
@@ -169,14 +176,18 @@ export function withNever(median: string, values: readonly number[]): string {
 export function curveOf(runs: Reports, end = lastDelivery(runs)): Summary['curve'] {
   const step = end / STEPS;
   if (step === 0) return { step, mean: [], p10: [], p90: [] };
-  const at = Array.from({ length: STEPS }, (_, index) => distribution(runs.map(({ report }) => shareAt(report.curve, (index + 1) * step))));
+  const at = Array.from({ length: STEPS }, (_, index) =>
+    distribution(runs.map(({ report }) => shareAt(report.curve, (index + 1) * step))),
+  );
   const all = (pick: (of: Distribution) => number) => at.map((of) => (of === undefined ? 0 : pick(of)));
   return { step, mean: all((of) => of.mean), p10: all(({ p10 }) => p10), p90: all(({ p90 }) => p90) };
 }
 
 /** What the figures of a rule count, where that is not the usual. */
 export function remarksOnOrder(runs: Reports): readonly string[] {
-  return runs[0]?.report.order === 'any' ? ['rumors count as they arrive, in any order: the spreading rule takes them so'] : [];
+  return runs[0]?.report.order === 'any'
+    ? ['rumors count as they arrive, in any order: the spreading rule takes them so']
+    : [];
 }
 
 /** The longest time of a delivery in all runs, ms. */
@@ -192,7 +203,10 @@ export function trafficPerDelivery(runs: Reports): readonly (Cost & { readonly k
   const traffic = runs.flatMap(({ report }) => report.traffic);
   const deliveries = runs.reduce((sum, { report }) => sum + report.deliveries, 0);
   const kinds = [...new Set(traffic.map(({ kind }) => kind))];
-  const costs = (kind: string, isMeant: (traffic: Traffic) => boolean) => ({ kind, ...costOf(traffic.filter(isMeant), deliveries || 1) });
+  const costs = (kind: string, isMeant: (traffic: Traffic) => boolean) => ({
+    kind,
+    ...costOf(traffic.filter(isMeant), deliveries || 1),
+  });
   return [
     ...kinds.map((kind) => costs(kind, (each) => each.kind === kind)),
     costs('of the rule', isOfRule),
@@ -221,7 +235,14 @@ export function hasOnlyMeasures({ runs }: { readonly runs: Reports }): boolean {
 
 /** Heads, and a row for each measure that begins with its name. */
 export function measureTable(runs: Reports): readonly (readonly string[])[] {
-  const heads = [`at the end, over all nodes${runs.length > 1 ? ' and runs' : ''}`, 'mean', 'median', '10 %', '90 %', 'variance'];
+  const heads = [
+    `at the end, over all nodes${runs.length > 1 ? ' and runs' : ''}`,
+    'mean',
+    'median',
+    '10 %',
+    '90 %',
+    'variance',
+  ];
   const cellsOf = (over: Distribution | undefined) =>
     (['mean', 'median', 'p10', 'p90', 'variance'] as const).map((part) => formatNumber(over?.[part] ?? Number.NaN));
   return [heads, ...Object.entries(summariseMeasures(runs)).map(([name, over]) => [name, ...cellsOf(over)])];

@@ -19,7 +19,9 @@ interface AssertionDefinition<F = KindFields, V = object> extends KindDefinition
   deadline?(value: V): Deadline;
 }
 
-function define<const F extends KindFields>(definition: AssertionDefinition<F, KindValues<F>>): AssertionDefinition<F, KindValues<F>> {
+function define<const F extends KindFields>(
+  definition: AssertionDefinition<F, KindValues<F>>,
+): AssertionDefinition<F, KindValues<F>> {
   return definition;
 }
 
@@ -51,7 +53,10 @@ export const ASSERTION_KINDS = {
     mayStandAlone: true,
     deadline: (value) => value,
     inWords: ({ to, share, within, by }) => {
-      const when = [within === undefined ? '' : ` within ${formatMs(within)}`, by === undefined ? '' : ` by ${formatMs(by)}`].join('');
+      const when = [
+        within === undefined ? '' : ` within ${formatMs(within)}`,
+        by === undefined ? '' : ` by ${formatMs(by)}`,
+      ].join('');
       return `${share === 1 ? '' : `${formatPercent(share)} `}delivered to ${nodesInWords(to)}${when}`;
     },
   }),
@@ -64,7 +69,8 @@ export const ASSERTION_KINDS = {
     },
     about: 'how far rumors are at a time',
     deadline: ({ to, at }) => ({ to, share: 1, by: at }),
-    inWords: ({ to, at, ...bounds }) => `coverage of ${nodesInWords(to)} at ${formatMs(at)} ${boundsInWords(bounds, formatPercent)}`,
+    inWords: ({ to, at, ...bounds }) =>
+      `coverage of ${nodesInWords(to)} at ${formatMs(at)} ${boundsInWords(bounds, formatPercent)}`,
   }),
   converged: define({
     fields: { by: { unit: 'time', about: 'at this time every living node holds everything published' } },
@@ -85,7 +91,8 @@ export const ASSERTION_KINDS = {
   }),
   keeps: define({
     fields: { requirement: { unit: 'name', about: 'one of docs/protocol.md that traffic shows, as G5' } },
-    about: 'external nodes keep a requirement each time; without this they break most of them only by doing so again and again',
+    about:
+      'external nodes keep a requirement each time; without this they break most of them only by doing so again and again',
     inWords: ({ requirement }) => `every node keeps ${requirement}`,
   }),
   residue: define({
@@ -111,7 +118,9 @@ export type Assertion = {
 
 /** One about a number. */
 export type BoundedAssertion = Extract<Assertion, { readonly kind: BoundedKind }>;
-type BoundedKind = { [K in keyof Definitions]: Definitions[K]['fields'] extends { atLeast: object } ? K : never }[keyof Definitions];
+type BoundedKind = {
+  [K in keyof Definitions]: Definitions[K]['fields'] extends { atLeast: object } ? K : never;
+}[keyof Definitions];
 
 interface Bounds {
   readonly atLeast?: number | undefined;

@@ -14,5 +14,9 @@ export interface AttachedNode {
 
 /** The same nodes with other paths to their credentials. */
 export function mapCredentials(nodes: readonly AttachedNode[], map: (path: string) => string): readonly AttachedNode[] {
-  return nodes.map((node) => ({ ...node, tls: node.tls && map(node.tls), tokenFile: node.tokenFile && map(node.tokenFile) }));
+  return nodes.map((node) => ({
+    ...node,
+    tls: node.tls && map(node.tls),
+    tokenFile: node.tokenFile && map(node.tokenFile),
+  }));
 }

@@ -12,7 +12,9 @@ export function decodeText(bytes: Uint8Array): string {
   try {
     return new TextDecoder(encoding, { fatal: true }).decode(bytes);
   } catch {
-    throw invalidRequest(`this is no text in ${encoding.toUpperCase()}: save it as UTF-8, and unpack it first if it is compressed`);
+    throw invalidRequest(
+      `this is no text in ${encoding.toUpperCase()}: save it as UTF-8, and unpack it first if it is compressed`,
+    );
   }
 }
 

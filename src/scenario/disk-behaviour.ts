@@ -11,7 +11,8 @@ export const DISK_FIELDS = {
   syncErrors: { unit: 'share', about: 'that a sync fails, and the node stops', default: 0 },
   space: {
     unit: 'size',
-    about: 'until a disk is full, and the node publishes nothing; after 10 s, or a restart, there is as much room again',
+    about:
+      'until a disk is full, and the node publishes nothing; after 10 s, or a restart, there is as much room again',
     default: Number.POSITIVE_INFINITY,
   },
 } as const satisfies KindFields;

@@ -24,7 +24,8 @@ const GRAPHS: readonly Form[] = [
   [/^\s*dl\s+n\s*=/i, 'DL'],
 ];
 
-const METIS = '{str(node): line.split() for node, line in enumerate(line for line in open("FILE") if line[0] != "%") if node}';
+const METIS =
+  '{str(node): line.split() for node, line in enumerate(line for line in open("FILE") if line[0] != "%") if node}';
 
 const LGL =
   '{node.strip(): [line.split()[0] for line in lines if line.strip()] for node, *lines in map(str.splitlines, open("FILE").read().split("#")[1:])}';
@@ -47,7 +48,9 @@ function refusedGraph(name: string, python?: string): PeersterError {
 }
 
 function refused(name: string, advice: string, python?: string): PeersterError {
-  return invalidRequest(`this is ${name}, which is not read; ${advice}${python === undefined ? '' : `, as by Python: ${python}`}`);
+  return invalidRequest(
+    `this is ${name}, which is not read; ${advice}${python === undefined ? '' : `, as by Python: ${python}`}`,
+  );
 }
 
 /** The same by what the lines have in them. */
@@ -62,7 +65,10 @@ export function checkLinkRows(text: string, rows: readonly TextRow[], addNote: A
   const isList = (name: string): boolean => /,\S/.test(name) && name.split(',').some((part) => names.has(part));
   const list = rows.find(({ fields }) => fields.slice(0, 2).some(isList));
   if (list !== undefined)
-    throw lineError(list.line, `"${list.text}" has several names in one column: write a line for each link, as in: n1 n2`);
+    throw lineError(
+      list.line,
+      `"${list.text}" has several names in one column: write a line for each link, as in: n1 n2`,
+    );
   checkColons(rows);
   if (others.some(({ text }) => text.startsWith('- ')) && /:(?:\s|$)/.test(text)) throw refusedGraph('YAML');
   checkMatrix(first, others);
@@ -76,7 +82,10 @@ export function checkLinkRows(text: string, rows: readonly TextRow[], addNote: A
 export function checkBrackets(rows: readonly TextRow[]): void {
   const open = rows.find(({ fields }) => fields.slice(0, 2).some((name) => /^[([{][^)\]}]*$/.test(name)));
   if (open !== undefined)
-    throw lineError(open.line, `"${open.text}": a bracket is not closed; in GraphML names may have commas and blanks in them`);
+    throw lineError(
+      open.line,
+      `"${open.text}": a bracket is not closed; in GraphML names may have commas and blanks in them`,
+    );
 }
 
 /** Throws INVALID_REQUEST for lines as `a:b,c`, each of another node, where one of these is a neighbour, too. Names may have colons, as addresses have. */
@@ -100,7 +109,8 @@ function checkMatrix(first: TextRow, others: readonly TextRow[]): void {
   if (lines.length < 3 || lines.some((cells) => cells.length !== lines.length)) return;
   const [[corner, ...names] = [], ...named] = lines;
   const isCell = (text: string): boolean => text === '' || isNumber(text);
-  const hasNames = !isNumber(corner) && named.every(([name, ...cells], at) => name === names[at] && cells.every(isCell));
+  const hasNames =
+    !isNumber(corner) && named.every(([name, ...cells], at) => name === names[at] && cells.every(isCell));
   if (!hasNames && !lines.every((cells, at) => Number(cells[at]) === 0 && cells.every(isNumber))) return;
   const separator = JSON.stringify(first.separator === ' ' ? '\\s+' : first.separator);
   const table = `pandas.read_csv("FILE", sep=${separator}, ${hasNames ? 'index_col=0).fillna(0).rename(str)' : 'header=None)'}`;
@@ -136,7 +146,9 @@ function isTgf(text: string): boolean {
   const [nodes, links] = [parseRows(before), parseRows(after)];
   const ids = new Set(nodes.map(({ fields }) => fields[0]));
   return (
-    links.length > 0 && links.every(({ fields: [a, b] }) => ids.has(a) && ids.has(b)) && !nodes.some(({ fields }) => ids.has(fields[1]))
+    links.length > 0 &&
+    links.every(({ fields: [a, b] }) => ids.has(a) && ids.has(b)) &&
+    !nodes.some(({ fields }) => ids.has(fields[1]))
   );
 }
 
@@ -157,7 +169,9 @@ function checkLgl(text: string, rows: readonly TextRow[], addNote: AddNote): voi
 /** Whether each neighbour of a node has this node among its own, too: so it is in full lists of neighbours, and hardly ever in lists of links. */
 export function areMutual(lists: readonly (readonly string[])[]): boolean {
   const neighbours = new Map(lists.map(([node, ...others]) => [node, new Set(others)]));
-  return lists.every(([node = '', ...others]) => others.every((each) => each !== node && neighbours.get(each)?.has(node)));
+  return lists.every(([node = '', ...others]) =>
+    others.every((each) => each !== node && neighbours.get(each)?.has(node)),
+  );
 }
 
 export function isNumber(text: string | undefined): boolean {
@@ -173,11 +187,18 @@ function checkCounts(first: TextRow, others: readonly TextRow[], addNote: AddNot
   const perLink = format.endsWith('1') ? 4 : 2; // with its weight
   const isMetis = /^[01]{1,3}$/.test(format) && values.length === perLink * links + (Number(format) >= 10 ? nodes : 0);
   const arePairs = others.every(({ fields }) => fields.length === Math.max(2, first.fields.length));
-  if (isMetis && others.length <= nodes && (!arePairs || areMutual(others.map(({ fields }, at) => [`${at + 1}`, ...fields]))))
+  if (
+    isMetis &&
+    others.length <= nodes &&
+    (!arePairs || areMutual(others.map(({ fields }, at) => [`${at + 1}`, ...fields])))
+  )
     throw refusedGraph('METIS', format === '0' ? METIS : undefined);
   if (first.fields.length !== 2 || others.length !== links || !values.every((value) => value <= nodes)) return;
   if (links > nodes)
-    throw lineError(first.line, `"${first.text}" are the numbers of nodes and links: leave this line out; if it is a link, move it down`);
+    throw lineError(
+      first.line,
+      `"${first.text}" are the numbers of nodes and links: leave this line out; if it is a link, move it down`,
+    );
   addNote(`its first line, "${first.text}", is read as a link; if it has the numbers of nodes and links, leave it out`);
 }
 

@@ -78,7 +78,9 @@ export type KindValues<F extends KindFields> = {
 
 /** What the fields are that nobody gives. */
 export function defaultsOf<F extends KindFields>(fields: F): Partial<KindValues<F>> {
-  return Object.fromEntries(Object.entries(fields).map(([name, { default: usual }]) => [name, usual])) as Partial<KindValues<F>>;
+  return Object.fromEntries(Object.entries(fields).map(([name, { default: usual }]) => [name, usual])) as Partial<
+    KindValues<F>
+  >;
 }
 
 export interface KindDefinition<F = KindFields, V = object> {
@@ -94,10 +96,15 @@ export interface KindDefinition<F = KindFields, V = object> {
 export const MOST = { share: 1, ms: 3_600_000, bytes: 1e12, packets: 1e9 } as const;
 
 /** What a value must be, as `a share from 0 to 1`; undefined where it is that, and for units without bounds. */
-export function rangeProblem({ unit, least = 0 }: Pick<KindField, 'unit' | 'least'>, value: unknown): string | undefined {
+export function rangeProblem(
+  { unit, least = 0 }: Pick<KindField, 'unit' | 'least'>,
+  value: unknown,
+): string | undefined {
   const most = (MOST as Partial<Record<Unit, number>>)[unit];
   if (most === undefined || typeof value !== 'number') return undefined;
   const isWhole = unit === 'bytes' || unit === 'packets';
   if (value >= least && value <= most && (!isWhole || Number.isInteger(value))) return undefined;
-  return unit === 'share' ? 'a share from 0 to 1' : `a${isWhole ? ' whole' : ''} number of ${unit} from ${least} to ${most}`;
+  return unit === 'share'
+    ? 'a share from 0 to 1'
+    : `a${isWhole ? ' whole' : ''} number of ${unit} from ${least} to ${most}`;
 }

@@ -26,7 +26,8 @@ function split(patterns: NodePatterns): Split {
   const known = splits.get(patterns);
   if (known !== undefined) return known;
   const globs = patterns.filter(isGlob);
-  if (globs.length > MOST_GLOBS) throw invalidRequest(`${globs.length} patterns for nodes are too many: name the nodes, or take * for all`);
+  if (globs.length > MOST_GLOBS)
+    throw invalidRequest(`${globs.length} patterns for nodes are too many: name the nodes, or take * for all`);
   const made = { names: new Set(patterns), globs };
   splits.set(patterns, made);
   return made;
@@ -43,7 +44,9 @@ export function unmatchedPatterns(patterns: NodePatterns, names: readonly string
   const { globs } = split(patterns);
   const known = patterns.length - globs.length > FEW_NAMES ? new Set(names) : undefined;
   const isKnown = (name: string): boolean => known?.has(name) ?? names.includes(name);
-  return patterns.filter((pattern) => !(isGlob(pattern) ? names.some((name) => matchesGlob(pattern, name)) : isKnown(pattern)));
+  return patterns.filter(
+    (pattern) => !(isGlob(pattern) ? names.some((name) => matchesGlob(pattern, name)) : isKnown(pattern)),
+  );
 }
 
 /** Whether a name is one that a pattern stands for: `*` is any characters, `?` is one. In time that grows with length × length at most. */
@@ -75,7 +78,11 @@ export function hasShares(groups: readonly NodePatterns[]): boolean {
  * The groups with names in place of shares: of each as many of the nodes, at least one, and none that the groups name otherwise. Throws INVALID_REQUEST where
  * none is left.
  */
-export function drawShares(groups: readonly NodePatterns[], names: readonly string[], random: Random): readonly NodePatterns[] {
+export function drawShares(
+  groups: readonly NodePatterns[],
+  names: readonly string[],
+  random: Random,
+): readonly NodePatterns[] {
   if (!hasShares(groups)) return groups;
   const taken = new Set(groups.flat());
   const draw = (pattern: string): NodePatterns => {
@@ -93,7 +100,8 @@ export function drawShares(groups: readonly NodePatterns[], names: readonly stri
 /** So many of the names, or all, in their order (Knuth, The Art of Computer Programming 2, algorithm 3.4.2S). */
 function drawSome(names: readonly string[], count: number, random: Random): string[] {
   const drawn: string[] = [];
-  for (const [at, name] of names.entries()) if (random.below(names.length - at) < count - drawn.length) drawn.push(name);
+  for (const [at, name] of names.entries())
+    if (random.below(names.length - at) < count - drawn.length) drawn.push(name);
   return drawn;
 }
 

@@ -18,10 +18,14 @@ interface ScenarioPlan {
 /** The same random numbers give the same. Throws INVALID_SETTING, INVALID_REQUEST, UNKNOWN_NODE. */
 export function* planScenario(scenario: Scenario, random: Random): Incremental<ScenarioPlan> {
   const names = scenario.nodes.map(({ name }) => name);
-  const moved = scenario.mobility === undefined ? undefined : yield* planMobility(scenario.mobility, names, random.fork('mobility'));
+  const moved =
+    scenario.mobility === undefined
+      ? undefined
+      : yield* planMobility(scenario.mobility, names, random.fork('mobility'));
   const churned: TimelineEntry[][] = [];
   const churnNames = stableNames(scenario.churn.map((churn) => (churn.kind === 'trace' ? churn.kind : churn))); // a trace is long and draws nothing
-  for (const [at, churn] of scenario.churn.entries()) churned.push(yield* planChurn(churn, names, random.fork(`churn ${churnNames[at]}`)));
+  for (const [at, churn] of scenario.churn.entries())
+    churned.push(yield* planChurn(churn, names, random.fork(`churn ${churnNames[at]}`)));
   const { topology } = scenario;
   return {
     topology: moved === undefined || typeof topology === 'string' ? topology : [...topology, ...moved.links],

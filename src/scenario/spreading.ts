@@ -1,6 +1,11 @@
 import { DEFAULT_RULE, isRuleName } from '../core/dissemination/spreading-rules.js';
 import { invalidSetting } from '../core/protocol/errors.js';
-import { checkSettingsOfRule, describeIdleSetting, findIdleSettings, type Settings } from '../core/protocol/settings.js';
+import {
+  checkSettingsOfRule,
+  describeIdleSetting,
+  findIdleSettings,
+  type Settings,
+} from '../core/protocol/settings.js';
 import { parseRuleReference } from './rule-reference.js';
 import { addedNodes, hasExternalNodes, type Scenario } from './scenario.js';
 
@@ -32,7 +37,9 @@ export function rulesOf(scenario: Scenario): string[] {
 export function mapRules(scenario: Scenario, toPath: (written: string) => string): Scenario {
   const map = <T extends Ruled>(part: T): T =>
     part.spreading === undefined || isRuleName(part.spreading) ? part : { ...part, spreading: toPath(part.spreading) };
-  const timeline = scenario.timeline.map((entry) => (entry.action.do === 'add' ? { ...entry, action: map(entry.action) } : entry));
+  const timeline = scenario.timeline.map((entry) =>
+    entry.action.do === 'add' ? { ...entry, action: map(entry.action) } : entry,
+  );
   return { ...map(scenario), overrides: scenario.overrides.map(map), timeline };
 }
 
@@ -62,15 +69,26 @@ export function checkSettingsOfNodes(changes: Partial<Settings>, rule: string): 
 
 /** The notes on a file, and those that depend on the spreading rules, which options may have chosen since it was read. Of several scenarios, each note once. */
 export function notesOf(...scenarios: readonly Scenario[]): string[] {
-  return [...new Set(scenarios.flatMap((scenario) => [...scenario.notes, ...noteIdleSettings(scenario), ...noteEarlyEnd(scenario)]))];
+  return [
+    ...new Set(
+      scenarios.flatMap((scenario) => [...scenario.notes, ...noteIdleSettings(scenario), ...noteEarlyEnd(scenario)]),
+    ),
+  ];
 }
 
 function noteIdleSettings(scenario: Scenario): string[] {
   const all = rulesOf(scenario);
-  const parts: readonly Ruled[] = [{ settings: scenario.settings }, ...scenario.overrides, ...scenario.nodes, ...addedNodes(scenario)];
+  const parts: readonly Ruled[] = [
+    { settings: scenario.settings },
+    ...scenario.overrides,
+    ...scenario.nodes,
+    ...addedNodes(scenario),
+  ];
   const pathsOf = (rules: readonly string[]) => rules.map((rule) => parseRuleReference(rule).path);
   return parts
-    .flatMap(({ settings, spreading }) => (settings ? findIdleSettings(settings, pathsOf(spreading ? [spreading] : all)) : []))
+    .flatMap(({ settings, spreading }) =>
+      settings ? findIdleSettings(settings, pathsOf(spreading ? [spreading] : all)) : [],
+    )
     .map(describeIdleSetting);
 }
 
@@ -86,5 +104,7 @@ function noteEarlyEnd(scenario: Scenario): string[] {
 }
 
 function ownSettings(parts: readonly Ruled[]): Partial<Settings>[] {
-  return parts.flatMap(({ spreading, settings }) => (settings === undefined || spreading !== undefined ? [] : [settings]));
+  return parts.flatMap(({ spreading, settings }) =>
+    settings === undefined || spreading !== undefined ? [] : [settings],
+  );
 }

@@ -26,7 +26,8 @@ const BLANKS = '(?=( *))\\1';
 const QUOTED = '"([^"]*(?:""[^"]*)*)"';
 const FIELD_PATTERNS: ReadonlyMap<string, RegExp> = new Map([
   ...[...SEPARATORS, '|'].map(
-    (separator) => [separator, new RegExp(`${BLANKS}(?:${QUOTED}|((?!")[^${separator}]*)) *[${separator}]`, 'y')] as const,
+    (separator) =>
+      [separator, new RegExp(`${BLANKS}(?:${QUOTED}|((?!")[^${separator}]*)) *[${separator}]`, 'y')] as const,
   ),
   [' ', new RegExp(`()(?:${QUOTED}|([^\\s;,"][^\\s;,]*))[\\s;,]+`, 'y')] as const,
 ]);
@@ -88,7 +89,8 @@ export function splitWords(name: string): string {
 export function parseNumberField(row: TextRow, field: number, name: string): number {
   const text = row.fields[field] ?? '';
   const value = Number(text);
-  if (text === '' || !Number.isFinite(value)) throw lineError(row.line, `"${row.text}": ${name} is "${text}"; it must be a number`);
+  if (text === '' || !Number.isFinite(value))
+    throw lineError(row.line, `"${row.text}": ${name} is "${text}"; it must be a number`);
   return value;
 }
 

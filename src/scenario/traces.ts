@@ -1,6 +1,14 @@
 import { checkTraceForm } from './foreign-forms.js';
 import type { MovementPath, Waypoint } from './mobility/plan-mobility.js';
-import { type AddNote, lineError, parseNumberField, parseRows, type TextRow, type WallClock, wordsOf } from './text-rows.js';
+import {
+  type AddNote,
+  lineError,
+  parseNumberField,
+  parseRows,
+  type TextRow,
+  type WallClock,
+  wordsOf,
+} from './text-rows.js';
 import type { TimelineEntry } from './timeline/timeline-entry.js';
 
 /** A row of a trace and its time in ms. */
@@ -8,7 +16,9 @@ interface TraceRow extends TextRow {
   readonly at: number;
 }
 
-const MS_PER_UNIT: ReadonlyMap<string, number> = new Map(Object.entries({ ms: 1, s: 1_000, min: 60_000, h: 3_600_000 }));
+const MS_PER_UNIT: ReadonlyMap<string, number> = new Map(
+  Object.entries({ ms: 1, s: 1_000, min: 60_000, h: 3_600_000 }),
+);
 
 /** ms since 1970: later times are no times of a run. */
 const LEAST_WALL_TIME = 1e11;
@@ -18,7 +28,12 @@ const LEAST_WALL_TIME = 1e11;
  * state`; otherwise times are whole ms, and a note says so. `columns`: the names of those that follow the time. Throws INVALID_REQUEST with
  * the line.
  */
-function parseTraceRows(text: string, columns: readonly string[], addNote: AddNote = () => {}, clock: WallClock = {}): TraceRow[] {
+function parseTraceRows(
+  text: string,
+  columns: readonly string[],
+  addNote: AddNote = () => {},
+  clock: WallClock = {},
+): TraceRow[] {
   const rows = parseRows(text);
   checkTraceForm(text, rows, ['time_s', ...columns].join(' '));
   const [first] = rows;
@@ -29,7 +44,12 @@ function parseTraceRows(text: string, columns: readonly string[], addNote: AddNo
   if (hasHeader) checkHeader(first, unit, columns);
   const timed = (hasHeader ? rows.slice(1) : rows).map((row) => ({ ...row, at: readTime(row, unit, advice) }));
   const [earliest] = timed;
-  if (earliest !== undefined && unit === undefined && earliest.at >= LEAST_WALL_TIME / 100 && earliest.at < LEAST_WALL_TIME)
+  if (
+    earliest !== undefined &&
+    unit === undefined &&
+    earliest.at >= LEAST_WALL_TIME / 100 &&
+    earliest.at < LEAST_WALL_TIME
+  )
     throw lineError(earliest.line, `the time ${earliest.at} seems to be in seconds since 1970; ${advice}`);
   if (timed.length > 0 && !MS_PER_UNIT.has(unit ?? ''))
     addNote(`its times, ${timed[0]?.at} to ${timed.at(-1)?.at}, are taken for ms; ${advice}`);
@@ -54,16 +74,23 @@ function sinceStart(rows: TraceRow[], addNote: AddNote, clock: WallClock): Trace
 
 function checkHeader(header: TextRow, unit: string | undefined, columns: readonly string[]): void {
   if (unit !== undefined && !MS_PER_UNIT.has(unit))
-    throw lineError(header.line, `"${header.text}": "${unit}" is no unit of time; there are ${[...MS_PER_UNIT.keys()].join(', ')}`);
+    throw lineError(
+      header.line,
+      `"${header.text}": "${unit}" is no unit of time; there are ${[...MS_PER_UNIT.keys()].join(', ')}`,
+    );
   if (header.fields.slice(1).map(wordsOf).join() !== columns.join())
-    throw lineError(header.line, `"${header.text}": the columns must be ${['time', ...columns].join(', ')}, in this order`);
+    throw lineError(
+      header.line,
+      `"${header.text}": the columns must be ${['time', ...columns].join(', ')}, in this order`,
+    );
 }
 
 function readTime(row: TextRow, unit: string | undefined, advice: string): number {
   const time = parseNumberField(row, 0, 'the time');
   const msPerUnit = MS_PER_UNIT.get(unit ?? '');
   const ms = msPerUnit === undefined || msPerUnit === 1 ? time : Math.round(time * msPerUnit);
-  if (!Number.isSafeInteger(ms) || ms < 0) throw lineError(row.line, `the time is ${time}; it must be whole ms from 0; ${advice}`);
+  if (!Number.isSafeInteger(ms) || ms < 0)
+    throw lineError(row.line, `the time is ${time}; it must be whole ms from 0; ${advice}`);
   return ms;
 }
 
@@ -91,7 +118,8 @@ function toEntries(row: TraceRow, states: Map<string, TextRow>): TimelineEntry[]
     throw lineError(row.line, `"${row.text}": write time, node and up or down, as in: 1000 n1 down`);
   }
   const last = states.get(name);
-  if (last?.fields[2] === state) throw lineError(row.line, `${name} is ${state} since line ${last.line}; it cannot go ${state} again`);
+  if (last?.fields[2] === state)
+    throw lineError(row.line, `${name} is ${state} since line ${last.line}; it cannot go ${state} again`);
   states.set(name, row);
   const nodes = [name];
   const crash = (ms: number): TimelineEntry => ({ at: ms, action: { do: 'crash', nodes } });
@@ -105,11 +133,13 @@ export function parsePositionTrace(text: string, addNote?: AddNote, clock?: Wall
   const paths = new Map<string, Waypoint[]>();
   for (const row of parseTraceRows(text, ['node', 'x', 'y'], addNote, clock)) {
     const [, node = ''] = row.fields;
-    if (row.fields.length !== 4 || node === '') throw lineError(row.line, `"${row.text}": write time, node, x and y, as in: 1000 n1 20 5`);
+    if (row.fields.length !== 4 || node === '')
+      throw lineError(row.line, `"${row.text}": write time, node, x and y, as in: 1000 n1 20 5`);
     const waypoint = { at: row.at, x: parseNumberField(row, 2, 'x'), y: parseNumberField(row, 3, 'y') };
     const waypoints = paths.get(node) ?? [];
     const last = waypoints.at(-1)?.at ?? -1;
-    if (waypoint.at <= last) throw lineError(row.line, `${node} is at ${waypoint.at} ms after ${last} ms; sort its lines by time`);
+    if (waypoint.at <= last)
+      throw lineError(row.line, `${node} is at ${waypoint.at} ms after ${last} ms; sort its lines by time`);
     paths.set(node, waypoints);
     waypoints.push(waypoint);
   }

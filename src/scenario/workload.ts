@@ -38,7 +38,8 @@ export function* dueTimes({ process, start, end, messages }: Workload, random: R
   const last = end ?? Number.POSITIVE_INFINITY;
   let due = start + (process.kind === 'poisson' ? gap(process, random) : 0);
   for (let sent = 0; sent < (messages ?? Number.POSITIVE_INFINITY) && due <= last; ) {
-    const burstSize = process.kind === 'burst' ? Math.min(process.messages, (messages ?? Number.POSITIVE_INFINITY) - sent) : 1;
+    const burstSize =
+      process.kind === 'burst' ? Math.min(process.messages, (messages ?? Number.POSITIVE_INFINITY) - sent) : 1;
     for (let at = 0; at < burstSize; at++) yield Math.round(due);
     sent += burstSize;
     due += gap(process, random);

@@ -11,7 +11,15 @@ import {
   type TreeStatus,
   treeStatus,
 } from '../core/protocol/packet.js';
-import { DATA_REPLY, DATA_REQUEST, PRIVATE, RULE_MESSAGE, SEARCH_REPLY, SEARCH_REQUEST, SIMPLE } from './message-format.js';
+import {
+  DATA_REPLY,
+  DATA_REQUEST,
+  PRIVATE,
+  RULE_MESSAGE,
+  SEARCH_REPLY,
+  SEARCH_REQUEST,
+  SIMPLE,
+} from './message-format.js';
 import {
   bytesFieldSize,
   closeField,
@@ -56,7 +64,12 @@ export const FIELD_OF = {
 const GREETED_TAG = 0xaa;
 
 /** Bit n: GossipPacket has a field n. */
-const FIELDS = 0b1_1111_1110 | (1 << FIELD_OF.bundle) | (1 << FIELD_OF.tree) | (1 << FIELD_OF.ruleMessage) | (1 << (GREETED_TAG >>> 3));
+const FIELDS =
+  0b1_1111_1110 |
+  (1 << FIELD_OF.bundle) |
+  (1 << FIELD_OF.tree) |
+  (1 << FIELD_OF.ruleMessage) |
+  (1 << (GREETED_TAG >>> 3));
 
 const reader = new ProtobufReader();
 
@@ -154,7 +167,11 @@ export function encodedSize(packet: Packet | Bundle): number {
 function writePacket(packet: Packet | Bundle, dialect: Dialect, at: number): number {
   const greeting = packet.kind === 'ruleMessage' ? packet.greeting : undefined;
   const start = greeting === undefined ? at : writePacket(greeting, dialect, at);
-  const body = openField(scratch, start, greeting === undefined ? (FIELD_OF[packet.kind] << 3) | WireType.bytes : GREETED_TAG);
+  const body = openField(
+    scratch,
+    start,
+    greeting === undefined ? (FIELD_OF[packet.kind] << 3) | WireType.bytes : GREETED_TAG,
+  );
   return closeField(scratch, body, writeBody(packet, dialect, scratch, body));
 }
 
@@ -210,7 +227,14 @@ const RUMOR_ID = 0x10;
 const RUMOR_TEXT = 0x1a;
 const RUMOR_KNOWN = 0b1110 | (0b11_1111 << 16);
 /** The extension's fields, in tags of two bytes. `rumor-signature.ts` reads them where a node checks signatures. */
-export const SIGNATURE_TAGS = { runId: 0x80, previousId: 0x88, previousHash: 0x92, key: 0x9a, nextHash: 0xa2, signature: 0xaa } as const;
+export const SIGNATURE_TAGS = {
+  runId: 0x80,
+  previousId: 0x88,
+  previousHash: 0x92,
+  key: 0x9a,
+  nextHash: 0xa2,
+  signature: 0xaa,
+} as const;
 /** The three tags in the order in which they are written, a byte each. */
 const ORDER = 0x0a101a;
 

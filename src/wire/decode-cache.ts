@@ -31,7 +31,8 @@ export class DecodeCache {
     if (known !== undefined && areEqual(known.bytes, bytes)) return known.packet;
     const packet = decode(bytes, dialect);
     // Other kinds depend on the dialect, or hardly come twice.
-    if (typeof packet !== 'string' && (packet.kind === 'rumor' || packet.kind === 'status')) this.slots[slot] = { bytes, packet };
+    if (typeof packet !== 'string' && (packet.kind === 'rumor' || packet.kind === 'status'))
+      this.slots[slot] = { bytes, packet };
     return packet;
   };
 }

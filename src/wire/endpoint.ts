@@ -2,7 +2,16 @@ import { Node, type NodeOptions } from '../core/node.js';
 import type { Outbox, Peer } from '../core/protocol/context.js';
 import type { DropReason, EventKind, NodeEvent } from '../core/protocol/events.js';
 import { Ability, type Packet, type Rumor, type TreeStatus } from '../core/protocol/packet.js';
-import { type Bundle, bundle, decode, encode, encodedSize, hasOnlyMessage, rumorSizeInBundle, unbundle } from './codec.js';
+import {
+  type Bundle,
+  bundle,
+  decode,
+  encode,
+  encodedSize,
+  hasOnlyMessage,
+  rumorSizeInBundle,
+  unbundle,
+} from './codec.js';
 import { countedKind, type PacketCounters } from './packet-counters.js';
 
 /**

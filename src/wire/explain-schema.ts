@@ -11,7 +11,12 @@ export interface KnownField {
 
 type Fields = { readonly [number: number]: readonly [name: string, kind: FieldKind] };
 
-const REQUEST = { 1: ['origin', 'text'], 2: ['destination', 'text'], 3: ['hop_limit', 'uint32'], 4: ['hash_value', 'bytes'] } as const;
+const REQUEST = {
+  1: ['origin', 'text'],
+  2: ['destination', 'text'],
+  3: ['hop_limit', 'uint32'],
+  4: ['hash_value', 'bytes'],
+} as const;
 
 /** proto/peerster/v1/gossip.proto as a table; a test compares the two. */
 export const SCHEMA = {
@@ -43,7 +48,13 @@ export const SCHEMA = {
   },
   RumorBundle: { 1: ['rumors', 'RumorMessage'], 2: ['tree', 'TreeStatus'] },
   TreeStatus: { 1: ['entries', 'TreeEntry'] },
-  TreeEntry: { 1: ['origin', 'text'], 2: ['next_id', 'uint32'], 3: ['age', 'uint32'], 4: ['wanted', 'bool'], 5: ['hops', 'uint32'] },
+  TreeEntry: {
+    1: ['origin', 'text'],
+    2: ['next_id', 'uint32'],
+    3: ['age', 'uint32'],
+    4: ['wanted', 'bool'],
+    5: ['hops', 'uint32'],
+  },
   RuleMessage: { 1: ['rule', 'uint32'], 2: ['content', 'bytes'] },
   PeerStatus: { 1: ['identifier', 'text'], 2: ['next_id', 'uint32'] },
   StatusPacket: {
@@ -77,7 +88,12 @@ export const SCHEMA = {
     4: ['results', 'SearchResult'],
     16: ['trees', 'SearchResult'],
   },
-  SearchResult: { 1: ['file_name', 'text'], 2: ['metafile_hash', 'bytes'], 3: ['chunk_map', 'numbers'], 4: ['chunk_count', 'uint53'] },
+  SearchResult: {
+    1: ['file_name', 'text'],
+    2: ['metafile_hash', 'bytes'],
+    3: ['chunk_map', 'numbers'],
+    4: ['chunk_count', 'uint53'],
+  },
 } as const;
 
 /** Reference nodes exchange text and destination of a PrivateMessage. */

@@ -40,18 +40,29 @@ function shortened(text: string): string {
 export function formatExplanation(explanation: Explanation): readonly string[] {
   const heading = `${explanation.bytes} ${explanation.bytes === 1 ? 'byte' : 'bytes'}`;
   if (explanation.json !== undefined) return [heading, ...jsonLines(explanation.json)];
-  return [heading, ...explanation.fields.flatMap((field) => fieldLines(field, 0)), dialectLine(explanation), dispositionLine(explanation)];
+  return [
+    heading,
+    ...explanation.fields.flatMap((field) => fieldLines(field, 0)),
+    dialectLine(explanation),
+    dispositionLine(explanation),
+  ];
 }
 
 function jsonLines({ Header: { Source, RelayedBy, Destination }, Msg }: JsonPacket): readonly string[] {
   const way = `from ${Source} for ${Destination}${RelayedBy === Source ? '' : `, passed on by ${RelayedBy}`}`;
-  return [`${SINCE_2021}, ${way}`, `  ${describeJsonMessage(Msg)}`, 'dropped: malformed: nodes of 2018 and 2019 have packets of protobuf'];
+  return [
+    `${SINCE_2021}, ${way}`,
+    `  ${describeJsonMessage(Msg)}`,
+    'dropped: malformed: nodes of 2018 and 2019 have packets of protobuf',
+  ];
 }
 
 function fieldLines(field: ExplainedField, depth: number): readonly string[] {
   const label = `${'  '.repeat(depth)}${field.number} ${field.name ?? 'unknown'}`;
   const line = `${String(field.offset).padStart(6)}  ${label.padEnd(26)} ${field.wireType.padEnd(7)} ${valueText(field)}`;
-  return 'message' in field.value ? [line, ...field.value.fields.flatMap((inner) => fieldLines(inner, depth + 1))] : [line];
+  return 'message' in field.value
+    ? [line, ...field.value.fields.flatMap((inner) => fieldLines(inner, depth + 1))]
+    : [line];
 }
 
 function valueText(field: ExplainedField): string {
@@ -69,7 +80,9 @@ function formatValue(value: FieldValue): string {
 function dialectLine({ shows, abilities, readAs }: Explanation): string {
   if (shows === 'reference') return 'dialect: reference (its Status has field 2)';
   if (shows === null) return `dialect: not told by this datagram; read as ${readAs}`;
-  return abilities === 0 ? 'dialect: course (its Status has no field 2)' : `dialect: course, with extensions (abilities ${abilities})`;
+  return abilities === 0
+    ? 'dialect: course (its Status has no field 2)'
+    : `dialect: course, with extensions (abilities ${abilities})`;
 }
 
 function dispositionLine({ verdict }: Explanation): string {

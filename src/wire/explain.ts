@@ -55,7 +55,8 @@ function dispositionOf(
   bytes: number,
 ): Disposition {
   const where = parser.failure === undefined ? '' : `at byte ${parser.failure.offset}: ${parser.failure.what}`;
-  if (typeof packet === 'string') return { dropped: true, reason: packet, why: whyUnread(packet, fields, where, bytes) };
+  if (typeof packet === 'string')
+    return { dropped: true, reason: packet, why: whyUnread(packet, fields, where, bytes) };
   const fault = packet.kind === 'bundle' ? undefined : validatePacket(packet);
   if (fault === undefined) return { dropped: false, kind: packet.kind };
   return { dropped: true, reason: fault, why: WHY_REFUSED[fault] ?? '' };
@@ -72,8 +73,11 @@ function whyUnread(reason: DropReason, fields: readonly ExplainedField[], where:
   if (reason === 'oversize') return `${bytes} bytes; a UDP datagram carries at most ${BOUNDS.datagramBytes}`;
   if (reason === 'malformed') return where;
   if (reason === 'bad-status') return 'a Status speaks of a range or of a list, not of both';
-  if (reason === 'unknown-kind') return `it holds only fields that are not known: ${fields.map((field) => field.number).join(', ')}`;
-  return messages.length === 0 ? 'it is empty' : `it holds ${messages.length} messages (${messages.join(', ')}) where there must be one`;
+  if (reason === 'unknown-kind')
+    return `it holds only fields that are not known: ${fields.map((field) => field.number).join(', ')}`;
+  return messages.length === 0
+    ? 'it is empty'
+    : `it holds ${messages.length} messages (${messages.join(', ')}) where there must be one`;
 }
 
 type WireTypeName = 'varint' | 'fixed64' | 'bytes' | 'fixed32';
@@ -107,7 +111,14 @@ class ParseFailure {
   ) {}
 }
 
-const WIRE_TYPE_NAMES: readonly (WireTypeName | undefined)[] = ['varint', 'fixed64', 'bytes', undefined, undefined, 'fixed32'];
+const WIRE_TYPE_NAMES: readonly (WireTypeName | undefined)[] = [
+  'varint',
+  'fixed64',
+  'bytes',
+  undefined,
+  undefined,
+  'fixed32',
+];
 const UINT32 = 2n ** 32n - 1n;
 const UINT53 = BigInt(Number.MAX_SAFE_INTEGER);
 const UINT64 = 2n ** 64n - 1n;
@@ -149,7 +160,12 @@ class DatagramParser {
     return value && { offset, bytes: this.at - offset, number, name: known?.name ?? null, wireType, value };
   }
 
-  private value(known: KnownField | undefined, wireType: WireTypeName, end: number, offset: number): FieldValue | undefined {
+  private value(
+    known: KnownField | undefined,
+    wireType: WireTypeName,
+    end: number,
+    offset: number,
+  ): FieldValue | undefined {
     if (known !== undefined && !isAllowedWireType(known, wireType)) {
       return this.fail(offset, `${known.name} is written as ${wireType}; it must be ${expectedWireType(known)}`);
     }
@@ -170,12 +186,14 @@ class DatagramParser {
     const length = Number(this.varint(end, UINT32, 'a length'));
     if (this.failure !== undefined) return undefined;
     const left = end - this.at;
-    if (length > left) return this.fail(offset, `${known?.name ?? 'a field'} claims ${length} bytes where ${left} are left`);
+    if (length > left)
+      return this.fail(offset, `${known?.name ?? 'a field'} claims ${length} bytes where ${left} are left`);
     return this.body(known, this.at + length);
   }
 
   private body(known: KnownField | undefined, end: number): FieldValue {
-    if (known !== undefined && isMessageName(known.kind)) return { message: known.kind, fields: this.fields(known.kind, end) };
+    if (known !== undefined && isMessageName(known.kind))
+      return { message: known.kind, fields: this.fields(known.kind, end) };
     if (known?.kind === 'numbers') return this.numbers(known.name, end);
     const body = this.bytes.subarray(this.at, end);
     this.at = end;
@@ -189,7 +207,8 @@ class DatagramParser {
   }
 
   private fixed(length: number, end: number): FieldValue | undefined {
-    if (length > end - this.at) return this.fail(this.at, `${length} bytes are announced where ${end - this.at} are left`);
+    if (length > end - this.at)
+      return this.fail(this.at, `${length} bytes are announced where ${end - this.at} are left`);
     this.at += length;
     return { hex: toHex(this.bytes.subarray(this.at - length, this.at)) };
   }
@@ -214,7 +233,9 @@ class DatagramParser {
 }
 
 function isAllowedWireType(known: KnownField, wireType: WireTypeName): boolean {
-  return known.kind === 'numbers' ? wireType === 'bytes' || wireType === 'varint' : wireType === expectedWireType(known);
+  return known.kind === 'numbers'
+    ? wireType === 'bytes' || wireType === 'varint'
+    : wireType === expectedWireType(known);
 }
 
 function expectedWireType(known: KnownField): WireTypeName {

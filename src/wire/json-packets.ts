@@ -43,11 +43,16 @@ export interface PrivatePayload {
 }
 
 /** Undefined for a datagram that is none. */
-export function parseJsonPacket(datagram: Uint8Array, parse: (text: string) => unknown = JSON.parse): JsonPacket | undefined {
+export function parseJsonPacket(
+  datagram: Uint8Array,
+  parse: (text: string) => unknown = JSON.parse,
+): JsonPacket | undefined {
   if (datagram[0] !== 0x7b) return undefined; // {
   try {
     const packet = parse(new TextDecoder().decode(datagram)) as Partial<JsonPacket>;
-    return typeof packet.Header?.Source === 'string' && typeof packet.Msg?.Type === 'string' ? (packet as JsonPacket) : undefined;
+    return typeof packet.Header?.Source === 'string' && typeof packet.Msg?.Type === 'string'
+      ? (packet as JsonPacket)
+      : undefined;
   } catch {
     return undefined;
   }

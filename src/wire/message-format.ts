@@ -76,18 +76,39 @@ class MessageFormat<M extends object> {
 
   write(message: M, target: Uint8Array, at: number): number {
     let end = at;
-    for (const [property, field] of this.fields) end = field.write(target, end, field.tags[0], message[property as keyof M]);
+    for (const [property, field] of this.fields)
+      end = field.write(target, end, field.tags[0], message[property as keyof M]);
     return end;
   }
 }
 
 const delimited = (number: number): [number] => [number * 8 + WireType.bytes];
 /** A text that is likely to come again. */
-const name = (number: number): Field<string> => ({ tags: delimited(number), read: (reader) => reader.name(), write: writeTextField });
-const text = (number: number): Field<string> => ({ tags: delimited(number), read: (reader) => reader.text(), write: writeTextField });
-const uint32 = (number: number): Field<number> => ({ tags: [number * 8], read: (reader) => reader.uint32(), write: writeUintField });
-const uint53 = (number: number): Field<number> => ({ tags: [number * 8], read: (reader) => reader.uint53(), write: writeUintField });
-const bytes = (number: number): Field<Uint8Array> => ({ tags: delimited(number), read: (reader) => reader.copy(), write: writeBytesField });
+const name = (number: number): Field<string> => ({
+  tags: delimited(number),
+  read: (reader) => reader.name(),
+  write: writeTextField,
+});
+const text = (number: number): Field<string> => ({
+  tags: delimited(number),
+  read: (reader) => reader.text(),
+  write: writeTextField,
+});
+const uint32 = (number: number): Field<number> => ({
+  tags: [number * 8],
+  read: (reader) => reader.uint32(),
+  write: writeUintField,
+});
+const uint53 = (number: number): Field<number> => ({
+  tags: [number * 8],
+  read: (reader) => reader.uint53(),
+  write: writeUintField,
+});
+const bytes = (number: number): Field<Uint8Array> => ({
+  tags: delimited(number),
+  read: (reader) => reader.copy(),
+  write: writeBytesField,
+});
 /** Bytes that are left where they are: a block is too large to be copied for nothing. */
 const block = (number: number): Field<Uint8Array> => ({ ...bytes(number), read: (reader) => reader.view() });
 
@@ -153,7 +174,10 @@ export const STATUS_RANGE: Field<StatusRange | undefined> = message(
     { kind: 'range', after: '', upTo: undefined },
     {
       after: name(1),
-      upTo: { ...name(2), write: (target, at, tag, upTo) => (upTo === undefined ? at : writeTextField(target, at, tag, upTo)) },
+      upTo: {
+        ...name(2),
+        write: (target, at, tag, upTo) => (upTo === undefined ? at : writeTextField(target, at, tag, upTo)),
+      },
     },
   ),
 );
@@ -182,17 +206,26 @@ export const PRIVATE: Readonly<Record<Dialect, MessageFormat<PrivateMessage>>> =
   }),
 };
 
-export const RULE_MESSAGE = new MessageFormat<RuleMessage>(ruleMessage(0, NOTHING), { rule: uint32(1), content: bytes(2) });
+export const RULE_MESSAGE = new MessageFormat<RuleMessage>(ruleMessage(0, NOTHING), {
+  rule: uint32(1),
+  content: bytes(2),
+});
 
 const REQUEST = { origin: name(1), destination: name(2), hopLimit: uint32(3), hashValue: bytes(4) };
 
 export const DATA_REQUEST = new MessageFormat<DataRequest>(dataRequest('', '', 0, NOTHING), {
   ...REQUEST,
   more: each(bytes(16)),
-  blocksPerReply: { ...uint32(17), write: (target, at, tag, blocks) => (blocks === 1 ? at : writeUintField(target, at, tag, blocks)) },
+  blocksPerReply: {
+    ...uint32(17),
+    write: (target, at, tag, blocks) => (blocks === 1 ? at : writeUintField(target, at, tag, blocks)),
+  },
 });
 
-const DATA_BLOCK = new MessageFormat<DataBlock>({ hashValue: NOTHING, data: NOTHING }, { hashValue: bytes(1), data: block(2) });
+const DATA_BLOCK = new MessageFormat<DataBlock>(
+  { hashValue: NOTHING, data: NOTHING },
+  { hashValue: bytes(1), data: block(2) },
+);
 
 export const DATA_REPLY = new MessageFormat<DataReply>(dataReply('', '', 0, NOTHING, NOTHING), {
   ...REQUEST,

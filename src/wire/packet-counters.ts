@@ -32,7 +32,9 @@ interface KindCounters {
 }
 
 const NONE: Readonly<KindCounters> = { packetsIn: 0, bytesIn: 0, packetsOut: 0, bytesOut: 0 };
-const NO_PACKETS = Object.fromEntries(COUNTED_KINDS.map((kind) => [kind, NONE])) as Readonly<Record<CountedKind, KindCounters>>;
+const NO_PACKETS = Object.fromEntries(COUNTED_KINDS.map((kind) => [kind, NONE])) as Readonly<
+  Record<CountedKind, KindCounters>
+>;
 const NO_DROPS = Object.fromEntries(DROP_REASONS.map((reason) => [reason, 0])) as Readonly<Record<DropReason, number>>;
 
 /** What an endpoint has read, written and dropped. Copies of what is 0, for a network has a thousand of these. */

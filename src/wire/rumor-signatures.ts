@@ -35,7 +35,8 @@ export class RumorSignatures implements Signatures {
   }
 
   completeSeries(series: readonly Rumor[]): void {
-    for (let at = series.length - 1; at > 0; at--) this.nextHash(series[at - 1] as Rumor)?.set(this.hash(series[at] as Rumor));
+    for (let at = series.length - 1; at > 0; at--)
+      this.nextHash(series[at - 1] as Rumor)?.set(this.hash(series[at] as Rumor));
     const first = series[0]?.raw;
     if (first !== undefined) signatureBytes(first).set(this.host.sign(signedBytes(first)));
   }
@@ -101,12 +102,20 @@ export function readRumorSignature({ id, raw }: Pick<Rumor, 'id' | 'raw'>): Rumo
     else reader.skip(tag, 0);
   }
   if (reader.malformed || previousId >= id || key.length !== KEY_BYTES) return undefined;
-  return previousHash.length === (previousId === 0 ? 0 : HASH_BYTES) ? { runId, previousId, previousHash, key } : undefined;
+  return previousHash.length === (previousId === 0 ? 0 : HASH_BYTES)
+    ? { runId, previousId, previousHash, key }
+    : undefined;
 }
 
 function endsWithSignature(raw: Uint8Array): boolean {
   const at = raw.length - SIGNATURE_FIELD_BYTES;
-  return at > 0 && raw[at] === TAGS.signature && raw[at + 1] === 1 && raw[at + 2] === SIGNATURE_BYTES && isStartOfField(raw, at);
+  return (
+    at > 0 &&
+    raw[at] === TAGS.signature &&
+    raw[at + 1] === 1 &&
+    raw[at + 2] === SIGNATURE_BYTES &&
+    isStartOfField(raw, at)
+  );
 }
 
 /** Whether a field begins at `at`. Within a text there may be bytes that look like one. */
@@ -133,7 +142,13 @@ export function writeSignedRumor(
   const hasGap = previousId !== rumor.id - 1;
   const hashSize = previousHash.length === 0 ? 0 : 1 + bytesFieldSize(previousHash.length);
   const size =
-    rumorSize(rumor) + 1 + uintFieldSize(runId) + (hasGap ? 1 + uintFieldSize(previousId) : 0) + hashSize + 1 + bytesFieldSize(KEY_BYTES);
+    rumorSize(rumor) +
+    1 +
+    uintFieldSize(runId) +
+    (hasGap ? 1 + uintFieldSize(previousId) : 0) +
+    hashSize +
+    1 +
+    bytesFieldSize(KEY_BYTES);
   const raw = new Uint8Array(size + (sign === undefined ? NEXT_HASH_FIELD_BYTES : 0) + SIGNATURE_FIELD_BYTES);
   let end = writeRumor(rumor, raw, 0);
   end = writeUintField(raw, end, TAGS.runId, runId);

@@ -80,8 +80,22 @@ function readWant(reader: ProtobufReader): Want {
 }
 
 /** Bytes of a Status that only lists origins; undefined for any other one. Emulated networks measure millions of them, and write none. */
-export function sizeOfList({ want: wants, route, abilities, challenge, response, fingerprints, scope }: Status): number | undefined {
-  if (route !== undefined || challenge !== undefined || response !== undefined || fingerprints !== undefined || scope.kind === 'range')
+export function sizeOfList({
+  want: wants,
+  route,
+  abilities,
+  challenge,
+  response,
+  fingerprints,
+  scope,
+}: Status): number | undefined {
+  if (
+    route !== undefined ||
+    challenge !== undefined ||
+    response !== undefined ||
+    fingerprints !== undefined ||
+    scope.kind === 'range'
+  )
     return undefined;
   let size = (abilities === 0 ? 0 : 1 + uintFieldSize(abilities)) + (scope.kind === 'listed' ? 3 : 0);
   for (let at = 0; at < wants.length; at++) size += wantSize(wants[at] as Want);
@@ -166,12 +180,21 @@ function writeFingerprints({ salt, ranges }: Fingerprints, target: Uint8Array, a
   let end = writeUintField(target, at, SALT, salt);
   for (let index = 0; index < ranges.length; index++) {
     const body = openField(target, end, RANGES);
-    end = closeField(target, body, writeFingerprint(ranges[index] as RangeFingerprint, endOf(ranges[index - 1]), target, body));
+    end = closeField(
+      target,
+      body,
+      writeFingerprint(ranges[index] as RangeFingerprint, endOf(ranges[index - 1]), target, body),
+    );
   }
   return end;
 }
 
-function writeFingerprint({ after, upTo, fingerprint }: RangeFingerprint, expected: string, target: Uint8Array, at: number): number {
+function writeFingerprint(
+  { after, upTo, fingerprint }: RangeFingerprint,
+  expected: string,
+  target: Uint8Array,
+  at: number,
+): number {
   let end = after === expected ? at : writeTextField(target, at, PRINT_AFTER, after);
   if (upTo !== undefined) end = writeTextField(target, end, PRINT_UP_TO, upTo);
   return writeUintField(target, end, FINGERPRINT, fingerprint);

@@ -13,7 +13,8 @@ function breaksWith(old: string, changed: string): string {
   const text = readFileSync(path, 'utf8');
   expect(text).toContain(old);
   writeFileSync(path, text.replace(old, changed));
-  return spawnSync('node_modules/.bin/buf', ['breaking', folder, '--against', 'scripts/frozen'], { encoding: 'utf8' }).stdout;
+  return spawnSync('node_modules/.bin/buf', ['breaking', folder, '--against', 'scripts/frozen'], { encoding: 'utf8' })
+    .stdout;
 }
 
 test('a field of the API of a node may be added, and none renamed', () => {

@@ -100,6 +100,8 @@ describe('imports go one way', () => {
     expect(isAllowedRoom({ from: 'src/core/node.ts', to: 'src/wire/codec.ts' })).toBe(false);
     expect(isAllowedRoom({ from: 'src/scenario/checks/scenario.ts', to: 'src/network/engine/engine.ts' })).toBe(false);
     expect(isAllowedInCore({ from: 'src/core/rumors/rumors.ts', to: 'src/core/dissemination/session.ts' })).toBe(false);
-    expect(isAllowedInCore({ from: 'src/core/unicast/routing-table.ts', to: 'src/core/dissemination/session.ts' })).toBe(false);
+    expect(
+      isAllowedInCore({ from: 'src/core/unicast/routing-table.ts', to: 'src/core/dissemination/session.ts' }),
+    ).toBe(false);
   });
 });

@@ -17,7 +17,9 @@ test('protoc needs no options of its own to generate Go and Java from the API', 
 });
 
 test('no two files of the API give Java a class of the same name', () => {
-  const messages = own.flatMap(({ messageType, enumType, service }) => [...messageType, ...enumType, ...service].map(({ name }) => name));
+  const messages = own.flatMap(({ messageType, enumType, service }) =>
+    [...messageType, ...enumType, ...service].map(({ name }) => name),
+  );
   const names = [...messages, ...own.map(({ options }) => options?.javaOuterClassname)];
   expect(new Set(names).size).toBe(names.length);
 });

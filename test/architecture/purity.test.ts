@@ -43,10 +43,13 @@ async function bundleForBrowser(contents: string): Promise<string> {
 }
 
 describe('core, wire, links, faults, topologies and emulated networks run anywhere', () => {
-  test.each(PURE.map((source) => [source.path, source] as const))('%s has no clock, dice, I/O or promise', (path, { code }) => {
-    const found = [...code.matchAll(FORBIDDEN)].map((match) => match[0]);
-    expect(MAY_PROMISE.includes(path) ? found.filter((word) => !PROMISES.includes(word)) : found).toEqual([]);
-  });
+  test.each(PURE.map((source) => [source.path, source] as const))(
+    '%s has no clock, dice, I/O or promise',
+    (path, { code }) => {
+      const found = [...code.matchAll(FORBIDDEN)].map((match) => match[0]);
+      expect(MAY_PROMISE.includes(path) ? found.filter((word) => !PROMISES.includes(word)) : found).toEqual([]);
+    },
+  );
 
   test('every file of them bundles for a browser', async () => {
     const text = await bundleForBrowser(PURE.map(({ path }) => `import './${path}';`).join('\n'));

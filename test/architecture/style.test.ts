@@ -16,14 +16,16 @@ function doubleNames(sources: readonly Pick<Source, 'path' | 'code'>[]): readonl
   const files = new Map<string, string[]>();
   const definition = /^export (?:declare )?(?:abstract )?(?:const )?(?:class|interface|type|enum) (\w+)/gm;
   for (const { path, code } of sources)
-    for (const [, name] of code.matchAll(definition)) files.set(name as string, [...(files.get(name as string) ?? []), path]);
+    for (const [, name] of code.matchAll(definition))
+      files.set(name as string, [...(files.get(name as string) ?? []), path]);
   return [...files].filter(([, paths]) => paths.length > 1).map(([name, paths]) => `${name}: ${paths.join(', ')}`);
 }
 
 /** Folders that hold more than ten folders. */
 function largeFolders(paths: readonly string[]): readonly string[] {
   const folders = new Set<string>();
-  for (const path of paths) for (let folder = dirname(path); folder !== '.'; folder = dirname(folder)) folders.add(folder);
+  for (const path of paths)
+    for (let folder = dirname(path); folder !== '.'; folder = dirname(folder)) folders.add(folder);
   const parents = [...folders].map((folder) => dirname(folder));
   return [...folders].filter((folder) => parents.filter((parent) => parent === folder).length > LARGEST_FOLDER);
 }
@@ -43,7 +45,9 @@ function slowFields(code: string): readonly string[] {
 describe('the style of the house', () => {
   test('the type checker is never silenced', () => {
     expect(found([...SOURCES, ...TESTS], /\bas any\b|: any\b|<any>/g)).toEqual([]);
-    const silenced = [...SOURCES, ...TESTS].filter(({ text }) => /^\s*\/\/\s*@ts-(ignore|nocheck|expect-error)/m.test(text));
+    const silenced = [...SOURCES, ...TESTS].filter(({ text }) =>
+      /^\s*\/\/\s*@ts-(ignore|nocheck|expect-error)/m.test(text),
+    );
     expect(silenced.map(({ path }) => path)).toEqual([]);
   });
 
@@ -53,17 +57,30 @@ describe('the style of the house', () => {
 
   // Why: src/core/tsconfig.json.
   test('each field in the core has a value once its object is made, and none is a function', () => {
-    const classes = SOURCES.filter(({ path }) => path.startsWith('src/core/')).flatMap(({ code }) => code.match(CLASS) ?? []);
+    const classes = SOURCES.filter(({ path }) => path.startsWith('src/core/')).flatMap(
+      ({ code }) => code.match(CLASS) ?? [],
+    );
     expect(classes.length).toBeGreaterThan(50);
     expect(classes.flatMap(slowFields)).toEqual([]);
-    const body = ['a: A | undefined;', 'b = () => 1;', 'c = 0;', 'd: D;', 'constructor() {', '  this.d = d;', '  d.e = (x) => x;', '}'];
+    const body = [
+      'a: A | undefined;',
+      'b = () => 1;',
+      'c = 0;',
+      'd: D;',
+      'constructor() {',
+      '  this.d = d;',
+      '  d.e = (x) => x;',
+      '}',
+    ];
     expect(slowFields(`class {\n  ${body.join('\n  ')}\n}`)).toEqual(['a', 'b', 'e']);
   });
 
   // Why: docs/decisions/large-networks.md. `incarnation` keeps only networks with disks alive, and these were no faster without it.
   test('object literals of a run have no getters, but for one', () => {
     const ofRuns = SOURCES.filter(({ path }) => /^src\/(core|scenario|network|experiment|report)\//.test(path));
-    expect(found(ofRuns, /(?<= {4})[gs]et \w+(?=\()/g)).toEqual(['src/network/sim/emulated-network.ts: get incarnation']);
+    expect(found(ofRuns, /(?<= {4})[gs]et \w+(?=\()/g)).toEqual([
+      'src/network/sim/emulated-network.ts: get incarnation',
+    ]);
   });
 
   test('nothing is left for later in the sources', () => {
@@ -76,13 +93,18 @@ describe('the style of the house', () => {
 
   test('a source that imports a file says its ending', () => {
     expect(
-      SOURCES.flatMap(({ path, text }) => [...text.matchAll(/from '(\.[^']*)'/g)].filter((m) => !m[1]?.endsWith('.js')).map(() => path)),
+      SOURCES.flatMap(({ path, text }) =>
+        [...text.matchAll(/from '(\.[^']*)'/g)].filter((m) => !m[1]?.endsWith('.js')).map(() => path),
+      ),
     ).toEqual([]);
   });
 
   test('no exported class or type has the name of another one', () => {
     expect(doubleNames(SOURCES)).toEqual([]);
-    const twice = ['export class Log {', 'export type Log = string;'].map((code, index) => ({ path: `${index}.ts`, code }));
+    const twice = ['export class Log {', 'export type Log = string;'].map((code, index) => ({
+      path: `${index}.ts`,
+      code,
+    }));
     expect(doubleNames(twice)).toEqual(['Log: 0.ts, 1.ts']);
   });
 

@@ -71,10 +71,20 @@ const sockets = await Promise.all(NAMES.map(openUdpSocket));
 const ports = sockets.map((socket) => socket.address().port);
 sockets.forEach((socket) => socket.close());
 
-async function open(name: string, port: number, texts: number): Promise<{ readonly node: Worker; readonly file: string }> {
+async function open(
+  name: string,
+  port: number,
+  texts: number,
+): Promise<{ readonly node: Worker; readonly file: string }> {
   const node = Worker.start('fuzzed-node', ['--expose-gc', '--max-old-space-size=1024']);
   const peers = ports.filter((each) => each !== port).map((each) => `127.0.0.1:${each}`);
-  const options = { name, peers, texts, gossipAddress: `127.0.0.1:${port}`, settings: { signatures: name === 'a' ? 1 : 0 } };
+  const options = {
+    name,
+    peers,
+    texts,
+    gossipAddress: `127.0.0.1:${port}`,
+    settings: { signatures: name === 'a' ? 1 : 0 },
+  };
   return { node, file: await node.ask<string>('open', options) };
 }
 
@@ -84,7 +94,8 @@ const signatures = new RumorSignatures(new Ed25519(generateKey()));
 const fuzzer = new PacketFuzzer(SEED, NAMES, fromHex((opened[0] as { file: string }).file) as Uint8Array, signatures);
 const [strangers, insiders] = [await openSenders(STRANGERS, true), await openSenders(INSIDERS, false)];
 
-const report = (collects = false): Promise<Report[]> => Promise.all(nodes.map((node) => node.ask<Report>('report', { collects })));
+const report = (collects = false): Promise<Report[]> =>
+  Promise.all(nodes.map((node) => node.ask<Report>('report', { collects })));
 const cpu = async (): Promise<number> => (await report()).reduce((sum, node) => sum + node.cpu, 0);
 
 let isJoining = false;
@@ -118,7 +129,12 @@ async function pause(startedAt: number): Promise<number> {
 }
 
 /** Sends datagrams to all nodes in turn. */
-async function play(what: string, count: number, from: readonly Sender[], next: (to: number) => Uint8Array): Promise<void> {
+async function play(
+  what: string,
+  count: number,
+  from: readonly Sender[],
+  next: (to: number) => Uint8Array,
+): Promise<void> {
   const cost = costs.get(what) ?? { datagrams: 0, bytes: 0, cpu: 0 };
   costs.set(what, cost);
   const before = await cpu();
@@ -155,7 +171,9 @@ function honestTexts(to: number, count: number): Uint8Array {
   const first = (lastIds[to] as number) + 1;
   lastIds[to] = first + count - 1;
   return encode(
-    bundle(Array.from({ length: count }, (_, at) => rumor(`honest ${memory.length} ${to}`, first + at, 'hello'.padEnd(100)))),
+    bundle(
+      Array.from({ length: count }, (_, at) => rumor(`honest ${memory.length} ${to}`, first + at, 'hello'.padEnd(100))),
+    ),
     'course',
   );
 }
@@ -175,7 +193,9 @@ for (let sent = 0; sent < DATAGRAMS; ) {
   sent += BATCH * (STRANGER_KINDS.length + PACKET_KINDS.length);
   memory.push(Math.max(...(await report(true)).map((node) => node.memory)) / 1e6);
   const [latest, slowdown] = [memory.at(-1)?.toFixed(0), slowdowns.at(-1)?.toFixed(1)];
-  console.log(`${sent.toLocaleString('en')} datagrams; ${latest} MB; a node joined in ${slowdown} times the usual ${usual.toFixed(0)} ms`);
+  console.log(
+    `${sent.toLocaleString('en')} datagrams; ${latest} MB; a node joined in ${slowdown} times the usual ${usual.toFixed(0)} ms`,
+  );
 }
 
 /** The cost of datagrams for that of honest ones of the same size: of one text, or of as many as fit. */
@@ -188,12 +208,22 @@ for (const [what, cost] of costs)
   console.log(
     `${what.padEnd(25)} ${(cost.bytes / cost.datagrams).toFixed(0).padStart(6)} bytes ${(cost.cpu / cost.datagrams).toFixed(0).padStart(6)} µs, ${ratio(cost).toFixed(1)} times an honest one`,
   );
-const bound = Number(/^\| sum \|.* ([\d,]+) \|$/m.exec(readFileSync('docs/settings.md', 'utf8'))?.[1]?.replaceAll(',', ''));
+const bound = Number(
+  /^\| sum \|.* ([\d,]+) \|$/m.exec(readFileSync('docs/settings.md', 'utf8'))?.[1]?.replaceAll(',', ''),
+);
 const half = memory.slice(Math.floor(memory.length / 2));
 const figures: readonly (readonly [what: string, value: number, most: number])[] = [
-  ['bytes that a stranger drew for each of its own', Math.max(...strangers.map(({ sent, drawn }) => (sent === 0 ? 0 : drawn / sent))), 3],
+  [
+    'bytes that a stranger drew for each of its own',
+    Math.max(...strangers.map(({ sent, drawn }) => (sent === 0 ? 0 : drawn / sent))),
+    3,
+  ],
   ['MB of a node, with the sum of the bounds', Math.max(...memory), bound],
-  ['growth of that in the second half', Math.max(...half) / (half[0] as number), DATAGRAMS < FULL_RUN ? Number.POSITIVE_INFINITY : 1.1],
+  [
+    'growth of that in the second half',
+    Math.max(...half) / (half[0] as number),
+    DATAGRAMS < FULL_RUN ? Number.POSITIVE_INFINITY : 1.1,
+  ],
   [
     'processor time of a hostile datagram for that of an honest one',
     Math.max(...[...costs].map(([what, cost]) => (what.startsWith('honest') ? 0 : ratio(cost)))),
@@ -201,7 +231,8 @@ const figures: readonly (readonly [what: string, value: number, most: number])[]
   ],
   ['time to join for the usual one (median)', slowdowns.toSorted((a, b) => a - b)[slowdowns.length >> 1] as number, 2],
 ];
-for (const [what, value, most] of figures) console.log(`${value <= most ? 'ok  ' : 'FAIL'} ${what}: ${value.toFixed(2)}, at most ${most}`);
+for (const [what, value, most] of figures)
+  console.log(`${value <= most ? 'ok  ' : 'FAIL'} ${what}: ${value.toFixed(2)}, at most ${most}`);
 console.log(`${(await report())[0]?.lost} datagrams were lost in full sockets of this machine`);
 await Promise.all(nodes.map((node) => node.stop()));
 process.exit(figures.every(([, value, most]) => value <= most) ? 0 : 1);

@@ -43,7 +43,9 @@ console.log(`JSON: ${writeJson(sections)}`);
 // A whole run is worth a page; a check is a question, not a publication.
 if (values.write || (names === undefined && values.reps === undefined && !values.check)) writeDocs(sections);
 
-const failed = sections.flatMap(({ results }) => results).filter(({ verdict }) => verdict === 'short' || verdict === 'void');
+const failed = sections
+  .flatMap(({ results }) => results)
+  .filter(({ verdict }) => verdict === 'short' || verdict === 'void');
 for (const each of failed) console.log(complaint(each));
 process.exit(values.check && failed.length > 0 ? 1 : 0);
 

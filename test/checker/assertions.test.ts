@@ -20,7 +20,13 @@ const NAMES = ['a', 'b', 'c'];
 const LINKS = makeLinks('line', NAMES.length, new Random(1));
 
 describe('the assertion that everything is delivered', () => {
-  const delivered = (within: number | undefined): Assertion => ({ kind: 'delivered', to: ['*'], share: 1, within, by: undefined });
+  const delivered = (within: number | undefined): Assertion => ({
+    kind: 'delivered',
+    to: ['*'],
+    share: 1,
+    within,
+    by: undefined,
+  });
 
   /** a publishes at 1,100; b has it 20 ms later, and c at a time of its own. */
   const check = (assertion: Assertion, acceptedAt?: number, startedAt?: number) => {
@@ -30,7 +36,15 @@ describe('the assertion that everything is delivered', () => {
     if (startedAt !== undefined) recorder.onNodeChange(startedAt, 2, 'added');
     if (acceptedAt !== undefined) recorder.onAccepted(acceptedAt, 2, 'a', 1, 1);
     const report = () => expect.fail('it takes long, and is not needed');
-    return checkAssertion(assertion, { report, recorder, living: [0, 1, 2], names: NAMES, began: 1_000, isOrdered: true, violations: [] });
+    return checkAssertion(assertion, {
+      report,
+      recorder,
+      living: [0, 1, 2],
+      names: NAMES,
+      began: 1_000,
+      isOrdered: true,
+      violations: [],
+    });
   };
 
   test('is broken by what comes late, and counts from the start of a node that joins later', () => {
@@ -59,7 +73,11 @@ test('the assertion about the order tells a text that came twice, which no slow 
     const run = { report, recorder, living: [0, 1, 2], names: NAMES, began: 0, isOrdered: true, violations: [] };
     return checkAssertion({ kind: 'inOrder' }, run);
   };
-  expect(check(1, 2, 1, 3)).toMatchObject({ isKept: false, isCertain: true, measured: 'b processed message 1 of a twice' });
+  expect(check(1, 2, 1, 3)).toMatchObject({
+    isKept: false,
+    isCertain: true,
+    measured: 'b processed message 1 of a twice',
+  });
   expect(check(2, 1, 3)).toEqual({ assertion: expect.any(String), isKept: false, measured: '3 out of order' });
 });
 
@@ -72,7 +90,8 @@ describe('what stands between a node and a rumor', () => {
       names: NAMES,
       state: () => 'up',
       nextId: (at: number) => (at === 0 ? 2 : 1),
-      neighbours: (at: number) => new Set(Array.from({ length: LINKS.degree(at) }, (_, place) => LINKS.neighbour(at, place))),
+      neighbours: (at: number) =>
+        new Set(Array.from({ length: LINKS.degree(at) }, (_, place) => LINKS.neighbour(at, place))),
       control: () => undefined,
     } as unknown as Engine;
     const recorder = new Recorder(NAMES.length);
@@ -96,13 +115,22 @@ describe('what stands between a node and a rumor', () => {
   });
 
   test('is no link to a node that cannot get it either', () => {
-    expect(obstaclesOf(1, { kind: 'cut' }, [['b'], ['c']])).toEqual([{ kind: 'waiting', from: 0, to: 1, due: undefined }]);
+    expect(obstaclesOf(1, { kind: 'cut' }, [['b'], ['c']])).toEqual([
+      { kind: 'waiting', from: 0, to: 1, due: undefined },
+    ]);
   });
 });
 
 describe('the monitor of a run', () => {
   const makeMonitor = () =>
-    new RunMonitor({ course: COURSE_2018, mongers: true, repairs: true, ackTimeout: 1_000, links: LINKS, isVirtual: true });
+    new RunMonitor({
+      course: COURSE_2018,
+      mongers: true,
+      repairs: true,
+      ackTimeout: 1_000,
+      links: LINKS,
+      isVirtual: true,
+    });
 
   test('checks nothing any more once it is stopped', () => {
     const cancel = vi.fn<() => void>();
@@ -124,7 +152,9 @@ describe('the monitor of a run', () => {
     checker?.sent?.(status([]), { at: 5_000, from: 0, to: 1, bytes: new Uint8Array() });
     time.now = 99_000;
     ticks[0]?.();
-    const silent = (await monitor.observations())?.violations.find(({ requirement, node }) => requirement === 'A1' && node === 'n0');
+    const silent = (await monitor.observations())?.violations.find(
+      ({ requirement, node }) => requirement === 'A1' && node === 'n0',
+    );
     expect(silent?.printed.map(({ at }) => at)).toContain(5_000);
   });
 });

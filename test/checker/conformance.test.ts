@@ -79,9 +79,12 @@ test('a program that failed is not tried again, however busy the machine', async
 describe('the form of datagrams', () => {
   const packets = encodeVectors.filter(({ name }) => !/\.(empty|two)$/.test(name) || name.includes('status'));
 
-  test.each(packets.map((vector) => [vector.name, vector.hex]))('%s, as the Go codec writes it, breaks nothing', (_name, bytes) => {
-    expect(wireViolations(fromHex(bytes))).toEqual([]);
-  });
+  test.each(packets.map((vector) => [vector.name, vector.hex]))(
+    '%s, as the Go codec writes it, breaks nothing',
+    (_name, bytes) => {
+      expect(wireViolations(fromHex(bytes))).toEqual([]);
+    },
+  );
 
   test.each([
     ['W1', 'the length of a field is wrong', '120c0a0141'],

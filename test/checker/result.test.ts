@@ -43,11 +43,9 @@ test('what was kept on any machine is PASS; what was not is FAIL on a fit one an
 
 test('an assertion about what is not known is INVALID, and excuses nothing else', () => {
   const unknown = { ...BROKEN, isUnknown: true };
-  expect([[unknown], [KEPT, unknown], [BROKEN, unknown]].map((results) => resultOf(results, seen([], [])).outcome)).toEqual([
-    'INVALID',
-    'INVALID',
-    'FAIL',
-  ]);
+  expect(
+    [[unknown], [KEPT, unknown], [BROKEN, unknown]].map((results) => resultOf(results, seen([], [])).outcome),
+  ).toEqual(['INVALID', 'INVALID', 'FAIL']);
 });
 
 test('the reasons name the requirement, the node, the time and what was seen, with the datagrams', () => {
@@ -58,9 +56,15 @@ test('the reasons name the requirement, the node, the time and what was seen, wi
 });
 
 test('what somebody from outside complains of counts as a broken assertion does', () => {
-  expect(resultOf([KEPT], seen([], []), ['n1 lacks a text'])).toMatchObject({ outcome: 'FAIL', reasons: ['n1 lacks a text'] });
+  expect(resultOf([KEPT], seen([], []), ['n1 lacks a text'])).toMatchObject({
+    outcome: 'FAIL',
+    reasons: ['n1 lacks a text'],
+  });
   const unfit = resultOf([KEPT], seen([], ['it stood still']), ['n1 lacks a text']);
-  expect(unfit).toMatchObject({ outcome: 'INVALID', reasons: ['n1 lacks a text', 'the machine was not fit: it stood still'] });
+  expect(unfit).toMatchObject({
+    outcome: 'INVALID',
+    reasons: ['n1 lacks a text', 'the machine was not fit: it stood still'],
+  });
 });
 
 test('a program that ended by itself is a FAIL, named first, whatever the machine did', () => {

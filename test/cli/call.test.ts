@@ -8,10 +8,22 @@ describe('a request in JSON', () => {
   test.each([
     ['SendMessage', '{"txt": "x"}', 'SendMessageRequest has no field "txt"; it has text, destination, requestId'],
     ['GetNode', '{"x": 1}', 'GetNodeRequest has no field "x"; it has none'],
-    ['AwaitRumors', '{"origins": [{}, {"id": 1}]}', 'origins[1]: OriginStatus has no field "id"; it has origin, lastId'],
-    ['ListMessages', '{"filter": {"kind": "RUMOR"}}', 'filter.kind: MessageKind has no value "RUMOR"; it has MESSAGE_KIND_UNSPECIFIED, '],
+    [
+      'AwaitRumors',
+      '{"origins": [{}, {"id": 1}]}',
+      'origins[1]: OriginStatus has no field "id"; it has origin, lastId',
+    ],
+    [
+      'ListMessages',
+      '{"filter": {"kind": "RUMOR"}}',
+      'filter.kind: MessageKind has no value "RUMOR"; it has MESSAGE_KIND_UNSPECIFIED, ',
+    ],
     ['ListMessages', '{"filter": []}', 'filter: [] is not right here; it must be a MessageFilter: an object in braces'],
-    ['ListMessages', '{"pageSize": 1.5}', 'pageSize: 1.5 is not right here; it must be a whole number from -2147483648 to 2147483647'],
+    [
+      'ListMessages',
+      '{"pageSize": 1.5}',
+      'pageSize: 1.5 is not right here; it must be a whole number from -2147483648 to 2147483647',
+    ],
     ['ListMessages', '{"pageSize": 2147483648}', 'pageSize: 2147483648 is not right'],
     ['ListMessages', '{"pageSize": "ten"}', 'pageSize: "ten" is not right'],
     ['SendMessage', '{"text": 1}', 'text: 1 is not right here; it must be a text in quotes'],
@@ -20,12 +32,20 @@ describe('a request in JSON', () => {
     ['WatchRumors', '{"beginning": "true"}', 'beginning: "true" is not right here; it must be true or false'],
     ['ShareFile', '{"path": "a", "name": "b"}', '"path" and "name" exclude each other'],
     ['SendMessage', '{"requestId": "a", "request_id": "b"}', '"requestId" and "request_id" exclude each other'],
-    ['WatchRumors', '{"progressInterval": 5}', 'progressInterval: 5 is not right here; it must be a text such as "1.5s"'],
+    [
+      'WatchRumors',
+      '{"progressInterval": 5}',
+      'progressInterval: 5 is not right here; it must be a text such as "1.5s"',
+    ],
     ['WatchRumors', '{"progressInterval": "5"}', 'progressInterval: "5" is not right'],
     ['SearchFiles', '{"budget": 18446744073709551615}', 'to 18446744073709551615, in quotes'],
     ['SearchFiles', '{"budget": "18446744073709551616"}', 'budget: '],
     ['SearchFiles', '{"budget": -1}', 'budget: '],
-    ['AwaitRumors', '{"origins": {"origin": "bob"}}', 'origins: {"origin":"bob"} is not right here; it must be a list in square brackets'],
+    [
+      'AwaitRumors',
+      '{"origins": {"origin": "bob"}}',
+      'origins: {"origin":"bob"} is not right here; it must be a list in square brackets',
+    ],
     ['AwaitRumors', '{"origins": [null]}', 'origins[0]: null is not right'],
     ['SendMessage', '[]', '[] is not right here; it must be a SendMessageRequest'],
     ['SendMessage', 'hello', 'this is no SendMessageRequest in JSON: '],
@@ -44,6 +64,8 @@ describe('a request in JSON', () => {
   });
 
   test('takes times as texts', () => {
-    expect(read('WatchRumors', '{"progressInterval": "-0.5s"}')).toMatchObject({ progressInterval: { seconds: 0n, nanos: -500_000_000 } });
+    expect(read('WatchRumors', '{"progressInterval": "-0.5s"}')).toMatchObject({
+      progressInterval: { seconds: 0n, nanos: -500_000_000 },
+    });
   });
 });

@@ -4,7 +4,16 @@ import { decodeCommand } from '../../src/cli/decode.js';
 import { UsageError } from '../../src/cli/io.js';
 import { makeTestFolder } from '../support/test-folder.js';
 import { FakeIo, inputChunks } from './fake-io.js';
-import { type CapturedPacket, cooked1, cooked2, createCapture, ethernet, ipv4, ipv6, udp } from './support/capture-file.js';
+import {
+  type CapturedPacket,
+  cooked1,
+  cooked2,
+  createCapture,
+  ethernet,
+  ipv4,
+  ipv6,
+  udp,
+} from './support/capture-file.js';
 
 const { path: folder, write } = makeTestFolder();
 
@@ -39,7 +48,10 @@ describe('peerster decode with hex', () => {
   test('explains packets of the course since 2021', async () => {
     const chat = { Type: 'chat', Payload: { Message: 'hi' } };
     const Header = { Source: '1.2.3.4:1', RelayedBy: '1.2.3.4:2', Destination: '1.2.3.4:3' };
-    const packet = { Header, Msg: { Type: 'rumor', Payload: { Rumors: [{ Origin: '1.2.3.4:1', Sequence: 3, Msg: chat }] } } };
+    const packet = {
+      Header,
+      Msg: { Type: 'rumor', Payload: { Rumors: [{ Origin: '1.2.3.4:1', Sequence: 3, Msg: chat }] } },
+    };
     const { out } = await run([Buffer.from(JSON.stringify(packet)).toString('hex')]);
     expect(out).toContain('course since 2021, from 1.2.3.4:1 for 1.2.3.4:3, passed on by 1.2.3.4:2\n');
     expect(out).toContain('rumor { 3 of 1.2.3.4:1: chat {"Message":"hi"} }\n');
@@ -54,7 +66,10 @@ describe('peerster decode with hex', () => {
   });
 
   test('reads lines of standard input, wherever they are cut, without empty ones and comments', async () => {
-    const explained = await runJson([], inputChunks('# two of them\n\n120c0a01', `4110011a0548656c6c6f\r\n${REFERENCE_STATUS}`));
+    const explained = await runJson(
+      [],
+      inputChunks('# two of them\n\n120c0a01', `4110011a0548656c6c6f\r\n${REFERENCE_STATUS}`),
+    );
     expect(explained.map((one) => one['bytes'])).toEqual([14, 4]);
   });
 
@@ -66,7 +81,10 @@ describe('peerster decode with hex', () => {
 
 describe('peerster decode used wrongly', () => {
   test.each([
-    [['12zz'], 'argument 1: "z" is not a hex digit; a datagram is written as hex, e.g. 1a021200, a capture follows --pcap'],
+    [
+      ['12zz'],
+      'argument 1: "z" is not a hex digit; a datagram is written as hex, e.g. 1a021200, a capture follows --pcap',
+    ],
     [[RUMOR, '123'], 'argument 2: there are 3 hex digits; each byte takes two'],
     [['--port', '5000', RUMOR], '--port goes with --pcap; hex has no port'],
     [['--pcap', 'file', RUMOR], 'give either datagrams as hex or --pcap, not both'],
@@ -78,11 +96,14 @@ describe('peerster decode used wrongly', () => {
     await expect(run([], inputChunks(`\n${RUMOR}\nxy\n`))).rejects.toThrow('line 3: "x" is not a hex digit');
   });
 
-  test.each([[['--dialect', 'french']], [['--port', '0', '--pcap', 'x']], [['--unknown']]])('%j exits 2 with one line', async (argv) => {
-    const { status, err } = await run(argv);
-    expect(status).toBe(2);
-    expect(err).toMatch(/^peerster decode: .*\n$/);
-  });
+  test.each([[['--dialect', 'french']], [['--port', '0', '--pcap', 'x']], [['--unknown']]])(
+    '%j exits 2 with one line',
+    async (argv) => {
+      const { status, err } = await run(argv);
+      expect(status).toBe(2);
+      expect(err).toMatch(/^peerster decode: .*\n$/);
+    },
+  );
 
   test('explains itself with --help', async () => {
     const { status, out } = await run(['--help']);
@@ -97,7 +118,11 @@ describe('peerster decode with a capture', () => {
   const store = (content: Uint8Array): string => write(`${files++}.pcap`, content);
 
   const plain = { little: true, nanoseconds: false, linkType: 1 };
-  const at = (frame: readonly number[], seconds = 1_700_000_000, fraction = 0): CapturedPacket => ({ seconds, fraction, frame });
+  const at = (frame: readonly number[], seconds = 1_700_000_000, fraction = 0): CapturedPacket => ({
+    seconds,
+    fraction,
+    frame,
+  });
   const rumor = udp(5_000, 5_001, bytesOf(RUMOR));
 
   test.each([
@@ -126,16 +151,23 @@ describe('peerster decode with a capture', () => {
     [false, false, 250_000],
     [true, true, 250_000_000],
     [false, true, 250_000_000],
-  ])('reads either byte order and either unit of time (little endian %s, nanoseconds %s)', async (little, nanoseconds, fraction) => {
-    const file = store(createCapture({ little, nanoseconds, linkType: 1 }, [at(ethernet(ipv4(rumor)), 1_700_000_000, fraction)]));
-    expect(await runJson(['--pcap', file])).toMatchObject([
-      { time: '2023-11-14T22:13:20.250Z', from: '127.0.0.1:5000', to: '127.0.0.2:5001' },
-    ]);
-  });
+  ])(
+    'reads either byte order and either unit of time (little endian %s, nanoseconds %s)',
+    async (little, nanoseconds, fraction) => {
+      const file = store(
+        createCapture({ little, nanoseconds, linkType: 1 }, [at(ethernet(ipv4(rumor)), 1_700_000_000, fraction)]),
+      );
+      expect(await runJson(['--pcap', file])).toMatchObject([
+        { time: '2023-11-14T22:13:20.250Z', from: '127.0.0.1:5000', to: '127.0.0.2:5001' },
+      ]);
+    },
+  );
 
   test('tells where a datagram came from and went to', async () => {
     const file = store(createCapture(plain, [at(ethernet(ipv6(rumor), 0x86dd))]));
-    expect((await run(['--pcap', file])).out).toMatch(/^2023-11-14T22:13:20.000Z {2}\[::1\]:5000 -> \[fe80::2\]:5001\n14 bytes\n/);
+    expect((await run(['--pcap', file])).out).toMatch(
+      /^2023-11-14T22:13:20.000Z {2}\[::1\]:5000 -> \[fe80::2\]:5001\n14 bytes\n/,
+    );
   });
 
   test('leaves out what is not UDP and, with --port, what is of other ports', async () => {
@@ -158,7 +190,9 @@ describe('peerster decode with a capture', () => {
   });
 
   test('reads the private messages of a sender as its Status showed it', async () => {
-    const said = [PRIVATE, REFERENCE_STATUS, PRIVATE, '1a00', PRIVATE].map((hex) => at(ethernet(ipv4(udp(5_000, 5_001, bytesOf(hex))))));
+    const said = [PRIVATE, REFERENCE_STATUS, PRIVATE, '1a00', PRIVATE].map((hex) =>
+      at(ethernet(ipv4(udp(5_000, 5_001, bytesOf(hex))))),
+    );
     const other = at(ethernet(ipv4(udp(6_000, 5_001, bytesOf(PRIVATE)))));
     const file = store(createCapture(plain, [...said.slice(0, 3), other, ...said.slice(3)]));
     const forms = (await runJson(['--pcap', file])).map((one) => one['readAs']);
@@ -189,7 +223,11 @@ describe('peerster decode with a capture', () => {
       'its link type 105 is not known; Ethernet, Linux cooked, loopback and raw IP are',
     ],
     ['a file cut within a frame', createCapture(plain, [at([1, 2, 3])]).slice(0, -1), 'the file ends within a frame'],
-    ['a file cut within a header', createCapture(plain, [at([])]).slice(0, -1), 'the file ends within the header of a frame'],
+    [
+      'a file cut within a header',
+      createCapture(plain, [at([])]).slice(0, -1),
+      'the file ends within the header of a frame',
+    ],
   ])('refuses %s with one line', async (_, content, message) => {
     const file = store(content);
     await expect(run(['--pcap', file])).rejects.toThrow(new Error(`${file}: ${message}`));

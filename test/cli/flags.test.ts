@@ -2,7 +2,14 @@ import { resolve } from 'node:path';
 import { assert, property, string } from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { BAD_COMBINATION, BAD_HASH, CLIENT_FLAGS, parseClientRequest } from '../../src/cli/client.js';
-import { type Flag, flagVariable, formatFlags, HelpRequested, parseFlags, parseInteger } from '../../src/cli/go-flags.js';
+import {
+  type Flag,
+  flagVariable,
+  formatFlags,
+  HelpRequested,
+  parseFlags,
+  parseInteger,
+} from '../../src/cli/go-flags.js';
 import { UsageError } from '../../src/cli/io.js';
 import { NODE_FLAGS, parseNodeArguments } from '../../src/cli/node/flags.js';
 import { run } from './fake-io.js';
@@ -18,9 +25,12 @@ const FLAGS: readonly Flag[] = [
 const parse = (argv: readonly string[], env: Record<string, string> = {}) => parseFlags(FLAGS, argv, env);
 
 describe('flags in the manner of Go', () => {
-  test.each([['-UIPort=7'], ['--UIPort=7'], ['-UIPort', '7'], ['--UIPort', '7']])('%s %s gives the value', (...argv) => {
-    expect(parse(argv.filter((argument) => argument !== undefined)).text('UIPort')).toBe('7');
-  });
+  test.each([['-UIPort=7'], ['--UIPort=7'], ['-UIPort', '7'], ['--UIPort', '7']])(
+    '%s %s gives the value',
+    (...argv) => {
+      expect(parse(argv.filter((argument) => argument !== undefined)).text('UIPort')).toBe('7');
+    },
+  );
 
   test('any value survives both ways of writing it', () => {
     assert(
@@ -100,7 +110,8 @@ describe('flags in the manner of Go', () => {
   });
 });
 
-const readIn = (env: Record<string, string>, ...argv: string[]) => parseNodeArguments(parseFlags(NODE_FLAGS, argv, env));
+const readIn = (env: Record<string, string>, ...argv: string[]) =>
+  parseNodeArguments(parseFlags(NODE_FLAGS, argv, env));
 const read = (...argv: string[]) => readIn({}, ...argv);
 
 describe('the flags of a node', () => {
@@ -147,12 +158,9 @@ describe('the flags of a node', () => {
   });
 
   test('choose a spreading rule, by its name or by the path of a module', () => {
-    expect(['tree', 'mongering', 'simple', 'rules/my-rule.ts'].map((rule) => read(`-spreading=${rule}`).spreading)).toEqual([
-      'tree',
-      'mongering',
-      'simple',
-      resolve('rules/my-rule.ts'),
-    ]);
+    expect(
+      ['tree', 'mongering', 'simple', 'rules/my-rule.ts'].map((rule) => read(`-spreading=${rule}`).spreading),
+    ).toEqual(['tree', 'mongering', 'simple', resolve('rules/my-rule.ts')]);
     expect(read('-simple', '-spreading=simple').spreading).toBe('simple');
   });
 
@@ -162,7 +170,8 @@ describe('the flags of a node', () => {
   });
 
   test('refuse a setting of another rule than the node gets without a choice: it would do nothing', () => {
-    const message = 'coin is a setting of mongering, and nodes spread by tree unless told otherwise: add -spreading=mongering';
+    const message =
+      'coin is a setting of mongering, and nodes spread by tree unless told otherwise: add -spreading=mongering';
     expect(() => readIn({ PEERSTER_SPREADING: 'tree' }, '-set=coin=0.3')).toThrow(message);
     expect(() => read('-set=treePatience=20')).toThrow(/^treePatience is a setting of tree, .*: add -spreading=tree$/);
     expect(read('-spreading=tree', '-set=coin=0.3').settings).toMatchObject({ coin: 0.3 });
@@ -203,7 +212,10 @@ describe('the flags of a node', () => {
     ['-antiEntropy=often', /-antiEntropy is "often"/],
     ['-seed=x', /-seed is "x"/],
     ['-spreading=treee', /there is no spreading rule "treee"; did you mean tree\?/],
-    ['-spreading=flood', /there is no spreading rule "flood"; take mongering, tree, simple, or a rule of your own by its path/],
+    [
+      '-spreading=flood',
+      /there is no spreading rule "flood"; take mongering, tree, simple, or a rule of your own by its path/,
+    ],
     ['-set=coin', /-set has "coin"; write NAME=VALUE/],
     ['-set=coin=many', /coin=many: many must be a share, as 0.2 or 20%, from 0 to 1/],
     ['-set=window=80%', /80% must be a number from 1 to 1024/],
@@ -213,22 +225,37 @@ describe('the flags of a node', () => {
     expect(() => read(argument)).toThrow(message);
   });
 
-  test.each(['tls', 'token-file', 'data', 'sign-key', 'keys', 'shared', 'downloads'])('-%s is refused where its value got lost', (flag) => {
-    expect(() => read(`-${flag}=`)).toThrow(`-${flag} is empty: give it a value, or leave it out (is a shell variable not set?)`);
-    expect(() => read(`-${flag}`, '-insecure')).toThrow(`-${flag} has -insecure as its value: if that is a path, write ./-insecure`);
-  });
+  test.each(['tls', 'token-file', 'data', 'sign-key', 'keys', 'shared', 'downloads'])(
+    '-%s is refused where its value got lost',
+    (flag) => {
+      expect(() => read(`-${flag}=`)).toThrow(
+        `-${flag} is empty: give it a value, or leave it out (is a shell variable not set?)`,
+      );
+      expect(() => read(`-${flag}`, '-insecure')).toThrow(
+        `-${flag} has -insecure as its value: if that is a path, write ./-insecure`,
+      );
+    },
+  );
 
   test('an empty variable takes back one that an image has', () => {
-    expect(readIn({ PEERSTER_NODE_TLS: '', PEERSTER_DATA: '' })).toMatchObject({ ui: { tls: undefined }, folders: { data: undefined } });
+    expect(readIn({ PEERSTER_NODE_TLS: '', PEERSTER_DATA: '' })).toMatchObject({
+      ui: { tls: undefined },
+      folders: { data: undefined },
+    });
   });
 
-  test.each(['-sync=always', '-retention-size=500kB', '-retention-age=30d'])('%s is refused without a log on disk', (argument) => {
-    expect(() => read(argument)).toThrow('is about the log on disk, and this node has none: add -data=FOLDER');
-    expect(() => read(argument, '-data=data')).not.toThrow();
-  });
+  test.each(['-sync=always', '-retention-size=500kB', '-retention-age=30d'])(
+    '%s is refused without a log on disk',
+    (argument) => {
+      expect(() => read(argument)).toThrow('is about the log on disk, and this node has none: add -data=FOLDER');
+      expect(() => read(argument, '-data=data')).not.toThrow();
+    },
+  );
 
   test('-simple and another rule contradict one another', () => {
-    expect(() => read('-simple', '-spreading=tree')).toThrow('-simple and -spreading=tree contradict one another: give one of them');
+    expect(() => read('-simple', '-spreading=tree')).toThrow(
+      '-simple and -spreading=tree contradict one another: give one of them',
+    );
   });
 });
 
@@ -243,7 +270,11 @@ describe('what a client is asked to do', () => {
     [['-file=a.txt'], 'shareFile', { content: { $case: 'path', value: 'a.txt' } }],
     [['-index=a.txt'], 'shareFile', { content: { $case: 'path', value: 'a.txt' } }],
     [['-file=a', `-request=${HASH}`], 'downloadFile', { name: 'a', metahash: HASH, sources: [] }],
-    [['-file=a', `-request=${HASH.toUpperCase()}`, '-dest=bob'], 'downloadFile', { name: 'a', metahash: HASH, sources: ['bob'] }],
+    [
+      ['-file=a', `-request=${HASH.toUpperCase()}`, '-dest=bob'],
+      'downloadFile',
+      { name: 'a', metahash: HASH, sources: ['bob'] },
+    ],
     [['-keywords=a,b'], 'searchFiles', { keywords: ['a', 'b'], budget: 0n }],
     [['-keywords=,a,,b*,'], 'searchFiles', { keywords: ['a', 'b*'], budget: 0n }],
     [['-keywords=a', '-budget=7'], 'searchFiles', { keywords: ['a'], budget: 7n }],
@@ -282,7 +313,10 @@ describe('the client program', () => {
   });
 
   test('only warns where no node answers, unless it is strict', async () => {
-    const statuses = [(await run('client', '-msg=x', '-UIPort=1')).status, (await run('client', '-msg=x', '-UIPort=1', '-strict')).status];
+    const statuses = [
+      (await run('client', '-msg=x', '-UIPort=1')).status,
+      (await run('client', '-msg=x', '-UIPort=1', '-strict')).status,
+    ];
     expect(statuses).toEqual([0, 1]);
   });
 

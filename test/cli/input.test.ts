@@ -37,9 +37,16 @@ describe('- is standard input', () => {
       status: 0,
       printed: expect.stringMatching(/^standard input: 2 nodes/),
     });
-    expect(await run(['network', 'create', '-', '--network', encoding], file)).toMatchObject({ status: 0, complained: '' });
+    expect(await run(['network', 'create', '-', '--network', encoding], file)).toMatchObject({
+      status: 0,
+      complained: '',
+    });
     const to = ['--network', encoding];
-    expect(await run(['send', '-', ...to], text)).toEqual({ status: 0, printed: 'published as rumor 1 of n1\n', complained: '' });
+    expect(await run(['send', '-', ...to], text)).toEqual({
+      status: 0,
+      printed: 'published as rumor 1 of n1\n',
+      complained: '',
+    });
     const { printed } = await run(['messages', '--json', ...to]);
     expect((JSON.parse(printed) as { text: string }).text.replace('\r', '')).toBe('grüezi\nmitenand');
     const request = encoding === 'UTF-8' ? Buffer.from('{"text": "x"}') : utf16('{"text": "x"}');
@@ -51,7 +58,11 @@ describe('- is standard input', () => {
     ['lines of hex that are asked for', ['decode', '-'], Buffer.from(RUMOR)],
     ['lines of hex in UTF-16', ['decode'], utf16(RUMOR)],
   ])('for %s', async (_what, argv, input) => {
-    expect(await run(argv, input)).toMatchObject({ status: 0, printed: expect.stringContaining('"Hello"'), complained: '' });
+    expect(await run(argv, input)).toMatchObject({
+      status: 0,
+      printed: expect.stringContaining('"Hello"'),
+      complained: '',
+    });
   });
 
   test('for a capture, which must be one', async () => {

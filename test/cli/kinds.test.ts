@@ -11,7 +11,13 @@ import {
 import { readFaultKind, readLinkSelection, toFaultMessage } from '../../src/network/engine/fault-messages.js';
 import { toEnum } from '../../src/node/grpc/messages/enums.js';
 import { ASSERTION_KINDS, type Assertion } from '../../src/scenario/assertion.js';
-import { definitionOf, FAULT_NAMES, type Fault, type FaultKind, type LinkFault } from '../../src/scenario/faults/fault.js';
+import {
+  definitionOf,
+  FAULT_NAMES,
+  type Fault,
+  type FaultKind,
+  type LinkFault,
+} from '../../src/scenario/faults/fault.js';
 import {
   LINK_SELECTIONS,
   type LinkSelector,
@@ -22,7 +28,13 @@ import type { KindFields, UnitValues } from '../../src/scenario/kinds.js';
 import type { Scenario } from '../../src/scenario/scenario.js';
 import { ACTION_KINDS, type TimelineAction } from '../../src/scenario/timeline/timeline-entry.js';
 import { parseNetworkFile } from '../../src/scenario/yaml/network-file.js';
-import { parseFault, writeAssertion, writeFault, writeSelector, writeTimelineEntry } from '../../src/scenario/yaml/parts/timeline.js';
+import {
+  parseFault,
+  writeAssertion,
+  writeFault,
+  writeSelector,
+  writeTimelineEntry,
+} from '../../src/scenario/yaml/parts/timeline.js';
 import { formatNetworkFile } from '../../src/scenario/yaml/write/network-file.js';
 import { durationOf, openTestServer, type TestServer } from '../experiment/service/test-server.js';
 import { makeTestFolder } from '../support/test-folder.js';
@@ -132,7 +144,9 @@ async function play(text: string, act: (network: string) => Promise<unknown> = a
 const FAULTS = FAULT_NAMES.flatMap((kind): Fault[] => {
   const { fields, distributions = {} } = definitionOf({ kind });
   if (fields !== undefined) return [{ kind, ...valueOf(fields) } as Fault];
-  return Object.entries(distributions).map(([name, each]) => ({ kind, distribution: name, ...valueOf(each.fields) }) as Fault);
+  return Object.entries(distributions).map(
+    ([name, each]) => ({ kind, distribution: name, ...valueOf(each.fields) }) as Fault,
+  );
 });
 const SELECTIONS = Object.entries<SelectionDefinition>(LINK_SELECTIONS).map(
   ([links, { groups = 3 }]): LinkSelector => ({
@@ -153,14 +167,18 @@ test.each<LinkFault>([
   ...FAULTS.map((fault) => ({ on: { links: 'all' }, fault }) as const),
   ...SELECTIONS.map((on) => ({ on, fault: { kind: 'cut' } }) as const),
 ])('%j is the same from a network file, over the API and by the command line', async (linkFault) => {
-  const fromFile = await play(withParts({ timeline: [...BASE.timeline, { at: AT, action: { do: 'fault', fault: linkFault } }] }));
+  const fromFile = await play(
+    withParts({ timeline: [...BASE.timeline, { at: AT, action: { do: 'fault', fault: linkFault } }] }),
+  );
   expect(fromFile).toMatchObject({ digest: expect.stringMatching(/^[0-9a-f]{64}$/), faults: [linkFault] });
   expect(fromFile.digest).not.toBe(usualRun);
   const overApi = (network: string) => server.networks.addFaults({ network, faults: [toFaultMessage('', linkFault)] });
   expect(await play(NETWORK, overApi)).toEqual(fromFile);
   const [[kind, value]] = Object.entries(writeFault(linkFault.fault)) as [[string, unknown]];
   const on = writeSelector(linkFault.on);
-  expect(await play(NETWORK, command('fault', kind, flow(value), ...(on === undefined ? [] : ['--on', flow(on)])))).toEqual(fromFile);
+  expect(
+    await play(NETWORK, command('fault', kind, flow(value), ...(on === undefined ? [] : ['--on', flow(on)]))),
+  ).toEqual(fromFile);
 });
 
 /** How messages have the fields of actions; others are the same there. */
@@ -171,18 +189,26 @@ const MESSAGES: { readonly [U in keyof UnitValues]?: (value: UnitValues[U]) => u
   memory: (memory) => toEnum(NodeMemory, memory),
 };
 
-function toCommand({ do: kind, ...fields }: Exclude<TimelineAction, { do: 'fault' }>): DeepPartial<EntryMessage>['command'] {
+function toCommand({
+  do: kind,
+  ...fields
+}: Exclude<TimelineAction, { do: 'fault' }>): DeepPartial<EntryMessage>['command'] {
   const definitions: KindFields = ACTION_KINDS[kind].fields;
   const values = Object.entries(fields).map(([name, value]) => {
     const { unit } = definitions[name] as KindFields[string];
-    return [name === 'from' ? 'node' : name, name === 'neighbours' ? value : (MESSAGES[unit]?.(value as never) ?? value)] as const;
+    return [
+      name === 'from' ? 'node' : name,
+      name === 'neighbours' ? value : (MESSAGES[unit]?.(value as never) ?? value),
+    ] as const;
   });
   return { $case: kind, value: values.length === 1 ? values[0]?.[1] : Object.fromEntries(values) };
 }
 
 /** The first values of a kind with which a timeline can go on as it is by then. */
 function possibleAction(kind: keyof typeof ACTION_KINDS) {
-  const actions = valuesOf(ACTION_KINDS[kind].fields).map((value) => ({ do: kind, ...value }) as Exclude<TimelineAction, { do: 'fault' }>);
+  const actions = valuesOf(ACTION_KINDS[kind].fields).map(
+    (value) => ({ do: kind, ...value }) as Exclude<TimelineAction, { do: 'fault' }>,
+  );
   const isPossible = (action: TimelineAction) => {
     try {
       return parseNetworkFile(withParts({ timeline: [...BASE.timeline, { at: AT, action }] }), 'tried') !== undefined;
@@ -202,7 +228,8 @@ test.each(Object.keys(ACTION_KINDS) as (keyof typeof ACTION_KINDS)[])(
     expect(parseNetworkFile(text, 'written').timeline).toEqual(timeline);
     const { digest } = await play(text);
     expect(digest).not.toBe(usualRun);
-    const overApi = (network: string) => server.networks.playTimeline({ network, entries: [{ command: toCommand(action) }] });
+    const overApi = (network: string) =>
+      server.networks.playTimeline({ network, entries: [{ command: toCommand(action) }] });
     expect((await play(NETWORK, overApi)).digest).toBe(digest);
     const { io } = await run(
       'network',
@@ -217,7 +244,9 @@ test.each(Object.keys(ACTION_KINDS) as (keyof typeof ACTION_KINDS)[])(
 );
 
 /** The result of a network file by `network run`. */
-async function judge(...argv: readonly string[]): Promise<{ readonly outcome: string; readonly reasons: readonly string[] }> {
+async function judge(
+  ...argv: readonly string[]
+): Promise<{ readonly outcome: string; readonly reasons: readonly string[] }> {
   return JSON.parse((await run('network', 'run', ...argv, '--json', '-')).io.stdout).runs[0].result;
 }
 
@@ -228,21 +257,41 @@ test.each(Object.entries<{ readonly fields: KindFields }>(ASSERTION_KINDS))(
     const text = withParts({ assertions: [assertion] });
     expect(parseNetworkFile(text, 'written').assertions).toEqual([assertion]);
     const { outcome, reasons } = await judge(file('whole.yaml', text));
-    expect(await judge(file('base.yaml', NETWORK), '--set', `assert=${flow(writeAssertion(assertion))}`)).toMatchObject({
-      outcome,
+    expect(await judge(file('base.yaml', NETWORK), '--set', `assert=${flow(writeAssertion(assertion))}`)).toMatchObject(
+      {
+        outcome,
+        reasons,
+      },
+    );
+    expect((await play(text)).result).toMatchObject({
+      outcome: Outcome[`OUTCOME_${outcome}` as keyof typeof Outcome],
       reasons,
     });
-    expect((await play(text)).result).toMatchObject({ outcome: Outcome[`OUTCOME_${outcome}` as keyof typeof Outcome], reasons });
   },
 );
 
 /** Faults as files and commands have them, and as messages of the API with no more than they need. */
 const NOTATIONS: readonly (readonly [kind: FaultKind, text: string, message: unknown, numbers: object])[] = [
-  ['bursts', '{ worsens: 100%, recovers: 0% }', { worsens: 1, recovers: 0 }, { worsens: 1, recovers: 0, lossWhenGood: 0, lossWhenBad: 1 }],
+  [
+    'bursts',
+    '{ worsens: 100%, recovers: 0% }',
+    { worsens: 1, recovers: 0 },
+    { worsens: 1, recovers: 0, lossWhenGood: 0, lossWhenBad: 1 },
+  ],
   ['slow', '{ packetsPerSecond: 5 }', { packetsPerSecond: 5 }, { delay: 0, packetsPerSecond: 5, queuePackets: 1_000 }],
-  ['slow', '30 ms', { delay: durationOf(30), packetsPerSecond: 0 }, { delay: 30, packetsPerSecond: 0, queuePackets: 1_000 }],
+  [
+    'slow',
+    '30 ms',
+    { delay: durationOf(30), packetsPerSecond: 0 },
+    { delay: 30, packetsPerSecond: 0, queuePackets: 1_000 },
+  ],
   ['bandwidth', '2000', { bytesPerSecond: 2_000n }, { bytesPerSecond: 2_000, queueBytes: 65_536 }],
-  ['delay', '0.4 ms', { distribution: { $case: 'constant', value: durationOf(0.4) } }, { distribution: 'constant', ms: 0.4 }],
+  [
+    'delay',
+    '0.4 ms',
+    { distribution: { $case: 'constant', value: durationOf(0.4) } },
+    { distribution: 'constant', ms: 0.4 },
+  ],
   ['cut', '', {}, {}],
 ];
 

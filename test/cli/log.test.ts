@@ -1,5 +1,14 @@
 import { execFileSync } from 'node:child_process';
-import { closeSync, mkdirSync, mkdtempSync, readdirSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs';
+import {
+  closeSync,
+  mkdirSync,
+  mkdtempSync,
+  readdirSync,
+  readFileSync,
+  renameSync,
+  rmSync,
+  writeFileSync,
+} from 'node:fs';
 import { basename, join } from 'node:path';
 import { beforeEach, describe, expect, test } from 'vitest';
 import { logCommand } from '../../src/cli/node/log.js';
@@ -90,7 +99,9 @@ describe('peerster log', () => {
     expect((await run('export', data, '--skip-damaged')).out).toMatch(/^.*text 2.*\n.*text 3.*\n$/);
     expect((await run('compact', data)).status).toMatch(/is damaged/);
     expect((await run('compact', data, '--skip-damaged')).out).toMatch(/ before, .* now\n$/);
-    expect((await run('check', data)).status).toMatch(/^parts of the log were damaged.*; readers may get some messages twice/);
+    expect((await run('check', data)).status).toMatch(
+      /^parts of the log were damaged.*; readers may get some messages twice/,
+    );
     expect(openLog(openLogFolder(data)).read.texts).toEqual(['text 2', 'text 3']);
   });
 
@@ -100,10 +111,18 @@ describe('peerster log', () => {
     await new Promise((resolve) => store.close(resolve));
     damage();
     await run('compact', data, '--skip-damaged');
-    const node = await openUdpNode({ name: 'Ann', gossipAddress: '127.0.0.1:0', folders: { data }, settings: { settleTime: 100 } });
+    const node = await openUdpNode({
+      name: 'Ann',
+      gossipAddress: '127.0.0.1:0',
+      folders: { data },
+      settings: { settleTime: 100 },
+    });
     const { client } = await startTestServer(node);
     const { id, next } = await client.sendMessage({ text: 'text 3', requestId: 'r3' });
-    expect([id, (await client.listMessages({ pageToken: next })).messages.map(({ text }) => text)]).toEqual([3, ['text 2', 'text 3']]);
+    expect([id, (await client.listMessages({ pageToken: next })).messages.map(({ text }) => text)]).toEqual([
+      3,
+      ['text 2', 'text 3'],
+    ]);
     node.close();
     await node.closed;
   });
@@ -132,7 +151,9 @@ describe('peerster log', () => {
       await node.closed;
       expect([status, out]).toEqual([
         0,
-        expect.stringMatching(/^The backup is as it was written: 3 files .* 1 to 3 .*The log is whole: 3 messages of 1 origin/s),
+        expect.stringMatching(
+          /^The backup is as it was written: 3 files .* 1 to 3 .*The log is whole: 3 messages of 1 origin/s,
+        ),
       ]);
       expect(execFileSync('sha256sum', ['--check', 'SHA256SUMS'], { cwd: backup, encoding: 'utf8' })).toBe(
         'log/00000001.segment: OK\nsign-key.pem: OK\ntls/ca.pem: OK\n',
@@ -144,12 +165,20 @@ describe('peerster log', () => {
       await run('backup', data, backup);
       const fresh = `${data}-new`;
       expect((await run('restore', backup, fresh)).status).toBe(0);
-      expect([textsIn(fresh), readFileSync(join(fresh, 'tls/ca.pem'), 'utf8')]).toEqual([textsIn(data), 'key tls/ca.pem']);
+      expect([textsIn(fresh), readFileSync(join(fresh, 'tls/ca.pem'), 'utf8')]).toEqual([
+        textsIn(data),
+        'key tls/ca.pem',
+      ]);
       writeFileSync(join(data, 'sign-key.pem'), 'another key');
       damage();
-      expect((await run('restore', backup, data)).status).toMatch(/has a log: name a new folder, or give --replace to lose that log/);
+      expect((await run('restore', backup, data)).status).toMatch(
+        /has a log: name a new folder, or give --replace to lose that log/,
+      );
       expect((await run('restore', backup, data, '--replace')).status).toBe(0);
-      expect([textsIn(data), readFileSync(join(data, 'sign-key.pem'), 'utf8')]).toEqual([textsIn(fresh), 'key sign-key.pem']);
+      expect([textsIn(data), readFileSync(join(data, 'sign-key.pem'), 'utf8')]).toEqual([
+        textsIn(fresh),
+        'key sign-key.pem',
+      ]);
     });
 
     test('has keys byte for byte, and spares a log whose replacement was interrupted', async () => {
@@ -188,6 +217,8 @@ describe('peerster log', () => {
   });
 
   test('a folder without a log is named', async () => {
-    expect((await run('check', join(data, 'log'))).status).toMatch(/has no log: give the folder that a node has as -data/);
+    expect((await run('check', join(data, 'log'))).status).toMatch(
+      /has no log: give the folder that a node has as -data/,
+    );
   });
 });

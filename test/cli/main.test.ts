@@ -46,11 +46,16 @@ describe('the command line', () => {
   test.each<[string, readonly Flag[], boolean]>([
     ['node', NODE_FLAGS, true],
     ['client', CLIENT_FLAGS, false],
-  ])('help %s names every flag, and environment variables only of what deployments set', async (name, flags, isDeployed) => {
-    const { io } = await run('help', name);
-    for (const flag of flags)
-      expect(io.stdout).toMatch(new RegExp(`^  -${flag.name}.*${isDeployed ? `\\[${flagVariable(flag)}\\]` : '(?<!])'}$`, 'm'));
-  });
+  ])(
+    'help %s names every flag, and environment variables only of what deployments set',
+    async (name, flags, isDeployed) => {
+      const { io } = await run('help', name);
+      for (const flag of flags)
+        expect(io.stdout).toMatch(
+          new RegExp(`^  -${flag.name}.*${isDeployed ? `\\[${flagVariable(flag)}\\]` : '(?<!])'}$`, 'm'),
+        );
+    },
+  );
 
   test.each([
     ['send', ['ADDRESS', 'NODE', 'NETWORK', 'TLS', 'TOKEN_FILE']],
@@ -86,7 +91,11 @@ describe('the command line', () => {
   });
 
   test.each([
-    [['peers'], { PEERSTER_PEERS_JSON: 'maybe' }, 'peerster peers: PEERSTER_PEERS_JSON is "maybe"; it must be true or false\n'],
+    [
+      ['peers'],
+      { PEERSTER_PEERS_JSON: 'maybe' },
+      'peerster peers: PEERSTER_PEERS_JSON is "maybe"; it must be true or false\n',
+    ],
     [['peers'], { PEERSTER_ADDRESS: 'x' }, 'peerster peers: PEERSTER_ADDRESS is "x". Write HOST:PORT, e.g. x:10000.\n'],
     [
       ['network', 'up'],
@@ -102,9 +111,21 @@ describe('the command line', () => {
     ['the help', ['network', '--help'], { PEERSTER_NETWORK_UP_NODES: 'x' }],
     ['the help of the command itself', ['network', 'up', '--help'], { PEERSTER_NETWORK_UP_NODES: 'x' }],
     ['the help of a node', ['node', '-help'], { PEERSTER_V: 'maybe' }],
-    ['another command', ['decode', '120c0a014110011a0548656c6c6f'], { PEERSTER_ADDRESS: 'x', PEERSTER_PEERS_JSON: 'maybe' }],
-    ['a command that is given the option', ['decode', '--json', '120c0a014110011a0548656c6c6f'], { PEERSTER_DECODE_JSON: 'maybe' }],
-    ['a port that Kubernetes means', ['decode', '120c0a014110011a0548656c6c6f'], { PEERSTER_DECODE_PORT: 'tcp://10.0.0.7:10100' }],
+    [
+      'another command',
+      ['decode', '120c0a014110011a0548656c6c6f'],
+      { PEERSTER_ADDRESS: 'x', PEERSTER_PEERS_JSON: 'maybe' },
+    ],
+    [
+      'a command that is given the option',
+      ['decode', '--json', '120c0a014110011a0548656c6c6f'],
+      { PEERSTER_DECODE_JSON: 'maybe' },
+    ],
+    [
+      'a port that Kubernetes means',
+      ['decode', '120c0a014110011a0548656c6c6f'],
+      { PEERSTER_DECODE_PORT: 'tcp://10.0.0.7:10100' },
+    ],
   ])('a variable that cannot be read does not stop %s', async (_what, argv, env) => {
     const io = new FakeIo(env);
     expect([await main(argv, io), io.stderr]).toEqual([0, '']);
@@ -112,7 +133,10 @@ describe('the command line', () => {
 
   test('the variable of an option with several values has them with commas between', async () => {
     const io = new FakeIo({ PEERSTER_NETWORK_SERVE_ORIGIN: 'https://lab.example.org, nowhere' });
-    expect([await main(['network', 'serve', '--port', '0'], io), io.stderr]).toEqual([2, expect.stringContaining('"nowhere"')]);
+    expect([await main(['network', 'serve', '--port', '0'], io), io.stderr]).toEqual([
+      2,
+      expect.stringContaining('"nowhere"'),
+    ]);
   });
 
   test('a flag in the manner of Go is told by its variable, unless it is given', async () => {
@@ -180,8 +204,12 @@ describe('the command line', () => {
   test('call without a method lists the methods of every service', async () => {
     const { status, io } = await run('call');
     expect(status).toBe(0);
-    expect(io.stdout).toContain('peerster.v1.NodeService/SendMessage (SendMessageRequest) returns (SendMessageResponse)\n');
-    expect(io.stdout).toContain('peerster.v1.NodeService/WatchRumors (WatchRumorsRequest) returns (stream WatchRumorsResponse)\n');
+    expect(io.stdout).toContain(
+      'peerster.v1.NodeService/SendMessage (SendMessageRequest) returns (SendMessageResponse)\n',
+    );
+    expect(io.stdout).toContain(
+      'peerster.v1.NodeService/WatchRumors (WatchRumorsRequest) returns (stream WatchRumorsResponse)\n',
+    );
     expect(io.stdout).toContain('grpc.health.v1.Health/Check ');
   });
 });
@@ -202,8 +230,12 @@ test('no message of a server names a method to somebody who typed a command', ()
       .join('|')})\\b`,
   );
   const folders = ['experiment', 'node', 'network'].map((name) => join(ROOT, 'src', name));
-  const files = folders.flatMap((folder) => readdirSync(folder, { recursive: true, encoding: 'utf8' }).map((file) => join(folder, file)));
-  const messages = files.filter((file) => file.endsWith('.ts')).flatMap((file) => messagesIn(readFileSync(file, 'utf8')));
+  const files = folders.flatMap((folder) =>
+    readdirSync(folder, { recursive: true, encoding: 'utf8' }).map((file) => join(folder, file)),
+  );
+  const messages = files
+    .filter((file) => file.endsWith('.ts'))
+    .flatMap((file) => messagesIn(readFileSync(file, 'utf8')));
   const saidOtherwise = /say\('[^']*'\)|peerster call \w+/g; // apiError
   expect(messages.filter((message) => methods.test(message.replaceAll(saidOtherwise, '')))).toEqual([]);
 });

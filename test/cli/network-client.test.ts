@@ -45,26 +45,49 @@ const say = (text: string, node: string) => run('send', '--address', server.addr
 
 describe('the verbs of a server of networks', () => {
   test('make, list, describe and delete networks', async () => {
-    expect(await said('create', '--topology', 'ring', '--nodes', '4', '--seed', '7')).toBe('net1: 4 nodes, 4 links, emulated, seed 7\n');
+    expect(await said('create', '--topology', 'ring', '--nodes', '4', '--seed', '7')).toBe(
+      'net1: 4 nodes, 4 links, emulated, seed 7\n',
+    );
     const file = write('pair.yaml', 'nodes: [ann, bob]\ntopology: [[ann, bob]]\nseed: 3\n');
     expect(await said('create', file, '--network', 'pair')).toBe('pair: 2 nodes, 1 link, emulated, seed 3\n');
     expect((await said('list')).split('\n')[2]).toMatch(/^pair +emulated +2 of 2 up +1 +0 ms +0 +3$/);
-    expect(JSON.parse((await said('list', '--json')).split('\n')[0] as string)).toMatchObject({ name: 'net1', seed: '7', time: '0s' });
+    expect(JSON.parse((await said('list', '--json')).split('\n')[0] as string)).toMatchObject({
+      name: 'net1',
+      seed: '7',
+      time: '0s',
+    });
     expect(await said('get', '--network', 'pair', '--nodes')).toMatch(/^NAME +STATE .*\nann +up +1 /);
     await said('delete', 'pair');
-    expect(await said('get')).toBe('net1: emulated, spreading by tree, seed 7, 0 ms old\n4 of 4 nodes up, 4 links, 0 commands planned\n');
+    expect(await said('get')).toBe(
+      'net1: emulated, spreading by tree, seed 7, 0 ms old\n4 of 4 nodes up, 4 links, 0 commands planned\n',
+    );
   });
 
   test('tell what the server notes: that a network with data does not come back where the server keeps none', async () => {
-    const { status, complained } = await run('network', 'create', '--topology', 'ring', '--nodes', '3', '--engine', 'local', '--data');
-    expect([status, complained]).toEqual([0, expect.stringMatching(/^note: this network ends with its server, .* --data FOLDER\n$/)]);
+    const { status, complained } = await run(
+      'network',
+      'create',
+      '--topology',
+      'ring',
+      '--nodes',
+      '3',
+      '--engine',
+      'local',
+      '--data',
+    );
+    expect([status, complained]).toEqual([
+      0,
+      expect.stringMatching(/^note: this network ends with its server, .* --data FOLDER\n$/),
+    ]);
   });
 
   test('leave a network to be named by --network of `call`, for itself and for its nodes', async () => {
     for (const name of ['one', 'two']) await said('create', '--topology', 'ring', '--nodes', '3', '--network', name);
     const call = (...argv: readonly string[]) => run('call', '--address', server.address, '--network', 'two', ...argv);
     expect(JSON.parse((await call('GetNetwork')).printed)).toMatchObject({ network: { name: 'two' } });
-    expect(JSON.parse((await call('GetNetwork', '{"network": "one"}')).printed)).toMatchObject({ network: { name: 'one' } });
+    expect(JSON.parse((await call('GetNetwork', '{"network": "one"}')).printed)).toMatchObject({
+      network: { name: 'one' },
+    });
     expect(await call('--node', 'n1', 'GetNode')).toMatchObject({ status: 0 });
   });
 
@@ -82,12 +105,18 @@ describe('the verbs of a server of networks', () => {
   });
 
   test('send the files that a network file names', async () => {
-    const file = write('from-edges.yaml', 'topology: { file: edges.txt }\nworkload: { once: 0, messages: 1 }\nseed: 4\n');
+    const file = write(
+      'from-edges.yaml',
+      'topology: { file: edges.txt }\nworkload: { once: 0, messages: 1 }\nseed: 4\n',
+    );
     write('edges.txt', 'x1 x2\nx2 x3\n');
     expect(await said('create', file)).toBe('net1: 3 nodes, 2 links, emulated, seed 4\n');
     write('from-edges.yaml', 'topology: { file: none.txt }\n');
     const { status, complained } = await run('network', 'create', file);
-    expect([status, complained]).toEqual([2, expect.stringContaining('from-edges.yaml:1:11: none.txt: there is no such file')]);
+    expect([status, complained]).toEqual([
+      2,
+      expect.stringContaining('from-edges.yaml:1:11: none.txt: there is no such file'),
+    ]);
   });
 
   test('choose how nodes spread rumors, by any rule but code of the user', async () => {
@@ -129,12 +158,16 @@ describe('the verbs of a server of networks', () => {
     expect(await said('explain')).toContain('n4 lacks rumor 1 of n1: down until a restart\n');
     const early = await run('network', 'run-until', 'rumor', 'n1', '1', '--at', 'n3', '--within', '1s');
     expect([early.status, early.printed]).toEqual([1, '']);
-    expect(early.complained).toMatch(/^peerster network: the condition does not hold within 1s\nn3 lacks .*\nn4 lacks /);
+    expect(early.complained).toMatch(
+      /^peerster network: the condition does not hold within 1s\nn3 lacks .*\nn4 lacks /,
+    );
     expect(await said('resume', 'n3')).toBe('resumed: n3\n');
     expect(await said('restart', 'n4', '--memory', 'lost')).toBe('restarted, memory lost: n4 (up)\n');
     expect(await said('run-until', 'converged')).toMatch(/^holds, at [\d,]+ ms of the network.s time\n$/);
     const unpublished = await run('network', 'run-until', 'rumor', 'n1', '2', '--within', '1s');
-    expect(unpublished.complained).toBe('peerster network: the condition does not hold within 1s\nno node holds rumor 2 of n1\n');
+    expect(unpublished.complained).toBe(
+      'peerster network: the condition does not hold within 1s\nno node holds rumor 2 of n1\n',
+    );
     expect(await said('explain', 'n1', '1', 'n4')).toBe('n4 holds rumor 1 of n1\n');
     expect(await said('report')).toMatch(/\nrumors +1\ndeliveries +3 +lower bound 3\n/);
     expect(JSON.parse(await said('report', '--json'))).toMatchObject({ rumors: 1, deliveries: 3 });
@@ -212,16 +245,28 @@ describe('the verbs of a server of networks', () => {
       ['fault', 'delay', '80-20'],
       /delay: "80-20" must be a duration or a range of them with its unit, the shorter first/,
     ],
-    ['a negative share', ['fault', 'loss', '-5%', '--id', 'x'], /loss: "-5%" must be a share, as 0\.2 or 20%, from 0 to 1/],
+    [
+      'a negative share',
+      ['fault', 'loss', '-5%', '--id', 'x'],
+      /loss: "-5%" must be a share, as 0\.2 or 20%, from 0 to 1/,
+    ],
     [
       'more packets than a message can say',
       ['fault', 'slow', '{ packetsPerSecond: 5000000000 }'],
       /slow: 5000000000 must be a whole number from 0 to 1000000000/,
     ],
-    ['a delay that no message can say', ['fault', 'delay', `${'9'.repeat(30)} h`], /delay: "9+ h" must be a number of ms from 0/],
+    [
+      'a delay that no message can say',
+      ['fault', 'delay', `${'9'.repeat(30)} h`],
+      /delay: "9+ h" must be a number of ms from 0/,
+    ],
     ['two selections', ['fault', 'cut', '--on', 'a', '--into', 'b'], /--on, --into and --out-of exclude one another/],
     ['a time without a unit', ['advance', '2'], /the time is "2"; it must be a duration with its unit, as 500ms/],
-    ['a condition that is none', ['run-until', 'sunset'], /give a condition: run-until converged, or run-until rumor ORIGIN NUMBER/],
+    [
+      'a condition that is none',
+      ['run-until', 'sunset'],
+      /give a condition: run-until converged, or run-until rumor ORIGIN NUMBER/,
+    ],
     ['half a rumor', ['explain', 'n1'], /explain alice 1 n7/],
     ['an event that is none', ['watch', '--kind', 'packt'], /--kind is "packt"; there are packet, accepted/],
     ['neither file nor topology', ['create'], /give a network file, or --topology and --nodes/],
@@ -237,7 +282,9 @@ describe('the verbs of a server of networks', () => {
   test('errors name commands in place of methods, and leave names as they were typed', async () => {
     await said('create', '--topology', 'ring', '--nodes', '3');
     await said('pause', 'n1');
-    expect((await say('hello', 'n1')).complained).toBe('peerster send: n1 is paused; peerster network resume lets it go on\n');
+    expect((await say('hello', 'n1')).complained).toBe(
+      'peerster send: n1 is paused; peerster network resume lets it go on\n',
+    );
     const { complained } = await run('network', 'get', '--network', 'AddLinks');
     expect(complained).toBe('peerster network: there is no network "AddLinks"; there are net1\n');
   });
@@ -257,6 +304,8 @@ describe('the verbs of a server of networks', () => {
     await server.close();
     const { status, complained } = await run('network', 'list');
     expect(status).toBe(1);
-    expect(complained).toMatch(/^peerster network: no network is served at .*; start a server with peerster network serve, or say where/);
+    expect(complained).toMatch(
+      /^peerster network: no network is served at .*; start a server with peerster network serve, or say where/,
+    );
   });
 });

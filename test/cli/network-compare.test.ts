@@ -21,7 +21,10 @@ interface RuleJson {
   readonly spreading: { readonly rule: string };
   readonly outcome: string;
   readonly summary: { readonly numbers: Record<string, { median: number }> };
-  readonly runs: readonly { readonly seed: number; readonly report: { readonly rumors: number; readonly graph: unknown } }[];
+  readonly runs: readonly {
+    readonly seed: number;
+    readonly report: { readonly rumors: number; readonly graph: unknown };
+  }[];
 }
 
 describe('peerster network run --compare', () => {
@@ -45,7 +48,8 @@ describe('peerster network run --compare', () => {
     const instant = file('instant.yaml', 'nodes: 10\ntopology: ring\nworkload: {from: n1, once: 0}\n');
     const { io: both } = await run(instant, '--compare', 'tree,./examples/rules/flood.ts');
     const { io: single } = await run(instant, '--spreading', 'tree');
-    for (const { stdout } of [both, single]) expect(stdout).toMatch(/^all deliveries came in the moment of publication/m);
+    for (const { stdout } of [both, single])
+      expect(stdout).toMatch(/^all deliveries came in the moment of publication/m);
   });
 
   test('says of which rule the figures count rumors in any order, also on the page', async () => {
@@ -63,16 +67,22 @@ describe('peerster network run --compare', () => {
   test('all rules get the same network, the same seeds and the same texts', async () => {
     const out = join(folder, 'both.json');
     await run(file('json.yaml', NETWORK), '--compare', 'mongering,tree', '--runs', '2', '--seed', '5', '--json', out);
-    const { outcome, rules } = JSON.parse(readFileSync(out, 'utf8')) as { outcome: string; rules: [RuleJson, RuleJson] };
+    const { outcome, rules } = JSON.parse(readFileSync(out, 'utf8')) as {
+      outcome: string;
+      rules: [RuleJson, RuleJson];
+    };
     expect([outcome, ...rules.map(({ spreading: { rule } }) => rule)]).toEqual(['PASS', 'mongering', 'tree']);
     const [mongering, tree] = rules;
-    const setting = ({ runs }: RuleJson) => runs.map(({ seed, report: { rumors, graph } }) => ({ seed, rumors, graph }));
+    const setting = ({ runs }: RuleJson) =>
+      runs.map(({ seed, report: { rumors, graph } }) => ({ seed, rumors, graph }));
     expect(setting(mongering)).toEqual(setting(tree));
     expect(setting(tree).map(({ seed, rumors }) => [seed, rumors])).toEqual([
       [5, 30],
       [6, 30],
     ]);
-    expect(tree.summary.numbers['rumorsPerDelivery']?.median).toBeLessThan(mongering.summary.numbers['rumorsPerDelivery']?.median ?? 0);
+    expect(tree.summary.numbers['rumorsPerDelivery']?.median).toBeLessThan(
+      mongering.summary.numbers['rumorsPerDelivery']?.median ?? 0,
+    );
   });
 
   test('fails if one of the rules breaks an assertion, and names the command that breaks it alone', async () => {
@@ -81,7 +91,9 @@ describe('peerster network run --compare', () => {
     expect(status).toBe(1);
     expect(io.stdout).toMatch(/^tree:\nasserted\n {2}kept .*\n(.*\n)*mongering:\nasserted\n {2}BROKEN /m);
     const [, command = ''] =
-      /late by mongering: 1 of 1 assertions broken; the first is broken with: peerster network run (.*)\n/.exec(io.stderr) ?? [];
+      /late by mongering: 1 of 1 assertions broken; the first is broken with: peerster network run (.*)\n/.exec(
+        io.stderr,
+      ) ?? [];
     expect(command).toMatch(/ --spreading mongering$/);
     expect((await run(...command.split(' '))).status).toBe(1);
     expect((await run(path, '--spreading', 'tree')).status).toBe(0);
@@ -89,10 +101,17 @@ describe('peerster network run --compare', () => {
 
   test('takes a rule of the user by its path, and its file into the report', async () => {
     const out = join(folder, 'own.json');
-    const { status, io } = await run(file('own.yaml', NETWORK), '--compare', 'tree,examples/rules/flood.ts', '--json', out);
+    const { status, io } = await run(
+      file('own.yaml', NETWORK),
+      '--compare',
+      'tree,examples/rules/flood.ts',
+      '--json',
+      out,
+    );
     expect([status, io.stderr]).toEqual([0, '']);
     expect(io.stdout).toMatch(/^ +tree +examples\/rules\/flood\.ts +lower bound$/m);
-    const { files } = (JSON.parse(readFileSync(out, 'utf8')) as { provenance: { files: { path: string }[] } }).provenance;
+    const { files } = (JSON.parse(readFileSync(out, 'utf8')) as { provenance: { files: { path: string }[] } })
+      .provenance;
     expect(files.map(({ path }) => path)).toContain('examples/rules/flood.ts');
   });
 
@@ -102,7 +121,13 @@ describe('peerster network run --compare', () => {
       'own-rule.ts',
       "import { all } from './helper.js';\nexport default (node) => ({ onRumor: () => void all(node.parameters) });\n",
     );
-    const { io } = await run(file('parameters.yaml', NETWORK), '--spreading', `${rule}?fanOut=3&eager=true`, '--json', '-');
+    const { io } = await run(
+      file('parameters.yaml', NETWORK),
+      '--spreading',
+      `${rule}?fanOut=3&eager=true`,
+      '--json',
+      '-',
+    );
     const { spreading, provenance } = JSON.parse(io.stdout) as {
       spreading: unknown;
       provenance: { command: string; files: { path: string }[] };
@@ -113,7 +138,10 @@ describe('peerster network run --compare', () => {
   });
 
   test.each([
-    ['fanOut=1', "fanOut is a setting of mongering, and nodes spread by examples/rules/flood.ts; .*'examples/rules/flood.ts\\?fanOut=2'"],
+    [
+      'fanOut=1',
+      "fanOut is a setting of mongering, and nodes spread by examples/rules/flood.ts; .*'examples/rules/flood.ts\\?fanOut=2'",
+    ],
     ['spreading.parameters.fanOut=1', "parameters follow the path, as './my-rule.ts\\?fanOut=2'"],
   ])('--set %s is refused where --spreading names a rule of one’s own', async (set, message) => {
     const { status, io } = await run(file('set.yaml', NETWORK), '--spreading', 'examples/rules/flood.ts', '--set', set);
@@ -127,15 +155,23 @@ describe('peerster network run --compare', () => {
     const link = join(folder, 'link.ts');
     symlinkSync(rule, link);
     const { io } = await run(network, '--spreading', `${link}?b=http://x/../y/`, '--json', '-');
-    expect(JSON.parse(io.stdout)).toMatchObject({ spreading: { rule: link, parameters: { a: '1', b: 'http://x/../y/' } } });
+    expect(JSON.parse(io.stdout)).toMatchObject({
+      spreading: { rule: link, parameters: { a: '1', b: 'http://x/../y/' } },
+    });
     const refused = await run(network, '--spreading', 'examples/rules/flood.ts?a=1');
-    expect([refused.status, refused.io.stderr]).toEqual([2, expect.stringContaining('has no parameter "a"; it has: none')]);
+    expect([refused.status, refused.io.stderr]).toEqual([
+      2,
+      expect.stringContaining('has no parameter "a"; it has: none'),
+    ]);
   });
 
   test('aliases follow a setting that --set changes, and a rule that gets a parameter', async () => {
     file('reads.ts', "export default (node) => (node.record('a', Number(node.parameters.a)), { onRumor() {} });\n");
     const rules = 'spreading: &rule ./reads.ts\noverrides: { nodes: n2, spreading: *rule }';
-    const network = file('aliases.yaml', `nodes: 2\ntopology: line\n${rules}\nsettings: { antiEntropy: &time 1 s }\nend: *time`);
+    const network = file(
+      'aliases.yaml',
+      `nodes: 2\ntopology: line\n${rules}\nsettings: { antiEntropy: &time 1 s }\nend: *time`,
+    );
     const { io } = await run(network, '--set', 'antiEntropy=2 s', '--set', 'spreading.parameters.a=7', '--json', '-');
     const { values, curve } = JSON.parse(io.stdout).runs[0].report.measures.a;
     expect([values, curve.at(-1).ms]).toEqual([[7, 7], 2_000]);
@@ -145,13 +181,39 @@ describe('peerster network run --compare', () => {
     const network = file('patient.yaml', `${NETWORK}spreading: mongering\nsettings: { treePatience: 5, coin: 0.2 }`);
     const { io } = await run(network, '--spreading', 'tree');
     expect(io.stdout.match(/^note: .*/gm)).toEqual(['note: coin is a setting of mongering, and nodes spread by tree']);
-    const swept = await runCommand('network', 'sweep', network, '--vary', 'nodes=8,10', '--runs', '1', '--to', join(folder, 'swept'));
-    expect(swept.io.stderr.match(/^note: .*/gm)).toEqual(['note: treePatience is a setting of tree, and nodes spread by mongering']);
+    const swept = await runCommand(
+      'network',
+      'sweep',
+      network,
+      '--vary',
+      'nodes=8,10',
+      '--runs',
+      '1',
+      '--to',
+      join(folder, 'swept'),
+    );
+    expect(swept.io.stderr.match(/^note: .*/gm)).toEqual([
+      'note: treePatience is a setting of tree, and nodes spread by mongering',
+    ]);
   });
 
   test('rows, JUnit XML and the page have every rule', async () => {
-    const [rows, junit, html] = ['rows.csv', 'both.xml', 'both.html'].map((name) => join(folder, name)) as [string, string, string];
-    await run(file('out.yaml', NETWORK), '--compare', 'tree,mongering', '--rows', rows, '--junit', junit, '--html', html);
+    const [rows, junit, html] = ['rows.csv', 'both.xml', 'both.html'].map((name) => join(folder, name)) as [
+      string,
+      string,
+      string,
+    ];
+    await run(
+      file('out.yaml', NETWORK),
+      '--compare',
+      'tree,mongering',
+      '--rows',
+      rows,
+      '--junit',
+      junit,
+      '--html',
+      html,
+    );
     const [, head, ...cells] = readFileSync(rows, 'utf8').trim().split('\n');
     expect(head).toBe('seed,engine,spreading,origin,id,node,from,published_ms,accepted_ms,age_ms,hops');
     const by = (rule: string) => cells.filter((row) => row.startsWith(`1,emulated,${rule},`)).length;
@@ -169,7 +231,10 @@ describe('peerster network run --compare', () => {
     [['--compare', 'tree,./nowhere.ts'], /nowhere\.ts/],
     [['--compare', 'tree,simple'], /in simple mode texts have no ids/],
     [['--compare', 'tree,mongering', '--spreading', 'tree'], /give one of them/],
-    [['--compare', 'tree,mongering', '--node', 'sleep {ui} {gossip} {name} {peers}'], /all nodes are external programs/],
+    [
+      ['--compare', 'tree,mongering', '--node', 'sleep {ui} {gossip} {name} {peers}'],
+      /all nodes are external programs/,
+    ],
   ])('%j is used wrongly, and nothing runs', async (flags, complaint) => {
     const { status, io } = await run(file('wrong.yaml', NETWORK), ...flags);
     expect([status, io.stdout]).toEqual([2, '']);

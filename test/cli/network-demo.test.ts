@@ -20,7 +20,9 @@ const nodesOf = (count: number) =>
   }));
 
 describe('a story in lines', () => {
-  function told(act: (note: (node: number, origin: string) => void, display: Display, at: (ms: number) => void) => void): string[] {
+  function told(
+    act: (note: (node: number, origin: string) => void, display: Display, at: (ms: number) => void) => void,
+  ): string[] {
     let [now, text] = [0, ''];
     const board = new Board(['n1', 'n2', 'n3', 'n4']);
     const display = plainDisplay(
@@ -49,7 +51,11 @@ describe('a story in lines', () => {
         note(node, 'n1');
       }
     });
-    expect(lines).toEqual(['  0.00 s  -- It begins.', '  0.10 s  n1:1 "hi"', '  1.35 s  n1:1 has reached all 4 nodes after 1.25 s']);
+    expect(lines).toEqual([
+      '  0.00 s  -- It begins.',
+      '  0.10 s  n1:1 "hi"',
+      '  1.35 s  n1:1 has reached all 4 nodes after 1.25 s',
+    ]);
   });
 
   test('during a cut a rumor has a line when its side has it', () => {
@@ -60,7 +66,10 @@ describe('a story in lines', () => {
       display.cut(undefined);
       note(2, 'n1');
     });
-    expect(lines).toEqual(['  0.00 s  n1:1 "hi"', '  0.00 s  n1:1 has reached 2 of 4 nodes: all on its side of the cut']);
+    expect(lines).toEqual([
+      '  0.00 s  n1:1 "hi"',
+      '  0.00 s  n1:1 has reached 2 of 4 nodes: all on its side of the cut',
+    ]);
   });
 });
 
@@ -117,11 +126,22 @@ test('a private message is no row of the board: it would never reach all nodes',
 
 test('nodes are listed with ranges', () => {
   const names = ['n1', 'n2', 'n3', 'n4', 'n5', 'n6'];
-  expect([[0, 1, 2], [0], [0, 2, 3, 5]].map((nodes) => formatNodeRanges(names, nodes))).toEqual(['n1 to n3', 'n1', 'n1, n3 to n4, n6']);
+  expect([[0, 1, 2], [0], [0, 2, 3, 5]].map((nodes) => formatNodeRanges(names, nodes))).toEqual([
+    'n1 to n3',
+    'n1',
+    'n1, n3 to n4, n6',
+  ]);
 });
 
 test('a network is described in words', () => {
-  const plain = { engine: 'local' as const, nodes: 10, topology: 'ring', delay: { min: 100, max: 300 }, loss: 0, seed: 5 };
+  const plain = {
+    engine: 'local' as const,
+    nodes: 10,
+    topology: 'ring',
+    delay: { min: 100, max: 300 },
+    loss: 0,
+    seed: 5,
+  };
   expect(describeNetwork(plain)).toEqual({
     title: 'Peerster: 10 nodes, ring, links of 100 to 300 ms, seed 5',
     sentence: '10 real nodes on this machine, linked as a ring',

@@ -17,7 +17,9 @@ workload: { from: ann, once: 0 }
 
 const file = (name: string, text = NETWORK): string => write(name, text);
 
-async function diff(...argv: readonly string[]): Promise<{ readonly status: number; readonly out: string; readonly err: string }> {
+async function diff(
+  ...argv: readonly string[]
+): Promise<{ readonly status: number; readonly out: string; readonly err: string }> {
   const { status, io } = await run('network', 'diff', ...argv);
   return { status, out: io.stdout, err: io.stderr };
 }
@@ -25,7 +27,12 @@ async function diff(...argv: readonly string[]): Promise<{ readonly status: numb
 describe('peerster network diff', () => {
   test('ends with 0 for the same run, with the digest that network run prints', async () => {
     const path = file('same.yaml');
-    const { status, out, err } = await diff(path, file('copy.yaml', `${NETWORK}spreading: tree\nsettings: { coin: 0.3 }`), '--seed', '7');
+    const { status, out, err } = await diff(
+      path,
+      file('copy.yaml', `${NETWORK}spreading: tree\nsettings: { coin: 0.3 }`),
+      '--seed',
+      '7',
+    );
     expect([status, err]).toEqual([0, expect.stringMatching(/^note: .*coin/)]);
     const { io } = await run('network', 'run', path, '--seed', '7', '--digest');
     expect(io.stdout).toContain(/The same run: 4 nodes, [\d.]+ s, digest (\w{64})\n/.exec(out)?.[1]);
@@ -80,7 +87,8 @@ export default (node) => {
   return { onMessage: (_, from) => void (node.parameters.answers && node.name === 'b' && node.sendMessage(new Uint8Array([2]), from)) };
 };`,
     );
-    const text = 'nodes: [a, b, c]\ntopology: line\nspreading: { rule: ./answers.mjs }\nlinks: { delay: 20 ms }\nend: 3 s\n';
+    const text =
+      'nodes: [a, b, c]\ntopology: line\nspreading: { rule: ./answers.mjs }\nlinks: { delay: 20 ms }\nend: 3 s\n';
     const { out } = await diff(file('answers.yaml', text), '--set', 'spreading.parameters.answers=false,true');
     expect(/^[AB] {2}\d.*$/m.exec(out)?.[0]).toMatch(/^B {2}1\.020 s {2}b sends rule_message .* content 02 } to a$/);
     expect(out).not.toContain('made the difference');
@@ -100,14 +108,26 @@ export default (node) => {
   });
 
   test('names commands that play the same runs, also for a file with an engine in real time', async () => {
-    const { out } = await diff(file('local.yaml', `${NETWORK}engine: local\n`), '--seed', '1,2', '--engine', 'emulated');
-    expect(out).toMatch(/^A {2}peerster network run \S+ --seed 1 --engine emulated\nB {2}.* --seed 2 --engine emulated\n/);
+    const { out } = await diff(
+      file('local.yaml', `${NETWORK}engine: local\n`),
+      '--seed',
+      '1,2',
+      '--engine',
+      'emulated',
+    );
+    expect(out).toMatch(
+      /^A {2}peerster network run \S+ --seed 1 --engine emulated\nB {2}.* --seed 2 --engine emulated\n/,
+    );
   });
 
   test.each([
     ['one run alone', [], /A and B are the same run: name a second file, or give an option two values, as --seed 1,2/],
     ['three seeds', ['--seed', '1,2,3'], /two with a comma between them/],
-    ['real time', ['--seed', '1,2', '--engine', 'local'], /is played in real time .* add --engine emulated, or look at captures/],
+    [
+      'real time',
+      ['--seed', '1,2', '--engine', 'local'],
+      /is played in real time .* add --engine emulated, or look at captures/,
+    ],
     ['a file that is not there', ['nothing.yaml'], /there is no file nothing\.yaml/],
     ['an unknown setting', ['--seed', '1,2', '--set', 'coyn=1'], /coyn/],
   ])('ends with 2 for %s', async (_, flags, reason) => {

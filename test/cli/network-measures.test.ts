@@ -22,15 +22,19 @@ export default (node) => {
   return {};
 };
 `;
-const network = (rule: string) => `nodes: 3\ntopology: ring\nspreading: { rule: ./${rule}, parameters: {} }\nwarmUp: 0\nend: 1 s\n`;
+const network = (rule: string) =>
+  `nodes: 3\ntopology: ring\nspreading: { rule: ./${rule}, parameters: {} }\nwarmUp: 0\nend: 1 s\n`;
 
 test('push-sum brings every estimate to the mean, and their variance to half of itself in each round', async () => {
   const json = join(folder, 'push-sum.json');
   await run('network', 'run', join(ROOT, 'examples/networks/push-sum.yaml'), '--runs', '5', '--json', json);
-  const { runs } = JSON.parse(readFileSync(json, 'utf8')) as { readonly runs: readonly { readonly report: NetworkReport }[] };
+  const { runs } = JSON.parse(readFileSync(json, 'utf8')) as {
+    readonly runs: readonly { readonly report: NetworkReport }[];
+  };
   const estimates = runs.map(({ report }) => report.measures['estimate'] as MeasureReport);
   for (const value of estimates.flatMap(({ values }) => values)) expect(Math.abs(value - 50.5)).toBeLessThan(0.01);
-  const varianceAt = ({ curve }: MeasureReport, ms: number): number => curve.find((point) => point.ms === ms)?.variance ?? Number.NaN;
+  const varianceAt = ({ curve }: MeasureReport, ms: number): number =>
+    curve.find((point) => point.ms === ms)?.variance ?? Number.NaN;
   const factors = estimates.map((estimate) => (varianceAt(estimate, 30_000) / varianceAt(estimate, 2_000)) ** (1 / 28));
   expect(mean(factors)).toBeCloseTo(0.5, 1);
 });
@@ -40,9 +44,15 @@ describe('what a spreading rule records', () => {
   const file = write('numbers.yaml', network('numbers.ts'));
 
   test('is a table, a part of the JSON and of the page, and rows for each node', async () => {
-    const [csv, json, html] = ['csv', 'json', 'html'].map((end) => join(folder, `all.${end}`)) as [string, string, string];
+    const [csv, json, html] = ['csv', 'json', 'html'].map((end) => join(folder, `all.${end}`)) as [
+      string,
+      string,
+      string,
+    ];
     const { io } = await run('network', 'run', file, '--runs', '2', '--measures', csv, '--json', json, '--html', html);
-    expect(io.stdout).toMatch(/^at the end, over all nodes and runs +mean +median +10 % +90 % +variance\nestimate +3 +3 +2 +4 +0.8$/m);
+    expect(io.stdout).toMatch(
+      /^at the end, over all nodes and runs +mean +median +10 % +90 % +variance\nestimate +3 +3 +2 +4 +0.8$/m,
+    );
     expect(io.stdout).not.toContain('never');
     expect(JSON.parse(readFileSync(json, 'utf8'))).toMatchObject({
       summary: { measures: { estimate: { mean: 3, variance: 0.8 } } },
@@ -59,7 +69,15 @@ describe('what a spreading rule records', () => {
 
   test('is on the page of a comparison, rule by rule', async () => {
     const html = join(folder, 'compared.html');
-    await run('network', 'run', file, '--compare', `${join(folder, 'numbers.ts')},${join(folder, 'numbers.ts')}?factor=2`, '--html', html);
+    await run(
+      'network',
+      'run',
+      file,
+      '--compare',
+      `${join(folder, 'numbers.ts')},${join(folder, 'numbers.ts')}?factor=2`,
+      '--html',
+      html,
+    );
     const page = readFileSync(html, 'utf8');
     expect(page.match(/<h2[^>]*>Recorded by the spreading rule: .*?numbers\.ts(?:\?factor=2)?<\/h2>/g)).toHaveLength(2);
     expect([...page.matchAll(/<td>estimate<\/td><td>(\d)/g)].map(([, mean]) => mean)).toEqual(['3', '5']);
@@ -68,7 +86,10 @@ describe('what a spreading rule records', () => {
   test('is not missing from a file of measures in silence', async () => {
     const csv = join(folder, 'none.csv');
     const refused = await run('network', 'run', file, '--engine', 'processes', '--measures', csv);
-    expect([refused.status, refused.io.stderr]).toEqual([2, expect.stringContaining('for --measures take emulated or local')]);
+    expect([refused.status, refused.io.stderr]).toEqual([
+      2,
+      expect.stringContaining('for --measures take emulated or local'),
+    ]);
     const { io } = await run('network', 'run', file, '--spreading', 'tree', '--measures', csv);
     expect(io.stderr).toBe('no measures: no spreading rule has recorded any (docs/rules.md)\n');
   });
@@ -80,12 +101,26 @@ describe('what a spreading rule records', () => {
 
   test('has a column for its mean and one for its variance in sweeps, and pictures', async () => {
     const to = join(folder, 'sweep');
-    const { io } = await run('network', 'sweep', file, '--vary', 'spreading.parameters.factor=1,-2', '--runs', '2', '--to', to);
+    const { io } = await run(
+      'network',
+      'sweep',
+      file,
+      '--vary',
+      'spreading.parameters.factor=1,-2',
+      '--runs',
+      '2',
+      '--to',
+      to,
+    );
     expect(io.stdout).toMatch(
       /^spreading.parameters.factor +runs +estimate_mean +estimate_variance\n1 +2 +3 \(.*\) +1 \(.*\)\n-2 +2 +-3 \(.*\) +4 \(.*\)$/m,
     );
-    expect(readFileSync(join(to, 'runs.csv'), 'utf8')).toMatch(/,estimate_mean,estimate_variance\n(.*,3,1\n){2}(.*,-3,4\n){2}$/);
-    expect(readFileSync(join(to, 'medians.csv'), 'utf8')).toContain(',estimate_mean,estimate_mean_low,estimate_mean_high,');
+    expect(readFileSync(join(to, 'runs.csv'), 'utf8')).toMatch(
+      /,estimate_mean,estimate_variance\n(.*,3,1\n){2}(.*,-3,4\n){2}$/,
+    );
+    expect(readFileSync(join(to, 'medians.csv'), 'utf8')).toContain(
+      ',estimate_mean,estimate_mean_low,estimate_mean_high,',
+    );
     expect(readFileSync(join(to, 'sweep.html'), 'utf8')).toContain('aria-label="estimate: mean of the nodes"');
   });
 
@@ -107,7 +142,17 @@ describe('what a spreading rule records', () => {
 test('a measure with the name of a column of sweeps gets another one', async () => {
   write('residue.js', RULE.replaceAll('estimate', 'residue'));
   const to = join(folder, 'namesake');
-  await run('network', 'sweep', write('residue.yaml', network('residue.js')), '--vary', 'loss=0', '--runs', '1', '--to', to);
+  await run(
+    'network',
+    'sweep',
+    write('residue.yaml', network('residue.js')),
+    '--vary',
+    'loss=0',
+    '--runs',
+    '1',
+    '--to',
+    to,
+  );
   const heads = readFileSync(join(to, 'medians.csv'), 'utf8').split(/[,\n]/);
   expect(heads.filter((head) => head.endsWith('residue_mean'))).toEqual(['residue_mean', 'recorded_residue_mean']);
 });

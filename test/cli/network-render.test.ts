@@ -20,7 +20,8 @@ test('a folder gets the manifests and the list of nodes, and the next commands a
   const lab = join(folder, 'lab');
   const { status, io } = await render('kubernetes', file, '--to', lab);
   expect([status, io.stderr]).toEqual([0, '']);
-  for (const name of ['kubernetes.yaml', 'nodes.yaml', 'forward.sh']) expect(existsSync(join(lab, name)), name).toBe(true);
+  for (const name of ['kubernetes.yaml', 'nodes.yaml', 'forward.sh'])
+    expect(existsSync(join(lab, name)), name).toBe(true);
   expect(io.stdout.split('\n')).toEqual([
     `cd ${lab}`,
     'kubectl apply --filename kubernetes.yaml',
@@ -59,7 +60,8 @@ async function expectRefusal(network: string, lab: string): Promise<void> {
 
 test('standard input is another network when its text is another one', async () => {
   const lab = join(folder, 'piped');
-  const renderText = (text: string) => main(['network', 'render', 'podman', '-', '--to', lab], new FakeIo({}, inputChunks(text)));
+  const renderText = (text: string) =>
+    main(['network', 'render', 'podman', '-', '--to', lab], new FakeIo({}, inputChunks(text)));
   expect([
     await renderText('{nodes: 3, topology: ring}'),
     await renderText('{nodes: 3, topology: ring}'),
@@ -82,10 +84,21 @@ test('--tls may be the folder of the manifests: the list names it', async () => 
 });
 
 test('--set changes the file, here and in the command that plays it', async () => {
-  const { status, io } = await render('compose', file, '--to', join(folder, 'changed'), '--set', 'nodes=4', '--set', 'antiEntropy=2 s');
+  const { status, io } = await render(
+    'compose',
+    file,
+    '--to',
+    join(folder, 'changed'),
+    '--set',
+    'nodes=4',
+    '--set',
+    'antiEntropy=2 s',
+  );
   expect([status, io.stderr]).toEqual([0, '']);
   expect(readFileSync(join(folder, 'changed/compose.yaml'), 'utf8')).toMatch(/-name=n4.*antiEntropy=2000/);
-  expect(io.stdout).toContain("peerster network run ../ring.yaml --attach nodes.yaml --set nodes=4 --set 'antiEntropy=2 s'\n");
+  expect(io.stdout).toContain(
+    "peerster network run ../ring.yaml --attach nodes.yaml --set nodes=4 --set 'antiEntropy=2 s'\n",
+  );
 });
 
 test('a file that names its list of nodes is rendered before there is one', async () => {
@@ -104,7 +117,11 @@ echo >> '${lab}/asked'
 case $(wc -l < '${lab}/asked') in [1-3]) echo 'connection refused' >&2; exit 1 ;; [4-6]) echo service/ring ;; esac
 `;
   writeFileSync(join(lab, 'kubectl'), kubectl, { mode: 0o755 });
-  const { status } = spawnSync('sh', ['forward.sh'], { cwd: lab, env: { PATH: `${lab}:${process.env['PATH']}` }, timeout: 60_000 });
+  const { status } = spawnSync('sh', ['forward.sh'], {
+    cwd: lab,
+    env: { PATH: `${lab}:${process.env['PATH']}` },
+    timeout: 60_000,
+  });
   expect(status).toBe(0);
   expect(readFileSync(join(lab, 'asked'), 'utf8').length).toBeGreaterThan(6);
 });
@@ -112,7 +129,10 @@ case $(wc -l < '${lab}/asked') in [1-3]) echo 'connection refused' >&2; exit 1 ;
 test.each([
   [['compose', file, '--tls', 'certificates'], /--tls is for kubernetes/],
   [['kubernetes', file, '--tls', 'certificates', '--insecure'], /cannot be used with/],
-  [['kubernetes', file, '--port', '30001', '--insecure'], /with --insecure they are called by their names in the cluster/],
+  [
+    ['kubernetes', file, '--port', '30001', '--insecure'],
+    /with --insecure they are called by their names in the cluster/,
+  ],
   [['kubernetes', file, '--port', '30001', '--tls', 'certificates'], /with --tls they are called/],
   [['kubernetes', file, '--port', '65534'], /from 65534 on there are only 2: take fewer nodes/],
   [['swarm', file], /Allowed choices are kubernetes, compose, podman/],

@@ -37,8 +37,16 @@ describe('peerster network run', () => {
   });
 
   test.each([
-    ['links without a delay', 'topology: regular:4', /^all deliveries came in the moment of publication: links take no time/m],
-    ['simple mode', 'topology: ring\nspreading: simple', /^in simple mode texts have no ids, by which a report follows them/m],
+    [
+      'links without a delay',
+      'topology: regular:4',
+      /^all deliveries came in the moment of publication: links take no time/m,
+    ],
+    [
+      'simple mode',
+      'topology: ring\nspreading: simple',
+      /^in simple mode texts have no ids, by which a report follows them/m,
+    ],
     ['links that lose everything', 'topology: line\nlinks: {loss: 100%}', /^nothing was delivered$/m],
   ])('where no curve can be drawn, a line says why: %s', async (name, shape, line) => {
     const path = file('no-curve.yaml', `nodes: 8\n${shape}\nworkload: {from: n1, once: 0}\nend: 2 s\n`);
@@ -48,7 +56,10 @@ describe('peerster network run', () => {
   test('the lower bound of a delivery is one rumor, also where a rumor did not reach everybody', async () => {
     const { io } = await network(
       'run',
-      file('lost.yaml', 'nodes: 8\ntopology: ring\nworkload: { from: n1, once: 0 }\nlinks: { loss: 70% }\nsettings: { antiEntropy: 0 }\n'),
+      file(
+        'lost.yaml',
+        'nodes: 8\ntopology: ring\nworkload: { from: n1, once: 0 }\nlinks: { loss: 70% }\nsettings: { antiEntropy: 0 }\n',
+      ),
     );
     expect(io.stdout).toMatch(/time to 100 % +never/);
     expect(io.stdout).toMatch(/^not everything arrived, and the file asserts nothing.*\n\noutcome +PASS/m);
@@ -59,7 +70,16 @@ describe('peerster network run', () => {
     const path = file('set.yaml', `${KEPT}spreading: mongering\nsettings: {coin: 25%, antiEntropy: 700 ms}\n`);
     const withoutRule = file('no-rule.yaml', `${KEPT}settings: {fanOut: &two 2}\n`);
     expect((await network('run', withoutRule, '--spreading', 'mongering', '--set', 'coin=0.3')).status).toBe(0);
-    const { status, io } = await network('run', path, '--set', 'antiEntropy=300', '--set', 'antiEntropyJitter=20%', '--json', '-');
+    const { status, io } = await network(
+      'run',
+      path,
+      '--set',
+      'antiEntropy=300',
+      '--set',
+      'antiEntropyJitter=20%',
+      '--json',
+      '-',
+    );
     expect([status, io.stderr]).toEqual([0, '']);
     const { provenance, summary } = JSON.parse(io.stdout);
     expect(provenance.settings).toMatchObject({ coin: 0.25, antiEntropy: 300, antiEntropyJitter: 0.2 });
@@ -75,7 +95,10 @@ describe('peerster network run', () => {
     ['loss=5', 'loss=5: 5 must be a share'],
     ['loss=0,5%', 'peerster network sweep --vary takes several'],
     ['coin=2', 'coin=2: 2 must be a share, as 0.2 or 20%, from 0 to 1'],
-    ['coin=0.9', 'coin is a setting of mongering, and nodes spread by tree unless told otherwise: add spreading: mongering'],
+    [
+      'coin=0.9',
+      'coin is a setting of mongering, and nodes spread by tree unless told otherwise: add spreading: mongering',
+    ],
     ['antiEntropy=often', 'antiEntropy=often: "often" must be a number of ms or a duration'],
   ])('--set %s ends with 2 before anything runs', async (setting, message) => {
     const { status, io } = await network('run', file('kept.yaml', KEPT), '--set', setting);
@@ -116,10 +139,19 @@ describe('peerster network run', () => {
     [['run', join(folder, 'missing.yaml')], /there is no file .*missing\.yaml/],
     [['run', folder], /is a folder/],
     [['check', join(folder, 'missing.yaml')], /there is no file/],
-    [['run', file('many.yaml', 'nodes: 5000\ntopology: ring\n'), '--engine', 'local'], /5000 nodes are too many for the engine local/],
+    [
+      ['run', file('many.yaml', 'nodes: 5000\ntopology: ring\n'), '--engine', 'local'],
+      /5000 nodes are too many for the engine local/,
+    ],
     [['run', file('some.yaml', KEPT), '--json', join(folder, 'no/such/folder')], /cannot write/],
-    [['run', file('some.yaml', KEPT), '--attach', 'nodes.yaml', '--engine', 'local'], /--engine local starts its own: leave one out/],
-    [['run', file('some.yaml', KEPT), '--attach', 'nodes.yaml', '--node', 'Peerster'], /external programs would be started: leave one out/],
+    [
+      ['run', file('some.yaml', KEPT), '--attach', 'nodes.yaml', '--engine', 'local'],
+      /--engine local starts its own: leave one out/,
+    ],
+    [
+      ['run', file('some.yaml', KEPT), '--attach', 'nodes.yaml', '--node', 'Peerster'],
+      /external programs would be started: leave one out/,
+    ],
     [['up', '--attach', 'nodes.yaml', '--engine', 'local'], /--engine local starts its own: leave one out/],
     [['up', '--attach', 'nodes.yaml', '--node', 'Peerster'], /external programs would be started: leave one out/],
   ])('%j is used wrongly', async (argv, complaint) => {
@@ -152,7 +184,12 @@ describe('peerster network run', () => {
     const out = join(folder, 'out.json');
     await network('run', file('json.yaml', KEPT), '--runs', '2', '--json', out);
     const json = JSON.parse(readFileSync(out, 'utf8'));
-    expect(json).toMatchObject({ name: 'json', engine: 'emulated', summary: { runs: 2 }, provenance: { settings: { coin: 0.5 } } });
+    expect(json).toMatchObject({
+      name: 'json',
+      engine: 'emulated',
+      summary: { runs: 2 },
+      provenance: { settings: { coin: 0.5 } },
+    });
     expect(json.runs.map(({ seed }: { seed: number }) => seed)).toEqual([1, 2]);
     expect(json.runs[0].report).toMatchObject({
       nodes: 8,
@@ -167,7 +204,12 @@ describe('peerster network run', () => {
 
   test('links have the delay that the file of their graph says', async () => {
     file('slow.csv', 'source,target,delay_ms\nann,bob,70\nbob,eve,90\n');
-    const { io } = await network('run', file('slow.yaml', 'topology: {file: slow.csv}\nworkload: {from: ann, once: 0}\n'), '--json', '-');
+    const { io } = await network(
+      'run',
+      file('slow.yaml', 'topology: {file: slow.csv}\nworkload: {from: ann, once: 0}\n'),
+      '--json',
+      '-',
+    );
     const [{ report }] = JSON.parse(io.stdout).runs;
     expect(report.lowerBounds).toMatchObject({ hops: 2, ms: 140 });
     expect(report.coverage.at(-1).ms).toBe(160);
@@ -201,19 +243,23 @@ describe('peerster network run', () => {
 
   test('on real sockets nodes are held to the protocol too, with a result in table, JSON and JUnit, and every link is captured', async () => {
     const real = `${KEPT}spreading: mongering\nwarmUp: 100 ms\nengine: local\n`;
-    const [json, junit, html, pcap] = ['real.json', 'real.xml', 'real.html', 'captures'].map((name) => join(folder, name)) as [
-      string,
-      string,
-      string,
-      string,
-    ];
+    const [json, junit, html, pcap] = ['real.json', 'real.xml', 'real.html', 'captures'].map((name) =>
+      join(folder, name),
+    ) as [string, string, string, string];
     const outputs = ['--json', json, '--junit', junit, '--html', html, '--pcap', pcap];
     const { status, io } = await network('run', file('real.yaml', real), '--repeat', '2', ...outputs);
     expect([status, io.stderr]).toEqual([0, '']);
     expect(io.stdout).toMatch(/outcome {2}PASS {2}\(passed 2 of 2; 95 % interval 34\.\d+ % to 100 %\)/);
     expect(io.stdout).toMatch(/requirements kept, by times seen: .*G2 \d/);
-    const told = JSON.parse(readFileSync(json, 'utf8')) as { outcome: string; runs: { seed: number; result: { outcome: string } }[] };
-    expect([told.outcome, ...told.runs.map(({ seed, result }) => `${seed} ${result.outcome}`)]).toEqual(['PASS', '1 PASS', '1 PASS']);
+    const told = JSON.parse(readFileSync(json, 'utf8')) as {
+      outcome: string;
+      runs: { seed: number; result: { outcome: string } }[];
+    };
+    expect([told.outcome, ...told.runs.map(({ seed, result }) => `${seed} ${result.outcome}`)]).toEqual([
+      'PASS',
+      '1 PASS',
+      '1 PASS',
+    ]);
     expect(readFileSync(junit, 'utf8')).toMatch(/name="G2: a vector names only what is held/);
     expect(readFileSync(html, 'utf8')).toContain('<h2>Machine</h2>');
     const { status: read, io: decoded } = await run('decode', '--pcap', join(pcap, 'real-1-run2.sent.pcap'));
@@ -222,7 +268,10 @@ describe('peerster network run', () => {
 
   test('the same run again and again is refused where it would be the same', async () => {
     const { status, io } = await network('run', file('again.yaml', KEPT), '--repeat', '3');
-    expect([status, io.stderr]).toEqual([2, expect.stringMatching(/in virtual time the same seed gives the same run: take --runs/)]);
+    expect([status, io.stderr]).toEqual([
+      2,
+      expect.stringMatching(/in virtual time the same seed gives the same run: take --runs/),
+    ]);
     const both = await network('run', file('again.yaml', KEPT), '--repeat', '3', '--runs', '2', '--engine', 'local');
     expect(both.io.stderr).toMatch(/give one of them/);
   });
@@ -232,15 +281,24 @@ describe('peerster network run', () => {
     const path = file('rough.yaml', rough.replace('links: {delay: 20 ms}\n', ''));
     const json = join(folder, 'rough.json');
     const { io } = await network('run', path, '--digest', '--json', json);
-    const plain = await network('run', file('plain.yaml', readFileSync(path, 'utf8').replace('pcap: virtual\n', '')), '--digest');
+    const plain = await network(
+      'run',
+      file('plain.yaml', readFileSync(path, 'utf8').replace('pcap: virtual\n', '')),
+      '--digest',
+    );
     expect(/seed 1 {2}(\w{64})/.exec(io.stdout)?.[1]).toBe(/seed 1 {2}(\w{64})/.exec(plain.io.stdout)?.[1]);
     const [sent, arrived] = await Promise.all(
       ['sent', 'arrived'].map(async (what) =>
-        (await run('decode', '--pcap', join(folder, 'virtual', `rough-1.${what}.pcap`), '--json')).io.stdout.trim().split('\n'),
+        (await run('decode', '--pcap', join(folder, 'virtual', `rough-1.${what}.pcap`), '--json')).io.stdout
+          .trim()
+          .split('\n'),
       ),
     );
     const first = JSON.parse(sent?.[0] ?? '') as { time: string; from: string };
-    expect([first.time, first.from]).toEqual([expect.stringMatching(/^2000-01-01T00:00:0/), expect.stringMatching(/^10\.0\.0\.\d:5000$/)]);
+    expect([first.time, first.from]).toEqual([
+      expect.stringMatching(/^2000-01-01T00:00:0/),
+      expect.stringMatching(/^10\.0\.0\.\d:5000$/),
+    ]);
     expect(arrived?.length).toBeGreaterThan(20);
     expect(sent?.length).toBeGreaterThan(arrived?.length ?? 0);
   });
@@ -263,7 +321,9 @@ describe('peerster network check', () => {
     file('edges.csv', 'Source,Target,Weight\na,b,1\nc,d,1\nd,e,1\n');
     const { status, io } = await network('check', file('parts.yaml', GRAPH));
     expect(status).toBe(0);
-    expect(io.stdout).toMatch(/: 5 nodes, .*\n {2}3 links, 2 parts without a link between them, the largest of 3 nodes\n$/);
+    expect(io.stdout).toMatch(
+      /: 5 nodes, .*\n {2}3 links, 2 parts without a link between them, the largest of 3 nodes\n$/,
+    );
     expect(io.stderr).toMatch(/^note: edges\.csv: of links this is not used: Weight; .*\n$/);
   });
 
@@ -279,7 +339,10 @@ describe('peerster network check', () => {
 
   test('refuses by name what is no text', async () => {
     const { status, io } = await network('check', file('packed.yaml', Buffer.from([0x1f, 0x8b, 8, 0])));
-    expect([status, io.stderr]).toEqual([2, expect.stringMatching(/packed\.yaml: this is no text in UTF-8: save it as UTF-8/)]);
+    expect([status, io.stderr]).toEqual([
+      2,
+      expect.stringMatching(/packed\.yaml: this is no text in UTF-8: save it as UTF-8/),
+    ]);
   });
 
   test('says what a file is, and starts nothing', async () => {

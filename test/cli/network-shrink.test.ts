@@ -31,14 +31,24 @@ describe('peerster network shrink', () => {
     expect(readFileSync(to, 'utf8')).toContain(`# Play it: peerster network run ${to}`);
     const again = await network('run', to);
     expect(again.status).toBe(1);
-    const [, assertion, measured] = /BROKEN +(.*?) +(\(.*\))$/m.exec(again.io.stdout) as unknown as [string, string, string];
+    const [, assertion, measured] = /BROKEN +(.*?) +(\(.*\))$/m.exec(again.io.stdout) as unknown as [
+      string,
+      string,
+      string,
+    ];
     expect(io.stdout).toMatch(`broken   ${assertion} ${measured}\n`);
   });
 
   test('finds what docs/networks.md shows', async () => {
-    const page = readFileSync(join(ROOT, 'docs/networks.md'), 'utf8').split('## The smallest case that fails')[1] as string;
+    const page = readFileSync(join(ROOT, 'docs/networks.md'), 'utf8').split(
+      '## The smallest case that fails',
+    )[1] as string;
     const [large, small] = [...page.matchAll(/```yaml\n(.*?)```/gs)].map(([, text]) => text as string);
-    const [, command, shown] = /^\$ peerster network (shrink .*?)\n(.*?)^written/ms.exec(page) as unknown as [string, string, string];
+    const [, command, shown] = /^\$ peerster network (shrink .*?)\n(.*?)^written/ms.exec(page) as unknown as [
+      string,
+      string,
+      string,
+    ];
     const to = join(folder, 'shown.yaml');
     const argv = command.replace('late.yaml', file('late.yaml', large as string)).split(' ');
     expect((await network(...argv, '--to', to)).io.stdout).toContain(shown);
@@ -55,16 +65,28 @@ timeline: [{at: 0, cut: all}]
 within: 2 s
 assert: {delivered: {within: 1 s}}
 `;
-    const { status, io } = await network('shrink', file('least.yaml', smallest), '--picture', join(folder, 'least.svg'));
+    const { status, io } = await network(
+      'shrink',
+      file('least.yaml', smallest),
+      '--picture',
+      join(folder, 'least.svg'),
+    );
     expect([status, io.stdout]).toEqual([0, expect.stringContaining('written  nothing: no smaller network was found')]);
     expect(io.stderr).toMatch(/least.svg is not written: no wrong answer/);
     expect(existsSync('least-smallest.yaml')).toBe(false);
   });
 
   test('says so where the run does not fail', async () => {
-    const { status, io } = await network('shrink', file('kept.yaml', FAILS.replace('300 ms, part', '2.9 s, part')), '--to', '-');
+    const { status, io } = await network(
+      'shrink',
+      file('kept.yaml', FAILS.replace('300 ms, part', '2.9 s, part')),
+      '--to',
+      '-',
+    );
     expect([status, io.stdout]).toEqual([1, '']);
-    expect(io.stderr).toMatch(/kept keeps everything with seed 1 in virtual time, so there is nothing to shrink; .* --runs 100\n$/);
+    expect(io.stderr).toMatch(
+      /kept keeps everything with seed 1 in virtual time, so there is nothing to shrink; .* --runs 100\n$/,
+    );
   });
 
   test('refuses a file that cannot be written, and the one that is shrunk, before it searches', async () => {

@@ -22,7 +22,17 @@ const results = (): string => join(folder, 'results');
 const table = (): readonly string[] => readFileSync(join(results(), 'runs.csv'), 'utf8').trimEnd().split('\n');
 
 test('a row stands for each run, with the varied values, its outcome and what it broke', async () => {
-  const { status, io } = await sweep(file, '--vary', 'loss=0,100%', '--vary', 'nodes=3,4', '--runs', '2', '--to', results());
+  const { status, io } = await sweep(
+    file,
+    '--vary',
+    'loss=0,100%',
+    '--vary',
+    'nodes=3,4',
+    '--runs',
+    '2',
+    '--to',
+    results(),
+  );
   expect(status).toBe(0);
   expect(io.stdout).toContain(
     `${results()}/runs.csv: 8 runs, 4 of them FAIL; the first one again: peerster network run ${file} --seed 1 --engine emulated --set loss=100% --set nodes=3\n`,
@@ -42,7 +52,19 @@ test('a row stands for each run, with the varied values, its outcome and what it
 
 test('a run is the same as by peerster network run with the same values', async () => {
   await sweep(file, '--vary', 'ackTimeout=300', '--vary', 'loss=30%', '--runs', '1', '--seed', '9', '--to', results());
-  const { io } = await run('network', 'run', file, '--set', 'ackTimeout=300', '--set', 'loss=30%', '--seed', '9', '--json', '-');
+  const { io } = await run(
+    'network',
+    'run',
+    file,
+    '--set',
+    'ackTimeout=300',
+    '--set',
+    'loss=30%',
+    '--seed',
+    '9',
+    '--json',
+    '-',
+  );
   const { numbers } = JSON.parse(io.stdout).summary;
   const row = (table()[1] as string).split(',');
   expect(row.slice(-5).map(Number)).toEqual(
@@ -58,7 +80,9 @@ test('a run is the same as by peerster network run with the same values', async 
 
 test('parts bring their runs together, from 0 or from 1, and merge says which are missing', async () => {
   const flags = [file, '--vary', 'loss=0,5%', '--runs', '3', '--to', results()];
-  expect((await sweep(...flags, '--part', '1/3')).io.stdout).toContain('lab, part 1 of 3: complete; missing: 4 runs of parts 2, 3 of 3');
+  expect((await sweep(...flags, '--part', '1/3')).io.stdout).toContain(
+    'lab, part 1 of 3: complete; missing: 4 runs of parts 2, 3 of 3',
+  );
   expect((await sweep(...flags, '--part', '0/3')).status).toBe(0);
   const incomplete = await sweep('merge', results());
   expect(incomplete.status).toBe(1);
@@ -94,12 +118,18 @@ test('the tables, the last line and merge are about the runs that the last comma
     ];
   };
   const complete = (runs: number) => [0, `${results()}/runs.csv: ${runs} runs`];
-  expect(await play('--runs', '9', '--part', '1/3')).toEqual([0, 'lab, part 1 of 3: complete; missing: 6 runs of parts 2, 3 of 3']);
+  expect(await play('--runs', '9', '--part', '1/3')).toEqual([
+    0,
+    'lab, part 1 of 3: complete; missing: 6 runs of parts 2, 3 of 3',
+  ]);
   expect(await play('--runs', '2')).toEqual(complete(2));
   expect((await sweep('merge', results())).status).toBe(0);
   expect(await play('--runs', '5')).toEqual(complete(5));
   expect(await play('--runs', '3', '--part', '2/2')).toEqual(complete(3));
-  expect(await play('--runs', '9', '--part', '1/3')).toEqual([0, expect.stringMatching(/complete; missing: \d runs? of parts? /)]);
+  expect(await play('--runs', '9', '--part', '1/3')).toEqual([
+    0,
+    expect.stringMatching(/complete; missing: \d runs? of parts? /),
+  ]);
   for (const other of [
     ['--seed', '2'],
     ['--vary', 'loss=0'],
@@ -122,12 +152,18 @@ test('provenance.json has all that is needed to repeat it', async () => {
 
 test('a run and a sweep record the same facts', async () => {
   writeFileSync(join(folder, 'road.txt'), 'n1 n2\nn2 n3\n');
-  writeFileSync(file, 'topology: { file: road.txt }\nspreading: mongering\nsettings: { coin: 0.3 }\nworkload: { once: 0 }\n');
+  writeFileSync(
+    file,
+    'topology: { file: road.txt }\nspreading: mongering\nsettings: { coin: 0.3 }\nworkload: { once: 0 }\n',
+  );
   await sweep(file, '--runs', '1', '--to', results());
   const swept = JSON.parse(readFileSync(join(results(), 'provenance.json'), 'utf8'));
   const { notes: _, ...ran } = JSON.parse((await run('network', 'run', file, '--json', '-')).io.stdout).provenance;
   expect(swept).toMatchObject({ ...ran, command: expect.stringContaining('network sweep') });
-  expect(ran).toMatchObject({ settings: { coin: 0.3 }, files: [{ path: file }, { path: 'road.txt', sha256: expect.any(String) }] });
+  expect(ran).toMatchObject({
+    settings: { coin: 0.3 },
+    files: [{ path: file }, { path: 'road.txt', sha256: expect.any(String) }],
+  });
 });
 
 test.each([
@@ -175,13 +211,24 @@ test('medians with their intervals are shown, and written beside the runs with p
 
 test('--until has runs enough to decide, and refuses fewer', async () => {
   const few = await sweep(file, '--until', 'ci=5%', '--runs', '31', '--to', results());
-  expect([few.status, few.io.stderr]).toEqual([2, expect.stringContaining('before 32 runs: let --runs be at least that')]);
+  expect([few.status, few.io.stderr]).toEqual([
+    2,
+    expect.stringContaining('before 32 runs: let --runs be at least that'),
+  ]);
   expect((await sweep(file, '--until', 'ci=5%', '--to', results())).io.stderr).toContain('at most 1,000 runs');
   expect(table()).toHaveLength(1 + 32);
 });
 
 test('--until plays as many runs as the precision takes, whatever the number of players and parts', async () => {
-  const flags = [file, '--vary', 'delay=20 ms,{ exponential: { least: 1 ms, more: 60 ms } }', '--runs', '200', '--until', 'ci=20%'];
+  const flags = [
+    file,
+    '--vary',
+    'delay=20 ms,{ exponential: { least: 1 ms, more: 60 ms } }',
+    '--runs',
+    '200',
+    '--until',
+    'ci=20%',
+  ];
   await sweep(...flags, '--to', results());
   const whole = table();
   expect(whole.filter((row) => row.startsWith('20 ms,'))).toHaveLength(32);
@@ -194,7 +241,9 @@ test('--until plays as many runs as the precision takes, whatever the number of 
 test('runs that are there already and are not needed for the precision are left out of the tables', async () => {
   await sweep(file, '--runs', '40', '--to', results());
   expect(table()).toHaveLength(1 + 40);
-  expect((await sweep(file, '--runs', '40', '--until', 'ci=5%', '--to', results())).io.stderr).toContain(' 0 of them to be played');
+  expect((await sweep(file, '--runs', '40', '--until', 'ci=5%', '--to', results())).io.stderr).toContain(
+    ' 0 of them to be played',
+  );
   expect(table()).toHaveLength(1 + 32);
 });
 

@@ -44,7 +44,11 @@ describe('peerster network up', () => {
     onTestFinished(() => void server.close());
     const { port } = server.address() as AddressInfo;
     const line = expect.stringMatching(new RegExp(`^peerster network: [^\n]*127.0.0.1:${port}[^\n]*\n$`));
-    expect(await peerster('network', 'up', '--ui-port', String(port), '--nodes', '2', '--topology', 'line')).toEqual([1, '', line]);
+    expect(await peerster('network', 'up', '--ui-port', String(port), '--nodes', '2', '--topology', 'line')).toEqual([
+      1,
+      '',
+      line,
+    ]);
   });
 
   test('a file that cannot be written is reported before the demo, not after it', async () => {

@@ -4,7 +4,12 @@ import { requirementsNamed } from '../../src/checker/conformance/checks/all.js';
 import { parseProfile, parseRequirements } from '../../src/cli/conform.js';
 import { commandWords } from '../../src/cli/external-programs.js';
 import { UsageError } from '../../src/cli/io.js';
-import { formatProgramFlags, type ProgramFlags, programChoicesFromFlags, programFromFlags } from '../../src/cli/network/options.js';
+import {
+  formatProgramFlags,
+  type ProgramFlags,
+  programChoicesFromFlags,
+  programFromFlags,
+} from '../../src/cli/network/options.js';
 import { parseClientCommand, parseNodeCommand } from '../../src/scenario/programs/commands.js';
 import type { ExternalProgram } from '../../src/scenario/programs/external-program.js';
 import { makeTestFolder } from '../support/test-folder.js';
@@ -23,7 +28,12 @@ describe('the options for external nodes', () => {
   });
 
   test('--node is for all nodes, and a directory counts from where the user stands', () => {
-    const [choice] = programChoicesFromFlags({ node: NODE, directory: 'submission', build: 'go build', readyLine: 'running' });
+    const [choice] = programChoicesFromFlags({
+      node: NODE,
+      directory: 'submission',
+      build: 'go build',
+      readyLine: 'running',
+    });
     expect(choice).toMatchObject({
       nodes: ['*'],
       program: {
@@ -47,15 +57,9 @@ describe('the options for external nodes', () => {
   test('a command is as short as that of conform: files are found from where the user stands, flags are those of the course', () => {
     const program = programFromFlags({ node: `node ${PACKAGE} test`, client: `./${PACKAGE}` });
     expect(program).toMatchObject({ node: `'node' '${resolve(PACKAGE)}' 'test'`, client: `'${resolve(PACKAGE)}'` });
-    expect(parseNodeCommand((program as ExternalProgram).node).expand({ ui: '1', gossip: 'g', name: 'n', peers: 'p' })).toEqual([
-      'node',
-      resolve(PACKAGE),
-      'test',
-      '-UIPort=1',
-      '-gossipAddr=g',
-      '-name=n',
-      '-peers=p',
-    ]);
+    expect(
+      parseNodeCommand((program as ExternalProgram).node).expand({ ui: '1', gossip: 'g', name: 'n', peers: 'p' }),
+    ).toEqual(['node', resolve(PACKAGE), 'test', '-UIPort=1', '-gossipAddr=g', '-name=n', '-peers=p']);
     expect(parseClientCommand((program as ExternalProgram).client as string).expand({ ui: '1', text: 't' })).toEqual([
       resolve(PACKAGE),
       '-UIPort=1',
@@ -65,11 +69,18 @@ describe('the options for external nodes', () => {
 
   test('--directory alone leaves the commands to a recipe, and with --build the node is that of the course', () => {
     const directory = resolve('submission');
-    expect(programFromFlags({ directory: 'submission' })).toMatchObject({ directory, build: [], node: '', client: undefined });
+    expect(programFromFlags({ directory: 'submission' })).toMatchObject({
+      directory,
+      build: [],
+      node: '',
+      client: undefined,
+    });
     const built = { directory, build: ['make'], node: expect.stringMatching(/^\.\/Peerster -UIPort=/) };
     expect(programFromFlags({ directory: 'submission', build: 'make' })).toMatchObject(built);
     const fromFile = [{ nodes: ['*'], program: programFromFlags({ directory: 'other' }) as ExternalProgram }];
-    expect(programChoicesFromFlags({ directory: 'submission', build: 'make' }, fromFile)).toMatchObject([{ program: built }]);
+    expect(programChoicesFromFlags({ directory: 'submission', build: 'make' }, fromFile)).toMatchObject([
+      { program: built },
+    ]);
   });
 
   test('--directory alone is for the programs of a file, if it has any', () => {
@@ -138,9 +149,12 @@ describe('peerster conform', () => {
     expect(parseProfile(text)).toEqual(profile);
   });
 
-  test.each(['0', 'fast', 'ack=', 'acknowledgement=1', 'ack=1;anti-entropy=2', '9999'])('--profile %j is refused', (text) => {
-    expect(() => parseProfile(text)).toThrow('is no profile');
-  });
+  test.each(['0', 'fast', 'ack=', 'acknowledgement=1', 'ack=1;anti-entropy=2', '9999'])(
+    '--profile %j is refused',
+    (text) => {
+      expect(() => parseProfile(text)).toThrow('is no profile');
+    },
+  );
 
   test('a single word is a command line in quotes, or a file whose path has blanks', () => {
     const file = join(folder, 'my programs', 'Peerster');
@@ -152,7 +166,10 @@ describe('peerster conform', () => {
 
   test.each([
     [[], 'say which command starts the node'],
-    [['--interface', 'maelstrom', '--', './Peerster'], 'peerster network run FILE --node COMMAND --interface maelstrom'],
+    [
+      ['--interface', 'maelstrom', '--', './Peerster'],
+      'peerster network run FILE --node COMMAND --interface maelstrom',
+    ],
     [['--', './Peerster', '-name={nane}'], 'a command line has no hole {nane}; did you mean {name}?'],
     [['--only', 'Y', '--', './Peerster'], 'is no requirement'],
     [['--only', 'G99', '--', './Peerster'], '"G99" is no requirement of docs/protocol.md'],

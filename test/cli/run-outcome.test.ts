@@ -60,20 +60,31 @@ function runWith(...requirements: readonly string[]): ScenarioRun {
 }
 
 test('a program that does not do the same again fails with all runs of its seed, and is not to be shrunk', async () => {
-  const runs = ['PASS', 'FAIL'].map((outcome) => ({ seed: 7, result: { outcome, violations: [], failures: ['n1 answered otherwise'] } }));
+  const runs = ['PASS', 'FAIL'].map((outcome) => ({
+    seed: 7,
+    result: { outcome, violations: [], failures: ['n1 answered otherwise'] },
+  }));
   const scenario = { name: 'lab', assertions: [], programs: [{}] };
   const rule = { engine: 'emulated', scenario, rate: { failed: 1 }, runs } as unknown as RuleRuns;
   const flags = { engine: 'emulated', seed: 7, runs: 2, repeat: 2, sameSeed: true } as const;
   await expect(checkOutcome([rule], flags, { file: 'lab.yaml', sources: [] }, new FakeIo())).rejects.toMatchObject({
-    message: expect.stringMatching(/; the first is broken with: peerster network run lab.yaml --seed 7 --engine emulated --repeat 2$/),
+    message: expect.stringMatching(
+      /; the first is broken with: peerster network run lab.yaml --seed 7 --engine emulated --repeat 2$/,
+    ),
     explanation: '',
   });
 });
 
 test('runs on a machine that was not fit to decide end with the status 3', async () => {
-  const invalid = { scenario: { name: 'lab' }, rate: { failed: 0, invalid: 1 }, runs: [runWith()] } as unknown as RuleRuns;
+  const invalid = {
+    scenario: { name: 'lab' },
+    rate: { failed: 0, invalid: 1 },
+    runs: [runWith()],
+  } as unknown as RuleRuns;
   const io = new FakeIo();
-  await expect(checkOutcome([invalid], {} as ResolvedRunFlags, { file: 'lab.yaml', sources: [] }, io)).rejects.toMatchObject({ status: 3 });
+  await expect(
+    checkOutcome([invalid], {} as ResolvedRunFlags, { file: 'lab.yaml', sources: [] }, io),
+  ).rejects.toMatchObject({ status: 3 });
   expect(io.stderr).toContain('lab: INVALID: the machine was not fit to decide');
 });
 

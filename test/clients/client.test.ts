@@ -13,7 +13,12 @@ import { Network } from '../../clients/typescript/src/network.js';
 import { Node } from '../../clients/typescript/src/node.js';
 import { describeFailure } from '../../clients/typescript/src/testing/describe-failure.js';
 import { Seen, watch } from '../../clients/typescript/src/watch.js';
-import { MessageKind, NodeMessage, type WatchRumorsRequest, WatchRumorsResponse } from '../../src/gen/peerster/v1/node.js';
+import {
+  MessageKind,
+  NodeMessage,
+  type WatchRumorsRequest,
+  WatchRumorsResponse,
+} from '../../src/gen/peerster/v1/node.js';
 import { NetworkEngine, Outcome, RunResult } from '../../src/gen/peerster/v1alpha/network.js';
 import { startTestServer } from '../experiment/service/test-server.js';
 import { openNetwork } from '../support/open-network.js';
@@ -61,7 +66,8 @@ test('a call that runs out of time says whether it may still be carried out, and
       `SendMessage ${open}: a repeat publishes the text again, unless both have the same request id`,
     ],
   ] as const;
-  for (const [call, details] of calls) await expect(call).rejects.toMatchObject({ code: Status.DEADLINE_EXCEEDED, details });
+  for (const [call, details] of calls)
+    await expect(call).rejects.toMatchObject({ code: Status.DEADLINE_EXCEEDED, details });
   await network.close();
   silent.close();
 });
@@ -90,7 +96,12 @@ describe('a network and its nodes', () => {
       return [message, arrival, await inbox.next(), await network.advance(0)];
     };
     const first = await play();
-    expect(first).toMatchObject([{ text: 'hello' }, expect.any(Number), { value: { text: 'back' } }, expect.any(Number)]);
+    expect(first).toMatchObject([
+      { text: 'hello' },
+      expect.any(Number),
+      { value: { text: 'back' } },
+      expect.any(Number),
+    ]);
     for (let times = 1; times < 10; times++) expect(await play()).toEqual(first);
   });
 
@@ -152,7 +163,9 @@ describe('a network and its nodes', () => {
   test('leave no connection open when there can be no such network', async () => {
     const close = vi.fn<() => void>();
     const networks = { createNetwork: () => Promise.reject(new Error('no such topology')) };
-    await expect(Network.create({ networks, close } as unknown as ServerConnection, {})).rejects.toThrow('no such topology');
+    await expect(Network.create({ networks, close } as unknown as ServerConnection, {})).rejects.toThrow(
+      'no such topology',
+    );
     expect(close).toHaveBeenCalledOnce();
   });
 });
@@ -225,10 +238,16 @@ function message(origin: string, id: number, position: number, receivedFrom = RE
 const next = (incarnation: string, position: number): string => `${position} of log ${incarnation}`;
 
 const subscribed = (incarnation: string, number: number, restarted = false) =>
-  WatchRumorsResponse.fromPartial({ event: { $case: 'subscribed', value: { restarted } }, next: next(incarnation, number) });
+  WatchRumorsResponse.fromPartial({
+    event: { $case: 'subscribed', value: { restarted } },
+    next: next(incarnation, number),
+  });
 
 const live = (incarnation: string, number: number, ...messages: NodeMessage[]) =>
-  WatchRumorsResponse.fromPartial({ event: { $case: 'messages', value: { messages } }, next: next(incarnation, number) });
+  WatchRumorsResponse.fromPartial({
+    event: { $case: 'messages', value: { messages } },
+    next: next(incarnation, number),
+  });
 
 const cut = (code = Status.UNAVAILABLE) => new ClientError('/watch', code, 'cut');
 
@@ -240,9 +259,15 @@ const silence = (signal: AbortSignal) =>
   new Promise<never>((_, reject) => signal.addEventListener('abort', () => reject(signal.reason as Error)));
 
 /** A connection whose WatchRumors plays one script after the other: responses, and an error where it is cut. */
-function scripted(scripts: readonly (readonly (WatchRumorsResponse | Error | typeof SILENCE)[])[], held: readonly [string, number][] = []) {
+function scripted(
+  scripts: readonly (readonly (WatchRumorsResponse | Error | typeof SILENCE)[])[],
+  held: readonly [string, number][] = [],
+) {
   const requests: Pick<WatchRumorsRequest, 'next' | 'beginning'>[] = [];
-  async function* watchRumors(start: WatchRumorsRequest, { signal }: { signal: AbortSignal }): AsyncGenerator<WatchRumorsResponse> {
+  async function* watchRumors(
+    start: WatchRumorsRequest,
+    { signal }: { signal: AbortSignal },
+  ): AsyncGenerator<WatchRumorsResponse> {
     requests.push({ next: start.next, beginning: start.beginning });
     for (const step of scripts[requests.length - 1] ?? [cut(Status.OUT_OF_RANGE)]) {
       if (step instanceof Error) throw step;
@@ -252,7 +277,10 @@ function scripted(scripts: readonly (readonly (WatchRumorsResponse | Error | typ
     }
   }
   const getStatus = async () => ({ origins: held.map(([origin, lastId]) => ({ origin, lastId })) });
-  return { requests, connection: { address: 'x', node: { watchRumors, getStatus }, close: () => {} } as unknown as Connection };
+  return {
+    requests,
+    connection: { address: 'x', node: { watchRumors, getStatus }, close: () => {} } as unknown as Connection,
+  };
 }
 
 /** What a watch yields until it ends with OUT_OF_RANGE, as the scripts here all do. */
@@ -370,11 +398,9 @@ describe('what was seen', () => {
     const seen = new Seen();
     expect([1, 2, 3].map((id) => seen.add(message('a', id, 0)))).toEqual([true, true, true]);
     seen.restart();
-    expect([message('a', 1, 0), { ...message('a', 1, 0), text: 'new' }, message('a', 2, 0)].map((each) => seen.add(each))).toEqual([
-      false,
-      true,
-      true,
-    ]);
+    expect(
+      [message('a', 1, 0), { ...message('a', 1, 0), text: 'new' }, message('a', 2, 0)].map((each) => seen.add(each)),
+    ).toEqual([false, true, true]);
   });
 
   test('stays where only the origin itself has begun anew', () => {
@@ -402,7 +428,12 @@ describe('what was seen', () => {
   test('does not hold back what has no id', () => {
     const seen = new Seen();
     seen.restart();
-    const simple = NodeMessage.fromPartial({ kind: MessageKind.MESSAGE_KIND_SIMPLE, origin: 'a', text: 'x', receivedFrom: RELAY });
+    const simple = NodeMessage.fromPartial({
+      kind: MessageKind.MESSAGE_KIND_SIMPLE,
+      origin: 'a',
+      text: 'x',
+      receivedFrom: RELAY,
+    });
     expect([seen.add(simple), seen.add(simple)]).toEqual([true, true]);
   });
 });

@@ -96,7 +96,9 @@ async function steps5And6Await(network: Network): Promise<void> {
 
 async function steps7To9PrivateMessage(network: Network): Promise<void> {
   const [peers, routes] = [await network.node('n1').peers(), await network.node('n1').routes()];
-  expect(routes.map(({ destination, nextHop }) => [destination, nextHop])).toEqual(peers.map(({ address }) => ['n5', address]));
+  expect(routes.map(({ destination, nextHop }) => [destination, nextHop])).toEqual(
+    peers.map(({ address }) => ['n5', address]),
+  );
   expect(peers).toHaveLength(1);
   const watch = await network.node('n5').subscribe({ filter: { kind: MessageKind.MESSAGE_KIND_PRIVATE } });
   expect(await network.node('n1').send('for you alone', { to: 'n5' })).toMatchObject({ id: 0 });
@@ -118,12 +120,18 @@ async function step11Search(node: Node): Promise<void> {
   const search = node.search(['notes'], { budget: 16 });
   const matches = [];
   for await (const match of search) matches.push(match);
-  expect(matches).toEqual([{ fileName: 'notes.txt', node: 'n5', metahash: METAHASH, chunks: [1, 2, 3], chunkCount: 3n }]);
+  expect(matches).toEqual([
+    { fileName: 'notes.txt', node: 'n5', metahash: METAHASH, chunks: [1, 2, 3], chunkCount: 3n },
+  ]);
   expect(search.ended).toEqual({ reason: SearchEndReason.SEARCH_END_REASON_EXHAUSTED, fullMatches: 1 });
 }
 
 async function step12Download(node: Node): Promise<void> {
-  expect(await node.download(METAHASH, 'copy.txt').file()).toMatchObject({ name: 'copy.txt', sizeBytes: 20_000n, chunksHeld: 3n });
+  expect(await node.download(METAHASH, 'copy.txt').file()).toMatchObject({
+    name: 'copy.txt',
+    sizeBytes: 20_000n,
+    chunksHeld: 3n,
+  });
   const read: Uint8Array[] = [];
   for await (const bytes of node.readFile(METAHASH)) read.push(bytes);
   expect(Buffer.concat(read).equals(CONTENT)).toBe(true);
@@ -147,7 +155,9 @@ async function steps15And16Explain(network: Network, cut: string): Promise<void>
   expect([converged, lacks.length]).toEqual([false, 1]);
   expect(lacks[0]).toMatchObject({ node: 'n5', origin: 'n1', first: 3, last: 3 });
   expect(lacks[0]?.holders.toSorted()).toEqual(['n1', 'n2']);
-  expect(lacks[0]?.obstacles).toContainEqual(expect.objectContaining({ kind: ObstacleKind.OBSTACLE_KIND_CUT, fault: cut }));
+  expect(lacks[0]?.obstacles).toContainEqual(
+    expect.objectContaining({ kind: ObstacleKind.OBSTACLE_KIND_CUT, fault: cut }),
+  );
   expect(await network.explain()).toMatchObject({ converged: false, totalMissing: 5n });
 }
 
@@ -165,7 +175,8 @@ async function steps18To20CrashAndRestart(network: Network): Promise<void> {
   expect(told.toSorted()).toEqual(['hello', 'hello back', 'left', 'right', 'while cut']);
   await network.crash(['n4']);
   expect(await refusal(network.node('n4').info())).toMatchObject({ reason: 'CLOSED' });
-  for await (const { name, state } of network.states()) expect([name, state === NodeState.NODE_STATE_DOWN]).toEqual([name, name === 'n4']);
+  for await (const { name, state } of network.states())
+    expect([name, state === NodeState.NODE_STATE_DOWN]).toEqual([name, name === 'n4']);
   expect(await network.node('n1').send('without n4')).toMatchObject({ id: 4 });
   await network.node('n5').awaitRumors({ n1: 4 });
   await network.restart(['n4'], { memory: 'lost' });
@@ -185,7 +196,10 @@ async function step21Lines(network: Network): Promise<void> {
 
 async function step22Errors(network: Network): Promise<void> {
   expect(await refusal(network.node('n9').info())).toMatchObject({ reason: 'UNKNOWN_NODE' });
-  expect(await refusal(network.node('n1').send('x'.repeat(8_193)))).toMatchObject({ reason: 'TEXT_TOO_LONG', facts: { limit: '8192' } });
+  expect(await refusal(network.node('n1').send('x'.repeat(8_193)))).toMatchObject({
+    reason: 'TEXT_TOO_LONG',
+    facts: { limit: '8192' },
+  });
 }
 
 async function step23Report(network: Network, engine: number): Promise<void> {

@@ -1,10 +1,20 @@
 import { describe, expect, test } from 'vitest';
 import type { Peer } from '../../src/core/protocol/context.js';
-import { Ability, LISTED_ORIGINS, privateMessage, rumor, type Status, status, want } from '../../src/core/protocol/packet.js';
+import {
+  Ability,
+  LISTED_ORIGINS,
+  privateMessage,
+  rumor,
+  type Status,
+  status,
+  want,
+} from '../../src/core/protocol/packet.js';
 import { NodeHarness, peer, peers, vector } from './node-harness.js';
 
 test('every period one peer is told our vector, for ever', () => {
-  const node = new NodeHarness({ peers: [peer(1)], settings: { antiEntropy: 1_000, antiEntropyJitter: 0, coin: 0 } }).publish('x').skip();
+  const node = new NodeHarness({ peers: [peer(1)], settings: { antiEntropy: 1_000, antiEntropyJitter: 0, coin: 0 } })
+    .publish('x')
+    .skip();
   const statuses = node.wait(500_000).takeStatuses();
   expect(statuses).toHaveLength(500);
   expect(statuses.every(({ status, to }) => to === peer(1) && status.want[0]?.nextId === 2)).toBe(true);
@@ -49,7 +59,10 @@ describe('an early Status', () => {
 
   /** A node with four neighbours, all heard; its coins show tails. Nothing but early Statuses goes to anybody by itself. */
   function node(settings = {}): NodeHarness {
-    const harness = new NodeHarness({ peers: [a, b, c, d], settings: { coin: 0, antiEntropy: 1_000_000, ...settings } });
+    const harness = new NodeHarness({
+      peers: [a, b, c, d],
+      settings: { coin: 0, antiEntropy: 1_000_000, ...settings },
+    });
     for (const peer of [a, b, c, d]) harness.receive(peer, vector());
     return harness.wait(10).skip();
   }
@@ -116,7 +129,8 @@ describe('an early Status', () => {
     const sent: Status[] = [];
     for (let id = 1; id <= 20; id++) {
       const rumors = harness.receive(a, rumor('Ann', id, 'x')).takeRumors();
-      for (const { to } of rumors) harness.receive(to, status([want('Ann', id + 1)], LISTED_ORIGINS, Ability.bundles)).skip();
+      for (const { to } of rumors)
+        harness.receive(to, status([want('Ann', id + 1)], LISTED_ORIGINS, Ability.bundles)).skip();
       sent.push(
         ...harness
           .wait(500)

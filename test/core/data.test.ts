@@ -34,12 +34,15 @@ describe('the log', () => {
     fc.assert(
       fc.property(fc.integer({ min: 1, max: 30 }), fc.array(fc.boolean(), { maxLength: 100 }), (capacity, kinds) => {
         const log = new Log(capacity);
-        kinds.forEach((isPrivate, id) => log.append({ ...rumorEntry('Ann', id, 'x'), kind: isPrivate ? 'private' : 'rumor' }));
+        kinds.forEach((isPrivate, id) =>
+          log.append({ ...rumorEntry('Ann', id, 'x'), kind: isPrivate ? 'private' : 'rumor' }),
+        );
         const found: number[] = [];
         for (let at = log.seek(log.oldest, 'private'); at < log.end; at = log.seek(at + 1, 'private')) found.push(at);
         expect(found).toEqual(kinds.flatMap((isPrivate, at) => (isPrivate && at >= log.oldest ? [at] : [])));
         const backwards: number[] = [];
-        for (let at = log.seekBack(log.end - 1, 'private'); at >= log.oldest; at = log.seekBack(at - 1, 'private')) backwards.push(at);
+        for (let at = log.seekBack(log.end - 1, 'private'); at >= log.oldest; at = log.seekBack(at - 1, 'private'))
+          backwards.push(at);
         expect(backwards).toEqual(found.toReversed());
         expect(log.seek(log.oldest, 'rumor')).toBe(log.oldest);
       }),
@@ -104,7 +107,9 @@ describe('settings', () => {
 });
 
 test('the bytes of a text are those of its UTF-8', () => {
-  fc.assert(fc.property(fc.string({ unit: 'binary' }), (text) => utf8Length(text) === new TextEncoder().encode(text).length));
+  fc.assert(
+    fc.property(fc.string({ unit: 'binary' }), (text) => utf8Length(text) === new TextEncoder().encode(text).length),
+  );
   expect(utf8Length('\ud800')).toBe(3);
   expect(utf8Length('a\udc00\ud83d\ude00')).toBe(8);
 });
@@ -161,7 +166,10 @@ class Alarm implements Timer {
   }
 }
 
-const operation = fc.record({ alarm: fc.integer({ min: 0, max: 4 }), deadline: fc.constantFrom(1, 2, 3, 4, 5, Number.POSITIVE_INFINITY) });
+const operation = fc.record({
+  alarm: fc.integer({ min: 0, max: 4 }),
+  deadline: fc.constantFrom(1, 2, 3, 4, 5, Number.POSITIVE_INFINITY),
+});
 
 test('armed timers fire by deadline and then in the order in which they were armed, each once', () => {
   fc.assert(
@@ -172,7 +180,9 @@ test('armed timers fire by deadline and then in the order in which they were arm
       let model: { readonly alarm: number; readonly deadline: number }[] = [];
       for (const each of operations) {
         timers.arm(alarms[each.alarm] as Alarm, each.deadline);
-        model = [...model.filter(({ alarm }) => alarm !== each.alarm), each].filter(({ deadline }) => deadline < Number.POSITIVE_INFINITY);
+        model = [...model.filter(({ alarm }) => alarm !== each.alarm), each].filter(
+          ({ deadline }) => deadline < Number.POSITIVE_INFINITY,
+        );
       }
       const due = model.filter(({ deadline }) => deadline <= now).sort((a, b) => a.deadline - b.deadline);
       timers.fire(now);
@@ -204,21 +214,28 @@ describe('fingerprints of a vector', () => {
   }
 
   function originsOf(vector: Readonly<Record<string, number>>): readonly Origin[] {
-    return Object.entries(vector).map(([name, nextId], at) => Object.assign(new Origin(name, undefined, at), { nextId }));
+    return Object.entries(vector).map(([name, nextId], at) =>
+      Object.assign(new Origin(name, undefined, at), { nextId }),
+    );
   }
 
   test('a fingerprint is the sum of the hashes of the entries, as the protocol defines them', () => {
     const vector = { Ann: 2, Bob: 2 ** 32 - 1, Zoë: 300, '😀': 7 };
     const sums = new VectorSums({ sorted: originsOf(vector), version: 1 });
     for (const salt of [0, 1, 2 ** 32 - 1]) {
-      const expected = Object.entries(vector).reduce((sum, [name, nextId]) => (sum + hashOf(name, nextId, salt)) % 2n ** 53n, 0n);
+      const expected = Object.entries(vector).reduce(
+        (sum, [name, nextId]) => (sum + hashOf(name, nextId, salt)) % 2n ** 53n,
+        0n,
+      );
       expect(BigInt(sums.fingerprint(sums.find('', undefined), salt))).toBe(expected);
       expect(BigInt(sums.fingerprint(sums.find('Ann', 'Bob'), salt))).toBe(hashOf('Bob', vector.Bob, salt));
     }
   });
 
   test('an origin of which nothing is held counts as one that is not known', () => {
-    const [known, met] = [originsOf({ Ann: 2 }), originsOf({ Ann: 2, Bob: 1 })].map((sorted) => new VectorSums({ sorted, version: 1 }));
+    const [known, met] = [originsOf({ Ann: 2 }), originsOf({ Ann: 2, Bob: 1 })].map(
+      (sorted) => new VectorSums({ sorted, version: 1 }),
+    );
     const whole = (sums: VectorSums | undefined) => sums?.fingerprint(sums.find('', undefined), 5);
     expect(whole(met)).toBe(whole(known));
   });
@@ -236,7 +253,8 @@ describe('fingerprints of a vector', () => {
     });
     const found = vectors.flatMap((each) => each?.ranges.map((range) => ({ salt: each.salt, ...range })) ?? []);
     expect(found).toHaveLength(3);
-    for (const { salt, after, upTo, fingerprint } of found) expect(sums.fingerprint(sums.find(after, upTo), salt)).toBe(fingerprint);
+    for (const { salt, after, upTo, fingerprint } of found)
+      expect(sums.fingerprint(sums.find(after, upTo), salt)).toBe(fingerprint);
   });
 });
 

@@ -18,7 +18,9 @@ describe('a reference node', () => {
     ['is not told of trailing route rumors, whose ids it would ask for ever', ['x', '', ''], 1],
     ['is told of a route rumor that a text came after', ['', 'x'], 2],
   ])('%s', (_what, texts, lastText) => {
-    const node = new NodeHarness().receive(a, reference()).receive(b, ...texts.map((text, at) => rumor('Ann', at + 1, text)));
+    const node = new NodeHarness()
+      .receive(a, reference())
+      .receive(b, ...texts.map((text, at) => rumor('Ann', at + 1, text)));
     node.skip().receive(a, rumor('Ann', lastText, 'x'));
     expect(node.takeStatuses().at(-1)?.status.want).toEqual(vector('Ann', lastText + 1).want);
   });
@@ -31,7 +33,9 @@ describe('a reference node', () => {
   });
 
   test('may replace its route rumor by a text of the same id, which goes on its way', () => {
-    const node = new NodeHarness({ peers: [a, b], settings: { coin: 0 } }).receive(a, reference()).receive(a, rumor('Ann', 1, ''));
+    const node = new NodeHarness({ peers: [a, b], settings: { coin: 0 } })
+      .receive(a, reference())
+      .receive(a, rumor('Ann', 1, ''));
     node.wait(2_000).skip();
     expect(node.receive(a, rumor('Ann', 1, 'x')).takeRumors()).toMatchObject([{ rumor: { id: 1, text: 'x' } }]);
   });

@@ -64,7 +64,10 @@ describe('towards a peer that reads them', () => {
       .receive(a, ours(undefined, 'Ann', 4, 'Bob', 2))
       .skip();
     const [answer] = node.receive(a, rumor('Zoe', 1, 'v')).takeStatuses();
-    expect(answer).toMatchObject({ to: a, status: { scope: { kind: 'all' }, want: vector('Ann', 4, 'Bob', 2, 'Zoe', 2).want } });
+    expect(answer).toMatchObject({
+      to: a,
+      status: { scope: { kind: 'all' }, want: vector('Ann', 4, 'Bob', 2, 'Zoe', 2).want },
+    });
   });
 
   test('under load an acknowledgement names only the origins concerned: each lacks what is on its way', () => {
@@ -123,7 +126,9 @@ describe('a vector too large for a datagram', () => {
 
   /** Knows two hundred origins, and tells at most a thousand bytes at once. */
   function large(): NodeHarness {
-    const node = new NodeHarness({ settings: { coin: 0, extensions: 1, antiEntropy: 1_000, statusBytes: 1_000, statusPartBytes: 1_000 } });
+    const node = new NodeHarness({
+      settings: { coin: 0, extensions: 1, antiEntropy: 1_000, statusBytes: 1_000, statusPartBytes: 1_000 },
+    });
     node.receive(a, ours(undefined));
     node.receive(b, ...NAMES.map((name) => rumor(name, 1, 'x')));
     node.takeSent();
@@ -144,11 +149,15 @@ describe('a vector too large for a datagram', () => {
     const [sent, ...more] = nextStatuses(node);
     expect(more).toEqual([]);
     expect(sent).toMatchObject({ want: [], fingerprints: { ranges: [{ after: '', upTo: undefined }] } });
-    const differing = { salt: 1, ranges: NAMES.map((upTo, at) => ({ after: NAMES[at - 1] ?? '', upTo, fingerprint: 0 })) };
+    const differing = {
+      salt: 1,
+      ranges: NAMES.map((upTo, at) => ({ after: NAMES[at - 1] ?? '', upTo, fingerprint: 0 })),
+    };
     const listed = new Set<string>();
     for (let period = 0; period < 20; period++) {
       node.wait(1_000).receive(a, fingerprintStatus(differing, Ability.bundles));
-      for (const { status: part } of node.takeStatuses()) for (const { identifier } of part.want) listed.add(identifier);
+      for (const { status: part } of node.takeStatuses())
+        for (const { identifier } of part.want) listed.add(identifier);
     }
     expect([...listed].toSorted()).toEqual(NAMES);
   });

@@ -113,7 +113,9 @@ describe('sending under load', () => {
   test('a burst of own rumors fills the window of its peers and waits there', () => {
     const node = new NodeHarness({ peers: [a] });
     node.publish(...Array.from({ length: 1_000 }, () => 'x'));
-    expect(node.takeRumors().map((one) => formatRumor(one.rumor))).toEqual([1, 2, 3, 4, 5, 6, 7, 8].map((id) => `Me ${id}`));
+    expect(node.takeRumors().map((one) => formatRumor(one.rumor))).toEqual(
+      [1, 2, 3, 4, 5, 6, 7, 8].map((id) => `Me ${id}`),
+    );
   });
 
   test('a burst reaches a peer that acknowledges it, every rumor once', () => {

@@ -45,7 +45,8 @@ class Network {
     for (let step = 0; step < seconds * 20; step++) {
       for (const node of this.nodes.values()) node.wait(50);
       for (const log of this.logs) log.save();
-      for (const [from, node] of this.nodes) for (const { packet, to } of node.takeSent()) this.nodes.get(to)?.receive(from, packet);
+      for (const [from, node] of this.nodes)
+        for (const { packet, to } of node.takeSent()) this.nodes.get(to)?.receive(from, packet);
     }
   }
 }
@@ -98,7 +99,8 @@ describe.each([{ extensions: 1 }, { extensions: 0 }, { signatures: 1 }])(
       network.run(300);
       restored.publish('last');
       network.run(5);
-      for (const node of [restored, third, holder]) expect(textsOf(node, 'Ann')).toEqual(['1 one', '2 two', '3 three', '4 new', '5 last']);
+      for (const node of [restored, third, holder])
+        expect(textsOf(node, 'Ann')).toEqual(['1 one', '2 two', '3 three', '4 new', '5 last']);
     });
   },
 );

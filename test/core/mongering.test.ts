@@ -54,7 +54,11 @@ describe('the answer to a rumor', () => {
     ['a new rumor', [rumor('Ann', 1, 'x')], vector('Ann', 2)],
     ['an old rumor', [rumor('Ann', 1, 'x'), rumor('Ann', 1, 'x')], vector('Ann', 2)],
     ['a rumor out of order', [rumor('Ann', 2, 'y')], vector()],
-    ['several rumors of one turn', [rumor('Ann', 1, 'x'), rumor('Ann', 2, 'y'), rumor('Bob', 1, 'z')], vector('Ann', 3, 'Bob', 2)],
+    [
+      'several rumors of one turn',
+      [rumor('Ann', 1, 'x'), rumor('Ann', 2, 'y'), rumor('Bob', 1, 'z')],
+      vector('Ann', 3, 'Bob', 2),
+    ],
   ])('%s: one Status to its sender, that counts what is held', (_what, packets, expected) => {
     const statuses = new NodeHarness({ peers: [a, b] }).receive(a, ...packets).takeStatuses();
     expect(statuses.map(({ to }) => to)).toEqual([a]);

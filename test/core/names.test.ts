@@ -7,12 +7,22 @@ import { NodeHarness, peer } from './node-harness.js';
 const [NFC, NFD] = ['Ren\u00e9', 'Rene\u0301'];
 
 describe('a name is shown', () => {
-  test.each(['alice', 'Алиса', 'отчёт.pdf', 'отчёт о работе.txt', '日本 a', 'Ωμέγα 2', '日本ＡＢ 1', '№ 7™', NFC, NFD, '👨‍👩‍👧 ❤️', 'a  b'])(
-    'as it is: %s',
-    (name) => {
-      expect(shownName(name)).toBe(name);
-    },
-  );
+  test.each([
+    'alice',
+    'Алиса',
+    'отчёт.pdf',
+    'отчёт о работе.txt',
+    '日本 a',
+    'Ωμέγα 2',
+    '日本ＡＢ 1',
+    '№ 7™',
+    NFC,
+    NFD,
+    '👨‍👩‍👧 ❤️',
+    'a  b',
+  ])('as it is: %s', (name) => {
+    expect(shownName(name)).toBe(name);
+  });
 
   test.each([
     ['ali\u200bce', 'ali\\u200bce'],
@@ -53,10 +63,10 @@ describe('a name in another spelling of the same letters', () => {
   });
 
   test('is found by a search, whichever way keyword and file have it', () => {
-    expect([matchesKeywords(`${NFD}.txt`, [NFC]), matchesKeywords(`${NFC}.txt`, [NFD]), matchesKeywords('Rene.txt', [NFC])]).toEqual([
-      true,
-      true,
-      false,
-    ]);
+    expect([
+      matchesKeywords(`${NFD}.txt`, [NFC]),
+      matchesKeywords(`${NFC}.txt`, [NFD]),
+      matchesKeywords('Rene.txt', [NFC]),
+    ]).toEqual([true, true, false]);
   });
 });

@@ -143,14 +143,18 @@ export class NodeHarness {
 
   /** Those of one kind, of all that was sent since the last call. */
   takePackets<K extends Packet['kind']>(kind: K): readonly SentPacket<Extract<Packet, { kind: K }>>[] {
-    return this.takeSent().filter((sent): sent is SentPacket<Extract<Packet, { kind: K }>> => sent.packet.kind === kind);
+    return this.takeSent().filter(
+      (sent): sent is SentPacket<Extract<Packet, { kind: K }>> => sent.packet.kind === kind,
+    );
   }
 
   /** Events of these kinds since the last call with any kinds. */
   takeEvents<K extends EventKind>(...kinds: readonly K[]): readonly Extract<NodeEvent, { kind: K }>[] {
     const { events } = this;
     this.events = [];
-    return events.filter((event): event is Extract<NodeEvent, { kind: K }> => (kinds as readonly string[]).includes(event.kind));
+    return events.filter((event): event is Extract<NodeEvent, { kind: K }> =>
+      (kinds as readonly string[]).includes(event.kind),
+    );
   }
 
   /** The log as `origin id text`. */

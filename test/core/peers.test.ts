@@ -14,7 +14,8 @@ import { encodedSize } from '../../src/wire/codec.js';
 import { dropsOf, formatRumor, NodeHarness, peer, rumorsOf, SELF, vector } from './node-harness.js';
 
 const [a, b, c] = [peer(1), peer(2), peer(3)];
-const addresses = (node: NodeHarness) => node.node.listPeers().map((info) => `${info.peer.port}${info.configured ? ' configured' : ''}`);
+const addresses = (node: NodeHarness) =>
+  node.node.listPeers().map((info) => `${info.peer.port}${info.configured ? ' configured' : ''}`);
 
 test('the source of every valid packet joins the list, behind the configured peers', () => {
   const node = new NodeHarness({ peers: [c] })
@@ -133,7 +134,9 @@ describe('strangers', () => {
   function sentTo(node: NodeHarness): readonly string[] {
     return node
       .takeSent()
-      .flatMap(({ packet, to }) => (to !== stranger ? [] : packet.kind === 'rumor' ? formatRumor(packet) : packet.kind));
+      .flatMap(({ packet, to }) =>
+        to !== stranger ? [] : packet.kind === 'rumor' ? formatRumor(packet) : packet.kind,
+      );
   }
 
   describe('an address that has acknowledged nothing', () => {
@@ -156,16 +159,19 @@ describe('strangers', () => {
       expect(sentTo(node.wait(60_000)).filter((each) => each !== 'status')).toEqual([]);
     });
 
-    test.each([1, 50])('makes one new text late for others at the most, however much it has sent: %i of them', (strangers) => {
-      const node = guarded();
-      for (let at = 0; at < strangers; at++) node.receive(peer(10 + at), rumor('Zoe', 1, 'x'.repeat(8_000)));
-      const isLate = (id: number) => {
-        const sent = rumorsOf(node.wait(1).skip().publish('x'));
-        node.receive(friend, vector('Ann', 21, 'Zoe', 2, 'Me', id + 1));
-        return !sent.includes(`Me ${id} to 1`);
-      };
-      expect(Array.from({ length: 200 }, (_, at) => at + 1).filter(isLate).length).toBeLessThanOrEqual(strangers);
-    });
+    test.each([1, 50])(
+      'makes one new text late for others at the most, however much it has sent: %i of them',
+      (strangers) => {
+        const node = guarded();
+        for (let at = 0; at < strangers; at++) node.receive(peer(10 + at), rumor('Zoe', 1, 'x'.repeat(8_000)));
+        const isLate = (id: number) => {
+          const sent = rumorsOf(node.wait(1).skip().publish('x'));
+          node.receive(friend, vector('Ann', 21, 'Zoe', 2, 'Me', id + 1));
+          return !sent.includes(`Me ${id} to 1`);
+        };
+        expect(Array.from({ length: 200 }, (_, at) => at + 1).filter(isLate).length).toBeLessThanOrEqual(strangers);
+      },
+    );
 
     test('gets nothing once it had to make room for others, though a rumor of its is still waiting for an earlier one', () => {
       const node = guarded().receive(stranger, rumor('Zoe', 2, 'too early'));
@@ -244,7 +250,9 @@ describe('strangers', () => {
 
     test('cannot have the answers to its requests sent to others', () => {
       const node = guarded();
-      node.receive(stranger, searchRequest('Ann', 9, ['*'])).receive(stranger, dataRequest('Ann', 'Me', 9, new Uint8Array(32)));
+      node
+        .receive(stranger, searchRequest('Ann', 9, ['*']))
+        .receive(stranger, dataRequest('Ann', 'Me', 9, new Uint8Array(32)));
       expect(node.takeSent().filter(({ to }) => to !== stranger)).toEqual([]);
       expect(dropsOf(node)).toEqual(['no-route', 'no-route']);
     });
@@ -254,7 +262,9 @@ describe('strangers', () => {
       const node = guarded().receive(stranger, request);
       expect(sentTo(node)).toEqual(['Ann 20']);
       node.wait(1_000).receive(stranger, vector('Ann', 21)).skip();
-      expect(node.receive(stranger, request).takeSent()).toMatchObject([{ packet: { kind: 'searchRequest' }, to: friend }]);
+      expect(node.receive(stranger, request).takeSent()).toMatchObject([
+        { packet: { kind: 'searchRequest' }, to: friend },
+      ]);
     });
   });
 

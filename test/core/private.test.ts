@@ -21,7 +21,15 @@ describe('a private message of a client', () => {
   test('is kept in the log, and no id of the node is used', () => {
     const node = knowing();
     const { position, entry } = node.run((core) => core.services.sendPrivate('hi', 'Ann'));
-    expect(entry).toEqual({ kind: 'private', origin: 'Me', id: 0, text: 'hi', destination: 'Ann', receivedFrom: undefined, at: 0 });
+    expect(entry).toEqual({
+      kind: 'private',
+      origin: 'Me',
+      id: 0,
+      text: 'hi',
+      destination: 'Ann',
+      receivedFrom: undefined,
+      at: 0,
+    });
     expect(node.node.log.at(position)).toBe(entry);
     expect(node.node.nextId('Me')).toBe(1);
   });
@@ -29,18 +37,23 @@ describe('a private message of a client', () => {
   test('is told of as the client’s, with a route or without', () => {
     const node = knowing();
     node.run((core) => core.services.sendPrivate('hi', 'Ann'));
-    expect(() => node.run((core) => core.services.sendPrivate('hi', 'Nobody'))).toThrow('no route to "Nobody": nothing of it has come yet');
+    expect(() => node.run((core) => core.services.sendPrivate('hi', 'Nobody'))).toThrow(
+      'no route to "Nobody": nothing of it has come yet',
+    );
     expect(node.takeEvents('client').map(({ destination }) => destination)).toEqual(['Ann', 'Nobody']);
   });
 
-  test.each(['Nobody', 'Me', 'x'.repeat(300)])('to %s, to whom there is no route, is refused and neither sent nor kept', (to) => {
-    const node = knowing();
-    const before = node.node.log.end;
-    const refused = expect.objectContaining({ code: 'NO_ROUTE', facts: { destination: to } });
-    expect(() => node.run((core) => core.services.sendPrivate('hi', to))).toThrow(refused);
-    expect(node.takeSent()).toEqual([]);
-    expect(node.node.log.end).toBe(before);
-  });
+  test.each(['Nobody', 'Me', 'x'.repeat(300)])(
+    'to %s, to whom there is no route, is refused and neither sent nor kept',
+    (to) => {
+      const node = knowing();
+      const before = node.node.log.end;
+      const refused = expect.objectContaining({ code: 'NO_ROUTE', facts: { destination: to } });
+      expect(() => node.run((core) => core.services.sendPrivate('hi', to))).toThrow(refused);
+      expect(node.takeSent()).toEqual([]);
+      expect(node.node.log.end).toBe(before);
+    },
+  );
 
   test.each(['', 'é'.repeat(4_097)])('must have a text that fits, like any other', (text) => {
     const node = knowing();
@@ -54,7 +67,9 @@ describe('a private message of a client', () => {
 describe('a private message for this node', () => {
   test('is told of once with the hops left and kept with the peer that delivered it', () => {
     const node = knowing().receive(b, privateMessage('Ann', 0, 'hi', 'Me', 0));
-    expect(node.takeEvents('private')).toEqual([{ kind: 'private', message: privateMessage('Ann', 0, 'hi', 'Me', 0), from: b }]);
+    expect(node.takeEvents('private')).toEqual([
+      { kind: 'private', message: privateMessage('Ann', 0, 'hi', 'Me', 0), from: b },
+    ]);
     expect(node.node.log.at(node.node.log.end - 1)).toMatchObject({
       kind: 'private',
       origin: 'Ann',
@@ -80,7 +95,9 @@ describe('a private message for this node', () => {
       privateMessage('Ann', 7, 'ho', 'Me', 5),
     ];
     const events = node.receive(b, ...others).takeEvents('private', 'dropped');
-    const told = events.map((event) => (event.kind === 'private' ? `${event.message.origin} ${event.message.id}` : event.reason));
+    const told = events.map((event) =>
+      event.kind === 'private' ? `${event.message.origin} ${event.message.id}` : event.reason,
+    );
     expect(told).toEqual(['Ann 7', 'copy', 'Ann 8', 'Bob 7', 'Ann 7']);
   });
 
@@ -105,7 +122,10 @@ describe('a private message for another node', () => {
   });
 
   test('at its last hop goes on with 0; with 0 it is dropped and counted, and never becomes 4,294,967,295', () => {
-    const node = knowing().receive(a, ...[2 ** 32 - 1, 1, 0].map((hops) => privateMessage('Ann', 0, 'hi', 'Bob', hops)));
+    const node = knowing().receive(
+      a,
+      ...[2 ** 32 - 1, 1, 0].map((hops) => privateMessage('Ann', 0, 'hi', 'Bob', hops)),
+    );
     expect(node.takePackets('private').map((one) => one.packet.hopLimit)).toEqual([BOUNDS.hops - 1, 0]);
     expect(dropsOf(node)).toEqual(['hop-limit']);
   });
@@ -131,11 +151,14 @@ describe('a private message for another node', () => {
     ]);
   });
 
-  test.each([privateMessage('', 0, 'hi', 'Bob', 5), privateMessage('Ann', 0, 'hi', '', 5)])('without a name is none: %j', (message) => {
-    const node = knowing().receive(a, message);
-    expect(node.takeSent()).toEqual([]);
-    expect(dropsOf(node)).toEqual(['bad-name']);
-  });
+  test.each([privateMessage('', 0, 'hi', 'Bob', 5), privateMessage('Ann', 0, 'hi', '', 5)])(
+    'without a name is none: %j',
+    (message) => {
+      const node = knowing().receive(a, message);
+      expect(node.takeSent()).toEqual([]);
+      expect(dropsOf(node)).toEqual(['bad-name']);
+    },
+  );
 });
 
 test('a private message of a client has an id of its own among nodes that tell copies by it', () => {
@@ -151,6 +174,8 @@ test('a private message of a client has an id of its own among nodes that tell c
 
 test('a node in simple mode has no routes', () => {
   const node = new NodeHarness({ peers: [a], simple: true });
-  expect(() => node.run((core) => core.services.sendPrivate('hi', 'Ann'))).toThrow(expect.objectContaining({ code: 'NO_ROUTE' }));
+  expect(() => node.run((core) => core.services.sendPrivate('hi', 'Ann'))).toThrow(
+    expect.objectContaining({ code: 'NO_ROUTE' }),
+  );
   expect(node.takeSent()).toEqual([]);
 });

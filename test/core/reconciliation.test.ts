@@ -90,7 +90,9 @@ describe('two nodes that know five thousand origins', () => {
     const node = holding(NAMES, b);
     const sent = node.wait(20_000).takeStatuses();
     expect(new Set(sent.map(({ status: { fingerprints } }) => fingerprints?.salt)).size).toBe(sent.length);
-    expect(new Set(sent.map(({ status: { fingerprints } }) => fingerprints?.ranges[0]?.fingerprint)).size).toBe(sent.length);
+    expect(new Set(sent.map(({ status: { fingerprints } }) => fingerprints?.ranges[0]?.fingerprint)).size).toBe(
+      sent.length,
+    );
   });
 });
 
@@ -107,7 +109,8 @@ describe('fingerprints that are false', () => {
     const ends = sorted.filter((_, at) => at % 50 === 49);
     return { salt, ranges: ends.map((upTo, at) => ({ after: ends[at - 1] ?? '', upTo, fingerprint: 1 })) };
   };
-  const bytesTo = (node: NodeHarness): number => node.takeSent().reduce((sum, { packet }) => sum + encodedSize(packet), 0);
+  const bytesTo = (node: NodeHarness): number =>
+    node.takeSent().reduce((sum, { packet }) => sum + encodedSize(packet), 0);
 
   test('draw no more in a period than two parts of a vector', () => {
     const node = holding(NAMES, b);
@@ -123,7 +126,8 @@ describe('fingerprints that are false', () => {
     const listed = new Set<string>();
     for (let period = 0; period < 100; period++) {
       node.wait(1_000).receive(b, fingerprintStatus(lies(period), Ability.bundles));
-      for (const { status: answer } of node.takeStatuses()) for (const { identifier } of answer.want) listed.add(identifier);
+      for (const { status: answer } of node.takeStatuses())
+        for (const { identifier } of answer.want) listed.add(identifier);
     }
     expect(listed.size).toBe(NAMES.length);
   });
@@ -139,11 +143,21 @@ describe('fingerprints that are false', () => {
 
   test('are compared for a peer some thirty times a period, and for an address that is not validated never: each new salt costs hashes', () => {
     const compared = (settings: { readonly strangerFactor: number }, time = 0) => {
-      const node = new NodeHarness({ settings: { ...SETTINGS, ...settings } }).receive(source, rumor('Ann', 1, 'x')).skip();
-      const entry = new VectorSums({ sorted: [Object.assign(new Origin('Ann', undefined, 0), { nextId: 2 })], version: 1 });
+      const node = new NodeHarness({ settings: { ...SETTINGS, ...settings } })
+        .receive(source, rumor('Ann', 1, 'x'))
+        .skip();
+      const entry = new VectorSums({
+        sorted: [Object.assign(new Origin('Ann', undefined, 0), { nextId: 2 })],
+        version: 1,
+      });
       for (let salt = 0; salt < 1_000; salt++) {
         const fingerprint = entry.fingerprint(entry.find('', undefined), salt);
-        node.wait(time).receive(b, fingerprintStatus({ salt, ranges: [{ after: '', upTo: undefined, fingerprint }] }, Ability.bundles));
+        node
+          .wait(time)
+          .receive(
+            b,
+            fingerprintStatus({ salt, ranges: [{ after: '', upTo: undefined, fingerprint }] }, Ability.bundles),
+          );
       }
       return node.takeEvents('in-sync').length;
     };

@@ -57,7 +57,9 @@ test('also where the first peer that answers lacks the last text of the earlier 
 });
 
 test('but no earlier text that has taken the id of a route rumor', () => {
-  const node = new NodeHarness({ peers: [a], settings: { settleTime: 200, coin: 0, routeRumors: 60_000 } }).wait(200).publish('mine');
+  const node = new NodeHarness({ peers: [a], settings: { settleTime: 200, coin: 0, routeRumors: 60_000 } })
+    .wait(200)
+    .publish('mine');
   node.receive(a, rumor('Me', 1, 'earlier')).wait(1_000);
   expect(node.log).toEqual(['Me 2 mine', 'Me 1 earlier', 'Me 3 mine']);
 });
@@ -73,7 +75,8 @@ test('nor one that came between two texts of this incarnation', () => {
 
 test('and a peer that claims ids of ours which it never sends does not keep it from that', () => {
   const node = waiting().wait(200).publish('mine');
-  for (let i = 0; i < 100; i++) node.receive(a, vector('Me', 2 ** 32 - 1), rumor('Me', 1, 'x'), rumor('Me', 2, 'y')).wait(100);
+  for (let i = 0; i < 100; i++)
+    node.receive(a, vector('Me', 2 ** 32 - 1), rumor('Me', 1, 'x'), rumor('Me', 2, 'y')).wait(100);
   expect(node.log).toEqual(['Me 1 mine', 'Me 2 y', 'Me 3 mine']);
 });
 

@@ -1,10 +1,18 @@
 import { describe, expect, test } from 'vitest';
 import { BOUNDS } from '../../src/core/protocol/bounds.js';
-import { dataReply, dataRequest, privateMessage, rumor, searchReply, searchRequest } from '../../src/core/protocol/packet.js';
+import {
+  dataReply,
+  dataRequest,
+  privateMessage,
+  rumor,
+  searchReply,
+  searchRequest,
+} from '../../src/core/protocol/packet.js';
 import { NodeHarness, peer, vector } from './node-harness.js';
 
 const [a, b] = [peer(1), peer(2)];
-const routes = (harness: NodeHarness) => harness.node.routes.list().map(({ destination, nextHop, id }) => [destination, nextHop, id]);
+const routes = (harness: NodeHarness) =>
+  harness.node.routes.list().map(({ destination, nextHop, id }) => [destination, nextHop, id]);
 
 describe('the routing table', () => {
   test('names the neighbour that delivered the newest rumor of an origin, with or without a text', () => {
@@ -19,7 +27,9 @@ describe('the routing table', () => {
   });
 
   test('goes by a newer rumor only once the earlier ones have come: an id far ahead is easily forged', () => {
-    const node = new NodeHarness().receive(a, rumor('Ann', 1, 'x')).receive(b, rumor('Ann', 3, 'z'), rumor('Ann', 1_000, 'forged'));
+    const node = new NodeHarness()
+      .receive(a, rumor('Ann', 1, 'x'))
+      .receive(b, rumor('Ann', 3, 'z'), rumor('Ann', 1_000, 'forged'));
     expect(routes(node)).toEqual([['Ann', a, 1]]);
     node.takeEvents();
     expect(routes(node.receive(a, rumor('Ann', 2, 'y')))).toEqual([['Ann', b, 3]]);
@@ -33,7 +43,9 @@ describe('the routing table', () => {
   });
 
   test('has no entry for its own name, though its own rumors come back', () => {
-    expect(routes(new NodeHarness({ name: 'Me' }).publish('x').receive(a, rumor('Me', 1, 'x'), rumor('Me', 2, 'old life')))).toEqual([]);
+    expect(
+      routes(new NodeHarness({ name: 'Me' }).publish('x').receive(a, rumor('Me', 1, 'x'), rumor('Me', 2, 'old life'))),
+    ).toEqual([]);
   });
 
   test('knows no way through a peer that was removed', () => {
@@ -46,7 +58,12 @@ describe('the routing table', () => {
 
   test('tells of each newer rumor once, between the rumor and its spreading', () => {
     const node = new NodeHarness({ peers: [a, b] }).receive(a, rumor('Ann', 1, 'x')).receive(b, rumor('Ann', 1, 'x'));
-    expect(node.takeEvents('rumor', 'route', 'mongering').map(({ kind }) => kind)).toEqual(['rumor', 'route', 'mongering', 'rumor']);
+    expect(node.takeEvents('rumor', 'route', 'mongering').map(({ kind }) => kind)).toEqual([
+      'rumor',
+      'route',
+      'mongering',
+      'rumor',
+    ]);
   });
 });
 
@@ -87,7 +104,9 @@ describe('the way back to a node that has published nothing', () => {
   });
 
   test('is none to oneself', () => {
-    expect(routes(new NodeHarness().receive(a, searchRequest('Me', 3, ['x']), privateMessage('Me', 0, 'hi', 'Bob', 5)))).toEqual([]);
+    expect(
+      routes(new NodeHarness().receive(a, searchRequest('Me', 3, ['x']), privateMessage('Me', 0, 'hi', 'Bob', 5))),
+    ).toEqual([]);
   });
 
   test('is remembered for a bounded number of nodes', () => {
@@ -128,7 +147,8 @@ describe("a reference node's route rumor", () => {
 });
 
 describe('route rumors', () => {
-  const own = (harness: NodeHarness) => harness.takeRumors().map(({ rumor: { origin, id, text } }) => `${origin} ${id} ${text}`);
+  const own = (harness: NodeHarness) =>
+    harness.takeRumors().map(({ rumor: { origin, id, text } }) => `${origin} ${id} ${text}`);
 
   test('are not sent unless there is a period for them: the first message has id 1', () => {
     const node = new NodeHarness({ peers: [a] }).receive(a, vector()).wait(100_000);

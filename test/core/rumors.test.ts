@@ -64,7 +64,9 @@ describe('rumors of others', () => {
   });
 
   test('the vector lists origins in the order of their first appearance', () => {
-    const node = new NodeHarness().receive(a, rumor('Zoe', 1, 'x')).receive(a, rumor('Ann', 1, 'x'), rumor('Zoe', 2, 'y'));
+    const node = new NodeHarness()
+      .receive(a, rumor('Zoe', 1, 'x'))
+      .receive(a, rumor('Ann', 1, 'x'), rumor('Zoe', 2, 'y'));
     expect(node.node.vector()).toEqual(vector('Zoe', 3, 'Ann', 2).want);
   });
 
@@ -76,7 +78,12 @@ describe('rumors of others', () => {
   });
 
   test('id 0, an id that no Status could count and a name that is none are dropped, and the sender is no neighbour for it', () => {
-    const none = [rumor('Ann', 0, 'x'), rumor('Ann', 2 ** 32 - 1, 'x'), rumor('', 1, 'x'), rumor('n'.repeat(256), 1, 'x')];
+    const none = [
+      rumor('Ann', 0, 'x'),
+      rumor('Ann', 2 ** 32 - 1, 'x'),
+      rumor('', 1, 'x'),
+      rumor('n'.repeat(256), 1, 'x'),
+    ];
     const node = new NodeHarness().receive(a, ...none);
     expect(dropsOf(node)).toEqual(['bad-id', 'bad-id', 'bad-name', 'bad-name']);
     expect(node.node.listPeers()).toEqual([]);
@@ -208,7 +215,11 @@ describe('new origins', () => {
     node.receive(b, bundles).takeSent();
     node.receive(b, rumor('refused', 1, 'x'));
     expect(node.takeStatuses().map((one) => one.status.want)).toEqual([[{ identifier: 'refused', nextId: 2 }]]);
-    expect(node.receive(b, { ...vector('another', 9), scope: { kind: 'listed' }, abilities: Ability.bundles }).takeStatuses()).toEqual([]);
+    expect(
+      node
+        .receive(b, { ...vector('another', 9), scope: { kind: 'listed' }, abilities: Ability.bundles })
+        .takeStatuses(),
+    ).toEqual([]);
     expect(node.takeEvents('dropped').at(-1)).toMatchObject({ reason: 'origins-full', from: b });
   });
 

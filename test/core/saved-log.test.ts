@@ -85,7 +85,9 @@ test('an own route rumor uses up its id after a restart, too', () => {
 
 test('it knows its routes and its learnt peers, and trusts them', () => {
   const origins = [{ name: 'Bob', nextId: 4, nextHop: b }];
-  const { node } = new NodeHarness({ storage: new SavedLog({ entries: [rumorEntry('Ann', 1, 'x', a)], origins, peers: [a, b] }) });
+  const { node } = new NodeHarness({
+    storage: new SavedLog({ entries: [rumorEntry('Ann', 1, 'x', a)], origins, peers: [a, b] }),
+  });
   expect(node.listPeers().map(({ peer: each, configured }) => [each, configured])).toEqual([
     [a, false],
     [b, false],
@@ -155,7 +157,8 @@ test('texts that the disk keeps no longer are not asked for again', () => {
 
 describe('the log of an earlier run', () => {
   const entry = (id: number, text = `text ${id}`) => rumorEntry('Ann', id, text, a);
-  const open = (...entries: readonly Entry[]) => new NodeHarness({ settings: { coin: 0 }, storage: new SavedLog({ entries }) });
+  const open = (...entries: readonly Entry[]) =>
+    new NodeHarness({ settings: { coin: 0 }, storage: new SavedLog({ entries }) });
 
   /** What a peer gets that holds Ann's rumors below an id. */
   const sentTo = (node: NodeHarness, nextId: number) =>
@@ -254,7 +257,13 @@ describe('what waits until it is saved', () => {
 
   test('a packet waits for the messages before it, and for no later one', () => {
     const saves: (() => void)[] = [];
-    const log = { savedEnd: 0, append() {}, whenSaved: (act: () => void) => void saves.push(act), onConflict() {}, onVouched() {} };
+    const log = {
+      savedEnd: 0,
+      append() {},
+      whenSaved: (act: () => void) => void saves.push(act),
+      onConflict() {},
+      onVouched() {},
+    };
     const { gate, sent } = openGate(log);
     const [first, second, third] = [1, 2, 3].map((id) => rumor('Me', id, 'x')) as [Packet, Packet, Packet];
     for (const packet of [first, second]) {

@@ -32,7 +32,16 @@ export class SavedLog implements DurableLog, OpenedLog {
   private waiting: (() => void)[] = [];
 
   constructor(private readonly state: Partial<SavedState> = {}) {
-    const { start = 0, entries = [], nextIds = new Map(), origins = [], peers = [], nextOwnId, isDoubtful = false, losses } = state;
+    const {
+      start = 0,
+      entries = [],
+      nextIds = new Map(),
+      origins = [],
+      peers = [],
+      nextOwnId,
+      isDoubtful = false,
+      losses,
+    } = state;
     this.restored = { nextIds, entries: restoreEntries(start, entries), origins, peers, nextOwnId, isDoubtful, losses };
     this.end = this.restored.entries.end;
     this.savedEnd = this.end;

@@ -94,7 +94,10 @@ describe('the results for a search', () => {
   test('of files above 2 MiB stand apart, where only nodes that know them look', () => {
     const own = [file('one', 3), { ...file('two', 2), isTree: true }];
     const [list] = [...collectResults({ own }, ['o'], 8_000)];
-    expect([list?.results.map(({ fileName }) => fileName), list?.trees.map(({ fileName }) => fileName)]).toEqual([['one'], ['two']]);
+    expect([list?.results.map(({ fileName }) => fileName), list?.trees.map(({ fileName }) => fileName)]).toEqual([
+      ['one'],
+      ['two'],
+    ]);
   });
 
   test('go in as many lists as it takes for each to fit a reply', () => {
@@ -102,7 +105,8 @@ describe('the results for a search', () => {
     const lists = [...collectResults({ own }, ['file'], 8_000)].map(({ results }) => results);
     expect(lists.flat()).toHaveLength(300);
     expect(lists.length).toBeGreaterThan(5);
-    for (const list of lists) expect(encode(searchReply('n'.repeat(50), 'n'.repeat(50), 9, list), 'course').length).toBeLessThan(8_200);
+    for (const list of lists)
+      expect(encode(searchReply('n'.repeat(50), 'n'.repeat(50), 9, list), 'course').length).toBeLessThan(8_200);
   });
 });
 

@@ -27,7 +27,9 @@ const lines = (node: NodeHarness) =>
   node
     .takeEvents('found', 'search-finished')
     .map((event) =>
-      event.kind === 'found' ? `${event.match.fileName} at ${event.match.node}: ${event.match.chunks.join(',')}` : 'finished',
+      event.kind === 'found'
+        ? `${event.match.fileName} at ${event.match.node}: ${event.match.chunks.join(',')}`
+        : 'finished',
     );
 
 describe('a search without a budget', () => {
@@ -60,7 +62,9 @@ describe('a search with a budget', () => {
   test('asks in one round, with its rest split evenly over the neighbours', () => {
     const node = new NodeHarness({ peers: [a, b, c] });
     search(node, ['f'], 10);
-    expect(asked(node).map(({ packet: request, to }) => [to, request.budget, request.origin, request.keywords])).toEqual([
+    expect(
+      asked(node).map(({ packet: request, to }) => [to, request.budget, request.origin, request.keywords]),
+    ).toEqual([
       [a, 3, 'Me', ['f']],
       [b, 3, 'Me', ['f']],
       [c, 3, 'Me', ['f']],
@@ -101,7 +105,9 @@ describe('a full match', () => {
 
   test('counts one for a file that is complete only over several nodes', () => {
     expect(fulls(reply('Ann', 'f1', X, [1, 3], 3), reply('Bob', 'f1', X, [2, 3], 3))).toBe(1);
-    expect(fulls(reply('Ann', 'f1', X, [1, 3], 3), reply('Bob', 'f1', X, [2, 3], 3), reply('Cid', 'f1', X, [1, 2, 3], 3))).toBe(1);
+    expect(
+      fulls(reply('Ann', 'f1', X, [1, 3], 3), reply('Bob', 'f1', X, [2, 3], 3), reply('Cid', 'f1', X, [1, 2, 3], 3)),
+    ).toBe(1);
   });
 });
 
@@ -176,16 +182,19 @@ describe('a reply', () => {
     expect(node.receive(a, other).takeSent()).toEqual([{ packet: { ...other, hopLimit: 3 }, to: b }]);
   });
 
-  test.each([1, BOUNDS.chunkMap])('keeps no more matches of %i chunks than the bound, the newest ones', (chunkCount) => {
-    const { node } = searching();
-    const chunks = Array.from({ length: chunkCount }, (_, at) => at + 1);
-    const files = Math.floor(BOUNDS.foundChunks / (chunkCount + 64)) + 1;
-    const metahash = (file: number) => file.toString(16).padStart(64, '0');
-    for (let file = 0; file < files; file++) node.receive(a, reply('Ann', 'f', metahash(file), chunks, chunkCount));
-    expect(node.node.services.matchIndex.holders(metahash(0))).toEqual([]);
-    expect(node.node.services.matchIndex.holders(metahash(1))).toHaveLength(1);
-    expect(node.node.services.matchIndex.holders(metahash(files - 1))).toHaveLength(1);
-  });
+  test.each([1, BOUNDS.chunkMap])(
+    'keeps no more matches of %i chunks than the bound, the newest ones',
+    (chunkCount) => {
+      const { node } = searching();
+      const chunks = Array.from({ length: chunkCount }, (_, at) => at + 1);
+      const files = Math.floor(BOUNDS.foundChunks / (chunkCount + 64)) + 1;
+      const metahash = (file: number) => file.toString(16).padStart(64, '0');
+      for (let file = 0; file < files; file++) node.receive(a, reply('Ann', 'f', metahash(file), chunks, chunkCount));
+      expect(node.node.services.matchIndex.holders(metahash(0))).toEqual([]);
+      expect(node.node.services.matchIndex.holders(metahash(1))).toHaveLength(1);
+      expect(node.node.services.matchIndex.holders(metahash(files - 1))).toHaveLength(1);
+    },
+  );
 });
 
 describe('a search that is cancelled', () => {
@@ -215,7 +224,9 @@ describe('a search is refused', () => {
   });
 
   test('in simple mode', () => {
-    expect(() => search(new NodeHarness({ simple: true }), ['f'])).toThrow(expect.objectContaining({ code: 'WRONG_STATE' }));
+    expect(() => search(new NodeHarness({ simple: true }), ['f'])).toThrow(
+      expect.objectContaining({ code: 'WRONG_STATE' }),
+    );
   });
 
   test('when as many are going on as there may be; one that is over makes room', () => {
@@ -229,7 +240,8 @@ describe('a search is refused', () => {
 });
 
 describe("others' search requests", () => {
-  const request = (origin: string, budget: number, ...keywords: readonly string[]) => searchRequest(origin, budget, keywords);
+  const request = (origin: string, budget: number, ...keywords: readonly string[]) =>
+    searchRequest(origin, budget, keywords);
 
   test('go on to all neighbours but the sender, with the rest of their budget', () => {
     const node = new NodeHarness({ peers: [a, b, c] }).receive(a, request('Ann', 5, 'f', 'g'));
@@ -253,7 +265,9 @@ describe("others' search requests", () => {
   test('leave no share to a stranger that may be sent nothing: anybody can invent any number of them', () => {
     const node = new NodeHarness({ peers: [a, b], settings: { strangerFactor: 1 } }).receive(c, rumor('Carl', 1, 'x'));
     node.takeSent();
-    expect(asked(node.receive(a, request('Ann', 5, 'f'))).map(({ packet: { budget }, to }) => [to, budget])).toEqual([[b, 4]]);
+    expect(asked(node.receive(a, request('Ann', 5, 'f'))).map(({ packet: { budget }, to }) => [to, budget])).toEqual([
+      [b, 4],
+    ]);
   });
 
   test.each([0, 1])('of budget %d go no further, and do not wrap round', (budget) => {
@@ -270,7 +284,12 @@ describe("others' search requests", () => {
   });
 
   test('with other keywords or of another origin are others, whatever the keywords hold', () => {
-    const node = new NodeHarness({ peers: [a, b] }).receive(a, request('Ann', 2, 'f'), request('Ann', 2, 'g'), request('Bob', 2, 'f'));
+    const node = new NodeHarness({ peers: [a, b] }).receive(
+      a,
+      request('Ann', 2, 'f'),
+      request('Ann', 2, 'g'),
+      request('Bob', 2, 'f'),
+    );
     node.receive(a, request('Ann', 2, 'f,g'), request('Ann', 2, 'f', 'g'));
     expect(budgets(node)).toEqual([1, 1, 1, 1, 1]);
   });

@@ -1,9 +1,25 @@
 import { describe, expect, test } from 'vitest';
 import { BOUNDS } from '../../src/core/protocol/bounds.js';
-import { Ability, ALL_ORIGINS, LISTED_ORIGINS, type Rumor, rumor, status, want } from '../../src/core/protocol/packet.js';
+import {
+  Ability,
+  ALL_ORIGINS,
+  LISTED_ORIGINS,
+  type Rumor,
+  rumor,
+  status,
+  want,
+} from '../../src/core/protocol/packet.js';
 import type { RumorSignature, Signatures } from '../../src/core/rumors/signatures.js';
 import { EmulatedSignatures } from '../../src/network/sim/node-options.js';
-import { dropsOf, NodeHarness, type NodeHarnessOptions, peer, publishRumors, rumorsOf, vector } from './node-harness.js';
+import {
+  dropsOf,
+  NodeHarness,
+  type NodeHarnessOptions,
+  peer,
+  publishRumors,
+  rumorsOf,
+  vector,
+} from './node-harness.js';
 import { SavedLog } from './saved-log.js';
 
 const [a, b] = [peer(1), peer(2)];
@@ -82,7 +98,12 @@ describe('a node that checks signatures', () => {
     const key = Uint8Array.from(other.key, (byte) => byte ^ 1);
     node.receive(
       b,
-      other.sign(rumor('Ann', 2, 'y'), { runId: 1, previousId: 1, previousHash: ann.signatures.hash(ann.sign(1, 'x')), key }),
+      other.sign(rumor('Ann', 2, 'y'), {
+        runId: 1,
+        previousId: 1,
+        previousHash: ann.signatures.hash(ann.sign(1, 'x')),
+        key,
+      }),
     );
     expect(node.log).toEqual(['Ann 1 x']);
     expect(dropsOf(node)).toEqual(['forged']);
@@ -194,7 +215,12 @@ describe('texts of one turn', () => {
     const series = publishRumors(signsOnce(), 'x', 'y');
     const [x, y] = series as [Rumor, Rumor];
     const { runId, key } = signatures.read(x) as RumorSignature;
-    const second = signatures.sign(rumor('Ann', 2, 'not y'), { runId, key, previousId: 1, previousHash: signatures.hash(x) });
+    const second = signatures.sign(rumor('Ann', 2, 'not y'), {
+      runId,
+      key,
+      previousId: 1,
+      previousHash: signatures.hash(x),
+    });
     for (const held of [[x], [x, y]]) {
       const node = checking()
         .receive(a, ...held)
@@ -255,7 +281,8 @@ describe('an origin that contradicts itself', () => {
     const ann = new Signer('Ann');
     const node = checking().receive(a, held(ann));
     ann.restart();
-    for (const next of [ann.sign(1, 'again'), ann.sign(2, ''), ann.sign(3, ''), ann.sign(4, 'y')]) node.receive(a, next);
+    for (const next of [ann.sign(1, 'again'), ann.sign(2, ''), ann.sign(3, ''), ann.sign(4, 'y')])
+      node.receive(a, next);
     expect(dropsOf(node).filter((reason) => reason !== 'collision')).toEqual([]);
     expect(node.log.at(-1)).toBe('Ann 4 y');
     node.receive(b, rumor('Ann', 5, 'forged'));
@@ -279,13 +306,16 @@ describe('the rumors of a node that signs', () => {
   });
 
   test('cannot be those of simple mode', () => {
-    expect(() => new NodeHarness({ simple: true, signing: keys.open, settings: { signatures: 1 } })).toThrow('simple mode');
+    expect(() => new NodeHarness({ simple: true, signing: keys.open, settings: { signatures: 1 } })).toThrow(
+      'simple mode',
+    );
   });
 });
 
 describe('ids that only a signature shows to be those of route rumors', () => {
   const c = peer(3);
-  const open = (storage = new SavedLog()) => checking({ storage, settings: { extensions: 1, window: 1_024, catchUpFrom: 1_000_000 } });
+  const open = (storage = new SavedLog()) =>
+    checking({ storage, settings: { extensions: 1, window: 1_024, catchUpFrom: 1_000_000 } });
   const sign = (name: string, id: number) => new Signer(name).sign(id, 'x');
   const far = sign('Far', BOUNDS.lastId);
 

@@ -108,7 +108,12 @@ function spy(): { readonly create: CreateRule; readonly views: RuleNode[]; reado
       (name: string) =>
       (...values: unknown[]): void =>
         void calls.push([node.name, name, ...values]);
-    return { onRumor: note('rumor'), onDuplicate: note('duplicate'), onMessage: note('message'), onPeerRemoved: note('removed') };
+    return {
+      onRumor: note('rumor'),
+      onDuplicate: note('duplicate'),
+      onMessage: note('message'),
+      onPeerRemoved: note('removed'),
+    };
   };
   return { create, views, calls };
 }
@@ -179,7 +184,11 @@ describe('a rule of the user', () => {
     const [a, b] = peers(2) as [Peer, Peer];
     const rule = userRuleFactory({ create, hash: 1, parameters: {}, takesAnyOrder: true, run: (act) => act() });
     const harness = new NodeHarness({ peers: [a, b], rule });
-    const [first, second, last] = [1, 2, BOUNDS.heldAhead + 9].map((id) => rumor('Ann', id, `text ${id}`)) as [Rumor, Rumor, Rumor];
+    const [first, second, last] = [1, 2, BOUNDS.heldAhead + 9].map((id) => rumor('Ann', id, `text ${id}`)) as [
+      Rumor,
+      Rumor,
+      Rumor,
+    ];
     harness.receive(a, last, second).receive(b, last).wait(5_000);
     expect([harness.log, views[0]?.rumor('Ann', 2)]).toEqual([[], second]);
     harness.receive(b, first, second);
@@ -199,7 +208,11 @@ describe('a rule of the user', () => {
       (node: RuleNode) => node.send(TEXT, node.randomPeer(node.peers.at(0)) as Peer),
       /randomPeer returns undefined where/,
     ],
-    ['the name of a peer', (node: RuleNode) => node.send(TEXT, 'n1' as unknown as Peer), /one of node\.peers.*the text "n1"$/],
+    [
+      'the name of a peer',
+      (node: RuleNode) => node.send(TEXT, 'n1' as unknown as Peer),
+      /one of node\.peers.*the text "n1"$/,
+    ],
     [
       'the text of a rumor',
       (node: RuleNode) => node.send(TEXT.text as unknown as Rumor, node.peers.at(0) as Peer),
@@ -224,7 +237,12 @@ describe('a rule of the user', () => {
       return {
         onPeerRemoved(peer) {
           values.set(peer, 7);
-          seen.push(node.peers.length, values.get(peer), node.send(rumor('n0', 1, 'hi'), peer), node.sendMessage(BYTES, peer));
+          seen.push(
+            node.peers.length,
+            values.get(peer),
+            node.send(rumor('n0', 1, 'hi'), peer),
+            node.sendMessage(BYTES, peer),
+          );
         },
       };
     };
@@ -291,7 +309,9 @@ describe('messages between rules', () => {
     ring.nodes[0]?.command(() => first.sendMessage(BYTES, first.peers.at(0) as Peer));
     ring.network.run(10);
     expect(calls).toEqual([['n1', 'message', BYTES, ring.nodes[0]?.address]]);
-    expect([sent(ring, 'rule_message'), sent(ring, 'status')], 'the other one answers with its abilities').toEqual([1, 1]);
+    expect([sent(ring, 'rule_message'), sent(ring, 'status')], 'the other one answers with its abilities').toEqual([
+      1, 1,
+    ]);
   });
 
   test('after the first one wait for the abilities of such a peer', () => {
@@ -300,7 +320,8 @@ describe('messages between rules', () => {
     const [first] = views as [RuleNode];
     nodes[0]?.command(() => {
       const content = Buffer.from(BYTES);
-      for (let count = 0; count < 1_000; count++) expect(first.sendMessage(content, first.peers.at(0) as Peer)).toBe(true);
+      for (let count = 0; count < 1_000; count++)
+        expect(first.sendMessage(content, first.peers.at(0) as Peer)).toBe(true);
       content.fill(0); // the rule may use it again
     });
     network.run(10);
@@ -314,7 +335,9 @@ describe('messages between rules', () => {
     const ring = openRing([create, other, undefined]);
     ring.network.run(100);
     const [first] = views as [RuleNode];
-    ring.nodes[0]?.command(() => expect(Array.from(first.peers, (peer) => first.sendMessage(BYTES, peer))).toEqual([false, false]));
+    ring.nodes[0]?.command(() =>
+      expect(Array.from(first.peers, (peer) => first.sendMessage(BYTES, peer))).toEqual([false, false]),
+    );
     ring.network.run(100);
     expect([calls, sent(ring, 'rule_message')]).toEqual([[], 0]);
   });
@@ -369,13 +392,19 @@ describe('messages between rules', () => {
     const node = new NodeHarness({ rule: factoryOfFunction(create), settings: { extensions: 1, strangerFactor: 3 } });
     const [rule] = views as [RuleNode];
     const victims = peers(1_000).map(({ port }) => `${port}`);
-    const tell = () => [...victims, ...victims].forEach((victim) => rule.sendMessage(new Uint8Array(1_000), rule.connect(victim) as Peer));
+    const tell = () =>
+      [...victims, ...victims].forEach((victim) =>
+        rule.sendMessage(new Uint8Array(1_000), rule.connect(victim) as Peer),
+      );
     node.run(tell);
     const greetings = node.takeSent();
     expect(greetings).toHaveLength(BOUNDS.greetings);
     for (const { packet } of greetings) expect(encodedSize(packet) + HEADER_BYTES).toBeLessThanOrEqual(100);
     const [{ packet, to }] = greetings as [{ packet: Status; to: Peer }];
-    node.receive(to, addressCheck(undefined, packet.challenge, abilitiesOfRule(ruleHash(create.toString())) | Ability.bundles));
+    node.receive(
+      to,
+      addressCheck(undefined, packet.challenge, abilitiesOfRule(ruleHash(create.toString())) | Ability.bundles),
+    );
     expect(node.takeSent().map((each) => [each.packet.kind, each.to])).toContainEqual(['ruleMessage', to]);
   });
 

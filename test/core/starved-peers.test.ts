@@ -32,7 +32,14 @@ class Star {
     this.isLost = isLost;
     this.hub = new NodeHarness({ name: 'hub', peers: [...peers(count), SOURCE], seed, settings: all });
     this.leaves = peers(count).map(
-      ({ port }) => new NodeHarness({ name: `leaf ${port}`, peers: [HUB], seed: seed + port, settings: all, ...(memory && { memory }) }),
+      ({ port }) =>
+        new NodeHarness({
+          name: `leaf ${port}`,
+          peers: [HUB],
+          seed: seed + port,
+          settings: all,
+          ...(memory && { memory }),
+        }),
     );
   }
 
@@ -63,7 +70,11 @@ class Star {
 
 describe('a neighbour on the plain wire gets new texts', () => {
   test.each([1, 2, 3, 4])('though others are too large for the way there, seed %i', (seed) => {
-    const star = new Star(1, { settings: { extensions: 0 }, isLost: (packet) => encodedSize(packet) > 10_000, seed }).run(3_000);
+    const star = new Star(1, {
+      settings: { extensions: 0 },
+      isLost: (packet) => encodedSize(packet) > 10_000,
+      seed,
+    }).run(3_000);
     star.hub.receive(SOURCE, ...texts(16, 'x'.repeat(20_000)));
     expect(star.countDelivered(20)).toBe(20);
   });
@@ -104,16 +115,19 @@ describe('a neighbour on the plain wire gets new texts', () => {
   });
 });
 
-test.each([1_000, 1_500, 3_000])('a neighbour that was away for %i ms has refused nothing, and gets its texts at once', (outage) => {
-  const star = new Star(1).run(3_000);
-  for (let time = 0; time < 20; time++) star.hub.publish('before');
-  star.run(2_000);
-  for (let time = 0; time < 10; time++) star.hub.publish('during');
-  star.isCut = true;
-  star.run(outage).isCut = false;
-  const hasAll = () => star.leaves[0]?.node.nextId('hub') === star.hub.node.nextId('hub');
-  expect(star.run(1_500, hasAll) && hasAll()).toBe(true);
-});
+test.each([1_000, 1_500, 3_000])(
+  'a neighbour that was away for %i ms has refused nothing, and gets its texts at once',
+  (outage) => {
+    const star = new Star(1).run(3_000);
+    for (let time = 0; time < 20; time++) star.hub.publish('before');
+    star.run(2_000);
+    for (let time = 0; time < 10; time++) star.hub.publish('during');
+    star.isCut = true;
+    star.run(outage).isCut = false;
+    const hasAll = () => star.leaves[0]?.node.nextId('hub') === star.hub.node.nextId('hub');
+    expect(star.run(1_500, hasAll) && hasAll()).toBe(true);
+  },
+);
 
 test('a text that replaces a route rumor reaches all neighbours, also where they are many and have just got other texts', () => {
   const star = new Star(70).run(3_000);

@@ -38,7 +38,9 @@ describe('a peer that lacks something', () => {
 
   test('is told as mongering with it, and not as in sync', () => {
     const node = knowing().receive(a, vector('Ann', 4));
-    expect(node.takeEvents('mongering', 'in-sync')).toMatchObject([{ kind: 'mongering', to: a, rumor: { origin: 'Bob', id: 1 } }]);
+    expect(node.takeEvents('mongering', 'in-sync')).toMatchObject([
+      { kind: 'mongering', to: a, rumor: { origin: 'Bob', id: 1 } },
+    ]);
   });
 
   test('acknowledges what it was sent: a coin for each', () => {
@@ -74,7 +76,9 @@ describe('a peer that holds something that we lack', () => {
     for (let turn = 0; turn < 1_000 && inbox.length > 0; turn++) {
       const node = turn % 2 === 0 ? left : right;
       for (const status of inbox) node.receive(a, status);
-      inbox = node.takeStatuses().map(({ status }) => vector(...status.want.flatMap((one) => [one.identifier, one.nextId]), 'Ghost', 5));
+      inbox = node
+        .takeStatuses()
+        .map(({ status }) => vector(...status.want.flatMap((one) => [one.identifier, one.nextId]), 'Ghost', 5));
       exchanged += inbox.length;
       for (const each of [left, right]) each.wait(1);
     }

@@ -2,7 +2,15 @@ import { describe, expect, test } from 'vitest';
 import { SPREADING_RULES } from '../../src/core/dissemination/spreading-rules.js';
 import { BOUNDS } from '../../src/core/protocol/bounds.js';
 import type { Peer } from '../../src/core/protocol/context.js';
-import { Ability, ALL_ORIGINS, type Packet, rumor, status, type TreeEntry, treeStatus } from '../../src/core/protocol/packet.js';
+import {
+  Ability,
+  ALL_ORIGINS,
+  type Packet,
+  rumor,
+  status,
+  type TreeEntry,
+  treeStatus,
+} from '../../src/core/protocol/packet.js';
 import { decode, encode } from '../../src/wire/codec.js';
 import { NodeHarness, peer, peers, rumorsOf } from './node-harness.js';
 
@@ -25,17 +33,23 @@ function says(origin: string, nextId: number, isWanted = false, age = 0, hops = 
 function told(node: NodeHarness): readonly string[] {
   const format = ({ origin, nextId, isWanted }: TreeEntry, to: Peer) =>
     `${origin} ${nextId} ${isWanted ? 'wanted of' : 'told to'} ${to.port}`;
-  return node.takeSent().flatMap(({ packet, to }) => (packet.kind === 'tree' ? packet.entries.map((entry) => format(entry, to)) : []));
+  return node
+    .takeSent()
+    .flatMap(({ packet, to }) => (packet.kind === 'tree' ? packet.entries.map((entry) => format(entry, to)) : []));
 }
 
 /** The neighbours that were sent a rumor, or an entry. */
 function reachedBy(node: NodeHarness): ReadonlySet<Peer> {
-  return new Set(node.takeSent().flatMap(({ packet, to }) => (packet.kind === 'rumor' || packet.kind === 'tree' ? [to] : [])));
+  return new Set(
+    node.takeSent().flatMap(({ packet, to }) => (packet.kind === 'rumor' || packet.kind === 'tree' ? [to] : [])),
+  );
 }
 
 /** The packets sent that no node could read. */
 function unreadable(node: NodeHarness): readonly Packet[] {
-  return node.takeSent().flatMap(({ packet }) => (typeof decode(encode(packet, 'course'), 'course') === 'string' ? [packet] : []));
+  return node
+    .takeSent()
+    .flatMap(({ packet }) => (typeof decode(encode(packet, 'course'), 'course') === 'string' ? [packet] : []));
 }
 
 describe('a rumor in a tree', () => {
@@ -55,19 +69,22 @@ describe('a rumor in a tree', () => {
   });
 
   // The parent and 14 others have their states in bits.
-  test.each([1, 14, 15, 20])('is shown once to the last of %i neighbours, unless that one has shown to hold as much', (count) => {
-    const [parent, last] = [peer(99), peer(count)];
-    const node = inTree(parent, ...Array.from({ length: count }, (_, at) => peer(at + 1)));
-    const toldToLast = () => told(node.wait(300)).filter((entry) => entry.endsWith(` ${count}`));
-    node.receive(parent, rumor('Ann', 1, 'x'));
-    for (let at = 1; at <= count; at++) node.receive(peer(at), says('Ann', 2, at < count));
-    node.wait(300).skip();
-    for (const id of [2, 3]) node.receive(parent, rumor('Ann', id, 'x')).receive(last, says('Ann', id + 1));
-    expect(toldToLast()).toEqual([]);
-    node.receive(parent, rumor('Ann', 4, 'x')).receive(last, says('Ann', 5));
-    for (const id of [5, 6]) node.receive(parent, rumor('Ann', id, 'x'));
-    expect(toldToLast()).toEqual([`Ann 7 told to ${count}`]);
-  });
+  test.each([1, 14, 15, 20])(
+    'is shown once to the last of %i neighbours, unless that one has shown to hold as much',
+    (count) => {
+      const [parent, last] = [peer(99), peer(count)];
+      const node = inTree(parent, ...Array.from({ length: count }, (_, at) => peer(at + 1)));
+      const toldToLast = () => told(node.wait(300)).filter((entry) => entry.endsWith(` ${count}`));
+      node.receive(parent, rumor('Ann', 1, 'x'));
+      for (let at = 1; at <= count; at++) node.receive(peer(at), says('Ann', 2, at < count));
+      node.wait(300).skip();
+      for (const id of [2, 3]) node.receive(parent, rumor('Ann', id, 'x')).receive(last, says('Ann', id + 1));
+      expect(toldToLast()).toEqual([]);
+      node.receive(parent, rumor('Ann', 4, 'x')).receive(last, says('Ann', 5));
+      for (const id of [5, 6]) node.receive(parent, rumor('Ann', id, 'x'));
+      expect(toldToLast()).toEqual([`Ann 7 told to ${count}`]);
+    },
+  );
 
   test('goes on to those that want it from here; the others are told of it, late and together', () => {
     const node = inTree(a, b, c)
@@ -78,13 +95,17 @@ describe('a rumor in a tree', () => {
       .receive(c, says('Ann', 2))
       .wait(1_000)
       .skip();
-    expect(rumorsOf(node.receive(a, rumor('Ann', 2, 'y')).receive(a, rumor('Ann', 3, 'z')))).toEqual(['Ann 2 to 2', 'Ann 3 to 2']);
+    expect(rumorsOf(node.receive(a, rumor('Ann', 2, 'y')).receive(a, rumor('Ann', 3, 'z')))).toEqual([
+      'Ann 2 to 2',
+      'Ann 3 to 2',
+    ]);
     expect(told(node.wait(1_000)).toSorted()).toEqual(['Ann 4 told to 3', 'Ann 4 wanted of 1']);
   });
 
   test('that is the first of its origin goes to everybody near the origin, and far away to nobody: there others have brought it', () => {
     const node = inTree(a, b, c);
-    const meet = (origin: string, hops: number) => rumorsOf(node.skip().receive(a, rumor(origin, 1, 'x'), says(origin, 2, false, 0, hops)));
+    const meet = (origin: string, hops: number) =>
+      rumorsOf(node.skip().receive(a, rumor(origin, 1, 'x'), says(origin, 2, false, 0, hops)));
     for (let known = 0; known < 40; known++) meet(`x${known}`, 4);
     expect(meet('Ann', 2)).toEqual(['Ann 1 to 2', 'Ann 1 to 3']);
     expect(meet('Bob', 6)).toEqual([]);
@@ -98,7 +119,8 @@ describe('a rumor in a tree', () => {
   test('is announced also to neighbours that get others from nodes behind them, for only this node links them with the rest', () => {
     const neighbours = peers(40);
     const node = inTree(...neighbours);
-    for (const each of neighbours) node.receive(each, rumor(`behind ${each.port}`, 1, 'x'), says(`behind ${each.port}`, 2, false, 0, 2));
+    for (const each of neighbours)
+      node.receive(each, rumor(`behind ${each.port}`, 1, 'x'), says(`behind ${each.port}`, 2, false, 0, 2));
     node.wait(1_000).skip();
     expect(reachedBy(node.receive(a, rumor('Ann', 1, 'x')))).toEqual(new Set(neighbours.slice(1)));
   });
@@ -129,18 +151,24 @@ describe('a rumor in a tree', () => {
       .receive(a, rumor('Ann', 1, 'x'))
       .wait(100)
       .skip();
-    for (const { port } of neighbours.slice(1)) node.receive(neighbours[port - 1] as Peer, says('Ann', 2, false, port === 100 ? 400 : 0));
+    for (const { port } of neighbours.slice(1))
+      node.receive(neighbours[port - 1] as Peer, says('Ann', 2, false, port === 100 ? 400 : 0));
     expect(told(node.wait(1_000))).toContain('Ann 2 wanted of 100');
   });
 
-  test.each([2, 50])('is wanted of another neighbour as soon as that one would have brought it earlier: the last of %i', (count) => {
-    const node = inTree(...peers(count))
-      .wait(1_000)
-      .receive(a, rumor('Ann', 1, 'x'))
-      .wait(300)
-      .skip();
-    expect(told(node.receive(peer(count), says('Ann', 2, false, 400)).wait(300))).toContain(`Ann 2 wanted of ${count}`);
-  });
+  test.each([2, 50])(
+    'is wanted of another neighbour as soon as that one would have brought it earlier: the last of %i',
+    (count) => {
+      const node = inTree(...peers(count))
+        .wait(1_000)
+        .receive(a, rumor('Ann', 1, 'x'))
+        .wait(300)
+        .skip();
+      expect(told(node.receive(peer(count), says('Ann', 2, false, 400)).wait(300))).toContain(
+        `Ann 2 wanted of ${count}`,
+      );
+    },
+  );
 
   test('is wanted of a neighbour that knows trees, though another brought it first', () => {
     const node = inTree(a)
@@ -263,7 +291,15 @@ describe('in a tree, a hostile neighbour', () => {
     for (let from = 0; from < 10_000; from += 100)
       node.receive(
         a,
-        treeStatus(Array.from({ length: 100 }, (_, at) => ({ origin: `x${from + at}`, nextId: 2, age: 0, isWanted: false, hops: 0 }))),
+        treeStatus(
+          Array.from({ length: 100 }, (_, at) => ({
+            origin: `x${from + at}`,
+            nextId: 2,
+            age: 0,
+            isWanted: false,
+            hops: 0,
+          })),
+        ),
       );
     const asked = told(node.wait(60_000));
     expect(asked.length).toBeLessThan(10_000 + 8 * 4_096 + 1);
@@ -281,7 +317,13 @@ describe('in a tree, a hostile neighbour', () => {
 
   test('that invents names without end keeps no neighbour from being asked for what it has', () => {
     const node = inTree(a, b).receive(b, rumor('Ann', 1, 'x'));
-    const invented = Array.from({ length: 5_000 }, (_, at) => ({ origin: `x${at}`, nextId: 2, age: 0, isWanted: false, hops: 0 }));
+    const invented = Array.from({ length: 5_000 }, (_, at) => ({
+      origin: `x${at}`,
+      nextId: 2,
+      age: 0,
+      isWanted: false,
+      hops: 0,
+    }));
     node.receive(a, treeStatus(invented)).skip();
     expect(told(node.receive(b, says('Ann', 3), says('Bob', 2)).wait(100))).toEqual(
       expect.arrayContaining(['Ann 2 wanted of 2', 'Bob 1 wanted of 2']),

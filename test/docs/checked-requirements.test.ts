@@ -1,15 +1,25 @@
 import { readFileSync } from 'node:fs';
 import { expect, test } from 'vitest';
-import { CHECKS, PASSIVE_REQUIREMENTS, REQUIREMENTS, UNCHECKED_REQUIREMENTS } from '../../src/checker/conformance/checks/all.js';
+import {
+  CHECKS,
+  PASSIVE_REQUIREMENTS,
+  REQUIREMENTS,
+  UNCHECKED_REQUIREMENTS,
+} from '../../src/checker/conformance/checks/all.js';
 import { SOURCES } from '../../src/scenario/courses/peerster.js';
 import { GO_MUTANTS } from '../foreign/mutants.js';
 
 const protocol = readFileSync(new URL('../../docs/protocol.md', import.meta.url), 'utf8');
 const goMutants = readFileSync(new URL('../foreign/go-node/mutants.go', import.meta.url), 'utf8');
-const judged = new Set([...CHECKS.flatMap(({ requirements }) => Object.keys(requirements)), ...Object.keys(PASSIVE_REQUIREMENTS)]);
+const judged = new Set([
+  ...CHECKS.flatMap(({ requirements }) => Object.keys(requirements)),
+  ...Object.keys(PASSIVE_REQUIREMENTS),
+]);
 
 test('a result is given for each requirement of docs/protocol.md, in its order, and for no other', () => {
-  expect(REQUIREMENTS).toEqual([...protocol.matchAll(/^- \*\*([A-Z]\d+)\.\*\*/gm)].map(([, requirement]) => requirement));
+  expect(REQUIREMENTS).toEqual(
+    [...protocol.matchAll(/^- \*\*([A-Z]\d+)\.\*\*/gm)].map(([, requirement]) => requirement),
+  );
 });
 
 test('no requirement that is judged has a reason why it is not', () => {
@@ -18,8 +28,12 @@ test('no requirement that is judged has a reason why it is not', () => {
 
 test('docs/conform.md names what stands behind each requirement that decides, and each is judged', () => {
   const page = readFileSync(new URL('../../docs/conform.md', import.meta.url), 'utf8');
-  const rows = [...page.matchAll(/^\| .* \| ((?:[A-Z]\d+(?:, )?)+) \|$/gm)].map(([, names]) => (names as string).split(', '));
-  expect(rows).toEqual(Object.values(SOURCES).map((names) => REQUIREMENTS.filter((requirement) => names.includes(requirement))));
+  const rows = [...page.matchAll(/^\| .* \| ((?:[A-Z]\d+(?:, )?)+) \|$/gm)].map(([, names]) =>
+    (names as string).split(', '),
+  );
+  expect(rows).toEqual(
+    Object.values(SOURCES).map((names) => REQUIREMENTS.filter((requirement) => names.includes(requirement))),
+  );
   expect(rows.flat().filter((requirement) => !judged.has(requirement))).toEqual([]);
 });
 

@@ -13,7 +13,9 @@ test('no default of an option is shown as an object', () => {
 });
 
 test('an option with a choice shows all values', () => {
-  expect(LINES.join(' ').replaceAll(/ +/g, ' ')).toContain('--kind <kind> only messages of this kind (rumor, simple, private)');
+  expect(LINES.join(' ').replaceAll(/ +/g, ' ')).toContain(
+    '--kind <kind> only messages of this kind (rumor, simple, private)',
+  );
 });
 
 test('no example is longer than a terminal is wide', () => {
@@ -36,7 +38,9 @@ function commandsIn(piece: string): readonly string[] {
     .replaceAll('\\\n', ' ')
     .replaceAll(/'[^']*'|"[^"]*"/g, '…')
     .replaceAll(/#.*$| -- .*$/gm, '');
-  return [...plain.matchAll(/(?:^|[|&(] *)(?:\$ )?(?:\w+=\S+ )*peerster (?!\w+: )([^|&)\n]*)/gm)].map(([, line]) => line as string);
+  return [...plain.matchAll(/(?:^|[|&(] *)(?:\$ )?(?:\w+=\S+ )*peerster (?!\w+: )([^|&)\n]*)/gm)].map(
+    ([, line]) => line as string,
+  );
 }
 
 /** What is wrong with a command line: the options that its command does not have, or all of it. */
@@ -45,7 +49,9 @@ function unknownIn(line: string): readonly string[] {
   const help = [3, 2, 1].map((count) => HELP.get(words.slice(0, count).join(' '))).find((found) => found !== undefined);
   if (help === undefined) return words[0]?.startsWith('-') ? [] : [line];
   const options = words.filter((word) => /^--?[a-zA-Z]/.test(word)).map((word) => word.split('=')[0] as string);
-  return options.filter((option) => !new RegExp(`(^|[ ,[(])${option}\\b(?!-)`, 'm').test(help)).map((option) => `${option} in ${line}`);
+  return options
+    .filter((option) => !new RegExp(`(^|[ ,[(])${option}\\b(?!-)`, 'm').test(help))
+    .map((option) => `${option} in ${line}`);
 }
 
 test('pages show commands and options that there are', () => {

@@ -9,7 +9,10 @@ const index = read('docs/guide/README.md');
 
 test('its chapters introduce each requirement once, and each is judged', () => {
   const introduced = CHAPTERS.flatMap(({ requirements }) => requirements);
-  const judged = new Set([...CHECKS.flatMap(({ requirements }) => Object.keys(requirements)), ...Object.keys(PASSIVE_REQUIREMENTS)]);
+  const judged = new Set([
+    ...CHECKS.flatMap(({ requirements }) => Object.keys(requirements)),
+    ...Object.keys(PASSIVE_REQUIREMENTS),
+  ]);
   expect(introduced.length).toBe(new Set(introduced).size);
   expect(introduced.filter((requirement) => !judged.has(requirement))).toEqual([]);
 });
@@ -31,7 +34,9 @@ describe.each(CHAPTERS)('chapter $name', ({ name, requirements }) => {
   const program = read(`examples/guide/${name.replace('-', '_')}.py`);
 
   test('links each of its rules to the protocol, and no other', () => {
-    const links = [...page.matchAll(/\[([A-Z]\d+)\]\(\.\.\/(.*?)\)/g)].map(([, requirement, link]) => `${requirement} docs/${link}`);
+    const links = [...page.matchAll(/\[([A-Z]\d+)\]\(\.\.\/(.*?)\)/g)].map(
+      ([, requirement, link]) => `${requirement} docs/${link}`,
+    );
     const expected = requirements.map((requirement) => `${requirement} ${sectionLink(requirement)}`);
     expect(links.toSorted()).toEqual(expected.toSorted());
   });

@@ -85,8 +85,12 @@ describe('pictures', () => {
   it('the recording of make run shows the commands that it prints today', () => {
     const address = '127.0.0.1:10000';
     const recorded = read('docs/media/run.svg').replaceAll(/\d+/g, '0');
-    const hints = formatCommandHints([{ name: 'n1', uiAddress: address }], address, 'peerster').filter((line) => !line.includes('UIPorts'));
-    const missing = hints.filter((line) => !recorded.includes(`>${escapeMarkup(line.trim()).replaceAll(/\d+/g, '0')}</text>`));
+    const hints = formatCommandHints([{ name: 'n1', uiAddress: address }], address, 'peerster').filter(
+      (line) => !line.includes('UIPorts'),
+    );
+    const missing = hints.filter(
+      (line) => !recorded.includes(`>${escapeMarkup(line.trim()).replaceAll(/\d+/g, '0')}</text>`),
+    );
     expect(missing).toEqual([]);
   });
 });

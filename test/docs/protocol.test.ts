@@ -6,7 +6,9 @@ import { DEFAULT_SETTINGS } from '../../src/core/protocol/settings.js';
 import { sourcesIn } from '../architecture/sources.js';
 
 const text = readFileSync(new URL('../../docs/protocol.md', import.meta.url), 'utf8');
-const requirements = [...text.matchAll(/^- \*\*([A-Z])(\d+)\.\*\*/gm)].map(([, section, number]) => `${section}${number}`);
+const requirements = [...text.matchAll(/^- \*\*([A-Z])(\d+)\.\*\*/gm)].map(
+  ([, section, number]) => `${section}${number}`,
+);
 const headings = [...text.matchAll(/^## ([A-Z])\. (.*)$/gm)];
 
 describe('docs/protocol.md', () => {

@@ -32,14 +32,21 @@ describe('a network of nodes that run already', () => {
   test('a node whose program was killed is down, also after it had lost its memory in the run, and is taken anew once it has been started again', async () => {
     const program = await programs.node('-name=mortal', '-faults', '-output=none');
     const { uiAddress: api, gossipAddress: gossip } = program.is;
-    const openWithMortal: typeof open = (options) => open({ ...options, attached: [...attached, { name: 'mortal', api, gossip }] });
+    const openWithMortal: typeof open = (options) =>
+      open({ ...options, attached: [...attached, { name: 'mortal', api, gossip }] });
     const engine = await openTestEngine(openWithMortal, { nodes: 2, topology: 'line' });
     const mortal = await engine.add({ name: 'mortal' });
     await engine.crash(mortal);
     await engine.restart(mortal, 'lost');
     await program.stop('SIGKILL');
     expect(await engine.time.until(() => engine.state(mortal) === 'down', 20_000)).toBe(true);
-    await programs.localNode('-name=mortal', '-faults', '-output=none', `-UIPort=${api.split(':')[1]}`, `-gossipAddr=${gossip}`);
+    await programs.localNode(
+      '-name=mortal',
+      '-faults',
+      '-output=none',
+      `-UIPort=${api.split(':')[1]}`,
+      `-gossipAddr=${gossip}`,
+    );
     await engine.restart(mortal, 'lost');
     expect(await engine.publish(mortal, 'here again')).toBe(1);
   });
@@ -56,7 +63,9 @@ describe('a network of nodes that run already', () => {
     const faults = new ActiveFaults(new Random(1), ['n0', 'n1']);
     const engine = await openTestEngine(open, { nodes: 2, topology: 'line', playedLinks: { faults, described: [] } });
     const lost = new Set<number>();
-    engine.observe({ onPacket: (_at, from, _to, _kind, _bytes, delay) => delay === Number.POSITIVE_INFINITY && lost.add(from) });
+    engine.observe({
+      onPacket: (_at, from, _to, _kind, _bytes, delay) => delay === Number.POSITIVE_INFINITY && lost.add(from),
+    });
     const id = faults.add({ on: { links: 'outOf', groups: [['n0']] }, fault: { kind: 'cut' } });
     await engine.publish(0, 'nobody hears me');
     await engine.publish(1, 'I am heard');

@@ -22,7 +22,12 @@ interface Place {
 function startNodes(names: readonly string[], ...flags: string[]): Promise<readonly Place[]> {
   return Promise.all(
     names.map(async (name) => {
-      const { is } = await programs.localNode(`-name=${name}`, '-faults', '-output=none', ...flags.map((flag) => flag.replace('@', name)));
+      const { is } = await programs.localNode(
+        `-name=${name}`,
+        '-faults',
+        '-output=none',
+        ...flags.map((flag) => flag.replace('@', name)),
+      );
       return { name, api: is.uiAddress, gossip: is.gossipAddress };
     }),
   );
@@ -39,7 +44,13 @@ const writeList = (nodes: readonly Place[], more: object = {}): string => writeF
 
 /** Runs a network file of n1, n2 and so on on the nodes of the list. */
 const runLine = (count: number, nodes: readonly Place[]) =>
-  runCommand('network', 'run', writeFile(`{ nodes: ${count}, topology: line, warmUp: 100 ms }`), '--attach', writeList(nodes));
+  runCommand(
+    'network',
+    'run',
+    writeFile(`{ nodes: ${count}, topology: line, warmUp: 100 ms }`),
+    '--attach',
+    writeList(nodes),
+  );
 
 const STORM = `
 name: storm
@@ -63,7 +74,13 @@ assert: [inOrder, noneLost, delivered]
 test('a network file is played on nodes that run already, over TLS; afterwards every node is as it was', async () => {
   const tls = join(folder, 'certificates');
   const nodes = await startNodes(['n1', 'n2', 'n3', 'n4'], `-tls=${tls}`);
-  const run = await runCommand('network', 'run', writeFile(STORM), '--attach', writeList(nodes, { tls: 'certificates' }));
+  const run = await runCommand(
+    'network',
+    'run',
+    writeFile(STORM),
+    '--attach',
+    writeList(nodes, { tls: 'certificates' }),
+  );
   expect([run.status, run.complaints]).toEqual([0, []]);
   expect(run.lines[0]).toBe('storm: 4 nodes, ring, attached, one run');
   expect(run.lines.join('\n')).toMatch(/the clocks of the nodes were compared: times are exact to \d+\.\d ms/);
@@ -145,7 +162,9 @@ test('nodes that cannot be had are named, with what to do', async () => {
   const [n1, n2, n3] = (await startNodes(['n1', 'n2', 'n3'])) as [Place, Place, Place];
   const refusal = async (...nodes: readonly Place[]) => (await runLine(nodes.length, nodes)).complaints.at(-1);
   const { is } = await programs.localNode('-name=n2');
-  expect(await refusal(n1, { name: 'n2', api: is.uiAddress, gossip: is.gossipAddress })).toMatch(/n2 at .*: start it with -faults/);
+  expect(await refusal(n1, { name: 'n2', api: is.uiAddress, gossip: is.gossipAddress })).toMatch(
+    /n2 at .*: start it with -faults/,
+  );
   expect(await refusal(n1, { ...n2, api: n3.api })).toMatch(/the node at .* is n3, not n2: .*-name=n2/);
   expect(await refusal(n1, { ...n2, gossip: n3.gossip }, { ...n3, gossip: n2.gossip })).toMatch(
     /reaches (n3 at .*, not n2|n2 at .*, not n3): correct "gossip"/, // of whichever neighbour hears first

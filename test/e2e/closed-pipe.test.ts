@@ -18,7 +18,10 @@ async function statusUnread(...argv: readonly string[]): Promise<number | null> 
 test('a result stands in the exit status though nobody reads it, and other commands end well', async () => {
   const folder = newFolder();
   const file = join(folder, 'lost.yaml');
-  writeFileSync(file, 'nodes: 4\ntopology: line\nlinks: { loss: 100% }\nworkload: { once: 0, from: n1 }\nend: 3 s\nassert: [noneLost]\n');
+  writeFileSync(
+    file,
+    'nodes: 4\ntopology: line\nlinks: { loss: 100% }\nworkload: { once: 0, from: n1 }\nend: 3 s\nassert: [noneLost]\n',
+  );
   expect(await statusUnread('network', 'run', file)).toBe(1);
   expect(await statusUnread('conform', '--only', 'G5', '--client', 'nobody', '--', 'false', '{ui}')).toBe(1);
   expect(await statusUnread('help')).toBe(0);

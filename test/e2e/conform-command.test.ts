@@ -30,10 +30,22 @@ describe('peerster conform', () => {
   test('judges a node that it is given as one line, calls a client with its name, and writes what it found', async () => {
     const [json, junit] = [join(folder, 'results.json'), join(folder, 'results.xml')];
     const script = `test "$1" = Judged && exec ${CLIENT} -UIPort="$2" -msg="$3"`;
-    const options = ['--only', 'G1,G2', '--client', `sh -c '${script}' sh {name} {ui} {text}`, '--json', json, '--junit', junit];
+    const options = [
+      '--only',
+      'G1,G2',
+      '--client',
+      `sh -c '${script}' sh {name} {ui} {text}`,
+      '--json',
+      json,
+      '--junit',
+      junit,
+    ];
     const ended = await runCommand('conform', ...options, '--', NODE);
     expect(ended).toMatchObject({ status: 0, complaints: [] });
-    expect(ended.lines.slice(-2)).toEqual(['2 kept, 0 broken, 0 not judged', expect.stringMatching(/^next +judge the whole node/)]);
+    expect(ended.lines.slice(-2)).toEqual([
+      '2 kept, 0 broken, 0 not judged',
+      expect.stringMatching(/^next +judge the whole node/),
+    ]);
     expect(JSON.parse(readFileSync(json, 'utf8'))).toMatchObject({
       counts: { kept: 2, broken: 0 },
       requirements: [{ requirement: 'G1' }, { requirement: 'G2' }],
@@ -54,14 +66,24 @@ describe('peerster conform', () => {
     onTestFinished(() => void other.close());
     await once(other, 'listening');
     const take = vi.spyOn(FreePorts.prototype, 'take');
-    take.mockResolvedValueOnce(await new FreePorts().take()).mockResolvedValueOnce((other.address() as AddressInfo).port);
+    take
+      .mockResolvedValueOnce(await new FreePorts().take())
+      .mockResolvedValueOnce((other.address() as AddressInfo).port);
     const ended = await runCommand('conform', '--only', 'A1', '--jobs', '1', '--', NODE);
     expect(ended).toMatchObject({ status: 0, complaints: [] });
   });
 
   test('a node that does not start has failed: its last lines come first', async () => {
     const node = ['sh', '-c', 'echo no such interface; exit 3', '{ui}'];
-    const { status, lines, complaints } = await runCommand('conform', '--only', 'W1', '--client', 'nobody', '--', ...node);
+    const { status, lines, complaints } = await runCommand(
+      'conform',
+      '--only',
+      'W1',
+      '--client',
+      'nobody',
+      '--',
+      ...node,
+    );
     expect(status).toBe(1);
     expect(complaints).toEqual(['peerster conform: the node has ended: it ended with status 3']);
     expect(lines.slice(0, 3)).toEqual([
@@ -92,14 +114,33 @@ describe('peerster conform', () => {
   test('a node that answers with a wrong next id goes on after bad input: that is not held against it twice', async () => {
     const answer = "s.send(Buffer.from('1a090a070a03416e6e1001', 'hex'), from.port)";
     const node = `const s = require('dgram').createSocket('udp4').on('message', (_, from) => ${answer}); s.bind(process.argv[1].split(':')[1])`;
-    const { lines } = await runCommand('conform', '--only', 'B1,B4', '--verbose', '--', process.execPath, '-e', node, '{gossip}');
+    const { lines } = await runCommand(
+      'conform',
+      '--only',
+      'B1,B4',
+      '--verbose',
+      '--',
+      process.execPath,
+      '-e',
+      node,
+      '{gossip}',
+    );
     const reason = 'no Status of the node covers the rumor that it got (G2)';
     expect(lines.slice(0, 2)).toEqual([`B1       not judged  ${reason}`, `B4       not judged  ${reason}`]);
   });
 
   test.skipIf(!HAS_PROC)('leaves no node behind when it is killed', async () => {
     const pids = join(folder, 'pids');
-    const judging = programs.start(['conform', '--client', 'nobody', '--', 'sh', '-c', `echo $$ >> ${pids}; exec sleep 600`, '{ui}']);
+    const judging = programs.start([
+      'conform',
+      '--client',
+      'nobody',
+      '--',
+      'sh',
+      '-c',
+      `echo $$ >> ${pids}; exec sleep 600`,
+      '{ui}',
+    ]);
     const started = () => readSafely(pids).split('\n').slice(0, -1).map(Number);
     while (started().length < 6) await nextTurn();
     await judging.stop('SIGKILL');

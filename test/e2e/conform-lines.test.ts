@@ -21,7 +21,10 @@ require("node:readline").createInterface(process.stdin).on("line", (line) => {
 test('what a node by lines sends to itself, or to nobody, is lost', async () => {
   const program = { ...DEFAULT_PROGRAM, interface: 'lines', node: `node -e '${SENDS_TO_ITSELF}' --` } as const;
   const options = { only: new Set<Requirement>(['A1']), jobs: 1, attempts: 1 };
-  const { failures, requirements } = await runConformance(harnessOptionsFor(program, { ack: 1_000, antiEntropy: 1_000 }), options);
+  const { failures, requirements } = await runConformance(
+    harnessOptionsFor(program, { ack: 1_000, antiEntropy: 1_000 }),
+    options,
+  );
   expect([failures, requirements.map(({ state }) => state)]).toEqual([[], ['broken']]);
 });
 
@@ -45,7 +48,9 @@ describe.skipIf(isMissing('go', 'version'))('a node in Go that answers by lines,
 
   test('gets the same result again, to the last line of evidence', async () => {
     const [first, again] = [await judge('-mutant=coin-always-heads'), await judge('-mutant=coin-always-heads')];
-    expect(first.requirements.filter(({ state }) => state === 'broken').map(({ requirement }) => requirement)).toEqual(['G12']);
+    expect(first.requirements.filter(({ state }) => state === 'broken').map(({ requirement }) => requirement)).toEqual([
+      'G12',
+    ]);
     expect(again).toEqual(first);
   });
 

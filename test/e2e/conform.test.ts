@@ -2,7 +2,11 @@ import { beforeAll, describe, test } from 'vitest';
 import { REQUIREMENTS } from '../../src/checker/conformance/checks/all.js';
 import { Deadlines, harnessOptionsFor } from '../../src/checker/conformance/harness/harness.js';
 import type { Requirement } from '../../src/checker/conformance/requirement.js';
-import { type ConformanceOptions, type ConformanceResult, runConformance } from '../../src/checker/conformance/run-conformance.js';
+import {
+  type ConformanceOptions,
+  type ConformanceResult,
+  runConformance,
+} from '../../src/checker/conformance/run-conformance.js';
 import { evidenceLines } from '../../src/report/conformance/report.js';
 import { DEFAULT_PROGRAM } from '../../src/scenario/programs/external-program.js';
 import { GO_MUTANTS, ONLY_ON_SOCKETS } from '../foreign/mutants.js';
@@ -24,7 +28,9 @@ function checkNode(node: string, client: string, options: Options = {}): Promise
 /** What is broken, with its evidence, and the programs that failed. */
 function broken({ failures, requirements }: ConformanceResult): readonly string[] {
   const violations = requirements.flatMap(({ requirement, state, evidence }) =>
-    state !== 'broken' || evidence === undefined ? [] : [[requirement, ...evidenceLines(requirement, evidence)].join('\n')],
+    state !== 'broken' || evidence === undefined
+      ? []
+      : [[requirement, ...evidenceLines(requirement, evidence)].join('\n')],
   );
   return [...failures, ...violations];
 }
@@ -57,9 +63,17 @@ test.concurrent('a node that also logs what it prints has found nothing twice', 
 test.concurrent('a node is not judged by what the command of its client cannot ask for', async ({ expect }) => {
   const program = `${process.execPath} ${PROGRAM}`;
   const only = new Set<Requirement>(['M8', 'C4']);
-  const { requirements } = await checkNode(`${program} node`, `${program} client -UIPort={ui} -msg={text}`, { only, attempts: 1 });
+  const { requirements } = await checkNode(`${program} node`, `${program} client -UIPort={ui} -msg={text}`, {
+    only,
+    attempts: 1,
+  });
   expect(requirements).toMatchObject([
-    { requirement: 'M8', state: 'not-judged', note: 'the command of the client has no {dest}', reason: { kind: 'no-placeholder' } },
+    {
+      requirement: 'M8',
+      state: 'not-judged',
+      note: 'the command of the client has no {dest}',
+      reason: { kind: 'no-placeholder' },
+    },
     { requirement: 'C4', state: 'kept' },
   ]);
 });
@@ -105,7 +119,9 @@ describe.skipIf(isMissing('go', 'version')).concurrent('a node in Go', () => {
         toleratesLag: false,
         soon: 1_000,
       });
-      expect(requirements.map(({ requirement, state, note }) => [requirement, state, note])).toEqual([[requirement, 'broken', '']]);
+      expect(requirements.map(({ requirement, state, note }) => [requirement, state, note])).toEqual([
+        [requirement, 'broken', ''],
+      ]);
       expect(failures.join().includes('panic')).toBe(mutant.startsWith('crashes'));
     });
   });

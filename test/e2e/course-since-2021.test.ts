@@ -15,7 +15,8 @@ async function play(fault: string, network: string, nodes = '"*"'): Promise<read
   const path = write(`${fault}/main.mjs`, node.replace("FAULT = ''", `FAULT = '${fault}'`));
   // Less than a search takes: a late answer to one is no mistake.
   const own = `- { nodes: [${nodes}], directory: ${dirname(path)}, limits: { client: 3 s } }`;
-  const reference = fault === '' ? `- { nodes: [n1], interface: http, node: ${process.execPath} ${PROGRAM} course }` : '';
+  const reference =
+    fault === '' ? `- { nodes: [n1], interface: http, node: ${process.execPath} ${PROGRAM} course }` : '';
   const scenario = parseNetworkFile(`profile: 2021\nprograms:\n${own}\n${reference}\n${network}`, 'network.yaml');
   const { runs } = await runAll(scenario, { engine: 'processes', seed: 1, runs: 1 });
   return runs.flatMap(({ assertionResults, result }) => [
@@ -50,8 +51,18 @@ test.concurrent.each([
   ['bring files though an answer is lost', '', `${FILES}within: 60 s`, []],
   ['break the order if they process a rumor twice', 'counts-twice', GOSSIP, ['in order and once per origin']],
   ['lack a file if they answer a repeated request only once', 'answers-once', `${FILES}within: 20 s`, ['none lost']],
-  ['are to blame for an answer that cannot be read', 'lists-null', TEXT, [expect.stringContaining('no list of messages: [null]')]],
-  ['are to blame for a panic', 'panics', TEXT, [expect.stringMatching('^n1: it has not answered /messaging/broadcast: panic: to be impl')]],
+  [
+    'are to blame for an answer that cannot be read',
+    'lists-null',
+    TEXT,
+    [expect.stringContaining('no list of messages: [null]')],
+  ],
+  [
+    'are to blame for a panic',
+    'panics',
+    TEXT,
+    [expect.stringMatching('^n1: it has not answered /messaging/broadcast: panic: to be impl')],
+  ],
 ])('nodes of the course since 2021 %s', async (_, fault, network, broken) => {
   expect(await play(fault, network)).toEqual(broken);
 });

@@ -7,7 +7,12 @@ import { afterAll, beforeAll, describe, expect, onTestFinished, test, vi } from 
 import type { Network } from '../../src/experiment/network.js';
 import { runAll } from '../../src/experiment/run-all.js';
 import { MessageKind } from '../../src/gen/peerster/v1/node.js';
-import { NetworkEngine, NetworkServiceDefinition, NewNode, NodeMemory } from '../../src/gen/peerster/v1alpha/network.js';
+import {
+  NetworkEngine,
+  NetworkServiceDefinition,
+  NewNode,
+  NodeMemory,
+} from '../../src/gen/peerster/v1alpha/network.js';
 import type { EngineOptions } from '../../src/network/engine/options.js';
 import { FreePorts } from '../../src/network/processes/external/external-programs.js';
 import { ProcessNetwork } from '../../src/network/processes/process-network.js';
@@ -122,7 +127,9 @@ describe('a network of external nodes, through NetworkService and NodeService', 
       shared,
       ready: 'Gossiper running',
     };
-    await networks.createNetwork(networkRequest('line', 2, { engine, nodes: [NewNode.fromPartial({ name: 'n2', program })] }));
+    await networks.createNetwork(
+      networkRequest('line', 2, { engine, nodes: [NewNode.fromPartial({ name: 'n2', program })] }),
+    );
     await node('n2').sendMessage({ text: 'by another' });
     await node('n1').sendMessage({ text: 'by ours' });
     await networks.awaitConverged({ timeout: seconds(20) });
@@ -133,8 +140,13 @@ describe('a network of external nodes, through NetworkService and NodeService', 
   test('a server starts no program for its callers unless it is told to', async () => {
     const { networks } = await startTestServer();
     const { node, client = '' } = EXTERNAL;
-    const refused = await callRefusal(networks.createNetwork(networkRequest('line', 2, { engine, program: { node, client } } as never)));
-    expect(refused).toMatchObject({ reason: 'UNSUPPORTED', message: expect.stringMatching(/start it with --programs/) });
+    const refused = await callRefusal(
+      networks.createNetwork(networkRequest('line', 2, { engine, program: { node, client } } as never)),
+    );
+    expect(refused).toMatchObject({
+      reason: 'UNSUPPORTED',
+      message: expect.stringMatching(/start it with --programs/),
+    });
   });
 });
 
@@ -179,7 +191,9 @@ describe('a line of three external nodes with routes', () => {
     const { peers } = await node('n1').listPeers({});
     expect(peers).toHaveLength(1);
     const routes = async () => (await node('n1').listRoutes({})).routes;
-    await expect.poll(routes).toContainEqual(expect.objectContaining({ destination: 'n3', nextHop: peers[0]?.address }));
+    await expect
+      .poll(routes)
+      .toContainEqual(expect.objectContaining({ destination: 'n3', nextHop: peers[0]?.address }));
   });
 
   test('a file is shared, found, downloaded and read; what nobody can ask for is refused with what to do instead', async () => {
@@ -194,7 +208,8 @@ describe('a line of three external nodes with routes', () => {
     expect(found).toEqual([`n3 some text.bin ${file?.metahash}`]);
     const metahash = file?.metahash ?? '';
     let last: unknown;
-    for await (const { event } of node('n1').downloadFile({ metahash, name: 'mine.bin', sources: ['n3'] })) last = event;
+    for await (const { event } of node('n1').downloadFile({ metahash, name: 'mine.bin', sources: ['n3'] }))
+      last = event;
     expect(last).toMatchObject({ $case: 'file', value: { name: 'mine.bin', metahash, sizeBytes: 20_000n } });
     const read: Uint8Array[] = [];
     for await (const { data } of node('n1').readFile({ metahash })) read.push(data);
@@ -239,7 +254,13 @@ describe('external programs that fail', () => {
     expect([...builds, ...folders].filter((each) => existsSync(each))).toEqual([]);
     expect(descendantsOf(process.pid)).toEqual(before);
     await expect(
-      runAll({ ...scenario, programs: [{ nodes: ['*'], program: shellProgram('true', { directory: folder, build: ['exit 2'] }) }] }, plan),
+      runAll(
+        {
+          ...scenario,
+          programs: [{ nodes: ['*'], program: shellProgram('true', { directory: folder, build: ['exit 2'] }) }],
+        },
+        plan,
+      ),
     ).rejects.toThrow(/^the build of .*: it ended with status 2/);
   });
 
@@ -261,8 +282,12 @@ describe('external programs that fail', () => {
 
   test('one that is never ready', async () => {
     const never = shellProgram('echo almost; exec sleep 1000', { limits });
-    expect(await errorOf(never)).toMatch(/^n0 is not ready after 3 s: it has not opened \d+; it wrote last:\n {2}almost$/);
-    expect(await errorOf({ ...never, ready: 'running' })).toMatch(/^n0 is not ready after 3 s: no line of it fits running/);
+    expect(await errorOf(never)).toMatch(
+      /^n0 is not ready after 3 s: it has not opened \d+; it wrote last:\n {2}almost$/,
+    );
+    expect(await errorOf({ ...never, ready: 'running' })).toMatch(
+      /^n0 is not ready after 3 s: no line of it fits running/,
+    );
   });
 
   test.runIf(HAS_PROC)('one that prints without end, or takes all memory', async () => {
@@ -271,18 +296,26 @@ describe('external programs that fail', () => {
       /it wrote more than the 100000 bytes that it may.*\n {2}noise/,
     );
     const memory = { ...DEFAULT_PROGRAM_LIMITS, memory: 150_000_000 };
-    const node = 'node -e "const all = []; setInterval(() => all.push(Buffer.alloc(5e7, 1)), 20)" {gossip} {name} {peers}';
+    const node =
+      'node -e "const all = []; setInterval(() => all.push(Buffer.alloc(5e7, 1)), 20)" {gossip} {name} {peers}';
     expect(await errorOf({ ...PEERSTER_AS_EXTERNAL, node, limits: memory })).toMatch(
       /^n0 .* it took more than the 150000000 bytes of memory/,
     );
   });
 
   test('the first that ends by itself fails its run with the last lines, whatever the file wanted of it', async () => {
-    const program = shellProgram('echo ready; sleep 0.3; test $2 = n2 && sleep 0.5; echo panic: index out of range >&2; exit 2', {
-      ready: 'ready',
-    });
+    const program = shellProgram(
+      'echo ready; sleep 0.3; test $2 = n2 && sleep 0.5; echo panic: index out of range >&2; exit 2',
+      {
+        ready: 'ready',
+      },
+    );
     const scenario = parseNetworkFile('nodes: 3\ntopology: line\ntimeline: [{ at: 1 s, crash: n3 }]\n', 'file');
-    const { result } = await playOnce({ ...scenario, engine: 'processes', programs: [{ nodes: ['n2', 'n3'], program }] });
+    const { result } = await playOnce({
+      ...scenario,
+      engine: 'processes',
+      programs: [{ nodes: ['n2', 'n3'], program }],
+    });
     expect(result).toMatchObject({
       outcome: 'FAIL',
       failures: [expect.stringMatching(/^n3 has ended: .*\n {2}panic: index out of range$/s), 'n2 ended too'],
@@ -304,7 +337,16 @@ describe('external programs that fail', () => {
     const out = (ending: string) => join(folder, `out.${ending}`);
     writeFileSync(out('yaml'), 'nodes: 2\ntopology: line\n');
     const outputs = ['json', 'junit', 'html'].flatMap((form) => [`--${form}`, out(form)]);
-    const run = await runCommand('network', 'run', out('yaml'), '--directory', folder, '--build', 'echo no <way>; exit 2', ...outputs);
+    const run = await runCommand(
+      'network',
+      'run',
+      out('yaml'),
+      '--directory',
+      folder,
+      '--build',
+      'echo no <way>; exit 2',
+      ...outputs,
+    );
     expect([run.status, run.lines[0]]).toEqual([1, 'outcome  FAIL']);
     expect(JSON.parse(readFileSync(out('json'), 'utf8'))).toMatchObject({
       outcome: 'FAIL',
@@ -335,10 +377,15 @@ describe('external programs that fail', () => {
   });
 
   test.runIf(HAS_PROC)('folders are copies, and they and every process are gone with the network', async () => {
-    const program = shellProgram('pwd; ls; exec sleep 1000', { directory: folder, build: ['echo done > built.txt'], ready: 'source.txt' });
+    const program = shellProgram('pwd; ls; exec sleep 1000', {
+      directory: folder,
+      build: ['echo done > built.txt'],
+      ready: 'source.txt',
+    });
     const built = await engineStage(open(program), { nodes: 3, topology: 'line' });
     const folders = [0, 1, 2].map((node) => built.externalNode?.(node)?.folder ?? '');
-    for (const each of folders) expect(readdirSync(each).toSorted()).toEqual(['_Downloads', '_SharedFiles', 'built.txt', 'source.txt']);
+    for (const each of folders)
+      expect(readdirSync(each).toSorted()).toEqual(['_Downloads', '_SharedFiles', 'built.txt', 'source.txt']);
     expect(new Set(folders).size).toBe(3);
     const started = descendantsOf(process.pid);
     await built.close();
@@ -349,7 +396,12 @@ describe('external programs that fail', () => {
 
   test('nodes that share the directory run in it, and open no more files than they may', async () => {
     const files = { ...DEFAULT_PROGRAM_LIMITS, files: 64 };
-    const program = shellProgram('ulimit -n; exec sleep 1000', { directory: folder, isShared: true, limits: files, ready: '^64$' });
+    const program = shellProgram('ulimit -n; exec sleep 1000', {
+      directory: folder,
+      isShared: true,
+      limits: files,
+      ready: '^64$',
+    });
     const shared = await engineStage(open(program), { nodes: 2, topology: 'line' });
     expect([0, 1].map((node) => shared.externalNode?.(node)?.folder)).toEqual([folder, folder]);
     await shared.close();
@@ -364,7 +416,9 @@ describe('external programs that fail', () => {
     const channel = createChannel(address);
     const { node, client = '' } = shellProgram('pwd; exec sleep 1000');
     const program = { node, client, directory: folder, ready: '/', build: [], shared: false };
-    await createClient(NetworkServiceDefinition, channel).createNetwork(networkRequest('line', 3, { engine, program } as never));
+    await createClient(NetworkServiceDefinition, channel).createNetwork(
+      networkRequest('line', 3, { engine, program } as never),
+    );
     const started = descendantsOf(server.child.pid as number);
     const { lines } = await createClient(NetworkServiceDefinition, channel).listLines({ node: 'n3' });
     expect(existsSync(lines[0] as string)).toBe(true);
@@ -378,8 +432,14 @@ describe('external programs that fail', () => {
   test('one that breaks a requirement is accused with what it has printed', async () => {
     const silent = shellProgram('echo I, $2, keep silent; exec sleep 1000', { ready: 'silent' });
     const scenario = parseNetworkFile('nodes: 2\ntopology: line\nsettings: { antiEntropy: 50 ms }\nend: 1 s\n', 'file');
-    const { result } = await playOnce({ ...scenario, engine: 'processes', programs: [{ nodes: ['n2'], program: silent }] });
-    expect(result.violations).toMatchObject([{ requirement: 'A1', node: 'n2', printed: [{ text: 'I, n2, keep silent' }] }]);
+    const { result } = await playOnce({
+      ...scenario,
+      engine: 'processes',
+      programs: [{ nodes: ['n2'], program: silent }],
+    });
+    expect(result.violations).toMatchObject([
+      { requirement: 'A1', node: 'n2', printed: [{ text: 'I, n2, keep silent' }] },
+    ]);
     expect(result.violations[0]?.printed[0]?.at).toBeLessThan(result.violations[0]?.at ?? 0);
   });
 });

@@ -40,7 +40,9 @@ describe('the verbs for files', () => {
     expect(readdirSync(folder).sort()).toEqual(['copy', 'film', 'got']);
     writeFileSync(join(folder, 'note'), 'one\ntwo\n');
     const [, hash = ''] = (await runCommand('share', join(folder, 'note'), ...at)).lines;
-    expect(await programs.runToEnd('download', hash, '--as', 'note', '--from', 'alice', '--output', '-', ...atBob)).toEqual({
+    expect(
+      await programs.runToEnd('download', hash, '--as', 'note', '--from', 'alice', '--output', '-', ...atBob),
+    ).toEqual({
       status: 0,
       lines: ['one', 'two'],
       complaints: [expect.stringMatching(/^note is there: 8 bytes/)],
@@ -84,7 +86,8 @@ describe('the verbs for files', () => {
 
   test('share many files that end at once on one connection', async () => {
     const connection = connect((await programs.localNode()).is.uiAddress);
-    const share = async (name: string) => (await connection.node.shareFile(streamed(name, Buffer.from(name)))).file?.name;
+    const share = async (name: string) =>
+      (await connection.node.shareFile(streamed(name, Buffer.from(name)))).file?.name;
     const names = Array.from({ length: 40 }, (_, at) => `file ${at}`);
     expect(await Promise.all(names.map(share))).toEqual(names);
     connection.close();
@@ -104,7 +107,12 @@ describe('the verbs for files', () => {
     ] as const;
     for (const [argv, status, complaint] of failing) {
       const end = await runCommand(...argv, ...at);
-      expect([argv, end.status, end.lines, end.complaints]).toEqual([argv, status, [], [expect.stringMatching(complaint)]]);
+      expect([argv, end.status, end.lines, end.complaints]).toEqual([
+        argv,
+        status,
+        [],
+        [expect.stringMatching(complaint)],
+      ]);
     }
   });
 });

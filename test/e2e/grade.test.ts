@@ -3,7 +3,12 @@ import { chmodSync, existsSync, mkdirSync, readdirSync, readFileSync, statSync, 
 import { join } from 'node:path';
 import { describe, expect, onTestFinished, test } from 'vitest';
 import { parseGradingFile } from '../../src/experiment/grading/grading-file.js';
-import { deservesRepetition, gradeSubmission, readWorkerFile, writeWorkerFile } from '../../src/experiment/grading/grading-queue.js';
+import {
+  deservesRepetition,
+  gradeSubmission,
+  readWorkerFile,
+  writeWorkerFile,
+} from '../../src/experiment/grading/grading-queue.js';
 import { runWorker } from '../../src/experiment/grading/play-submission.js';
 import { findMissingWalls } from '../../src/network/processes/isolated-run.js';
 import { SupervisorClient } from '../../src/network/processes/supervisor/process-handle.js';
@@ -46,7 +51,11 @@ const SOME_POINTS = new RegExp(`^(?!${ALL}$)`);
 
 /** It loses some points: other requirements may be hidden by the one that it breaks. */
 function faulty(goNode: string, mutant: string, requirement: string): Expected {
-  return { handIn: builtNode(goNode, `-mutant=${mutant}`), total: SOME_POINTS, reason: new RegExp(`^${requirement}\\b`) };
+  return {
+    handIn: builtNode(goNode, `-mutant=${mutant}`),
+    total: SOME_POINTS,
+    reason: new RegExp(`^${requirement}\\b`),
+  };
 }
 
 /** It never starts. */
@@ -73,7 +82,9 @@ function makeClass(goNode: string): Readonly<Record<string, Expected>> {
 function readCsv(path: string): Readonly<Record<string, readonly string[]>> {
   const [, ...lines] = readFileSync(path, 'utf8').trim().split('\r\n');
   const cells = lines.map((line) =>
-    [...line.matchAll(/(?:^|,)(?:"((?:[^"]|"")*)"|([^,]*))/g)].map(([, quoted, plain]) => quoted?.replaceAll('""', '"') ?? plain ?? ''),
+    [...line.matchAll(/(?:^|,)(?:"((?:[^"]|"")*)"|([^,]*))/g)].map(
+      ([, quoted, plain]) => quoted?.replaceAll('""', '"') ?? plain ?? '',
+    ),
   );
   return Object.fromEntries(cells.map((row) => [row[0] as string, row]));
 }
@@ -138,9 +149,21 @@ describe.skipIf(isMissing('go', 'version') || findMissingWalls() !== undefined)(
 
 test('a failure that many share costs nobody points, also where the command is stopped, and is tried again', async () => {
   const folder = newFolder();
-  for (const name of ['ann', 'bob', 'cleo', 'slow']) files({ 'main.go': 'package main', [name]: '' })(join(folder, 'class', name));
+  for (const name of ['ann', 'bob', 'cleo', 'slow'])
+    files({ 'main.go': 'package main', [name]: '' })(join(folder, 'class', name));
   const build = 'test -e slow && sleep 60; echo no header; exit 1';
-  const argv = [PROGRAM, 'grade', `${folder}/class`, '--to', `${folder}/grades`, '--jobs', '4', '--trust', '--build', build];
+  const argv = [
+    PROGRAM,
+    'grade',
+    `${folder}/class`,
+    '--to',
+    `${folder}/grades`,
+    '--jobs',
+    '4',
+    '--trust',
+    '--build',
+    build,
+  ];
   const commands = ['--node', './node {gossip} {name} {peers}', '--client', './send {ui} {text}'];
   for (const shown of ['3/4', '4 to grade']) {
     const command = new TestProcess(process.execPath, [...argv, ...commands]);
@@ -187,13 +210,18 @@ async function gradeProgram(
 }
 
 test('a build that speaks of a full disk has failed by itself where the disk has room', async () => {
-  const { failure, isOwnFailure } = await gradeProgram({ build: ['echo "write main.o: no space left on device"; exit 1'] });
+  const { failure, isOwnFailure } = await gradeProgram({
+    build: ['echo "write main.o: no space left on device"; exit 1'],
+  });
   expect([failure, isOwnFailure]).toEqual([expect.stringMatching(/^the build of/), undefined]);
 });
 
 test('a machine that lacks a tool, or what the trial of a recipe needs, says nothing about a submission', async () => {
   const lacking = await gradeProgram({ build: ['gocc -o Peerster .'] });
-  expect([lacking.failure, deservesRepetition(lacking)]).toEqual([expect.stringContaining('this machine has no gocc'), true]);
+  expect([lacking.failure, deservesRepetition(lacking)]).toEqual([
+    expect.stringContaining('this machine has no gocc'),
+    true,
+  ]);
   expect((await gradeProgram({ client: 'pythn send.py' })).failure).toContain('this machine has no pythn');
   const fetch = ['echo no network; exit 1'];
   const offline = await gradeProgram({ fetch });
@@ -209,13 +237,24 @@ test('a build that lacks what was not to be handed in says nothing about a submi
   const buildFails = (output: string, handIn?: HandIn) =>
     gradeProgram({ build: [`cat << END\n${output}\nEND\nexit 1`] }, undefined, handIn);
   const header = 'sound.c:4:11: fatal error: portaudio.h: No such file or directory\n    4 | #include <portaudio.h>';
-  for (const output of [header, 'ld: cannot find -lportaudio', "Package 'portaudio', required by 'virtual:world', not found"]) {
+  for (const output of [
+    header,
+    'ld: cannot find -lportaudio',
+    "Package 'portaudio', required by 'virtual:world', not found",
+  ]) {
     const { failure, isOwnFailure } = await buildFails(output);
-    expect([failure, isOwnFailure]).toEqual([expect.stringMatching(/not to blame: the build finds no portaudio/), true]);
+    expect([failure, isOwnFailure]).toEqual([
+      expect.stringMatching(/not to blame: the build finds no portaudio/),
+      true,
+    ]);
   }
   const shell = '/bin/sh: 1: portaudio: not found';
-  expect((await buildFails(`${shell}\nmake: *** [Makefile:2: all] Error 127`)).failure).toContain('the build finds no portaudio');
-  expect(await buildFails(`${shell}\n./main.go:3:5: undefined: x\nmake: *** [Makefile:2: all] Error 1`)).not.toHaveProperty('isOwnFailure');
+  expect((await buildFails(`${shell}\nmake: *** [Makefile:2: all] Error 127`)).failure).toContain(
+    'the build finds no portaudio',
+  );
+  expect(
+    await buildFails(`${shell}\n./main.go:3:5: undefined: x\nmake: *** [Makefile:2: all] Error 1`),
+  ).not.toHaveProperty('isOwnFailure');
   expect(await buildFails(header, files({ 'include/portaudio.h': '' }))).not.toHaveProperty('isOwnFailure');
   expect(await buildFails(header.replace('<portaudio.h>', '"portaudio.h"'))).not.toHaveProperty('isOwnFailure');
 });
@@ -227,7 +266,9 @@ test("a program that the teacher names is built by the submission's Makefile, an
   const folder = files({ 'send/main.c': '' });
   const fitting = ['sh {text}', 'java -cp lib:lib/node.jar Node {text}'];
   for (const command of fitting)
-    expect((await gradeProgram({ client: command }, undefined, files({ 'sh/a': '' }))).failure).not.toContain('your commands');
+    expect((await gradeProgram({ client: command }, undefined, files({ 'sh/a': '' }))).failure).not.toContain(
+      'your commands',
+    );
   expect(deservesRepetition(await gradeProgram({ client, build: ['exit 124'] }))).toBe(true); // `timeout` ended it
   const script = 'python3 client/send.py {text}';
   for (const changes of [{ client }, { client, build: ['true'] }, { client: script }, { build: ['./build.sh'] }]) {
@@ -249,7 +290,11 @@ test('where nothing shows how a node is built, or nobody knows which one is mean
     [two, 'there is more than one Python file with -gossipAddr: a.py, b.py'],
   ] as const) {
     const result = await gradeProgram({ node: '' }, undefined, handIn);
-    expect([result.failure, result.isOwnFailure, deservesRepetition(result)]).toEqual([`${reason}: ${asked}`, true, false]);
+    expect([result.failure, result.isOwnFailure, deservesRepetition(result)]).toEqual([
+      `${reason}: ${asked}`,
+      true,
+      false,
+    ]);
   }
 });
 
@@ -268,22 +313,34 @@ test("a teacher's own commands find what was installed for a submission, and wha
 test('where nothing shows how a client is built, the teacher is asked, and nobody loses points', async () => {
   const handIn = files({ 'client/client.c': 'flag("-UIPort="); flag("-msg=");\n' });
   const result = await gradeProgram({}, undefined, handIn, GRADING);
-  const unknown = /^nothing shows how its client is built, client\/client\.c: .*programs: \{ student: "ann", client: \.\/client\/client \}/;
-  expect([result.failure, result.isOwnFailure, deservesRepetition(result)]).toEqual([expect.stringMatching(unknown), true, false]);
+  const unknown =
+    /^nothing shows how its client is built, client\/client\.c: .*programs: \{ student: "ann", client: \.\/client\/client \}/;
+  expect([result.failure, result.isOwnFailure, deservesRepetition(result)]).toEqual([
+    expect.stringMatching(unknown),
+    true,
+    false,
+  ]);
   // Requirements are checked with a client of this program, and nodes since 2021 have none.
   expect((await gradeProgram({}, undefined, handIn)).failure).not.toMatch(unknown);
   expect((await gradeProgram({ interface: 'http' }, undefined, handIn, GRADING)).failure).not.toMatch(unknown);
 });
 
 test('packages that only run code could install are asked of the teacher, too', async () => {
-  const handIn = files({ 'main.py': 'add_argument("--UIPort")\nadd_argument("--gossipAddr")\n', 'requirements.txt': '-e .\n' });
+  const handIn = files({
+    'main.py': 'add_argument("--UIPort")\nadd_argument("--gossipAddr")\n',
+    'requirements.txt': '-e .\n',
+  });
   const result = await gradeProgram({ node: '' }, undefined, handIn);
-  expect([result.failure, result.isOwnFailure]).toEqual([expect.stringMatching(/^requirements\.txt asks for -e \., /), true]);
+  expect([result.failure, result.isOwnFailure]).toEqual([
+    expect.stringMatching(/^requirements\.txt asks for -e \., /),
+    true,
+  ]);
 });
 
 test("a teacher's commands are for the whole submission where their files lie there, and not in the folder of the sources", async () => {
   const source = {
-    'src/node.py': '#!/usr/bin/env python3\n# --UIPort --gossipAddr\nadd_argument("--UIPort")\nadd_argument("--gossipAddr")\n',
+    'src/node.py':
+      '#!/usr/bin/env python3\n# --UIPort --gossipAddr\nadd_argument("--UIPort")\nadd_argument("--gossipAddr")\n',
   };
   const Makefile = 'bin/node:\n\tmkdir bin && echo exit > bin/node && chmod +x bin/node\n';
   const handIn: HandIn = (folder) => {
@@ -297,11 +354,15 @@ test("a teacher's commands are for the whole submission where their files lie th
 test.skipIf(isMissing('go', 'version'))(
   'what is graded is built from the sources, also where an older program lies beside them',
   async () => {
-    const source = 'package main\n\nimport "flag"\n\nfunc main() { flag.String("UIPort", "", ""); flag.String("gossipAddr", "", "") }\n';
+    const source =
+      'package main\n\nimport "flag"\n\nfunc main() { flag.String("UIPort", "", ""); flag.String("gossipAddr", "", "") }\n';
     for (const folder of ['', 'src/']) {
       const handIn = files({ [`${folder}main.go`]: source, Peerster: 'It does not run.' });
       const { failure, steps } = await gradeProgram({ node: './Peerster' }, undefined, handIn);
-      expect([failure, steps[0]]).toEqual([expect.not.stringContaining('your commands'), expect.stringContaining('found a node in Go')]);
+      expect([failure, steps[0]]).toEqual([
+        expect.not.stringContaining('your commands'),
+        expect.stringContaining('found a node in Go'),
+      ]);
     }
   },
 );
@@ -319,9 +380,13 @@ test.skipIf(isMissing('go', 'version') || areWallsMissing())(
     });
     const build = ['cat app/vendor/modules.txt && make'];
     for (const client of [undefined, './node {text}'])
-      expect((await gradeProgram({ build, client, isSandboxed: true }, undefined, handIn)).failure).not.toContain('the build of');
+      expect((await gradeProgram({ build, client, isSandboxed: true }, undefined, handIn)).failure).not.toContain(
+        'the build of',
+      );
     // Outside it has a network, and may change what it needs.
-    expect((await gradeProgram({ build: ['! test -e app/vendor'] }, undefined, handIn)).failure).not.toContain('the build of');
+    expect((await gradeProgram({ build: ['! test -e app/vendor'] }, undefined, handIn)).failure).not.toContain(
+      'the build of',
+    );
   },
 );
 

@@ -22,7 +22,10 @@ describe.skipIf(isMissing('python3', '-c', 'import sys; sys.exit(sys.version_inf
   beforeAll(() => {
     copy = mkdtempSync(join(tmpdir(), 'peerster-guide-'));
     folder = join(copy, 'examples/guide');
-    cpSync(`${ROOT}examples/guide`, folder, { recursive: true, filter: (file) => !/__pycache__|gossipnode/.test(file) });
+    cpSync(`${ROOT}examples/guide`, folder, {
+      recursive: true,
+      filter: (file) => !/__pycache__|gossipnode/.test(file),
+    });
     cpSync(`${ROOT}clients/python/src/gossipnode`, join(copy, 'clients/python/src/gossipnode'), { recursive: true });
     const [, install = 'false'] = /^```sh\n(.*?)^```/ms.exec(readPage('README')) ?? [];
     const { status, stderr } = spawnSync('sh', ['-ec', install], { cwd: copy, encoding: 'utf8' });
@@ -32,24 +35,31 @@ describe.skipIf(isMissing('python3', '-c', 'import sys; sys.exit(sys.version_inf
   afterAll(() => rmSync(copy, { recursive: true }));
 
   test('two nodes of the first chapter talk', async () => {
-    const [nodes = '', client = ''] = [...readPage('datagrams').matchAll(/^```sh\n(.*?)^```/gms)].map(([, piece]) => piece);
+    const [nodes = '', client = ''] = [...readPage('datagrams').matchAll(/^```sh\n(.*?)^```/gms)].map(
+      ([, piece]) => piece,
+    );
     const shown = ['10001', '10002', '5001', '5002'];
     const free = await freePorts(shown.length);
     // Whoever types the commands is slower than a node starts: what is said before both run is lost.
     const script = `trap 'kill %1 %2; exit' TERM\n${nodes}while :; do ${client.trim()}; sleep 0.2; done`;
     const typed = shown.reduce((text, port, i) => text.replaceAll(port, String(free[i])), script);
     const talk = new TestProcess('bash', ['-c', `cd '${folder}'\n${typed}`]);
-    await talk.until(({ stdout }) => stdout.includes(`SIMPLE MESSAGE origin Ann from 127.0.0.1:${free[2]} contents hello\n`));
+    await talk.until(({ stdout }) =>
+      stdout.includes(`SIMPLE MESSAGE origin Ann from 127.0.0.1:${free[2]} contents hello\n`),
+    );
     await talk.stop();
   });
 
-  test.for(PLAYED)('$name: its node keeps the rules of the chapter, and the page shows what is printed', async ({ name }, { expect }) => {
-    const [, command = '', output] = /^```console\n\$ (.*)\n([^`]*)```/m.exec(readPage(name)) ?? [];
-    const judged = new TestProcess('sh', ['-c', `cd '${folder}' && ${command}`], { PATH: path });
-    expect(await judged.exited).toBe(0);
-    expect(judged.stderr).toBe('');
-    expect(judged.stdout).toBe(output);
-  });
+  test.for(PLAYED)(
+    '$name: its node keeps the rules of the chapter, and the page shows what is printed',
+    async ({ name }, { expect }) => {
+      const [, command = '', output] = /^```console\n\$ (.*)\n([^`]*)```/m.exec(readPage(name)) ?? [];
+      const judged = new TestProcess('sh', ['-c', `cd '${folder}' && ${command}`], { PATH: path });
+      expect(await judged.exited).toBe(0);
+      expect(judged.stderr).toBe('');
+      expect(judged.stdout).toBe(output);
+    },
+  );
 });
 
 /** Makes the command `peerster`. Returns its folder. */

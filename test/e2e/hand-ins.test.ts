@@ -16,10 +16,12 @@ import { encodeZip } from '../support/zip-file.js';
 import { TestProcesses } from './test-processes.js';
 import { isMissing } from './tools.js';
 
-const zip = (files: Readonly<Record<string, string>>) => encodeZip(Object.entries(files).map(([name, content]) => ({ name, content })));
+const zip = (files: Readonly<Record<string, string>>) =>
+  encodeZip(Object.entries(files).map(([name, content]) => ({ name, content })));
 
 /** Two nodes that publish texts, which must reach each other. */
-const TALK = 'nodes: 2\ntopology: line\nworkload: { from: [n1, n2], every: 100 ms, messages: 2 }\nwithin: 30 s\nassert: [noneLost]\n';
+const TALK =
+  'nodes: 2\ntopology: line\nworkload: { from: [n1, n2], every: 100 ms, messages: 2 }\nwithin: 30 s\nassert: [noneLost]\n';
 
 /** A node that only has to start. */
 const START = 'nodes: 1\ntopology: line\nend: 50 ms\n';
@@ -91,7 +93,10 @@ function write(folder: string, files: Readonly<Record<string, string | Uint8Arra
 }
 
 /** Runs a network of what was handed in, which stays as it was. Returns what was said of it, and how the run ended. */
-async function run(directory: string, network: string): Promise<{ readonly steps: string; readonly status: number | null }> {
+async function run(
+  directory: string,
+  network: string,
+): Promise<{ readonly steps: string; readonly status: number | null }> {
   const file = `${directory}.yaml`;
   writeFileSync(file, network);
   const before = readdirSync(directory, { recursive: true });
@@ -103,10 +108,12 @@ async function run(directory: string, network: string): Promise<{ readonly steps
 
 test
   .skipIf(isMissing('go', 'version'))
-  .concurrent('a node in Go for GOPATH, under a wrapper folder, with the codec of the course, is built and talks', async () => {
-    const folder = join(root, 'ann', 'Peerster');
-    cpSync(`${ROOT}test/foreign/go-node`, folder, { recursive: true, filter: (path) => !path.endsWith('go.mod') });
-    const about = `package main
+  .concurrent(
+    'a node in Go for GOPATH, under a wrapper folder, with the codec of the course, is built and talks',
+    async () => {
+      const folder = join(root, 'ann', 'Peerster');
+      cpSync(`${ROOT}test/foreign/go-node`, folder, { recursive: true, filter: (path) => !path.endsWith('go.mod') });
+      const about = `package main
 
 import (
 	"github.com/ann/Peerster/about"
@@ -123,15 +130,16 @@ func init() {
 	}
 }
 `;
-    write('ann/Peerster', {
-      'about.go': about,
-      'about/about.go': 'package about\n\nconst Name = "Ann"\n',
-      Peerster: 'notes, and no program',
-    });
-    const { steps, status } = await run(join(root, 'ann'), TALK);
-    expect(steps).toContain('wrote a go.mod for module github.com/ann/Peerster, which about.go imports');
-    expect(status).toBe(0);
-  });
+      write('ann/Peerster', {
+        'about.go': about,
+        'about/about.go': 'package about\n\nconst Name = "Ann"\n',
+        Peerster: 'notes, and no program',
+      });
+      const { steps, status } = await run(join(root, 'ann'), TALK);
+      expect(steps).toContain('wrote a go.mod for module github.com/ann/Peerster, which about.go imports');
+      expect(status).toBe(0);
+    },
+  );
 
 test
   .skipIf(isMissing('go', 'version'))
@@ -168,7 +176,11 @@ func main() {
 }
 `;
     const beside = { 'gossiper/web/index.html': '', 'gossiper/_SharedFiles/old.txt': '', 'style.css': '' };
-    const folder = write('jon', { 'go.mod': 'module example.org/jon\n\ngo 1.21\n', 'gossiper/main.go': source, ...beside });
+    const folder = write('jon', {
+      'go.mod': 'module example.org/jon\n\ngo 1.21\n',
+      'gossiper/main.go': source,
+      ...beside,
+    });
     const { steps, status } = await run(folder, START);
     expect([steps, status]).toEqual([expect.stringContaining('found a node in Go in gossiper'), 0]);
   });
@@ -194,7 +206,12 @@ createSocket('udp4').bind(Number(flags['gossipAddr'].split(':')[1]));
 createSocket('udp4').bind(Number(flags['UIPort']));
 `;
     const mark = join(root, 'install-script-ran');
-    const compiler = { name: 'compiler', version: '1.0.0', bin: './compile.js', scripts: { postinstall: `touch ${mark}` } };
+    const compiler = {
+      name: 'compiler',
+      version: '1.0.0',
+      bin: './compile.js',
+      scripts: { postinstall: `touch ${mark}` },
+    };
     const compile = `#!/usr/bin/env node
 const { mkdirSync, readFileSync, writeFileSync } = require('node:fs');
 mkdirSync('dist');
@@ -245,7 +262,10 @@ public class Main {
   }
 }
 `;
-    const { steps, status } = await run(write('eve', { 'pom.xml': '<project/>', 'src/main/java/org/eve/Main.java': source }), START);
+    const { steps, status } = await run(
+      write('eve', { 'pom.xml': '<project/>', 'src/main/java/org/eve/Main.java': source }),
+      START,
+    );
     expect(steps).toContain('compiled its sources with javac');
     expect(status).toBe(0);
   });
@@ -257,7 +277,8 @@ for (const name of ['-gossipAddr=', '-UIPort=']) {
   dgram.createSocket('udp4').bind(Number(value.split(':').at(-1)));
 }
 `;
-    const makefile = 'peerster: node.txt\n\t(echo "#!/usr/bin/env node"; cat node.txt) > peerster\n\tchmod +x peerster\n';
+    const makefile =
+      'peerster: node.txt\n\t(echo "#!/usr/bin/env node"; cat node.txt) > peerster\n\tchmod +x peerster\n';
     const { steps, status } = await run(write('fay', { Makefile: makefile, 'node.txt': source }), START);
     expect(steps).toContain('built peerster with make, as Makefile says');
     expect(status).toBe(0);
@@ -289,6 +310,8 @@ test.concurrent('one that nobody understands fails with what to do', async () =>
   const { status, complaints } = await runCommand('network', 'run', file, '--directory', join(root, 'gus'));
   expect([status, complaints.join()]).toEqual([
     1,
-    expect.stringMatching(/gus: no program with -gossipAddr found; say how it is built and started: --build, --node and --client/),
+    expect.stringMatching(
+      /gus: no program with -gossipAddr found; say how it is built and started: --build, --node and --client/,
+    ),
   ]);
 });

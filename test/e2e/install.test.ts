@@ -47,7 +47,10 @@ function createProject(place: string, name: string, file: Buffer): string {
   const integrity = `sha512-${createHash('sha512').update(file).digest('base64')}`;
   const packages = { '': project, [`node_modules/${name}`]: { version: '1.0.0', integrity } };
   writeFileSync(join(root, place, 'package.json'), JSON.stringify(project));
-  writeFileSync(join(root, place, 'package-lock.json'), JSON.stringify({ ...project, lockfileVersion: 3, requires: true, packages }));
+  writeFileSync(
+    join(root, place, 'package-lock.json'),
+    JSON.stringify({ ...project, lockfileVersion: 3, requires: true, packages }),
+  );
   return root;
 }
 
@@ -62,7 +65,10 @@ test.each(sampleOf(PLACES, ([, place]) => place !== ''))(
     const file = packPackage({ name: '@some/thing', version: '1.0.0' });
     const { asked, env, close } = await openRegistry({ '/npm/@some/thing/-/thing-1.0.0.tgz': file });
     const root = createProject(place, '@some/thing', file);
-    const install = spawn(process.execPath, [join(root, 'scripts/install.mjs'), 'run', ...args], { env, stdio: 'ignore' });
+    const install = spawn(process.execPath, [join(root, 'scripts/install.mjs'), 'run', ...args], {
+      env,
+      stdio: 'ignore',
+    });
     expect(await once(install, 'exit')).toEqual([0, null]);
     close();
     expect(asked).toEqual(['/npm/@some/thing/-/thing-1.0.0.tgz']);
@@ -85,7 +91,10 @@ function cloneForUsers(): string {
   const needed = Object.entries(packages).filter(([, { dev }]) => !dev);
   // No links: npm would look for a compiler where they lead.
   for (const [path] of needed) cpSync(join(ROOT, path), join(clone, path), { recursive: true });
-  writeFileSync(join(clone, 'node_modules/.package-lock.json'), JSON.stringify({ packages: Object.fromEntries(needed) }));
+  writeFileSync(
+    join(clone, 'node_modules/.package-lock.json'),
+    JSON.stringify({ packages: Object.fromEntries(needed) }),
+  );
   return clone;
 }
 

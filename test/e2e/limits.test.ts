@@ -49,12 +49,16 @@ test('a node whose disk takes no more ends with status 1, says why, and has kept
   const answers: Answers = new Map();
   await sendUntilFailure(connection, 'x'.repeat(1_000), answers);
   expect(await node.exited).toBe(1);
-  expect(node.errorLines.at(-1)).toMatch(/^peerster node: the log cannot be saved, and nothing more is accepted: .*EFBIG/);
+  expect(node.errorLines.at(-1)).toMatch(
+    /^peerster node: the log cannot be saved, and nothing more is accepted: .*EFBIG/,
+  );
   connection.close();
   const compact = ['log', 'compact', join(folder, 'data')];
   const compaction = programs.run('sh', ['-c', limited.replace('64', '8'), process.execPath, PROGRAM, ...compact]);
   expect(await compaction.exited).toBe(1);
-  expect(compaction.errorLines.at(-1)).toMatch(/the new log cannot be written beside the old one, which stays as it was: EFBIG/);
+  expect(compaction.errorLines.at(-1)).toMatch(
+    /the new log cannot be written beside the old one, which stays as it was: EFBIG/,
+  );
   expect(existsSync(join(folder, 'data', 'log.new'))).toBe(false);
   const again = connect((await programs.node(...flags)).is.uiAddress);
   const { messages } = await again.node.listMessages({ pageSize: 1_000 });
@@ -91,7 +95,9 @@ thoroughly(() =>
     const [ui, gossip] = (await freePorts(2)) as [number, number];
     const flags = [`-UIPort=${ui}`, `-gossipAddr=127.0.0.1:${gossip}`, '-name=small'];
     // Its lines are as long as the rumors: nobody keeps them here.
-    const node = spawn(process.execPath, ['--max-old-space-size=128', PROGRAM, 'node', ...flags], { stdio: ['ignore', 'ignore', 'pipe'] });
+    const node = spawn(process.execPath, ['--max-old-space-size=128', PROGRAM, 'node', ...flags], {
+      stdio: ['ignore', 'ignore', 'pipe'],
+    });
     const complaints = text(node.stderr);
     const socket = createSocket('udp4');
     try {

@@ -1,7 +1,12 @@
 import { readFileSync } from 'node:fs';
 import { describe, expect, test } from 'vitest';
 import { PeersterError } from '../../src/core/protocol/errors.js';
-import { describeEntry, diffRuns, type NodeDifference, type NodeHistoryEntry } from '../../src/experiment/diff/diff-runs.js';
+import {
+  describeEntry,
+  diffRuns,
+  type NodeDifference,
+  type NodeHistoryEntry,
+} from '../../src/experiment/diff/diff-runs.js';
 import { openNetwork, withProgramPool } from '../../src/experiment/open-network.js';
 import { runAll } from '../../src/experiment/run-all.js';
 import { type ShrinkResult, shrink } from '../../src/experiment/shrink/shrink.js';
@@ -41,9 +46,13 @@ timeline:
 
 const SEEDS = { runs: 2, digest: true };
 
-const withPrograms = (text: string, node: string, more = ''): string => `${text}\nprograms: { interface: lines, node: '${node}'${more} }\n`;
+const withPrograms = (text: string, node: string, more = ''): string =>
+  `${text}\nprograms: { interface: lines, node: '${node}'${more} }\n`;
 
-async function play(text: string, options: Partial<Parameters<typeof runAll>[1]> = {}): Promise<readonly ScenarioRun[]> {
+async function play(
+  text: string,
+  options: Partial<Parameters<typeof runAll>[1]> = {},
+): Promise<readonly ScenarioRun[]> {
   return (await runAll(parseNetworkFile(text, 'file'), { engine: 'emulated', seed: 1, runs: 1, ...options })).runs;
 }
 
@@ -52,11 +61,20 @@ async function playOnce(text: string, options: Partial<Parameters<typeof runAll>
 }
 
 const shrinkOnce = (scenario: Scenario) =>
-  shrink(scenario, { seed: 1, invariants: false, within: 60_000, signal: new AbortController().signal, onPlayed: () => {} });
+  shrink(scenario, {
+    seed: 1,
+    invariants: false,
+    within: 60_000,
+    signal: new AbortController().signal,
+    onPlayed: () => {},
+  });
 
 describe('programs that answer by lines of JSON', () => {
   test('bring every text through losses, a cut, a crash and a pause, the same way each time, in new processes and in old ones', async () => {
-    const [first, again] = [await play(withPrograms(HARD, NODE), SEEDS), await play(withPrograms(HARD, `${NODE} --reusable`), SEEDS)];
+    const [first, again] = [
+      await play(withPrograms(HARD, NODE), SEEDS),
+      await play(withPrograms(HARD, `${NODE} --reusable`), SEEDS),
+    ];
     expect(first.map(({ result }) => result.reasons)).toEqual([[], []]);
     expect(again.map(({ digest }) => digest)).toEqual(first.map(({ digest }) => digest));
     expect(first[0]?.digest).not.toBe(first[1]?.digest);
@@ -76,7 +94,8 @@ describe('programs that answer by lines of JSON', () => {
   });
 
   test('are compared run by run: the first difference is what the mistake leaves out', async () => {
-    const network = 'nodes: 3\ntopology: ring\nlinks: { delay: 5-30 ms }\nworkload: { every: 100 ms, messages: 2 }\nend: 2 s';
+    const network =
+      'nodes: 3\ntopology: ring\nlinks: { delay: 5-30 ms }\nworkload: { every: 100 ms, messages: 2 }\nend: 2 s';
     const run = (node: string) => ({ scenario: parseNetworkFile(withPrograms(network, node), 'file'), seed: 1 });
     const { signal } = new AbortController();
     const { differences } = await diffRuns([run(NODE), run(`${NODE} --fault no-acknowledgement`)], { signal });
@@ -87,9 +106,13 @@ describe('programs that answer by lines of JSON', () => {
   });
 
   test('are found out when they throw dice of their own', async () => {
-    const { result } = (await play(withPrograms(FAIR, `${NODE} --fault own-dice`), { runs: 2, sameSeed: true }))[1] as ScenarioRun;
+    const { result } = (
+      await play(withPrograms(FAIR, `${NODE} --fault own-dice`), { runs: 2, sameSeed: true })
+    )[1] as ScenarioRun;
     expect(result.outcome).toBe('FAIL');
-    expect(result.failures[0]).toMatch(/^n\d+ answered the same event otherwise .*\n {2}event {2}\{.*\n {2}first {2}\{.*\n {2}now {4}\{/);
+    expect(result.failures[0]).toMatch(
+      /^n\d+ answered the same event otherwise .*\n {2}event {2}\{.*\n {2}first {2}\{.*\n {2}now {4}\{/,
+    );
   });
 
   test('are shrunk to the first wrong answer, beside which stands that of a correct node', async () => {
@@ -127,14 +150,18 @@ describe('programs that answer by lines of JSON', () => {
 
   test('are not accused where the network is to blame', async () => {
     const cut = 'nodes: 4\ntopology: ring\nworkload: { from: n1, once: 0 }\ntimeline: [{ at: 0, cut: all, for: 3 s }]';
-    const scenario = parseNetworkFile(withPrograms(`${cut}\nassert: { delivered: { within: 2 s } }`, `${NODE} --reusable`), 'file');
+    const scenario = parseNetworkFile(
+      withPrograms(`${cut}\nassert: { delivered: { within: 2 s } }`, `${NODE} --reusable`),
+      'file',
+    );
     const { story, moment } = (await shrinkOnce(scenario)) as ShrinkResult;
     expect(story).toBeUndefined();
     expect(moment?.reason).toContain('the cut began');
   });
 
   test('are not compared with a node that spreads rumors when they are in simple mode', async () => {
-    const network = 'nodes: 2\ntopology: line\nspreading: simple\ntimeline: { at: 0, say: { from: n1, text: a } }\nwithin: 1 s';
+    const network =
+      'nodes: 2\ntopology: line\nspreading: simple\ntimeline: { at: 0, say: { from: n1, text: a } }\nwithin: 1 s';
     const scenario = parseNetworkFile(withPrograms(network, `${NODE} --fault ids-start-at-0`), 'file');
     const story = withProgramPool([scenario], (programStarter) =>
       tellStory(scenario, { seed: 1, invariants: false, programStarter: programStarter as ProgramPool }),
@@ -144,7 +171,9 @@ describe('programs that answer by lines of JSON', () => {
 
   test('are not shrunk when they throw dice of their own: the first turn that differs is shown', async () => {
     const scenario = parseNetworkFile(withPrograms(FAIR, `${NODE} --fault own-dice`), 'file');
-    await expect(shrinkOnce(scenario)).rejects.toThrow(/^n\d+ answered the same event otherwise .* take all dice from the seed/);
+    await expect(shrinkOnce(scenario)).rejects.toThrow(
+      /^n\d+ answered the same event otherwise .* take all dice from the seed/,
+    );
   });
 
   test.each([
@@ -156,7 +185,10 @@ describe('programs that answer by lines of JSON', () => {
     ['hang', /^n1 did not end its turn within 1 s: it is to write \{"done":true\}/],
   ])('fail their run when they %s', async (text, reason) => {
     const file = parseNetworkFile(
-      withPrograms(`nodes: 2\ntopology: line\ntimeline: [{ at: 100 ms, say: { from: n1, text: ${text} } }]\nwithin: 2 s`, NODE),
+      withPrograms(
+        `nodes: 2\ntopology: line\ntimeline: [{ at: 100 ms, say: { from: n1, text: ${text} } }]\nwithin: 2 s`,
+        NODE,
+      ),
       'file',
     );
     const programs = file.programs.map(({ nodes, program }) => ({
@@ -178,19 +210,24 @@ describe('programs that answer by lines of JSON', () => {
       asked.push(event.event === 'start' ? event.name : '');
       throw new PeersterError('PROGRAM_FAILED', 'it did not end its turn');
     };
-    const opening = openNetwork(parseNetworkFile(withPrograms(FAIR, 'cat'), 'file'), { programStarter: fakePrograms(answer) });
+    const opening = openNetwork(parseNetworkFile(withPrograms(FAIR, 'cat'), 'file'), {
+      programStarter: fakePrograms(answer),
+    });
     await expect(opening).rejects.toThrow('it did not end its turn');
     expect(asked).toEqual(['n1']);
   });
 
   test('that cannot be started are reported with what the system says', async () => {
-    await expect(play(withPrograms(FAIR, 'no-such-program'))).rejects.toThrow(/^n1 has ended: .* 127; it wrote last:\n.*no-such-program/s);
+    await expect(play(withPrograms(FAIR, 'no-such-program'))).rejects.toThrow(
+      /^n1 has ended: .* 127; it wrote last:\n.*no-such-program/s,
+    );
   });
 });
 
 /** The first piece of code in a language on a page. */
 function pieceOf(page: string, language: string): string {
-  const [, piece = ''] = new RegExp(`^\`\`\`${language}\\n(.*?)^\`\`\``, 'ms').exec(readFileSync(`${ROOT}docs/${page}`, 'utf8')) ?? [];
+  const [, piece = ''] =
+    new RegExp(`^\`\`\`${language}\\n(.*?)^\`\`\``, 'ms').exec(readFileSync(`${ROOT}docs/${page}`, 'utf8')) ?? [];
   return piece;
 }
 
@@ -214,7 +251,9 @@ describe.skipIf(isMissing('python3', '--version'))('the complete node', () => {
 
   test('of docs/any-protocol.md is known by its lines: what it holds, who brought it, and what a cut has kept from it', async () => {
     const network = `${FAIR}links: { delay: 10 ms }\ntimeline: { at: 300 ms, partition: [n4, '*'], for: 200 ms }\nwithin: 3 s`;
-    const { result, report } = await playOnce(withPrograms(network, nodeOf('any-protocol.md'), ", holds: '^HAVE (.*)'"));
+    const { result, report } = await playOnce(
+      withPrograms(network, nodeOf('any-protocol.md'), ", holds: '^HAVE (.*)'"),
+    );
     expect(result).toMatchObject({ outcome: 'FAIL', remark: 'by a protocol of its own', violations: [] });
     expect(result.reasons).toEqual([
       'none lost: 91.66 %, 2 of 24 deliveries missing: message 2 of n1 never reached n4; message 2 of n2 never reached n4',
@@ -223,7 +262,8 @@ describe.skipIf(isMissing('python3', '--version'))('the complete node', () => {
   });
 
   test('of docs/any-protocol.md is not compared with one of another protocol when its network is shrunk', async () => {
-    const cut = 'nodes: 2\ntopology: line\nworkload: { from: n1, once: 0 }\ntimeline: { at: 0, cut: all }\nwithin: 1 s\nassert: noneLost';
+    const cut =
+      'nodes: 2\ntopology: line\nworkload: { from: n1, once: 0 }\ntimeline: { at: 0, cut: all }\nwithin: 1 s\nassert: noneLost';
     const scenario = parseNetworkFile(withPrograms(cut, nodeOf('any-protocol.md'), ", holds: '^HAVE (.*)'"), 'file');
     const { story, moment } = (await shrinkOnce(scenario)) as ShrinkResult;
     expect([story, moment?.reason]).toEqual([undefined, expect.stringContaining('the cut began')]);

@@ -28,18 +28,32 @@ async function play(name: string, text: string, ...flags: readonly string[]) {
 
 describe.skipIf(isMissing('python3', '--version')).concurrent('nodes by Maelstrom’s protocol', () => {
   test('pass where messages are lost, if they repeat what is not acknowledged', async () => {
-    const { stdout, status } = await play('retries', `${NETWORK}programs: { interface: maelstrom, node: ${NODE} }\nwithin: 60 s\n`);
+    const { stdout, status } = await play(
+      'retries',
+      `${NETWORK}programs: { interface: maelstrom, node: ${NODE} }\nwithin: 60 s\n`,
+    );
     expect(stdout).toContain('kept    none lost');
     expect(stdout).toContain("outcome  PASS, in real time, by Maelstrom's protocol\n");
-    expect(stdout).toMatch(/ {2}msgs-per-op {7}\d+\.\d\d .*\n {2}stable-latencies {2}0: [\d,]+ ms, 0.5: [\d,]+ ms, .*, 1: [\d,]+ ms\n/);
+    expect(stdout).toMatch(
+      / {2}msgs-per-op {7}\d+\.\d\d .*\n {2}stable-latencies {2}0: [\d,]+ ms, 0.5: [\d,]+ ms, .*, 1: [\d,]+ ms\n/,
+    );
     expect(status).toBe(0);
   });
 
   // What a node of this protocol holds: test/network/processes/maelstrom.test.ts. How a lost text is reported: test/cli/network-run.test.ts.
   thoroughly(() =>
     test('fail if they do not, and it is reported what was lost where', async () => {
-      const { stdout, status } = await play('once', `${NETWORK}within: 4 s\n`, '--interface', 'maelstrom', '--node', `${NODE} --once`);
-      expect(stdout).toMatch(/BROKEN {2}none lost {2}\([\d.]+ %, \d+ of 30 deliveries missing: message \d+ of n\d never reached n\d/);
+      const { stdout, status } = await play(
+        'once',
+        `${NETWORK}within: 4 s\n`,
+        '--interface',
+        'maelstrom',
+        '--node',
+        `${NODE} --once`,
+      );
+      expect(stdout).toMatch(
+        /BROKEN {2}none lost {2}\([\d.]+ %, \d+ of 30 deliveries missing: message \d+ of n\d never reached n\d/,
+      );
       const [, outcome = ''] = /^outcome {2}(FAIL|INVALID), in real time/m.exec(stdout) ?? []; // the latter on a busy machine
       expect(status).toBe(outcome === 'INVALID' ? 3 : 1);
     }),
@@ -55,7 +69,9 @@ describe.skipIf(isMissing('python3', '--version')).concurrent('nodes by Maelstro
       '--node',
       `sh -c 'read line; echo got "$line"; cat'`,
     );
-    expect(stderr).toMatch(/n\d has ended before it was ready: it wrote a line that is no JSON.*: +got \{"src":"c1","dest":"n\d"/);
+    expect(stderr).toMatch(
+      /n\d has ended before it was ready: it wrote a line that is no JSON.*: +got \{"src":"c1","dest":"n\d"/,
+    );
     expect(status).toBe(1);
   });
 });

@@ -15,7 +15,15 @@ const shows = (run: TestProcess, text: string) => run.until(({ stdout }) => stdo
 
 describe.concurrent('peerster network up', () => {
   it('--once prints the whole demo in lines and ends with 0; --record writes its pictures', async () => {
-    const { status, lines, complaints } = await runCommand('network', 'up', '--once', '--seed', '3', '--record', join(folder, 'demo.svg'));
+    const { status, lines, complaints } = await runCommand(
+      'network',
+      'up',
+      '--once',
+      '--seed',
+      '3',
+      '--record',
+      join(folder, 'demo.svg'),
+    );
     expect([status, complaints]).toEqual([0, []]);
     const text = lines.join('\n');
     const said = text.match(/n\d+:\d+ "/g) ?? [];
@@ -28,10 +36,24 @@ describe.concurrent('peerster network up', () => {
   });
 
   it('--once ends with 1 and says who lacks what where it does not converge', async () => {
-    const { status, complaints } = await runCommand('network', 'up', '--once', '--engine', 'emulated', '--loss', '1', '--within', '1');
+    const { status, complaints } = await runCommand(
+      'network',
+      'up',
+      '--once',
+      '--engine',
+      'emulated',
+      '--loss',
+      '1',
+      '--within',
+      '1',
+    );
     expect([status, complaints]).toEqual([
       1,
-      [expect.stringMatching(/^peerster network: not everything has spread within 1 s: n1 lacks n\d+:1, .* and \d+ more$/)],
+      [
+        expect.stringMatching(
+          /^peerster network: not everything has spread within 1 s: n1 lacks n\d+:1, .* and \d+ more$/,
+        ),
+      ],
     ]);
   });
 
@@ -60,10 +82,17 @@ describe.concurrent('peerster network up', () => {
     const run = programs.start(['network', 'up', '--delay', '1-5', '--nodes', '4']);
     await shows(run, 'cut in two');
     const [, network = ''] = /http:\/\/(\S+)/.exec(run.stdout) ?? [];
-    expect(await runCommand('network', 'heal', '--address', network)).toEqual({ status: 0, lines: ['healed: cut-1'], complaints: [] });
+    expect(await runCommand('network', 'heal', '--address', network)).toEqual({
+      status: 0,
+      lines: ['healed: cut-1'],
+      complaints: [],
+    });
     await shows(run, 'UIPorts: ');
     const [, node = ''] = / send --address (\S+) "hello"/.exec(run.stdout) ?? [];
-    expect(await runCommand('send', '--address', node, 'hello from outside')).toMatchObject({ status: 0, complaints: [] });
+    expect(await runCommand('send', '--address', node, 'hello from outside')).toMatchObject({
+      status: 0,
+      complaints: [],
+    });
     await shows(run, '"hello from outside"');
     expect(await run.stop('SIGINT'), run.stderr).toBe(0);
     expect(run.stderr).toBe('');

@@ -9,12 +9,14 @@ const PYTHON_PROJECT = 'clients/python/pyproject.toml';
 const CHANGELOG = '# Changelog\n\n## [Unreleased]\n\n### Added\n\n- A thing.\n';
 
 let folder: string;
-const run = (program: string, ...argv: string[]) => execFileSync(program, argv, { cwd: folder, encoding: 'utf8', stdio: 'pipe' });
+const run = (program: string, ...argv: string[]) =>
+  execFileSync(program, argv, { cwd: folder, encoding: 'utf8', stdio: 'pipe' });
 const git = (...argv: string[]) => run('git', ...argv);
 
 folderForEachTest((path) => void (folder = path));
 beforeEach(() => {
-  for (const path of ['package.json', 'scripts', PYTHON_PROJECT]) cpSync(join(ROOT, path), join(folder, path), { recursive: true });
+  for (const path of ['package.json', 'scripts', PYTHON_PROJECT])
+    cpSync(join(ROOT, path), join(folder, path), { recursive: true });
   writeFileSync(join(folder, 'CHANGELOG.md'), CHANGELOG);
   git('init', '--quiet');
   git('config', 'user.name', 'test');
@@ -29,9 +31,16 @@ test('a new version has what was unreleased, is that of the Python package, and 
     /^# Changelog\n\n## \[Unreleased\]\n\n## \[7\.8\.9\] - \d{4}-\d\d-\d\d\n\n### Added\n\n- A thing\.\n$/,
   );
   expect(readFileSync(join(folder, PYTHON_PROJECT), 'utf8')).toContain('\nversion = "7.8.9"');
-  expect(git('tag', '--points-at', 'HEAD').split('\n')).toEqual(['clients/go/gossipnode/v7.8.9', 'clients/go/v7.8.9', 'v7.8.9', '']);
+  expect(git('tag', '--points-at', 'HEAD').split('\n')).toEqual([
+    'clients/go/gossipnode/v7.8.9',
+    'clients/go/v7.8.9',
+    'v7.8.9',
+    '',
+  ]);
   expect(git('status', '--short')).toBe('');
 
-  expect(() => run('npm', 'version', '7.9.0'), 'a version that changes nothing').toThrow('CHANGELOG.md has nothing under [Unreleased]');
+  expect(() => run('npm', 'version', '7.9.0'), 'a version that changes nothing').toThrow(
+    'CHANGELOG.md has nothing under [Unreleased]',
+  );
   expect(git('tag')).not.toContain('7.9.0');
 });

@@ -23,13 +23,17 @@ describe('the friendly verbs', () => {
     const atBob = ['--address', bob.is.uiAddress];
     const table = await runCommand('messages', ...atBob);
     expect(table.lines).toHaveLength(3);
-    expect(table.lines[1]).toMatch(new RegExp(`^1 +\\d\\d:\\d\\d:\\d\\d\\.\\d{3} +alice +1 +${alice.is.gossipAddress} +hello$`));
+    expect(table.lines[1]).toMatch(
+      new RegExp(`^1 +\\d\\d:\\d\\d:\\d\\d\\.\\d{3} +alice +1 +${alice.is.gossipAddress} +hello$`),
+    );
     expect(table.lines[2]).toMatch(/a\tb\\nc$/);
     const json = await runCommand('messages', '--json', '--origin', 'alice', ...atBob);
     expect(json.lines.map((line) => (JSON.parse(line) as { text: string }).text)).toEqual(['hello', 'a\tb\nc']);
     expect((await runCommand('messages', '--json', '--origin', 'bob', ...atBob)).lines).toEqual([]);
 
-    expect((await runCommand('peers', ...at)).lines[1]).toMatch(new RegExp(`^${bob.is.gossipAddress} +learnt +[\\d.]+ s ago +peerster$`));
+    expect((await runCommand('peers', ...at)).lines[1]).toMatch(
+      new RegExp(`^${bob.is.gossipAddress} +learnt +[\\d.]+ s ago +peerster$`),
+    );
     expect((await runCommand('peers', 'add', '127.0.0.1:9', ...at)).lines).toEqual(['added 127.0.0.1:9']);
     const itself = await runCommand('peers', 'add', alice.is.gossipAddress, ...at);
     expect([itself.status, itself.lines, itself.complaints]).toEqual([
@@ -41,7 +45,8 @@ describe('the friendly verbs', () => {
       { address: '127.0.0.1:9', configured: true },
       { address: bob.is.gossipAddress },
     ]);
-    for (let time = 0; time < 2; time++) expect((await runCommand('peers', 'remove', '127.0.0.1:9', ...at)).status).toBe(0);
+    for (let time = 0; time < 2; time++)
+      expect((await runCommand('peers', 'remove', '127.0.0.1:9', ...at)).status).toBe(0);
   });
 
   test('write to one node, list the conversation at both ends, tell the routes, and search for files of other nodes', async () => {
@@ -49,7 +54,9 @@ describe('the friendly verbs', () => {
     const bob = await programs.localNode('-name=bob', '-rtimer=60', `-peers=${alice.is.gossipAddress}`);
     const [at, atBob] = [alice, bob].map(({ is }) => ['--address', is.uiAddress]) as [string[], string[]];
     await bob.until(({ stdout }) => stdout.includes('RUMOR origin alice'));
-    expect((await runCommand('routes', ...atBob)).lines[1]).toMatch(new RegExp(`^alice +${alice.is.gossipAddress} +1$`));
+    expect((await runCommand('routes', ...atBob)).lines[1]).toMatch(
+      new RegExp(`^alice +${alice.is.gossipAddress} +1$`),
+    );
     const sent = await runCommand('send', '--to', 'alice', 'only for you', ...atBob);
     expect(sent).toEqual({ status: 0, lines: ['sent to alice as a private message of bob'], complaints: [] });
     await alice.until(({ stdout }) => stdout.includes('PRIVATE origin bob hop-limit 9 contents only for you\n'));
@@ -105,8 +112,12 @@ describe('the friendly verbs', () => {
 
     const { lines } = await shell(`head -c 1000000 /dev/zero | peerster share - --as zeros ${at}`);
     const download = `peerster download ${lines.at(-1)} ${at} --output`;
-    expect((await shell(`${download} - | head -c 1 >/dev/null`)).complaints).toEqual([expect.stringContaining('is there')]);
-    expect((await shell(`${download} /dev/full`)).complaints).toEqual([expect.stringContaining('cannot write /dev/full: ENOSPC')]);
+    expect((await shell(`${download} - | head -c 1 >/dev/null`)).complaints).toEqual([
+      expect.stringContaining('is there'),
+    ]);
+    expect((await shell(`${download} /dev/full`)).complaints).toEqual([
+      expect.stringContaining('cannot write /dev/full: ENOSPC'),
+    ]);
   });
 
   test('watch goes on over the death and return of its node, and tells every message once', async () => {
@@ -141,7 +152,12 @@ describe('the friendly verbs', () => {
     const at = ['-a', is.uiAddress];
     const sent = await runCommand('call', 'SendMessage', '{"text": "hi", "request_id": "r1"}', ...at);
     expect(JSON.parse(sent.lines[0] as string)).toMatchObject({ origin: 'alice', id: 1 });
-    const watching = programs.start(['call', 'NodeService/WatchRumors', '{"beginning": true, "progressInterval": "0.1s"}', ...at]);
+    const watching = programs.start([
+      'call',
+      'NodeService/WatchRumors',
+      '{"beginning": true, "progressInterval": "0.1s"}',
+      ...at,
+    ]);
     await watching.until(({ stdout }) => stdout.includes('"progress":{}'));
     expect(JSON.parse(watching.lines[1] as string)).toMatchObject({
       messages: { messages: [{ text: 'hi', acceptTime: expect.stringMatching(/Z$/) }] },
@@ -152,13 +168,33 @@ describe('the friendly verbs', () => {
       lines: ['{"status":"SERVING"}'],
     });
     const reflection = '{"listServices": ""}';
-    const listed = await runCommand('call', 'grpc.reflection.v1.ServerReflection/ServerReflectionInfo', reflection, ...at);
+    const listed = await runCommand(
+      'call',
+      'grpc.reflection.v1.ServerReflection/ServerReflectionInfo',
+      reflection,
+      ...at,
+    );
     expect(listed.lines[0]).toContain('peerster.v1.NodeService');
-    const several = await runCommand('call', 'v1.ServerReflection.ServerReflectionInfo', `${reflection}\n\n${reflection}`, ...at);
+    const several = await runCommand(
+      'call',
+      'v1.ServerReflection.ServerReflectionInfo',
+      `${reflection}\n\n${reflection}`,
+      ...at,
+    );
     expect([several.status, several.lines.length]).toEqual([0, 2]);
     const empty = await runCommand('call', 'SendMessage', '{}', ...at);
-    expect([empty.status, empty.complaints]).toEqual([1, [expect.stringMatching(/^peerster call: INVALID_ARGUMENT \(INVALID_TEXT\): /)]]);
-    const late = await runCommand('call', 'AwaitRumors', '{"origins": [{"origin": "bob", "lastId":1}]}', '--timeout', '0.2', ...at);
+    expect([empty.status, empty.complaints]).toEqual([
+      1,
+      [expect.stringMatching(/^peerster call: INVALID_ARGUMENT \(INVALID_TEXT\): /)],
+    ]);
+    const late = await runCommand(
+      'call',
+      'AwaitRumors',
+      '{"origins": [{"origin": "bob", "lastId":1}]}',
+      '--timeout',
+      '0.2',
+      ...at,
+    );
     expect([late.status, late.complaints]).toEqual([1, [expect.stringContaining('DEADLINE_EXCEEDED')]]);
   });
 });

@@ -17,14 +17,25 @@ describe('a node as a process', () => {
     const { status, lines } = await runCommand('call', 'GetNode', '--address', is.uiAddress);
     expect(status).toBe(0);
     const { settings, ...told } = (JSON.parse(lines[0] as string) as { node: Record<string, unknown> }).node;
-    expect(told).toMatchObject({ name: 'alice', gossipAddress: is.gossipAddress, uiAddress: is.uiAddress, incarnation: is.incarnation });
+    expect(told).toMatchObject({
+      name: 'alice',
+      gossipAddress: is.gossipAddress,
+      uiAddress: is.uiAddress,
+      incarnation: is.incarnation,
+    });
     expect(settings).not.toEqual([]);
   });
 
   test('works from its one file alone, wherever that is, with its flags from the environment', async () => {
     const copy = join(newFolder(), 'program.cjs');
     copyFileSync(PROGRAM, copy);
-    const env = { PEERSTER_UIPORT: '0', PEERSTER_GOSSIPADDR: '127.0.0.1:0', PEERSTER_NAME: 'bob', PEERSTER_READY: 'true', PEERSTER_V: '1' };
+    const env = {
+      PEERSTER_UIPORT: '0',
+      PEERSTER_GOSSIPADDR: '127.0.0.1:0',
+      PEERSTER_NAME: 'bob',
+      PEERSTER_READY: 'true',
+      PEERSTER_V: '1',
+    };
     const program = programs.run(copy, ['node'], env);
     expect(await program.ready()).toMatchObject({ name: 'bob' });
     expect(program.lines[0]).toBe('Gossiper running');

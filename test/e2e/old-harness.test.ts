@@ -1,7 +1,18 @@
 // A harness written for the Go programs of the course, as docs/harnesses.md shows it: the same flags, lines and files.
 import { type ChildProcess, type StdioOptions, spawn, spawnSync } from 'node:child_process';
 import { once } from 'node:events';
-import { chmodSync, closeSync, mkdirSync, mkdtempSync, openSync, readdirSync, readFileSync, rmSync, watch, writeFileSync } from 'node:fs';
+import {
+  chmodSync,
+  closeSync,
+  mkdirSync,
+  mkdtempSync,
+  openSync,
+  readdirSync,
+  readFileSync,
+  rmSync,
+  watch,
+  writeFileSync,
+} from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, test } from 'vitest';
@@ -41,14 +52,20 @@ class CourseHarness {
     ];
     const out = openSync(this.file(name), 'w');
     const stdio: StdioOptions = ['ignore', out, out];
-    const node = spawn(join(this.folder, 'Peerster'), [...argv, `-GUIPort=${ui}`, '-v', ...more], { cwd: this.folder, stdio });
+    const node = spawn(join(this.folder, 'Peerster'), [...argv, `-GUIPort=${ui}`, '-v', ...more], {
+      cwd: this.folder,
+      stdio,
+    });
     closeSync(out);
     this.nodes.push(node);
     return node;
   }
 
   /** Starts nodes of these names in a line, and returns their ports. */
-  async startLine(names: readonly string[], ...more: string[]): Promise<{ ui: readonly number[]; gossip: readonly number[] }> {
+  async startLine(
+    names: readonly string[],
+    ...more: string[]
+  ): Promise<{ ui: readonly number[]; gossip: readonly number[] }> {
     const ports = await freePorts(2 * names.length);
     const [ui, gossip] = [ports.slice(0, names.length), ports.slice(names.length)];
     names.forEach((name, i) => {
@@ -108,7 +125,8 @@ afterEach(async () => {
 });
 
 /** The client, in this process. */
-const client = (uiPort: number | undefined, ...argv: readonly string[]) => runCommand('client', `-UIPort=${uiPort}`, ...argv);
+const client = (uiPort: number | undefined, ...argv: readonly string[]) =>
+  runCommand('client', `-UIPort=${uiPort}`, ...argv);
 
 /** What it returns where it has nothing to say. */
 const DONE = { status: 0, lines: [], complaints: [] };
@@ -154,18 +172,26 @@ describe('a harness written for the Go programs', () => {
       expect(lines.some((line) => line.startsWith('MONGERING with '))).toBe(true);
     }
     const b = harness.output('B');
-    expect(b).toContain(`RUMOR origin A from 127.0.0.1:${gossip[0]} ID 1 contents Hello from A\nPEERS 127.0.0.1:${gossip[0]},`);
+    expect(b).toContain(
+      `RUMOR origin A from 127.0.0.1:${gossip[0]} ID 1 contents Hello from A\nPEERS 127.0.0.1:${gossip[0]},`,
+    );
   });
 
   test('finds its nodes by the name of its program, and may call the client before one is up, or without any', async () => {
     const [ui, gossip, nobody] = await freePorts(3);
-    const early = spawn(join(harness.folder, 'client'), [`-UIPort=${ui}`, '-msg=early', '-strict'], { stdio: 'ignore' });
+    const early = spawn(join(harness.folder, 'client'), [`-UIPort=${ui}`, '-msg=early', '-strict'], {
+      stdio: 'ignore',
+    });
     const { pid } = harness.start('A', ui as number, gossip as number, []);
     expect(await once(early, 'close')).toEqual([0, null]);
     await harness.grep('A', 'CLIENT MESSAGE early\n');
     const command = HAS_PROC ? readFileSync(`/proc/${pid}/cmdline`, 'utf8') : '/Peerster\0';
     expect(command).toContain('/Peerster\0'); // by which `pkill -f Peerster` finds it
-    expect(await client(nobody, '-msg=x')).toEqual({ status: 0, lines: [], complaints: [expect.stringContaining('no node answers')] });
+    expect(await client(nobody, '-msg=x')).toEqual({
+      status: 0,
+      lines: [],
+      complaints: [expect.stringContaining('no node answers')],
+    });
     expect((await client(nobody, '-msg=x', '-strict')).status).toBe(1);
   });
 
@@ -182,7 +208,10 @@ describe('a harness written for the Go programs', () => {
       [['-file=../A.out'], 1, /is not a path under/],
       [['-file=x', `-request=${'ab'.repeat(32)}`], 0, /nobody is known to have x/],
     ] as const)
-      expect([argv, await client(ui[0], ...argv)]).toEqual([argv, { status, lines: [], complaints: [expect.stringMatching(complaint)] }]);
+      expect([argv, await client(ui[0], ...argv)]).toEqual([
+        argv,
+        { status, lines: [], complaints: [expect.stringMatching(complaint)] },
+      ]);
   });
 });
 
@@ -209,7 +238,9 @@ test(`files go from node to node in ${SIZES.length} runs in one working director
     await harness.grep('B', 'SEARCH FINISHED\n');
     expect(await client(b, `-file=second${run}`, `-request=${hash}`)).toEqual(DONE);
     await harness.grep('B', `RECONSTRUCTED file second${run}\n`);
-    expect(await harness.end(run % 2 === 0 ? 'SIGTERM' : 'SIGKILL')).toEqual(run % 2 === 0 ? [0, 0, 0] : [null, null, null]);
+    expect(await harness.end(run % 2 === 0 ? 'SIGTERM' : 'SIGKILL')).toEqual(
+      run % 2 === 0 ? [0, 0, 0] : [null, null, null],
+    );
     const chunks = Math.ceil(bytes.length / CHUNK);
     const map = Array.from({ length: chunks }, (_, at) => at + 1).join(',');
     for (const [name, at] of [
@@ -229,6 +260,14 @@ test(`files go from node to node in ${SIZES.length} runs in one working director
     expect(Buffer.compare(readFileSync(join(harness.folder, '_Downloads', `copy${run}`)), bytes)).toBe(0);
     expect(readdirSync(join(harness.folder, '_Downloads')).sort()).toEqual([`copy${run}`, `second${run}`]);
     expect(readdirSync(join(harness.folder, '_SharedFiles'))).toEqual([`file${run}`]);
-    expect(readdirSync(harness.folder).sort()).toEqual(['A.out', 'B.out', 'C.out', 'Peerster', '_Downloads', '_SharedFiles', 'client']);
+    expect(readdirSync(harness.folder).sort()).toEqual([
+      'A.out',
+      'B.out',
+      'C.out',
+      'Peerster',
+      '_Downloads',
+      '_SharedFiles',
+      'client',
+    ]);
   }
 });

@@ -14,7 +14,11 @@ function parseAll({ lines, errorLines }: TestProcess): readonly Record<string, u
   return [...lines, ...errorLines].map((line) => JSON.parse(line) as Record<string, unknown>);
 }
 
-const COMMON = { timestamp: expect.stringMatching(/^\d{4}-\d\d-\d\dT[\d:.]+Z$/), level: expect.any(String), message: expect.any(String) };
+const COMMON = {
+  timestamp: expect.stringMatching(/^\d{4}-\d\d-\d\dT[\d:.]+Z$/),
+  level: expect.any(String),
+  message: expect.any(String),
+};
 
 describe('a node with -output=json', () => {
   test('writes each line of both streams as one object with the same first fields', async () => {
@@ -37,7 +41,9 @@ describe('a node with -output=json', () => {
     const { is } = await programs.localNode();
     const late = programs.start(['node', '-output=json', '-name=late', '-UIPort=0', `-gossipAddr=${is.gossipAddress}`]);
     expect(await late.exited).toBe(1);
-    expect(parseAll(late)).toEqual([{ ...COMMON, level: 'error', node: 'late', message: expect.stringContaining('the port is in use') }]);
+    expect(parseAll(late)).toEqual([
+      { ...COMMON, level: 'error', node: 'late', message: expect.stringContaining('the port is in use') },
+    ]);
   });
 
   test('says so in the same way when it fails, and what Node.js warns of', async () => {
@@ -71,8 +77,15 @@ test('a server of networks writes JSON, too, and serves metrics', async () => {
   const [ready] = parseAll(server);
   expect(ready).toMatchObject({ ...COMMON, ready: true, message: 'ready' });
   expect(readExposition(await (await fetch(ready?.['metrics'] as string)).text()).has('peerster_networks')).toBe(true);
-  const second = programs.start(['network', 'serve', `--port=${String(ready?.['address']).split(':')[1]}`, '--output=json']);
+  const second = programs.start([
+    'network',
+    'serve',
+    `--port=${String(ready?.['address']).split(':')[1]}`,
+    '--output=json',
+  ]);
   expect(await second.exited).toBe(1);
-  expect(parseAll(second)).toEqual([{ ...COMMON, level: 'error', message: expect.stringContaining('the port is in use') }]);
+  expect(parseAll(second)).toEqual([
+    { ...COMMON, level: 'error', message: expect.stringContaining('the port is in use') },
+  ]);
   expect(await server.stop()).toBe(0);
 });

@@ -48,15 +48,23 @@ export default (node) => ({
 });
 `;
   const file = writeNetwork(rule);
-  writeFileSync(file, readFileSync(file, 'utf8').replace('./my-rule.ts', '{ rule: ./my-rule.ts, parameters: { fanOut: 7 } }'));
+  writeFileSync(
+    file,
+    readFileSync(file, 'utf8').replace('./my-rule.ts', '{ rule: ./my-rule.ts, parameters: { fanOut: 7 } }'),
+  );
   const { status, lines, complaints } = await runCommand('network', 'run', file, '--engine', 'processes');
-  expect([status, [...lines, ...complaints].join('\n')]).toEqual([1, expect.stringMatching(/my-rule\.ts:4: Error: fan-out 7/)]);
+  expect([status, [...lines, ...complaints].join('\n')]).toEqual([
+    1,
+    expect.stringMatching(/my-rule\.ts:4: Error: fan-out 7/),
+  ]);
 });
 
 test('a node whose own rule is refused ends without having said that it is ready', async () => {
   writeNetwork('export default () => ({ onRumour() {} });\n');
   const refused = programs.localNode(`-spreading=${join(folder, 'my-rule.ts')}`);
-  await expect(refused).rejects.toThrow(/^it has ended: peerster node: .*nothing calls "onRumour" of a rule; did you mean onRumor\?$/m);
+  await expect(refused).rejects.toThrow(
+    /^it has ended: peerster node: .*nothing calls "onRumour" of a rule; did you mean onRumor\?$/m,
+  );
 });
 
 test('a node says that a setting of mongering does nothing with its own rule, and how a parameter is written', async () => {

@@ -1,7 +1,16 @@
 // What somebody else has who installed the built package: the client, the helpers for tests, the library, and the types of all.
 // With these, all pieces of code on the pages run as they are shown; clients/python/tests/test_pages.py has those in Python.
 import { execFile, spawnSync } from 'node:child_process';
-import { existsSync, mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
+import {
+  existsSync,
+  mkdirSync,
+  mkdtempSync,
+  readdirSync,
+  readFileSync,
+  rmSync,
+  symlinkSync,
+  writeFileSync,
+} from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
@@ -16,7 +25,9 @@ import { TestProcesses } from './test-processes.js';
 import { isMissing } from './tools.js';
 
 const run = promisify(execFile);
-const STRICT = '--noEmit --strict --module nodenext --target es2022 --lib es2022,esnext.disposable --types node'.split(' ');
+const STRICT = '--noEmit --strict --module nodenext --target es2022 --lib es2022,esnext.disposable --types node'.split(
+  ' ',
+);
 
 /** A folder outside, in which the package is installed. */
 let outside: string;
@@ -25,7 +36,8 @@ beforeAll(() => {
   outside = mkdtempSync(join(tmpdir(), 'peerster-outside-'));
   mkdirSync(join(outside, 'node_modules'));
   symlinkSync(ROOT, join(outside, 'node_modules/peerster'));
-  for (const name of ['@types', 'vitest']) symlinkSync(join(ROOT, 'node_modules', name), join(outside, 'node_modules', name));
+  for (const name of ['@types', 'vitest'])
+    symlinkSync(join(ROOT, 'node_modules', name), join(outside, 'node_modules', name));
   // Else the link leads Vitest to sources, as they seem, which it compiles for seconds.
   writeFileSync(join(outside, 'vitest.config.mjs'), 'export default { resolve: { preserveSymlinks: true } };');
 });
@@ -36,7 +48,8 @@ afterAll(async () => {
 
 /** Runs a module with some arguments and returns what it prints. Throws if it fails, or has not ended after a minute. */
 async function runModule(source: string, ...argv: string[]): Promise<string> {
-  return (await run('node', ['--input-type=module', '--eval', source, ...argv], { cwd: outside, timeout: 60_000 })).stdout;
+  return (await run('node', ['--input-type=module', '--eval', source, ...argv], { cwd: outside, timeout: 60_000 }))
+    .stdout;
 }
 
 /** What the type checker has to say about modules, a line each. */
@@ -148,7 +161,10 @@ test('client, helpers and library come with their types, and the examples of rul
   const examples = join(ROOT, 'examples/rules');
   const pieces = piecesIn('ts').map(({ text }) => text);
   const rules = readdirSync(examples).map((name) => readFileSync(join(examples, name), 'utf8'));
-  const wrong = [`${SENDS_AND_WATCHES}; await node.send('x', { too: 'bob' });`, `${STARTS_A_NETWORK}; await startNode({ nam: 'x' });`];
+  const wrong = [
+    `${SENDS_AND_WATCHES}; await node.send('x', { too: 'bob' });`,
+    `${STARTS_A_NETWORK}; await startNode({ nam: 'x' });`,
+  ];
   expect(await typeErrors(...wrong, SENDS_AND_WATCHES, STARTS_A_NETWORK, library, ...rules, ...pieces)).toEqual([
     expect.stringMatching(/^program0.*'too' does not exist/),
     expect.stringMatching(/^program1.*'nam' does not exist/),
@@ -177,13 +193,17 @@ test.concurrent('scripts in TypeScript are modules that Node.js runs, too', asyn
   };
   const scripts = TYPESCRIPT.filter((piece) => !isVitest(piece));
   for (const { name, text } of scripts) {
-    const script = Object.entries(standIns).reduce((changed, [shown, standIn]) => changed.replaceAll(shown, standIn), text);
+    const script = Object.entries(standIns).reduce(
+      (changed, [shown, standIn]) => changed.replaceAll(shown, standIn),
+      text,
+    );
     writeFileSync(join(outside, `${name}.mjs`), script);
   }
   const imports = scripts.map(({ name }) => `import('./${name}.mjs')`);
   const argv = ['--input-type=module', '--eval', `await Promise.all([${imports.join()}]);`]; // at once: they mostly wait
   const { stdout } = await run('node', argv, { cwd: outside, timeout: 60_000 });
-  for (const line of ['alice 1 hello', 'bob 1 here I am', 'n20 lacks rumor 1 of n1', 'PASS']) expect(stdout).toContain(line);
+  for (const line of ['alice 1 hello', 'bob 1 here I am', 'n20 lacks rumor 1 of n1', 'PASS'])
+    expect(stdout).toContain(line);
 });
 
 const FAILS_IN_VITEST = `
@@ -207,10 +227,22 @@ const FAILS_IN_VITEST = `
 
 test.concurrent('tests for Vitest pass; one that fails shows what its nodes and networks say, which end only then', async () => {
   const tests = TYPESCRIPT.filter(isVitest);
-  for (const { name, text } of [...tests, { name: 'fails', text: FAILS_IN_VITEST }]) writeFileSync(join(outside, `${name}.test.ts`), text);
-  const argv = [join(ROOT, 'node_modules/vitest/vitest.mjs'), 'run', '--root', outside, '--reporter=json', '--testTimeout=60000'];
-  const { stdout } = await run('node', argv, { env: { ...process.env, VITEST: '' } }).catch((error: { stdout: string }) => error);
-  const { testResults } = JSON.parse(stdout) as { testResults: { assertionResults: { status: string; failureMessages: string[] }[] }[] };
+  for (const { name, text } of [...tests, { name: 'fails', text: FAILS_IN_VITEST }])
+    writeFileSync(join(outside, `${name}.test.ts`), text);
+  const argv = [
+    join(ROOT, 'node_modules/vitest/vitest.mjs'),
+    'run',
+    '--root',
+    outside,
+    '--reporter=json',
+    '--testTimeout=60000',
+  ];
+  const { stdout } = await run('node', argv, { env: { ...process.env, VITEST: '' } }).catch(
+    (error: { stdout: string }) => error,
+  );
+  const { testResults } = JSON.parse(stdout) as {
+    testResults: { assertionResults: { status: string; failureMessages: string[] }[] }[];
+  };
   const results = testResults.flatMap(({ assertionResults }) => assertionResults);
   const [failed, ...others] = results.filter(({ status }) => status !== 'passed');
   expect([results.length, others]).toEqual([tests.length + 2, []]);
@@ -230,7 +262,10 @@ func TestMain(*testing.M) { os.Args = []string{"node", "--lines"}; main() }
 test.skipIf(isMissing('go', 'version'))('tests in Go pass, and programs run', { concurrent: true }, async () => {
   const module = readFileSync(`${ROOT}examples/grader/go.mod`, 'utf8').replaceAll('../../', ROOT);
   const library = 'github.com/peerster/peerster/clients/go/gossipnode';
-  writeFileSync(join(outside, 'go.mod'), `${module}\nrequire ${library} v0.0.0\nreplace ${library} => ${ROOT}clients/go/gossipnode\n`);
+  writeFileSync(
+    join(outside, 'go.mod'),
+    `${module}\nrequire ${library} v0.0.0\nreplace ${library} => ${ROOT}clients/go/gossipnode\n`,
+  );
   writeFileSync(join(outside, 'go.sum'), readFileSync(`${ROOT}examples/grader/go.sum`));
   for (const { name, page, text } of piecesIn('go')) {
     const folder = join(outside, page); // a package for each page: to link one takes seconds
@@ -250,7 +285,12 @@ test('a build without TypeScript says that the library has no types, and leaves 
   const clone = join(outside, 'clone');
   mkdirSync(join(clone, 'dist/types'), { recursive: true });
   const script = `import { buildTypes } from './scripts/types.mjs'; buildTypes(${JSON.stringify(clone)});`;
-  const { status, stderr } = spawnSync('node', ['--input-type=module', '--eval', script], { cwd: ROOT, encoding: 'utf8' });
+  const { status, stderr } = spawnSync('node', ['--input-type=module', '--eval', script], {
+    cwd: ROOT,
+    encoding: 'utf8',
+  });
   expect([status, existsSync(join(clone, 'dist/types'))]).toEqual([0, false]);
-  expect(stderr).toContain('Only the library for TypeScript has no types yet: `npm pack` installs the compiler and adds them.');
+  expect(stderr).toContain(
+    'Only the library for TypeScript has no types yet: `npm pack` installs the compiler and adds them.',
+  );
 });

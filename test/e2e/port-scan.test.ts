@@ -40,7 +40,9 @@ async function scan(last: number, ...flags: string[]): Promise<unknown> {
   return JSON.parse(scanner.lines[0] as string);
 }
 
-test.skipIf(isMissing('unshare', ...NAMESPACE, 'ip', 'link', 'add', 'cable', 'type', 'veth') || isMissing('perl', '-e', '1'))(
+test.skipIf(
+  isMissing('unshare', ...NAMESPACE, 'ip', 'link', 'add', 'cable', 'type', 'veth') || isMissing('perl', '-e', '1'),
+)(
   'a scan of the ports from another machine finds nothing of a node with default flags, and only what others were opened',
   async () => {
     const [closed, open] = await Promise.all([

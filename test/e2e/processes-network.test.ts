@@ -53,7 +53,11 @@ describe('a network of processes', () => {
       throw new Error('made in the processes, not here');
     };
     await expect(
-      openTestEngine(open, { nodes: 2, topology: 'line', rule: { name: '/nowhere/rule.js', abilities: 0, create: make } }),
+      openTestEngine(open, {
+        nodes: 2,
+        topology: 'line',
+        rule: { name: '/nowhere/rule.js', abilities: 0, create: make },
+      }),
     ).rejects.toThrow(/rule/);
     await expect.poll(startedHere).toEqual([]);
   });
@@ -69,14 +73,20 @@ describe.runIf(HAS_PROC)('the supervisor of processes', () => {
   /** A program that starts another one in its process group. */
   async function family(): Promise<SupervisorClient> {
     const supervisor = openSupervisor();
-    const { line } = await supervisor.start(['sh', '-c', 'echo noise; sleep 1000 & echo ready at last; wait'], /^ready/);
+    const { line } = await supervisor.start(
+      ['sh', '-c', 'echo noise; sleep 1000 & echo ready at last; wait'],
+      /^ready/,
+    );
     expect(line).toBe('ready at last');
     return supervisor;
   }
 
   test.skipIf(isMissing('python3', '--version'))('reads a line of Python as soon as it is printed', async () => {
     const supervisor = openSupervisor();
-    const { line } = await supervisor.start(['python3', '-c', 'import time; print("HAVE a"); time.sleep(1000)'], /^HAVE/);
+    const { line } = await supervisor.start(
+      ['python3', '-c', 'import time; print("HAVE a"); time.sleep(1000)'],
+      /^HAVE/,
+    );
     expect(line).toBe('HAVE a');
   });
 
@@ -124,7 +134,9 @@ describe.runIf(HAS_PROC)('the supervisor of processes', () => {
     const supervisor = openSupervisor();
     const folder = newFolder();
     const statusesOf = async (...scripts: readonly string[]) => {
-      const exits = await Promise.all(scripts.map((script) => supervisor.runClient({ argv: ['sh', '-c', script], folder }, 10_000)));
+      const exits = await Promise.all(
+        scripts.map((script) => supervisor.runClient({ argv: ['sh', '-c', script], folder }, 10_000)),
+      );
       return exits.map(({ status }) => status);
     };
     const fixedPort = 'mkdir port && sleep 0.1 && rmdir port';

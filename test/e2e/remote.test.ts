@@ -26,8 +26,13 @@ describe('with the three files that a node names, from another folder', () => {
     expect(node.is).toMatchObject({ tls: server });
     expect(statSync(join(server, 'ca-key.pem')).mode & 0o777).toBe(0o600);
     const at = ['--address', node.is.uiAddress, '--tls', copyForClient(server)];
-    expect(await runCommand('send', 'hello', ...at)).toMatchObject({ lines: ['published as rumor 1 of alice'], complaints: [] });
-    expect((await runCommand('call', 'GetStatus', ...at)).lines).toEqual(['{"origins":[{"origin":"alice","lastId":1}]}']);
+    expect(await runCommand('send', 'hello', ...at)).toMatchObject({
+      lines: ['published as rumor 1 of alice'],
+      complaints: [],
+    });
+    expect((await runCommand('call', 'GetStatus', ...at)).lines).toEqual([
+      '{"origins":[{"origin":"alice","lastId":1}]}',
+    ]);
     const [, port] = node.is.uiAddress.split(':');
     const client = await runCommandWith(
       { PEERSTER_TLS: join(folder, 'copy') },
@@ -54,7 +59,9 @@ test('nobody goes round a server of networks that asks for a token: the nodes it
     await run('network', 'create', '--topology=line', '--nodes=2', '--engine', engine, ...network);
     expect((await run('send', 'hello', '--node=n1', ...network)).lines).toEqual(['published as rumor 1 of n1']);
     expect((await run('network', 'run-until', 'converged', ...network)).status).toBe(0);
-    const { nodes } = JSON.parse((await run('call', 'ListNodes', JSON.stringify({ network: engine }))).lines.join('')) as {
+    const { nodes } = JSON.parse(
+      (await run('call', 'ListNodes', JSON.stringify({ network: engine }))).lines.join(''),
+    ) as {
       readonly nodes: readonly [{ readonly uiAddress?: string }];
     };
     const [{ uiAddress }] = nodes;
@@ -98,7 +105,12 @@ describe('a refusal says what to do', () => {
         ['call', 'GetNode'],
         ['network', 'list'],
       ]) {
-        const { status, complaints } = await runCommand(...verb, '--address', address, ...(tls === undefined ? [] : ['--tls', tls]));
+        const { status, complaints } = await runCommand(
+          ...verb,
+          '--address',
+          address,
+          ...(tls === undefined ? [] : ['--tls', tls]),
+        );
         expect([verb, status, complaints]).toEqual([verb, 1, [expect.stringMatching(complaint)]]);
       }
   });
@@ -107,7 +119,16 @@ describe('a refusal says what to do', () => {
 test('a teacher gives out a folder that only lets look, and a token that can be taken back', async () => {
   const [server, tokens] = [join(folder, 'server'), join(folder, 'tokens')];
   const node = await programs.localNode(`-tls=${server}`, `-token-file=${tokens}`);
-  const made = await runCommand('tls', 'client', server, '--name=bob', '--scope=read', '--days=120', '--to', join(folder, 'bob'));
+  const made = await runCommand(
+    'tls',
+    'client',
+    server,
+    '--name=bob',
+    '--scope=read',
+    '--days=120',
+    '--to',
+    join(folder, 'bob'),
+  );
   expect([made.status, made.lines]).toEqual([
     0,
     [expect.stringContaining(`${join(folder, 'bob')} is the folder of bob, with the scope read, until `)],

@@ -18,7 +18,10 @@ const TIMEOUT = 900_000;
 async function play(example: string, connection: 'lines' | 'sockets'): Promise<ScenarioRun | undefined> {
   const directory = `${ROOT}examples/${example}`;
   const file = parseNetworkFile(readFileSync(`${directory}/network.yaml`, 'utf8'), 'network.yaml');
-  const programs = file.programs.map(({ nodes, program }) => ({ nodes, program: { ...program, interface: connection, directory } }));
+  const programs = file.programs.map(({ nodes, program }) => ({
+    nodes,
+    program: { ...program, interface: connection, directory },
+  }));
   const engine = ENGINE_FOR[connection];
   return (await runAll({ ...file, programs, engine }, { engine, seed: 1, runs: 1 })).runs[0];
 }

@@ -33,7 +33,8 @@ end: 4 s
   });
   afterEach(() => programs.killAll());
 
-  const start = (...flags: string[]) => programs.start(['network', 'run', file, '--sandbox', ...flags], { TMPDIR: temporary });
+  const start = (...flags: string[]) =>
+    programs.start(['network', 'run', file, '--sandbox', ...flags], { TMPDIR: temporary });
 
   /** The most processes that a run has had at any time. */
   async function mostProcesses({ child, exited }: TestProcess): Promise<number> {
@@ -52,9 +53,14 @@ end: 4 s
       expect(await mostProcesses(run)).toBeLessThan(60 + 50);
       expect(await run.exited).toBe(1);
       const [{ result }] = JSON.parse(run.stdout).runs;
-      expect(result.failures[0]).toMatch(/^n1 has ended: it started more than the 60 processes and threads that it may/);
+      expect(result.failures[0]).toMatch(
+        /^n1 has ended: it started more than the 60 processes and threads that it may/,
+      );
       expect(result.violations.filter(({ node }: { node: string }) => node !== 'n1')).toEqual([]);
-      expect([descendantsOf(process.pid).filter((pid) => !before.includes(pid)), readdirSync(temporary)]).toEqual([[], []]);
+      expect([descendantsOf(process.pid).filter((pid) => !before.includes(pid)), readdirSync(temporary)]).toEqual([
+        [],
+        [],
+      ]);
     }),
   );
 

@@ -26,7 +26,8 @@ const THIRD_TASKS: Readonly<Record<string, () => string>> = {
 };
 
 /** What a task of each of them runs. */
-const TASK = 'network sweep bursts.yaml --vary fanOut=1,2,3 --vary coin=0.2,0.5,0.8 --runs 1000 --to results --part 3/20';
+const TASK =
+  'network sweep bursts.yaml --vary fanOut=1,2,3 --vary coin=0.2,0.5,0.8 --runs 1000 --to results --part 3/20';
 
 test.each(Object.entries(THIRD_TASKS))('the example for %s gives each task a part of its own', (_engine, commandOf) => {
   writeFileSync(join(folder, 'peerster'), '#!/bin/sh\necho "$@"\n', { mode: 0o755 });
@@ -41,7 +42,10 @@ test.each(['slurm.sh', 'parallel.sh'])('%s finds its network file from its own f
 });
 
 test('what such a task runs plays that part', async () => {
-  const file = write('bursts.yaml', 'name: bursts\nnodes: 3\ntopology: ring\nspreading: mongering\nworkload: { from: n1, once: 0 }\n');
+  const file = write(
+    'bursts.yaml',
+    'name: bursts\nnodes: 3\ntopology: ring\nspreading: mongering\nworkload: { from: n1, once: 0 }\n',
+  );
   const results = join(folder, 'results');
   const words = TASK.split(' ').map((word) => ({ 'bursts.yaml': file, results })[word] ?? word);
   const { status, complaints } = await runCommand(...words, '--runs', '5', '--jobs', '1');

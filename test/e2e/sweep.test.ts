@@ -15,7 +15,10 @@ let sweep: readonly string[];
 folderForEachTest((path) => void (folder = path));
 beforeEach(() => {
   const file = join(folder, 'lab.yaml');
-  writeFileSync(file, 'nodes: 6\ntopology: ring\nlinks: { delay: 20 ms }\nworkload: { every: 20 ms, messages: 5 }\nassert: noneLost\n');
+  writeFileSync(
+    file,
+    'nodes: 6\ntopology: ring\nlinks: { delay: 20 ms }\nworkload: { every: 20 ms, messages: 5 }\nassert: noneLost\n',
+  );
   sweep = ['network', 'sweep', file, '--vary', 'loss=0,10%'];
 });
 afterEach(() => programs.killAll());
@@ -46,8 +49,11 @@ test('a part that is killed at a random moment and one that was never begun are 
   expect(merged.status, `seed ${seed}`).toBe(1);
   const commands = merged.complaints.filter((line) => line.startsWith('peerster network sweep '));
   expect(commands.length).toBeGreaterThan(0);
-  for (const command of commands) expect((await programs.runToEnd(...command.split(' ').slice(1), '--jobs', '1')).status).toBe(0);
-  expect(readFileSync(join(killed, 'runs.csv'), 'utf8'), `seed ${seed}`).toBe(readFileSync(join(whole, 'runs.csv'), 'utf8'));
+  for (const command of commands)
+    expect((await programs.runToEnd(...command.split(' ').slice(1), '--jobs', '1')).status).toBe(0);
+  expect(readFileSync(join(killed, 'runs.csv'), 'utf8'), `seed ${seed}`).toBe(
+    readFileSync(join(whole, 'runs.csv'), 'utf8'),
+  );
 });
 
 test('Ctrl-C keeps every run that is over, and ends with status 1', async () => {
@@ -72,11 +78,16 @@ test('a folder records by which build it was begun, and refuses another one: it 
   writeFileSync(other, `${readFileSync(PROGRAM, 'utf8')}\n// changed`);
   const flags = [...sweep, '--runs', '1', '--jobs', '1', '--to', join(folder, 'results')];
   expect(await programs.run(process.execPath, [other, ...flags]).exited).toBe(0);
-  const { version, commit = '' } = JSON.parse(readFileSync(join(folder, 'results/provenance.json'), 'utf8')) as Record<string, string>;
+  const { version, commit = '' } = JSON.parse(readFileSync(join(folder, 'results/provenance.json'), 'utf8')) as Record<
+    string,
+    string
+  >;
   expect(version).toMatch(/^\d+\.\d+\.\d+\+[0-9a-f]{8}$/);
   expect(commit).toMatch(existsSync(`${ROOT}.git`) ? /^[0-9a-f]{40}(-dirty)?$/ : /^$/); // that of these sources
   const shown = commit === '' ? version : `${version} (commit ${commit})`;
-  expect(readFileSync(join(folder, 'results/sweep.html'), 'utf8')).toContain(`peerster ${shown}, Node ${globalThis.process.version}: `);
+  expect(readFileSync(join(folder, 'results/sweep.html'), 'utf8')).toContain(
+    `peerster ${shown}, Node ${globalThis.process.version}: `,
+  );
   const { status, complaints } = await programs.runToEnd(...flags);
   expect(status).toBe(2);
   expect(complaints[0]).toContain('has the runs of another sweep, with another version of Peerster');

@@ -174,7 +174,9 @@ export class TestProcesses {
   }
 
   /** Runs a program to its end. */
-  async runToEnd(...argv: string[]): Promise<{ status: number | null; lines: readonly string[]; complaints: readonly string[] }> {
+  async runToEnd(
+    ...argv: string[]
+  ): Promise<{ status: number | null; lines: readonly string[]; complaints: readonly string[] }> {
     const program = this.start(argv);
     const status = await program.exited;
     return { status, lines: program.lines, complaints: program.errorLines };

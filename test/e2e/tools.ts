@@ -17,7 +17,8 @@ export function isMissing(program: string, ...args: readonly string[]): boolean 
 export function buildGrpcurl(): string {
   const GOBIN = `${CACHE}/grpcurl-${GRPCURL}`;
   const path = `${GOBIN}/grpcurl`;
-  if (!existsSync(path)) run('go', ['install', `github.com/fullstorydev/grpcurl/cmd/grpcurl@${GRPCURL}`], { GOBIN, GOFLAGS: '' });
+  if (!existsSync(path))
+    run('go', ['install', `github.com/fullstorydev/grpcurl/cmd/grpcurl@${GRPCURL}`], { GOBIN, GOFLAGS: '' });
   return path;
 }
 

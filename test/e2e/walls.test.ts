@@ -54,7 +54,8 @@ describe.skipIf(areWallsMissing())('a hostile program inside walls', () => {
     });
   }
 
-  const commit = (deed: string) => run(deed, ['./Peerster', deed, `-home=${home}`, `-port=${(server.address() as { port: number }).port}`]);
+  const commit = (deed: string) =>
+    run(deed, ['./Peerster', deed, `-home=${home}`, `-port=${(server.address() as { port: number }).port}`]);
 
   test.concurrent.each([
     ['forks', 'it started more than the 60 processes and threads that it may'],
@@ -77,7 +78,9 @@ describe.skipIf(areWallsMissing())('a hostile program inside walls', () => {
     await prepareWalls(folder);
     const walls = wallsOf(folder);
     const [command = '', ...args] = isolatedCommand(commandInWalls([process.execPath, '-e', asks], folder, walls, {}));
-    expect(spawnSync(command, args, { env: environmentInWalls(walls), encoding: 'utf8' }).stdout).toBe('submission 10.0.0.1\n');
+    expect(spawnSync(command, args, { env: environmentInWalls(walls), encoding: 'utf8' }).stdout).toBe(
+      'submission 10.0.0.1\n',
+    );
   });
 
   test('that stays in a detached process is gone with its node', async () => {

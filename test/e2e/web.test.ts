@@ -53,7 +53,9 @@ test('network up names the page of its network from the beginning, and SIGTERM e
   const demo = programs.start(['network', 'up', '--plain', '--nodes', '3', '--engine', 'emulated']);
   await demo.until(({ stdout }) => /in a browser, and break it: http\S+\n/.test(stdout));
   const [url] = /http:\S+/.exec(demo.stdout) as RegExpExecArray;
-  expect(await (await call(url, 'NetworkService/GetNetwork')).json()).toMatchObject({ network: { name: 'net1', nodes: 3 } });
+  expect(await (await call(url, 'NetworkService/GetNetwork')).json()).toMatchObject({
+    network: { name: 'net1', nodes: 3 },
+  });
   expect(await demo.stop()).toBe(0);
 });
 
@@ -77,7 +79,9 @@ describe.skipIf(isMissing('curl', '--version'))('docs/api.md', () => {
 
   test('shows how a network is cut and healed with curl', async () => {
     const { page: address } = await programs.startLocally('network', 'serve', '--port', '0', '--ready').ready();
-    const script = (network as string).replace(/^peerster network serve.*$/m, '').replaceAll('http://127.0.0.1:10100', address as string);
+    const script = (network as string)
+      .replace(/^peerster network serve.*$/m, '')
+      .replaceAll('http://127.0.0.1:10100', address as string);
     const { stdout, status } = await run(script);
     expect([status, stdout]).toEqual([0, expect.stringMatching(/lacks? rumor 1 of n1.*"text":"hello"/s)]);
   });

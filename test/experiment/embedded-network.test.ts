@@ -17,7 +17,9 @@ test('an engine that needs a server is refused, also where a network file names 
     reason: 'UNSUPPORTED',
     details: message,
   });
-  await expect(openNetwork({ ...line(2), engine: NetworkEngine.NETWORK_ENGINE_PROCESSES })).rejects.toMatchObject({ details: message });
+  await expect(openNetwork({ ...line(2), engine: NetworkEngine.NETWORK_ENGINE_PROCESSES })).rejects.toMatchObject({
+    details: message,
+  });
 });
 
 test('networks of one process know nothing of one another', async () => {
@@ -32,7 +34,9 @@ test('a signal ends a call, and a reader who leaves ends a watch', async () => {
   const waiting = network.node('n2').awaitRumors({ n1: 1 }, { signal: ending.signal, timeout: 1e9 });
   ending.abort();
   await expect(waiting).rejects.toMatchObject({ name: 'AbortError' });
-  await expect(network.node('n1').send('too late', { signal: ending.signal })).rejects.toMatchObject({ name: 'AbortError' });
+  await expect(network.node('n1').send('too late', { signal: ending.signal })).rejects.toMatchObject({
+    name: 'AbortError',
+  });
   const watch = await network.node('n2').subscribe();
   await network.node('n1').send('hello');
   await network.awaitConverged();

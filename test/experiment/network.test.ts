@@ -65,11 +65,14 @@ timeline:
     expect(report).toMatchObject({ nodes: 7, rumors: 3, residue: 0 });
   });
 
-  test.each(['pause', 'crash'])('does not wait for a node that it is to %s, and does not fail by it', async (action) => {
-    const { report, result } = await run(`${RING}timeline: [{at: 0, ${action}: n3}]`);
-    expect(result).toMatchObject({ outcome: 'PASS', reasons: [] });
-    expect(report.ms).toBeLessThan(8_000);
-  });
+  test.each(['pause', 'crash'])(
+    'does not wait for a node that it is to %s, and does not fail by it',
+    async (action) => {
+      const { report, result } = await run(`${RING}timeline: [{at: 0, ${action}: n3}]`);
+      expect(result).toMatchObject({ outcome: 'PASS', reasons: [] });
+      expect(report.ms).toBeLessThan(8_000);
+    },
+  );
 
   test('counts as missing what a program that ended by itself did not get, and not what a crash of the timeline kept from a node', async () => {
     let texts = 0;
@@ -91,7 +94,9 @@ end: 3 s`);
   });
 
   test('goes on though a node crashes before it could publish its message', async () => {
-    const { report, result } = await run(`${RING}timeline: [{at: 10 ms, crash: n1}]`.replace('warmUp: 300 ms', 'warmUp: 0 ms'));
+    const { report, result } = await run(
+      `${RING}timeline: [{at: 10 ms, crash: n1}]`.replace('warmUp: 300 ms', 'warmUp: 0 ms'),
+    );
     expect([report.rumors, result.outcome]).toEqual([1, 'PASS']);
   });
 
@@ -108,8 +113,10 @@ assert: [noneLost]`);
     expect(report.rumors).toBeLessThan(200);
   });
 
-  test.each([1, 2, 3, 4])('goes on without the nodes that a failing disk stops, whatever is planned for them: seed %s', async (seed) => {
-    const scenario = read(`
+  test.each([1, 2, 3, 4])(
+    'goes on without the nodes that a failing disk stops, whatever is planned for them: seed %s',
+    async (seed) => {
+      const scenario = read(`
 nodes: 4
 topology: complete
 data: {syncErrors: 20%}
@@ -117,10 +124,11 @@ warmUp: 1 s
 workload: {every: 100 ms, messages: 20}
 timeline: [{at: 1 s, crash: [n1, n2]}, {at: 1 s, say: {from: n3, text: here}}, {at: 2 s, restart: [n1, n2]}]
 assert: [inOrder]`);
-    const { report, result } = await playOnce(scenario, { seed });
-    expect(result).toMatchObject({ outcome: 'PASS', reasons: [] });
-    expect(report.actions.at(-1)).toMatchObject({ at: 2_000 });
-  });
+      const { report, result } = await playOnce(scenario, { seed });
+      expect(result).toMatchObject({ outcome: 'PASS', reasons: [] });
+      expect(report.actions.at(-1)).toMatchObject({ at: 2_000 });
+    },
+  );
 
   test.each([2, 3])('goes on where the disk fails under a text that was just published: seed %s', async (seed) => {
     const scenario = read(`
@@ -144,7 +152,11 @@ timeline: [{at: 0, partition: [[n1, n2, n3], "*"]}]
 end: 5 s
 assert: [noneLost, {delivered: {to: n3, within: 5 s}}, {delivered: {to: n3, by: 4 s}}, {coverage: {at: 5 s, atMost: 50%}}, {residue: {atMost: 10%}}]
 `);
-    expect(assertionResults.map(({ assertion, isKept, measured }) => `${isKept ? 'kept' : 'broken'}: ${assertion} (${measured})`)).toEqual([
+    expect(
+      assertionResults.map(
+        ({ assertion, isKept, measured }) => `${isKept ? 'kept' : 'broken'}: ${assertion} (${measured})`,
+      ),
+    ).toEqual([
       'broken: none lost (50 %, 3 of 6 deliveries missing: message 1 of n1 never reached n4, n5, n6)',
       expect.stringMatching(/^kept: delivered to n3 within 5000 ms \(100 %, the last after \d{2,3} ms\)$/),
       expect.stringMatching(/^kept: delivered to n3 by 4000 ms \(100 %, the last at 1\d{3} ms\)$/),
@@ -165,7 +177,9 @@ timeline: [{at: 500 ms, crash: n1}, {at: 1.5 s, restart: n1}]
 });
 
 const scenarioOf = (topology: string, spreading = 'simple') =>
-  read(`nodes: [a, b, c, d, e]\ntopology: ${topology}\nspreading: ${spreading}\nworkload: {from: a, once: 0}\nend: 1 s\n`);
+  read(
+    `nodes: [a, b, c, d, e]\ntopology: ${topology}\nspreading: ${spreading}\nworkload: {from: a, once: 0}\nend: 1 s\n`,
+  );
 
 test.each(['line', 'star', 'ring', 'tree', '[[a, b], [b, c], [c, a], [d, e]]'])(
   'texts of simple mode come to rest in a network: %s',
@@ -175,15 +189,17 @@ test.each(['line', 'star', 'ring', 'tree', '[[a, b], [b, c], [c, a], [d, e]]'])(
   },
 );
 
-test.each(['regular:4', 'complete', '[[a, b], [b, c], [c, a], [c, d], [d, e]]', '[[d, e], [a, b], [b, c], [c, a], [a, d]]'])(
-  'links among which they would not are refused: %s',
-  async (topology) => {
-    expect((await refusal(openNetwork(scenarioOf(topology)))).message).toMatch(
-      /^in simple mode a text would go round these links for ever/,
-    );
-    await (await openNetwork(scenarioOf(topology, 'mongering'))).close();
-  },
-);
+test.each([
+  'regular:4',
+  'complete',
+  '[[a, b], [b, c], [c, a], [c, d], [d, e]]',
+  '[[d, e], [a, b], [b, c], [c, a], [a, d]]',
+])('links among which they would not are refused: %s', async (topology) => {
+  expect((await refusal(openNetwork(scenarioOf(topology)))).message).toMatch(
+    /^in simple mode a text would go round these links for ever/,
+  );
+  await (await openNetwork(scenarioOf(topology, 'mongering'))).close();
+});
 
 /** Two networks that never meet, in one file. */
 const FILE = `
@@ -255,7 +271,8 @@ describe('a random sender', () => {
 
   test('is each node as often as any other', () => {
     const drawn = draws(NAMES);
-    for (const name of NAMES) expect(Math.abs(drawn.filter((each) => each === name).length - 1_000)).toBeLessThan(4.5 * Math.sqrt(833));
+    for (const name of NAMES)
+      expect(Math.abs(drawn.filter((each) => each === name).length - 1_000)).toBeLessThan(4.5 * Math.sqrt(833));
   });
 
   test('changes only where it was a node that is down or missing', () => {

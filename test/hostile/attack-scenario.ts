@@ -16,7 +16,12 @@ export class AttackScenario {
   private nextPublishAt = 0;
 
   constructor(
-    options: { readonly seed?: number; readonly extensions?: number; readonly size?: number; readonly signatures?: number } = {},
+    options: {
+      readonly seed?: number;
+      readonly extensions?: number;
+      readonly size?: number;
+      readonly signatures?: number;
+    } = {},
   ) {
     this.network = new MemoryNetwork(options.seed ?? 1);
     const { extensions = 1, signatures = 0 } = options;
@@ -71,7 +76,11 @@ export class AttackScenario {
       for (const { node: origin } of this.nodes) {
         const expected = texts.filter((text) => text.startsWith(`${origin.name}:`));
         const received = this.textsOf(node).filter((text) => text.startsWith(`${origin.name}:`));
-        expect({ at: node.node.name, of: origin.name, had: received }).toEqual({ at: node.node.name, of: origin.name, had: expected });
+        expect({ at: node.node.name, of: origin.name, had: received }).toEqual({
+          at: node.node.name,
+          of: origin.name,
+          had: expected,
+        });
       }
     }
   }

@@ -22,7 +22,8 @@ const NAME = 'A';
 
 function rightOf(packet: Packet | Bundle | string): Right {
   if (typeof packet === 'string') return 'nothing';
-  if (packet.kind === 'bundle') return packet.rumors.some((rumor) => validatePacket(rumor) === undefined) ? 'peers and rumors' : 'nothing';
+  if (packet.kind === 'bundle')
+    return packet.rumors.some((rumor) => validatePacket(rumor) === undefined) ? 'peers and rumors' : 'nothing';
   if (validatePacket(packet) !== undefined) return 'nothing';
   if (packet.kind === 'private' && packet.destination === NAME) return 'peers and log';
   return packet.kind === 'rumor' ? 'peers and rumors' : 'peers';
@@ -65,7 +66,9 @@ class Target {
     this.endpoint.onDatagram(bytes, from, 0);
     this.endpoint.flush();
     const after = this.state();
-    const wrong = this.findWrong(right, before, after, from, isEmpty) ?? (copy.equals(bytes) ? undefined : 'the datagram itself changed');
+    const wrong =
+      this.findWrong(right, before, after, from, isEmpty) ??
+      (copy.equals(bytes) ? undefined : 'the datagram itself changed');
     if (wrong !== undefined) throw new Error(`${wrong}, by right ${right}: ${toHex(copy)} (${replay(SEED)})`);
     this.tally[right]++;
     this.endpoint.act(0, (node) => node.removePeer(from));

@@ -24,7 +24,8 @@ test('a packet with a hop limit of four billion, in a loop of forged routes, goe
   const network = new MemoryNetwork(1);
   const settings = { antiEntropy: 0, settleTime: 0 };
   const nodes = [0, 1].map((index) => network.spawn({ name: `n${index}`, index, peers: [1 - index], settings }));
-  const say = (packet: Packet, from: number, to: number) => network.send(encode(packet, 'course'), network.peer(from), network.peer(to));
+  const say = (packet: Packet, from: number, to: number) =>
+    network.send(encode(packet, 'course'), network.peer(from), network.peer(to));
   for (const to of [0, 1]) say(rumor('nobody', 1, 'x'), 1 - to, to);
   network.run(5_000);
   const before = nodes.map(datagramsOut);
@@ -59,7 +60,10 @@ test('a search with a budget without end goes on with a bounded one', () => {
 test('a name as long as a datagram is kept by nobody', () => {
   const name = 'x'.repeat(60_000);
   const entry = { origin: name, nextId: 9, age: 0, isWanted: true, hops: 0 };
-  const nodes = [new NodeHarness({ simple: true }).receive(a, simple(name, '', 'x')), new NodeHarness().receive(a, treeStatus([entry]))];
+  const nodes = [
+    new NodeHarness({ simple: true }).receive(a, simple(name, '', 'x')),
+    new NodeHarness().receive(a, treeStatus([entry])),
+  ];
   for (const node of nodes) expect(node.takeEvents('dropped')).toMatchObject([{ reason: 'bad-name' }]);
 });
 

@@ -4,14 +4,31 @@ import { Random } from '../../src/core/protocol/random.js';
 import type { Signatures } from '../../src/core/rumors/signatures.js';
 import { decode, encode } from '../../src/wire/codec.js';
 import { isMessageName, type KnownField, type MessageName, SCHEMA } from '../../src/wire/explain-schema.js';
-import { closeField, openField, WireType, writeBytesField, writeTextField, writeUintField } from '../../src/wire/protobuf.js';
+import {
+  closeField,
+  openField,
+  WireType,
+  writeBytesField,
+  writeTextField,
+  writeUintField,
+} from '../../src/wire/protobuf.js';
 import { mutate } from '../wire/support/mutate.js';
 
 /** What a number in a packet may be: where types, tables and loops end. */
 const NUMBERS = [0, 1, 2, 3, 127, 128, 1_025, 2 ** 16, 2 ** 31 - 1, 2 ** 31, 2 ** 32 - 3, 2 ** 32 - 2, 2 ** 32 - 1];
 
 const TEXTS = new Set(['text', 'contents', 'keywords']);
-const LISTS = new Set(['want', 'entries', 'rumors', 'ranges', 'keywords', 'results', 'trees', 'more', 'more_hash_values']);
+const LISTS = new Set([
+  'want',
+  'entries',
+  'rumors',
+  'ranges',
+  'keywords',
+  'results',
+  'trees',
+  'more',
+  'more_hash_values',
+]);
 /** The first field that only nodes of this program write. */
 const EXTENSIONS = 16;
 
@@ -63,7 +80,8 @@ export class PacketFuzzer {
       // Mostly one or two things of a list, and now and then as many as fit.
       const most = LISTS.has(name) ? this.random.below(3) + Math.floor(2_000 * this.random.fraction() ** 64) : 1;
       const count = this.random.chance(Number(number) < EXTENSIONS ? 0.98 : 0.3) ? most : 0;
-      for (let each = 0; each < count && end < BOUNDS.datagramBytes; each++) end = this.writeField(Number(number), { name, kind }, end);
+      for (let each = 0; each < count && end < BOUNDS.datagramBytes; each++)
+        end = this.writeField(Number(number), { name, kind }, end);
     }
     return end;
   }
@@ -71,14 +89,22 @@ export class PacketFuzzer {
   private writeField(number: number, { name, kind }: KnownField, at: number): number {
     const { buffer } = this;
     const tag = number * 8;
-    if (kind === 'RumorMessage' && this.random.chance(0.3)) return writeBytesField(buffer, at, tag | WireType.bytes, this.signedRumor());
+    if (kind === 'RumorMessage' && this.random.chance(0.3))
+      return writeBytesField(buffer, at, tag | WireType.bytes, this.signedRumor());
     if (isMessageName(kind)) {
       const body = openField(buffer, at, tag | WireType.bytes);
       return closeField(buffer, body, this.writeMessage(kind, body));
     }
-    if (kind === 'text') return writeTextField(buffer, at, tag | WireType.bytes, TEXTS.has(name) ? this.text() : this.nameFor(name));
-    if (kind === 'bytes' || kind === 'numbers') return writeBytesField(buffer, at, tag | WireType.bytes, this.bytes(kind));
-    return writeUintField(buffer, at, tag, name === 'budget' && this.random.chance(0.1) ? Number.MAX_SAFE_INTEGER : this.numberFor(name));
+    if (kind === 'text')
+      return writeTextField(buffer, at, tag | WireType.bytes, TEXTS.has(name) ? this.text() : this.nameFor(name));
+    if (kind === 'bytes' || kind === 'numbers')
+      return writeBytesField(buffer, at, tag | WireType.bytes, this.bytes(kind));
+    return writeUintField(
+      buffer,
+      at,
+      tag,
+      name === 'budget' && this.random.chance(0.1) ? Number.MAX_SAFE_INTEGER : this.numberFor(name),
+    );
   }
 
   /** A silent sender claims no id that would acknowledge what it may have been sent. */
@@ -110,7 +136,8 @@ export class PacketFuzzer {
     const previousId = Math.min(plain.id - 1, this.numberFor('previous_id'));
     const previousHash = new Uint8Array(previousId === 0 ? 0 : 32);
     const { key } = this.signatures;
-    const raw = this.signatures.sign(plain, { runId: this.numberFor('run_id'), previousId, previousHash, key }).raw as Uint8Array;
+    const raw = this.signatures.sign(plain, { runId: this.numberFor('run_id'), previousId, previousHash, key })
+      .raw as Uint8Array;
     return this.random.chance(0.5) ? raw : raw.fill(this.random.below(256), -64);
   }
 }

@@ -47,7 +47,12 @@ function sign(signatures: Signatures, text: Rumor, changes: Partial<RumorSignatu
 function withSignatureOf({ raw = new Uint8Array(0) }: Rumor, other: Rumor): Rumor {
   const fields = raw.subarray(raw.length - 67);
   const plain = other.raw as Uint8Array;
-  return rumor(other.origin, other.id, other.text, Uint8Array.from([...plain.subarray(0, plain.length - 67), ...fields]));
+  return rumor(
+    other.origin,
+    other.id,
+    other.text,
+    Uint8Array.from([...plain.subarray(0, plain.length - 67), ...fields]),
+  );
 }
 
 /** What an attacker without the key of n0 may try; `time` makes each one another. */
@@ -76,7 +81,10 @@ describe('five thousand forged and replayed rumors', () => {
     scenario.runWhile(100, 10_000, (time) => {
       for (let each = 0; each < FORGERIES / 100; each++) {
         const forge = forgers[each % forgers.length] as (typeof forgers)[number];
-        scenario.attack(forge(scenario, 100 * time + each), scenario.nodes[each % 4] as (typeof scenario.nodes)[number]);
+        scenario.attack(
+          forge(scenario, 100 * time + each),
+          scenario.nodes[each % 4] as (typeof scenario.nodes)[number],
+        );
       }
     });
     scenario.expectAllDelivered();
@@ -103,10 +111,16 @@ describe('an origin that says two things', () => {
     const victim = scenario.keysOf('n0');
     const before = scenario.overheard[after] as Rumor;
     const { runId } = victim.read(before) as RumorSignature;
-    return sign(victim, rumor('n0', before.id + 1, text), { runId, previousId: before.id, previousHash: victim.hash(before) });
+    return sign(victim, rumor('n0', before.id + 1, text), {
+      runId,
+      previousId: before.id,
+      previousHash: victim.hash(before),
+    });
   }
 
-  test('is reported once by each node, and neither its second text nor what it builds on that is accepted', { timeout: 60_000 }, () => {
+  test('is reported once by each node, and neither its second text nor what it builds on that is accepted', {
+    timeout: 60_000,
+  }, () => {
     const scenario = new SignedScenario();
     const target = scenario.nodes[2] as (typeof scenario.nodes)[number];
     let reported = 0;

@@ -39,10 +39,15 @@ interface Attack {
 const ATTACKS: readonly Attack[] = [
   { what: 'an empty Status', packet: () => status([]), toOthers: 1 },
   { what: 'an empty Status that reads bundles', packet: () => status([], ALL_ORIGINS, Ability.bundles), toOthers: 1 },
-  { what: 'a Status that is ahead', packet: (time) => status([want('claimed', time + 2)], LISTED_ORIGINS), toOthers: 0 },
+  {
+    what: 'a Status that is ahead',
+    packet: (time) => status([want('claimed', time + 2)], LISTED_ORIGINS),
+    toOthers: 0,
+  },
   {
     what: 'a false fingerprint',
-    packet: (time) => fingerprintStatus({ salt: time, ranges: [{ after: '', upTo: undefined, fingerprint: 1 }] }, Ability.bundles),
+    packet: (time) =>
+      fingerprintStatus({ salt: time, ranges: [{ after: '', upTo: undefined, fingerprint: 1 }] }, Ability.bundles),
     toOthers: 0,
   },
   { what: 'a new rumor', packet: (time) => rumor('stranger', time + 2, 'x'), toOthers: 2 },
@@ -54,24 +59,44 @@ const ATTACKS: readonly Attack[] = [
     toOthers: 0,
   },
   { what: 'a simple message', packet: () => simple('stranger', '10.0.0.9:1', 'x'), toOthers: 0 },
-  { what: 'a private message for the node', packet: (time) => privateMessage('stranger', time + 1, 'x', 'target', 10), toOthers: 0 },
-  { what: 'a private message for itself', packet: (time) => privateMessage('friend', time + 1, 'x', 'stranger', 10), toOthers: 0 },
+  {
+    what: 'a private message for the node',
+    packet: (time) => privateMessage('stranger', time + 1, 'x', 'target', 10),
+    toOthers: 0,
+  },
+  {
+    what: 'a private message for itself',
+    packet: (time) => privateMessage('friend', time + 1, 'x', 'stranger', 10),
+    toOthers: 0,
+  },
   {
     what: "a long private message for itself in the node's own name",
     packet: (time) => privateMessage('target', time + 1, TEXT.repeat(8), 'stranger', 10),
     toOthers: 0,
   },
-  { what: 'a private message for another', packet: (time) => privateMessage('stranger', time + 1, 'x', 'friend', 10), toOthers: 1 },
+  {
+    what: 'a private message for another',
+    packet: (time) => privateMessage('stranger', time + 1, 'x', 'friend', 10),
+    toOthers: 1,
+  },
   {
     what: 'a request for blocks',
     packet: (_, file) => dataRequest('stranger', 'target', 10, file, Array<Uint8Array>(31).fill(file), 7),
     asksForBlock: true,
     toOthers: 0,
   },
-  { what: "a request for blocks in another's name", packet: (_, file) => dataRequest('friend', 'target', 10, file), toOthers: 0 },
+  {
+    what: "a request for blocks in another's name",
+    packet: (_, file) => dataRequest('friend', 'target', 10, file),
+    toOthers: 0,
+  },
   { what: 'a block', packet: (_, file) => dataReply('stranger', 'target', 10, file, new Uint8Array(9)), toOthers: 0 },
   { what: 'a search', packet: (time) => searchRequest('stranger', 2 ** 40, ['*', `${time}`]), toOthers: 1 },
-  { what: "a search in another's name", packet: (time) => searchRequest('friend', 2 ** 40, ['*', `${time}`]), toOthers: 0 },
+  {
+    what: "a search in another's name",
+    packet: (time) => searchRequest('friend', 2 ** 40, ['*', `${time}`]),
+    toOthers: 0,
+  },
   { what: 'the answer to a search', packet: () => searchReply('stranger', 'target', 10, []), toOthers: 0 },
 ];
 
@@ -151,7 +176,10 @@ describe('a Go node that joins by a node that does not know it has everything', 
     { length: 10, roundTrips: 1 },
     { length: 100, roundTrips: 2 },
     { length: 1_000, roundTrips: 5 },
-  ])('$roundTrips round trips later than one that is known, where texts have $length characters', ({ length, roundTrips }) => {
-    expect(timeToJoin(length, 3) - timeToJoin(length, 0)).toBeLessThanOrEqual(roundTrips * 100);
-  });
+  ])(
+    '$roundTrips round trips later than one that is known, where texts have $length characters',
+    ({ length, roundTrips }) => {
+      expect(timeToJoin(length, 3) - timeToJoin(length, 0)).toBeLessThanOrEqual(roundTrips * 100);
+    },
+  );
 });

@@ -1,6 +1,14 @@
 import { describe, expect, test } from 'vitest';
 import { SPREADING_RULES } from '../../src/core/dissemination/spreading-rules.js';
-import { Ability, ALL_ORIGINS, LISTED_ORIGINS, status, type TreeEntry, treeStatus, want } from '../../src/core/protocol/packet.js';
+import {
+  Ability,
+  ALL_ORIGINS,
+  LISTED_ORIGINS,
+  status,
+  type TreeEntry,
+  treeStatus,
+  want,
+} from '../../src/core/protocol/packet.js';
 import type { Links } from '../../src/scenario/topology/links.js';
 import { decode, encode, unbundle } from '../../src/wire/codec.js';
 import { linksBetween } from '../support/graphs.js';
@@ -16,7 +24,12 @@ const LIES: Readonly<Record<string, Lie>> = {
   'wants nothing from anybody': (_, nextId) => ({ nextId, age: 0, isWanted: false, hops: 0 }),
   'wants everything from everybody, again and again': () => ({ nextId: 1, age: 0, isWanted: true, hops: 0 }),
   'claims to have had everything first': (_, nextId) => ({ nextId, age: 10_000, isWanted: true, hops: 0 }),
-  'claims to have what nobody has published yet': (_, nextId) => ({ nextId: nextId + 3, age: 10_000, isWanted: true, hops: 0 }),
+  'claims to have what nobody has published yet': (_, nextId) => ({
+    nextId: nextId + 3,
+    age: 10_000,
+    isWanted: true,
+    hops: 0,
+  }),
 };
 
 /** A neighbour that was honest until now. It passes no rumor on any more, and says the same lie to all every 50 ms. */
@@ -40,7 +53,8 @@ class HostileNeighbour {
     const claims = entries.map(({ origin, nextId }) => want(origin, nextId));
     const vector = status(claims, entries.length === 0 ? ALL_ORIGINS : LISTED_ORIGINS, Ability.bundles | Ability.trees);
     for (const packet of [vector, treeStatus(entries)])
-      for (const victim of this.victims) this.network.send(encode(packet, 'course'), this.address, this.network.peer(victim));
+      for (const victim of this.victims)
+        this.network.send(encode(packet, 'course'), this.address, this.network.peer(victim));
     this.network.queue.put(this.network.now + 50, () => this.speak());
   }
 
@@ -108,8 +122,9 @@ describe.each(Object.keys(GRAPHS))('on trees a neighbour %s', (graph) => {
   const lies = sampleOf(Object.keys(LIES), (lie) => lie.startsWith('claims') === graph.endsWith('ring'));
   test.each(lies)('and %s keeps no text from the others for longer than two periods of anti-entropy', (lie) => {
     for (const seed of seeds(1))
-      expect(slowestText((GRAPHS[graph] as (seed: number) => Links)(seed), LIES[lie] as Lie, seed), replay(seed)).toBeLessThanOrEqual(
-        2_000,
-      );
+      expect(
+        slowestText((GRAPHS[graph] as (seed: number) => Links)(seed), LIES[lie] as Lie, seed),
+        replay(seed),
+      ).toBeLessThanOrEqual(2_000);
   });
 });

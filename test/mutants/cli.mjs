@@ -2,9 +2,19 @@
 /** Name, file in src/cli, text, and what is planted instead. */
 export const CLI = [
   ['wrong-use-ends-like-a-failure', 'main.ts', 'return 2;\n  }\n  const message', 'return 1;\n  }\n  const message'],
-  ['variable-outranks-an-option', 'commander-command.ts', 'if (text !== undefined && !isGiven)', 'if (text !== undefined)'],
+  [
+    'variable-outranks-an-option',
+    'commander-command.ts',
+    'if (text !== undefined && !isGiven)',
+    'if (text !== undefined)',
+  ],
   ['next-option-is-taken-for-a-path', 'io.ts', 'if (/^-./.test(path)) throw', 'if (path === undefined) throw'],
-  ['first-of-two-flags-wins', 'go-flags.ts', 'text: (name) => given.get(name)?.at(-1)', 'text: (name) => given.get(name)?.at(0)'],
+  [
+    'first-of-two-flags-wins',
+    'go-flags.ts',
+    'text: (name) => given.get(name)?.at(-1)',
+    'text: (name) => given.get(name)?.at(0)',
+  ],
   ['line-end-of-echo-is-published', 'io.ts', ".replace(/\\r?\\n$/, '')", ''],
   ['lost-text-is-a-success-for-a-strict-client', 'client.ts', "return values.isOn('strict') ? 1 : 0;", 'return 0;'],
   ['client-downloads-from-anybody', 'client.ts', "sources: source === '' ? [] : [source]", 'sources: []'],
@@ -48,7 +58,12 @@ export const CLI = [
     '{ ...flags, compare: undefined, spreading: rule.title }',
     '{ ...flags, compare: undefined }',
   ],
-  ['parts-of-a-sweep-play-all-runs-each', 'network/sweep/sweep.ts', '.filter((run) => partOfRun(read.sweep, run, parts) === part)', ''],
+  [
+    'parts-of-a-sweep-play-all-runs-each',
+    'network/sweep/sweep.ts',
+    '.filter((run) => partOfRun(read.sweep, run, parts) === part)',
+    '',
+  ],
   ['runs-that-differ-are-a-success', 'network/diff.ts', 'throw new ExitError(DIFFERENT);', 'return;'],
   [
     'manifests-that-somebody-changed-are-overwritten',

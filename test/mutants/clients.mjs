@@ -1,18 +1,38 @@
 // Faults of the clients, and of what nodes in Python and Go are written with.
 /** Name, file in clients, text, and what is planted instead. */
 export const CLIENTS = [
-  ['typescript-watch-begins-anew-after-a-cut', 'typescript/src/watch.ts', 'this.start = { next: response.next, beginning: false };', ''],
+  [
+    'typescript-watch-begins-anew-after-a-cut',
+    'typescript/src/watch.ts',
+    'this.start = { next: response.next, beginning: false };',
+    '',
+  ],
   ['typescript-watch-tells-rumors-again', 'typescript/src/watch.ts', 'if (restarted) state.seen.restart();', ''],
   [
     'typescript-watch-outlives-its-client',
     'typescript/src/watch.ts',
-    'CUTS.has(error.code) && !(error instanceof CallError && error.reason === CLIENT_CLOSED)',
+    'CUTS.has(error.code) &&\n    !(error instanceof CallError && error.reason === CLIENT_CLOSED)',
     'CUTS.has(error.code)',
   ],
-  ['typescript-calls-outlive-their-client', 'typescript/src/late-connection.ts', 'for (const call of this.open) call.abort();', ''],
-  ['typescript-list-ends-with-its-first-page', 'typescript/src/values.ts', "if (answer.nextPageToken === '') return;", 'return;'],
+  [
+    'typescript-calls-outlive-their-client',
+    'typescript/src/late-connection.ts',
+    'for (const call of this.open) call.abort();',
+    '',
+  ],
+  [
+    'typescript-list-ends-with-its-first-page',
+    'typescript/src/values.ts',
+    "if (answer.nextPageToken === '') return;",
+    'return;',
+  ],
   ['typescript-private-message-goes-to-everybody', 'typescript/src/node.ts', 'destination: to,', "destination: '',"],
-  ['typescript-restart-loses-what-it-should-keep', 'typescript/src/network.ts', "memory === 'kept' ?", "memory === 'lost' ?"],
+  [
+    'typescript-restart-loses-what-it-should-keep',
+    'typescript/src/network.ts',
+    "memory === 'kept' ?",
+    "memory === 'lost' ?",
+  ],
   [
     'typescript-refused-network-leaves-its-server',
     'typescript/src/network.ts',
@@ -25,7 +45,12 @@ export const CLIENTS = [
     'if (left.includes(other)) left.splice',
     'while (left.includes(other)) left.splice',
   ],
-  ['typescript-error-has-no-reason', 'typescript/src/errors.ts', 'CallError(error, detail.reason,', "CallError(error, '',"],
+  [
+    'typescript-error-has-no-reason',
+    'typescript/src/errors.ts',
+    'CallError(error, detail.reason,',
+    "CallError(error, '',",
+  ],
   [
     'typescript-token-is-read-with-its-scope',
     'typescript/src/credentials.ts',
@@ -38,7 +63,12 @@ export const CLIENTS = [
     "{ outcome: 'INVALID', status: 3 }",
     "{ outcome: 'INVALID', status: 1 }",
   ],
-  ['python-watch-begins-anew-after-a-cut', 'python/src/peerster/_resume.py', 'self.request.next = response.next', 'pass'],
+  [
+    'python-watch-begins-anew-after-a-cut',
+    'python/src/peerster/_resume.py',
+    'self.request.next = response.next',
+    'pass',
+  ],
   ['python-watch-tells-rumors-again', 'python/src/peerster/_resume.py', 'self._earlier = dict(self._highest)', 'pass'],
   [
     'python-program-is-looked-for-where-the-server-works',
@@ -46,9 +76,24 @@ export const CLIENTS = [
     'program.directory = os.path.abspath(program.directory)',
     'pass',
   ],
-  ['python-seconds-are-milliseconds', 'python/src/peerster/_requests.py', 'timedelta(seconds=time)', 'timedelta(milliseconds=time)'],
-  ['python-file-has-no-name', 'python/src/peerster/_content.py', 'yield name or Path(content).name, file', 'yield name, file'],
-  ['python-comment-is-a-token', 'python/src/peerster/_credentials.py', 'line.partition("#")[0].split()', 'line.split()'],
+  [
+    'python-seconds-are-milliseconds',
+    'python/src/peerster/_requests.py',
+    'timedelta(seconds=time)',
+    'timedelta(milliseconds=time)',
+  ],
+  [
+    'python-file-has-no-name',
+    'python/src/peerster/_content.py',
+    'yield name or Path(content).name, file',
+    'yield name, file',
+  ],
+  [
+    'python-comment-is-a-token',
+    'python/src/peerster/_credentials.py',
+    'line.partition("#")[0].split()',
+    'line.split()',
+  ],
   ['go-watch-begins-anew-after-a-cut', 'go/watch.go', 'w.next.Next = response.Next', 'w.next.Next = ""'],
   ['go-watch-tells-rumors-again', 'go/watch.go', 's.earlier[key] = id', 's.earlier[key] = id - id'],
   [
@@ -61,7 +106,12 @@ export const CLIENTS = [
   ['go-message-that-came-twice-is-not-told', 'go/network.go', 'return times[text] >= 0', 'return times[text] >= -1'],
   ['go-pieces-of-a-file-lose-their-end', 'go/files.go', 'bytes.Clone(piece)', 'bytes.Clone(piece[:1])'],
   ['go-list-ends-with-its-first-page', 'go/files.go', 'token = next;', 'token = next[:0];'],
-  ['typescript-aborted-call-is-carried-out', 'typescript/src/late-connection.ts', 'if (signal?.aborted) call.abort(signal.reason);', ''],
+  [
+    'typescript-aborted-call-is-carried-out',
+    'typescript/src/late-connection.ts',
+    'if (signal?.aborted) call.abort(signal.reason);',
+    '',
+  ],
   [
     'go-refused-network-leaves-its-server',
     'go/start.go',

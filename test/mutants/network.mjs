@@ -2,14 +2,24 @@
 /** Name, file in src/network, text, and what is planted instead. */
 export const NETWORK = [
   ['text-that-only-lost-nodes-hold-is-waited-for', 'engine/convergence.ts', '!isRunning(engine, texts.holder) || ', ''],
-  ['paused-node-is-not-waited-for', 'engine/convergence.ts', "return state === 'up' || state === 'paused';", "return state === 'up';"],
+  [
+    'paused-node-is-not-waited-for',
+    'engine/convergence.ts',
+    "return state === 'up' || state === 'paused';",
+    "return state === 'up';",
+  ],
   [
     'text-is-answered-before-it-is-saved',
     'sim/emulated-network.ts',
     '    if (this.logDisks !== undefined) await wait(() => this.control(index)?.storage?.saved());\n',
     '',
   ],
-  ['headers-count-once-a-delivery', 'metrics/network-report.ts', 'bytes + packets * HEADER_BYTES', 'bytes + HEADER_BYTES'],
+  [
+    'headers-count-once-a-delivery',
+    'metrics/network-report.ts',
+    'bytes + packets * HEADER_BYTES',
+    'bytes + HEADER_BYTES',
+  ],
   ['acknowledgements-count-as-the-rules', 'metrics/link-history.ts', "  'status',\n", ''],
   [
     'what-a-disk-has-kept-counts-as-missing',
@@ -54,7 +64,12 @@ export const NETWORK = [
     'this.forward(from, to, bytes, link, now, behaviour.transitTime(from, to, bytes.length, now));',
     'this.forward(from, to, bytes, link, now, delay);',
   ],
-  ['stranger-sends-over-a-link', 'proxy/proxy-ports.ts', 'if (port === this.target?.port && host === this.target.host)', 'if (true)'],
+  [
+    'stranger-sends-over-a-link',
+    'proxy/proxy-ports.ts',
+    'if (port === this.target?.port && host === this.target.host)',
+    'if (true)',
+  ],
   ['socket-of-a-cut-link-stays-open', 'proxy/proxy-ports.ts', 'if (this.senderOf === undefined) this.close();', ''],
   [
     'node-that-is-called-by-its-address-has-several',
@@ -69,14 +84,24 @@ export const NETWORK = [
     'if (isOwn && this.isOverdue(now)) this.nextToReport',
     'if (isOwn && now < 0) this.nextToReport',
   ],
-  ['two-runs-take-half-of-the-nodes-each', 'attached/attached-network.ts', 'if (gossip !== this.first) await this.firstTaken;', ''],
+  [
+    'two-runs-take-half-of-the-nodes-each',
+    'attached/attached-network.ts',
+    'if (gossip !== this.first) await this.firstTaken;',
+    '',
+  ],
   [
     'wrong-address-in-the-list-of-nodes-is-waited-for',
     'attached/attached-network.ts',
     "if (heardName !== '')\n",
     "if (isLastTry && heardName !== '')\n",
   ],
-  ['fault-begins-anew-whenever-the-network-changes', 'attached/node/own-links.ts', 'if (wanted.get(id)?.text === text) continue;', ''],
+  [
+    'fault-begins-anew-whenever-the-network-changes',
+    'attached/node/own-links.ts',
+    'if (wanted.get(id)?.text === text) continue;',
+    '',
+  ],
   [
     'node-of-a-run-keeps-a-neighbour-without-a-link',
     'attached/node/attachable-node.ts',
@@ -95,7 +120,12 @@ export const NETWORK = [
     'this.hold(number, now, now + STORING_TIME);',
     'this.hold(number, now, now);',
   ],
-  ['program-is-ended-without-a-reason', 'processes/supervisor/supervised-process.ts', '[this.killReason ?? reason, ', '[reason, '],
+  [
+    'program-is-ended-without-a-reason',
+    'processes/supervisor/supervised-process.ts',
+    '[this.killReason ?? reason, ',
+    '[reason, ',
+  ],
   [
     'line-that-comes-in-pieces-loses-its-beginning',
     'processes/supervisor/supervised-process.ts',
@@ -114,6 +144,16 @@ export const NETWORK = [
     'return { ...defaults, ...Object.fromEntries(values) };',
     'return Object.fromEntries(values);',
   ],
-  ['node-that-held-all-is-not-looked-at-again', 'engine/convergence.ts', 'index + 1 < all ? index + 1 : 0', 'Math.min(index + 1, all - 1)'],
-  ['event-a-round-ahead-comes-at-once', 'sim/timing-wheel.ts', 'time >= this.start + SLOTS', 'time > this.start + SLOTS'],
+  [
+    'node-that-held-all-is-not-looked-at-again',
+    'engine/convergence.ts',
+    'index + 1 < all ? index + 1 : 0',
+    'Math.min(index + 1, all - 1)',
+  ],
+  [
+    'event-a-round-ahead-comes-at-once',
+    'sim/timing-wheel.ts',
+    'time >= this.start + SLOTS',
+    'time > this.start + SLOTS',
+  ],
 ];

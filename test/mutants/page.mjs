@@ -1,11 +1,21 @@
 // Faults of the web page.
 /** Name, file in clients/web/src, text, and what is planted instead. */
 export const PAGE = [
-  ['hidden-page-keeps-its-connection', 'network/model/follow-network.ts', '(isSeen ? undefined : connection.abort(HIDDEN))', 'void isSeen'],
+  [
+    'hidden-page-keeps-its-connection',
+    'network/model/follow-network.ts',
+    '(isSeen ? undefined : connection.abort(HIDDEN))',
+    'void isSeen',
+  ],
   ['lost-connection-shows-the-past-twice', 'network/model/follow-network.ts', 'this.next = response.next;', ''],
   ['replaced-network-is-followed-on', 'network/model/follow-network.ts', "|| this.state.value.kind === 'replaced'", ''],
   ['silent-server-counts-as-live', 'network/model/follow-network.ts', 'this.connection.abort(error);', 'void error;'],
-  ['reborn-node-keeps-its-rumors', 'network/model/network-model.ts', "if (change === 'reborn') this.rumors.forget(node, at);", ''],
+  [
+    'reborn-node-keeps-its-rumors',
+    'network/model/network-model.ts',
+    "if (change === 'reborn') this.rumors.forget(node, at);",
+    '',
+  ],
   [
     'past-shows-the-present-nodes',
     'network/model/network-model.ts',
@@ -13,9 +23,24 @@ export const PAGE = [
     'return isLive.value ? this.changes : this.changes;',
   ],
   ['missed-events-are-not-told', 'network/model/network-model.ts', 'this.missed.value += count;', ''],
-  ['link-has-two-names', 'network/model/changes.ts', 'return a < b ? `${a} ${b}` : `${b} ${a}`;', 'return `${a} ${b}`;'],
-  ['old-event-changes-the-present', 'network/model/changes.ts', 'const isKnown = change.at < this.describedAt;', 'const isKnown = false;'],
-  ['chosen-rumor-is-dropped-with-the-old-ones', 'network/model/rumors.ts', 'if (key !== this.kept) {', "if (key !== '') {"],
+  [
+    'link-has-two-names',
+    'network/model/changes.ts',
+    'return a < b ? `${a} ${b}` : `${b} ${a}`;',
+    'return `${a} ${b}`;',
+  ],
+  [
+    'old-event-changes-the-present',
+    'network/model/changes.ts',
+    'const isKnown = change.at < this.describedAt;',
+    'const isKnown = false;',
+  ],
+  [
+    'chosen-rumor-is-dropped-with-the-old-ones',
+    'network/model/rumors.ts',
+    'if (key !== this.kept) {',
+    "if (key !== '') {",
+  ],
   [
     'picture-runs-ahead-of-the-network',
     'network/model/playback.ts',
@@ -34,8 +59,18 @@ export const PAGE = [
     "nodes.filter((node) => from.includes(model.changes.states[node] ?? 'gone'))",
     'nodes.filter(() => from.length > 0)',
   ],
-  ['effect-is-told-before-the-page-knows-of-it', 'network/commands.ts', 'waited < PATIENCE && !isKnown()', 'waited < 0 && !isKnown()'],
-  ['paused-node-passes-messages-on', 'network/effects.ts', "state === 'up' && reach.set", "state !== 'down' && reach.set"],
+  [
+    'effect-is-told-before-the-page-knows-of-it',
+    'network/commands.ts',
+    'waited < PATIENCE && !isKnown()',
+    'waited < 0 && !isKnown()',
+  ],
+  [
+    'paused-node-passes-messages-on',
+    'network/effects.ts',
+    "state === 'up' && reach.set",
+    "state !== 'down' && reach.set",
+  ],
   [
     'replay-of-a-link-starts-programs',
     'network/replay.ts',
@@ -65,8 +100,18 @@ export const PAGE = [
   ],
   ['stream-is-not-given-back', 'node/messages.ts', 'release?.();', ''],
   ['silent-node-is-waited-for', 'node/messages.ts', 'call.abort(noAnswer());', 'void noAnswer;'],
-  ['restarted-node-is-read-from-the-old-place', 'node/messages.ts', "this.next = isOtherLog ? '' : next;", 'this.next = next;'],
-  ['upload-replaces-a-file-unasked', 'node/files.ts', 'const name = freeName(given.name, taken);', 'const { name } = given;'],
+  [
+    'restarted-node-is-read-from-the-old-place',
+    'node/messages.ts',
+    "this.next = isOtherLog ? '' : next;",
+    'this.next = next;',
+  ],
+  [
+    'upload-replaces-a-file-unasked',
+    'node/files.ts',
+    'const name = freeName(given.name, taken);',
+    'const { name } = given;',
+  ],
   ['removed-upload-goes-on', 'node/files.ts', '?.stop.abort();', ';'],
   [
     'second-download-waits-for-the-first',

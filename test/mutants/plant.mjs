@@ -7,7 +7,8 @@ const root = fileURLToPath(new URL('../..', import.meta.url));
 /** The source with the fault in it. Throws unless the text to be replaced stands there exactly once. */
 export function mutated(mutant, source) {
   const parts = source.split(mutant.find);
-  if (parts.length !== 2) throw new Error(`mutant ${mutant.name}: its text stands ${parts.length - 1} times in ${mutant.file}, not once`);
+  if (parts.length !== 2)
+    throw new Error(`mutant ${mutant.name}: its text stands ${parts.length - 1} times in ${mutant.file}, not once`);
   return parts.join(mutant.replace);
 }
 

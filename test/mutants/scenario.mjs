@@ -20,7 +20,12 @@ export const SCENARIO = [
     '[this.places.offsetOf(a, b), this.places.offsetOf(b, a)]',
     '[this.places.offsetOf(a, b)]',
   ],
-  ['attached-nodes-play-a-described-link-in-one-direction', 'links/described-links.ts', "links: 'between'", "links: 'oneWay'"],
+  [
+    'attached-nodes-play-a-described-link-in-one-direction',
+    'links/described-links.ts',
+    "links: 'between'",
+    "links: 'oneWay'",
+  ],
   ['datagram-larger-than-the-queue-never-passes', 'links/rate-limited-queue.ts', 'waiting > 0 && waiting', 'waiting'],
   [
     'fault-cannot-begin-when-its-namesake-ends',
@@ -75,6 +80,16 @@ export const SCENARIO = [
     '[scenario.overrides, scenario.nodes].flatMap((parts) =>',
   ],
   ['comment-defines-a-flag', 'programs/recipes/course-programs.ts', "text.replace(WORDS, '$1')", 'text'],
-  ['pairs-of-one-sender-share-numbers', 'links/pair-table.ts', '(cells[at] !== from || cells[at + 1] !== to)', 'cells[at] !== from'],
-  ['radius-is-that-of-the-last-source', 'topology/measures.ts', 'this.count(next, hops) < sources.length', 'this.count(next, hops) === 0'],
+  [
+    'pairs-of-one-sender-share-numbers',
+    'links/pair-table.ts',
+    '(cells[at] !== from || cells[at + 1] !== to)',
+    'cells[at] !== from',
+  ],
+  [
+    'radius-is-that-of-the-last-source',
+    'topology/measures.ts',
+    'this.count(next, hops) < sources.length',
+    'this.count(next, hops) === 0',
+  ],
 ];

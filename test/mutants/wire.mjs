@@ -14,8 +14,18 @@ export const WIRE = [
     'this.sendQueue.flush(this.node);\n    this.node.endTurn();',
   ],
   ['what-came-beside-a-rumor-is-passed-on', 'endpoint.ts', 'if (!hasOnlyMessage(datagram)) return;', ''],
-  ['number-before-a-rumor-is-taken-for-its-length', 'codec.ts', '(reader.tag() & 7) !== WireType.bytes', 'reader.tag() < 0'],
-  ['course-nodes-get-bundles', 'endpoint.ts', "packet.kind === 'rumor' && node.peerCan(to, Ability.bundles)", "packet.kind === 'rumor'"],
+  [
+    'number-before-a-rumor-is-taken-for-its-length',
+    'codec.ts',
+    '(reader.tag() & 7) !== WireType.bytes',
+    'reader.tag() < 0',
+  ],
+  [
+    'course-nodes-get-bundles',
+    'endpoint.ts',
+    "packet.kind === 'rumor' && node.peerCan(to, Ability.bundles)",
+    "packet.kind === 'rumor'",
+  ],
   [
     'reference-nodes-get-the-text-as-destination',
     'endpoint.ts',
@@ -53,9 +63,19 @@ export const WIRE = [
   [
     'chain-may-leave-out-the-text-before',
     'rumor-signatures.ts',
-    'return previousHash.length === (previousId === 0 ? 0 : HASH_BYTES) ?',
+    'return previousHash.length === (previousId === 0 ? 0 : HASH_BYTES)\n    ?',
     'return previousHash.length >= 0 ?',
   ],
-  ['datagram-is-taken-for-another-of-its-length', 'decode-cache.ts', 'areEqual(known.bytes, bytes)', 'known.bytes.length === bytes.length'],
-  ['refused-packet-is-explained-as-accepted', 'explain.ts', "packet.kind === 'bundle' ? undefined : validatePacket(packet)", 'undefined'],
+  [
+    'datagram-is-taken-for-another-of-its-length',
+    'decode-cache.ts',
+    'areEqual(known.bytes, bytes)',
+    'known.bytes.length === bytes.length',
+  ],
+  [
+    'refused-packet-is-explained-as-accepted',
+    'explain.ts',
+    "packet.kind === 'bundle' ? undefined : validatePacket(packet)",
+    'undefined',
+  ],
 ];

@@ -24,7 +24,9 @@ async function pair(settings: NodeOptions['settings'] = {}): Promise<[Node, Node
 }
 
 /** Reads a download to its end: what it told, and what it returned. */
-async function followed(download: AsyncGenerator<Progress, FileSummary>): Promise<{ told: Progress[]; file: FileSummary }> {
+async function followed(
+  download: AsyncGenerator<Progress, FileSummary>,
+): Promise<{ told: Progress[]; file: FileSummary }> {
   const told: Progress[] = [];
   for (;;) {
     const { done, value } = await download.next();
@@ -68,7 +70,10 @@ describe('the files of a node in the library', () => {
     await a.files.shareBytes('a film', seededBytes(5));
     for await (const { metahash, node } of b.search(['film'], { budget: 4 })) {
       expect(node).toBe('A');
-      expect((await followed(b.files.download(metahash, { as: 'copy' }))).file).toMatchObject({ name: 'copy', size: 5 });
+      expect((await followed(b.files.download(metahash, { as: 'copy' }))).file).toMatchObject({
+        name: 'copy',
+        size: 5,
+      });
       break;
     }
     expect(readFileSync(join(folder, 'B', 'copy'))).toHaveLength(5);
@@ -101,7 +106,9 @@ describe('the files of a node in the library', () => {
     await first.close();
     const second = await start('C', { folders: { data } });
     expect(second.files.list()).toEqual([]);
-    expect((await followed(second.files.download(metahash, { as: 'film', from: 'nobody' }))).file).toMatchObject({ size: 40 * 8_192 });
+    expect((await followed(second.files.download(metahash, { as: 'film', from: 'nobody' }))).file).toMatchObject({
+      size: 40 * 8_192,
+    });
   });
 
   it('are given to others by the next run with the same data folder, before anybody asks it for its files', async () => {
@@ -113,7 +120,9 @@ describe('the files of a node in the library', () => {
     const second = await start('A', { folders, peers: [b.gossipAddress] });
     await Promise.all([second.send('here again'), b.send('there')]);
     await Promise.all([second.awaitRumors({ B: 1 }), b.awaitRumors({ A: 1 })]);
-    expect((await followed(b.files.download(metahash, { as: 'film', from: 'A' }))).file).toMatchObject({ size: 40 * 8_192 });
+    expect((await followed(b.files.download(metahash, { as: 'film', from: 'A' }))).file).toMatchObject({
+      size: 40 * 8_192,
+    });
   });
 
   it('are found by a path in another spelling of the same letters, where just one has them; the exact one wins', async () => {

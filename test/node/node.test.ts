@@ -26,20 +26,29 @@ describe('the library', () => {
     for (const text of ['one', 'two', 'three']) await b.awaitRumors({ A: (await a.send(text)).id });
     await a.awaitRumors({ B: (await b.send('all is here')).id });
     expect(coins).toBe(0); // mongering flips one for each
-    const message = "coin is a setting of mongering, and nodes spread by tree unless told otherwise: add spreading: 'mongering'";
-    expect(await refusal(Node.open({ name: 'D', settings: { coin: 0.3 } }))).toMatchObject({ code: 'INVALID_SETTING', message });
+    const message =
+      "coin is a setting of mongering, and nodes spread by tree unless told otherwise: add spreading: 'mongering'";
+    expect(await refusal(Node.open({ name: 'D', settings: { coin: 0.3 } }))).toMatchObject({
+      code: 'INVALID_SETTING',
+      message,
+    });
     await startNode('D', { settings: { coin: 0.3 }, spreading: 'mongering' });
   });
 
   it('refuses a rule that does not exist, and the path of one', async () => {
     const refused = (spreading: string) => refusal(Node.open({ name: 'A', spreading: spreading as 'tree' }));
     expect((await refused('treee')).message).toBe('there is no spreading rule "treee"; did you mean tree?');
-    expect((await refused('./my-rule.ts')).message).toMatch(/^\.\/my-rule\.ts is a path: give a rule of your own as a function, /);
+    expect((await refused('./my-rule.ts')).message).toMatch(
+      /^\.\/my-rule\.ts is a path: give a rule of your own as a function, /,
+    );
   });
 
   it.each([
     [() => undefined, 'spreading: the rule must be an object, as { onRumor(rumor, from) { … } }; it is undefined'],
-    [async () => Promise.resolve({}), 'spreading: the rule must be an object, as { onRumor(rumor, from) { … } }; it is a promise'],
+    [
+      async () => Promise.resolve({}),
+      'spreading: the rule must be an object, as { onRumor(rumor, from) { … } }; it is a promise',
+    ],
     [() => ({ onRumour: () => {} }), 'spreading: nothing calls "onRumour" of a rule; did you mean onRumor?'],
   ])('refuses a function that creates no rule: %s', async (create, message) => {
     const spreading = create as unknown as () => object;
@@ -48,7 +57,14 @@ describe('the library', () => {
 
   it('sends, lists and tells what it holds', async () => {
     const node = await startNode('A');
-    expect(await node.send('one')).toMatchObject({ origin: 'A', id: 1, number: 1, text: 'one', receivedFrom: undefined, kind: 'rumor' });
+    expect(await node.send('one')).toMatchObject({
+      origin: 'A',
+      id: 1,
+      number: 1,
+      text: 'one',
+      receivedFrom: undefined,
+      kind: 'rumor',
+    });
     await node.send('two');
     expect(node.messages().map(({ text }) => text)).toEqual(['one', 'two']);
     expect(node.messages(2).map(({ number }) => number)).toEqual([2]);
@@ -76,7 +92,11 @@ describe('the library', () => {
     const sent = await a.send('only for you', { to: 'B' });
     expect(sent).toMatchObject({ kind: 'private', id: 0, origin: 'A', destination: 'B', receivedFrom: undefined });
     const came = b.watch({ from: 2 });
-    expect((await came.next()).value).toMatchObject({ text: 'only for you', destination: 'B', receivedFrom: a.gossipAddress });
+    expect((await came.next()).value).toMatchObject({
+      text: 'only for you',
+      destination: 'B',
+      receivedFrom: a.gossipAddress,
+    });
   });
 
   it('searches, tells what is found, and ends when it is over', async () => {
@@ -87,7 +107,9 @@ describe('the library', () => {
     const [host, port] = node.gossipAddress.split(':');
     const stranger = createSocket('udp4');
     stranger.send(encode(searchReply('B', 'A', 5, [result]), 'course'), Number(port), host);
-    expect(await first).toMatchObject({ value: { fileName: 'file', metahash: '00'.repeat(32), node: 'B', chunks: [1], chunkCount: 2 } });
+    expect(await first).toMatchObject({
+      value: { fileName: 'file', metahash: '00'.repeat(32), node: 'B', chunks: [1], chunkCount: 2 },
+    });
     expect(await search.next()).toMatchObject({ done: true });
     stranger.close();
   });
@@ -105,7 +127,9 @@ describe('the library', () => {
   });
 
   it('spreads by the rule that it is given', async () => {
-    const toAll: CreateRule = (node) => ({ onRumor: (rumor) => void Array.from(node.peers, (peer) => node.send(rumor, peer)) });
+    const toAll: CreateRule = (node) => ({
+      onRumor: (rumor) => void Array.from(node.peers, (peer) => node.send(rumor, peer)),
+    });
     const others = await Promise.all(['A', 'B', 'C'].map((name) => startNode(name)));
     const peers = others.map(({ gossipAddress }) => gossipAddress);
     const author = await startNode('D', { peers, spreading: toAll });
@@ -200,14 +224,20 @@ describe('the library', () => {
     const probe = await startNode('probe');
     const { gossipAddress } = probe;
     await probe.close();
-    expect((await refusal(startNode('A', { gossipAddress, uiPort: 0, uiHost: '0.0.0.0' }))).code).toBe('INVALID_ADDRESS');
+    expect((await refusal(startNode('A', { gossipAddress, uiPort: 0, uiHost: '0.0.0.0' }))).code).toBe(
+      'INVALID_ADDRESS',
+    );
     const node = await startNode('A', { gossipAddress, uiPort: 0, uiHost: '0.0.0.0', insecure: true });
-    expect([node.gossipAddress, node.uiAddress]).toEqual([gossipAddress, expect.stringMatching(/^0\.0\.0\.0:[1-9]\d*$/)]);
+    expect([node.gossipAddress, node.uiAddress]).toEqual([
+      gossipAddress,
+      expect.stringMatching(/^0\.0\.0\.0:[1-9]\d*$/),
+    ]);
   });
 
   it('refuses what a text cannot be, and everything once it is closed', async () => {
     const node = await startNode('A');
-    for (const text of ['', 'half a character: \ud83d']) expect((await refusal(node.send(text))).code).toBe('INVALID_TEXT');
+    for (const text of ['', 'half a character: \ud83d'])
+      expect((await refusal(node.send(text))).code).toBe('INVALID_TEXT');
     expect((await refusal(node.send('x'.repeat(8_193)))).code).toBe('TEXT_TOO_LONG');
     await node.close();
     await node.close();

@@ -12,7 +12,8 @@ import { startNode } from './test-nodes.js';
 
 const { path: folder } = makeTestFolder();
 
-const start = (name: string, options?: Partial<NodeOptions>) => startNode(name, { settings: { signatures: 1 }, ...options });
+const start = (name: string, options?: Partial<NodeOptions>) =>
+  startNode(name, { settings: { signatures: 1 }, ...options });
 
 describe('nodes that sign with Ed25519', () => {
   test('take one another for real, and a name in other hands for forged', async () => {
@@ -21,7 +22,9 @@ describe('nodes that sign with Ed25519', () => {
     await b.awaitRumors({ A: (await a.send('one')).id }, { timeout: 10_000 });
     await a.close();
     const thief = await start('A', { peers: [b.gossipAddress] });
-    const refused = new Promise((resolve) => b.onEvent(['dropped'], (event) => event.kind === 'dropped' && resolve(event.reason)));
+    const refused = new Promise((resolve) =>
+      b.onEvent(['dropped'], (event) => event.kind === 'dropped' && resolve(event.reason)),
+    );
     await thief.send('two');
     expect(await refused).toBe('forged');
     await thief.close();
@@ -46,9 +49,13 @@ describe('nodes that sign with Ed25519', () => {
 
   test('sign several texts at once only if their log is lost with their key: else they could give an id twice, and others could not check what follows', () => {
     const firstRun = { folder: mkdtempSync(join(folder, 'first-')), signingKey: undefined, isNewIncarnation: true };
-    const signsAtOnce = (key: string | undefined, history?: typeof firstRun) => openSigning('A', { key }, history).isHistoryKnown;
+    const signsAtOnce = (key: string | undefined, history?: typeof firstRun) =>
+      openSigning('A', { key }, history).isHistoryKnown;
     expect([signsAtOnce(undefined), signsAtOnce(undefined, firstRun)]).toEqual([true, true]);
-    expect([signsAtOnce(join(folder, 'kept-1.pem')), signsAtOnce(join(folder, 'kept-2.pem'), firstRun)]).toEqual([false, false]);
+    expect([signsAtOnce(join(folder, 'kept-1.pem')), signsAtOnce(join(folder, 'kept-2.pem'), firstRun)]).toEqual([
+      false,
+      false,
+    ]);
   });
 
   test('do not start without the key that has signed for their name, and make no other', async () => {
@@ -61,12 +68,18 @@ describe('nodes that sign with Ed25519', () => {
     await first.close();
     const pem = readFileSync(path);
     rmSync(path);
-    const advice = 'only with the key that it has signed with before: put that key back, or take another name and another data folder';
+    const advice =
+      'only with the key that it has signed with before: put that key back, or take another name and another data folder';
     const lost = await refusal(start('V', { folders: { data } }));
-    expect([lost.message, existsSync(path)]).toEqual([`${path} is missing, and others take messages of "V" ${advice}`, false]);
+    expect([lost.message, existsSync(path)]).toEqual([
+      `${path} is missing, and others take messages of "V" ${advice}`,
+      false,
+    ]);
     const other = { key: join(folder, 'other.pem') };
     writeFileSync(other.key, generateKeyPairSync('ed25519').privateKey.export({ type: 'pkcs8', format: 'pem' }));
-    expect((await refusal(start('V', { folders: { data }, signing: other }))).message).toContain('other.pem is another key, and others');
+    expect((await refusal(start('V', { folders: { data }, signing: other }))).message).toContain(
+      'other.pem is another key, and others',
+    );
     writeFileSync(path, pem);
     expect((await (await start('V', { folders: { data } })).send('two')).id).toBe(2);
   });
@@ -82,7 +95,9 @@ describe('nodes that sign with Ed25519', () => {
     await first.close();
     const b = await start('B', { folders: { data } });
     const thief = await start('A', { settings, peers: [b.gossipAddress] });
-    const refused = new Promise((resolve) => b.onEvent(['dropped'], (event) => event.kind === 'dropped' && resolve(event.reason)));
+    const refused = new Promise((resolve) =>
+      b.onEvent(['dropped'], (event) => event.kind === 'dropped' && resolve(event.reason)),
+    );
     await thief.send('stolen');
     expect(await refused).toBe('forged');
     await thief.close();
@@ -109,11 +124,15 @@ describe('nodes that sign with Ed25519', () => {
     writeFileSync(key, 'no key');
     expect(await refusal(start('A', { signing: { key } }))).toMatchObject({ code: 'UNREADABLE_FILE' });
     writeFileSync(key, generateKeyPairSync('x25519').privateKey.export({ type: 'pkcs8', format: 'pem' }));
-    expect((await refusal(start('A', { signing: { key } }))).message).toMatch(/bad.pem cannot be used \(it is for x25519/);
+    expect((await refusal(start('A', { signing: { key } }))).message).toMatch(
+      /bad.pem cannot be used \(it is for x25519/,
+    );
     writeFileSync(keys, '');
     const { message } = await refusal(start('A', { signing: { key: join(folder, 'good.pem'), keys } }));
     expect(message).toMatch(/keys has no key for "A": write "[0-9a-f]{64} A" there, at every node$/);
-    expect((await refusal(start('A', { signing: { keys } }))).message).toMatch(/a new one for each start: add -sign-key=FILE/);
+    expect((await refusal(start('A', { signing: { keys } }))).message).toMatch(
+      /a new one for each start: add -sign-key=FILE/,
+    );
   });
 
   test('take messages of a node that is added to the list while they run', async () => {
@@ -130,13 +149,18 @@ describe('nodes that sign with Ed25519', () => {
     const io = new FakeIo({});
     expect(await keysCommand([join(folder, 'team'), 'A', 'B'], io)).toBe(0);
     expect(await keysCommand([join(folder, 'team'), 'C'], io)).toBe(0);
-    const signing = (name: string) => ({ key: join(folder, 'team', `${name}.pem`), keys: join(folder, 'team', 'list') });
+    const signing = (name: string) => ({
+      key: join(folder, 'team', `${name}.pem`),
+      keys: join(folder, 'team', 'list'),
+    });
     const a = await start('A', { signing: signing('A') });
     const [b, stranger] = [
       await start('B', { signing: signing('B'), peers: [a.gossipAddress] }),
       await start('D', { peers: [a.gossipAddress] }),
     ];
-    const refused = new Promise((resolve) => a.onEvent(['dropped'], (event) => event.kind === 'dropped' && resolve(event.reason)));
+    const refused = new Promise((resolve) =>
+      a.onEvent(['dropped'], (event) => event.kind === 'dropped' && resolve(event.reason)),
+    );
     await stranger.send('let me in');
     expect(await refused).toBe('forged');
     await a.awaitRumors({ B: (await b.send('hello')).id }, { timeout: 10_000 });

@@ -5,14 +5,23 @@ import type { UdpNode } from '../../src/node/udp/udp-node.js';
 
 /** A node of the library with short periods, which ends with its test. */
 export async function startNode(name: string, options: Partial<NodeOptions> = {}): Promise<Node> {
-  const node = await Node.open({ name, ...options, settings: { antiEntropy: 100, settleTime: 20, ...options.settings } });
+  const node = await Node.open({
+    name,
+    ...options,
+    settings: { antiEntropy: 100, settleTime: 20, ...options.settings },
+  });
   onTestFinished(() => node.close());
   return node;
 }
 
 /** A node on a free port, with short periods unless it is given settings. It ends with its test. */
 export async function startUdpNode(name: string, options: Partial<UdpNodeOptions> = {}): Promise<UdpNode> {
-  const node = await openUdpNode({ name, gossipAddress: '127.0.0.1:0', settings: { antiEntropy: 50, settleTime: 20 }, ...options });
+  const node = await openUdpNode({
+    name,
+    gossipAddress: '127.0.0.1:0',
+    settings: { antiEntropy: 50, settleTime: 20 },
+    ...options,
+  });
   onTestFinished(() => close(node));
   return node;
 }

@@ -19,9 +19,14 @@ test('a label that would cover others everywhere, or leave the chart, is left ou
 });
 
 test('events of one moment have their labels in rows of their own', () => {
-  const marks = Array.from({ length: 12 }, (_, node) => ({ at: 500 + node, label: `link east${node} and west${node}` }));
+  const marks = Array.from({ length: 12 }, (_, node) => ({
+    at: 500 + node,
+    label: `link east${node} and west${node}`,
+  }));
   const chart = coverageChart({ times: [0, 1_000], mean: [0, 1] }, 0, marks);
-  const places = [...chart.matchAll(/text-anchor="(\w+)"[^>]* y="([\d.]+)">link/g)].map(([, side, y]) => `${side} ${y}`);
+  const places = [...chart.matchAll(/text-anchor="(\w+)"[^>]* y="([\d.]+)">link/g)].map(
+    ([, side, y]) => `${side} ${y}`,
+  );
   expect(places).toHaveLength(12);
   expect(new Set(places).size).toBe(12);
 });

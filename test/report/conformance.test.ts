@@ -1,8 +1,18 @@
 import { describe, expect, test } from 'vitest';
 import { REQUIREMENTS as REQUIREMENT_NAMES } from '../../src/checker/conformance/checks/all.js';
 import { CHAPTERS, type Requirement } from '../../src/checker/conformance/requirement.js';
-import type { ConformanceResult, RequirementResult, RequirementState } from '../../src/checker/conformance/run-conformance.js';
-import { conformanceReport, conformanceToJson, conformanceToJunit, evidenceLines, nextStep } from '../../src/report/conformance/report.js';
+import type {
+  ConformanceResult,
+  RequirementResult,
+  RequirementState,
+} from '../../src/checker/conformance/run-conformance.js';
+import {
+  conformanceReport,
+  conformanceToJson,
+  conformanceToJunit,
+  evidenceLines,
+  nextStep,
+} from '../../src/report/conformance/report.js';
 import { plainText } from '../../src/report/terminal/board.js';
 
 const FAILURE = 'the node has ended: it ended with status 2; it wrote last:\n  panic: no such <map>';
@@ -72,7 +82,10 @@ describe('reports of results', () => {
   });
 
   test('of many broken requirements those are shown with their evidence on which others build, and all if verbose', () => {
-    const broken = ['Q1', 'G12', 'G9', 'W3', 'G5'].map((name) => ({ ...resultOf(name as Requirement, 'broken'), about: 'x' }));
+    const broken = ['Q1', 'G12', 'G9', 'W3', 'G5'].map((name) => ({
+      ...resultOf(name as Requirement, 'broken'),
+      about: 'x',
+    }));
     const heads = (isVerbose: boolean) =>
       conformanceReport({ failures: [], requirements: broken }, isVerbose)
         .map(plainText)
@@ -126,7 +139,12 @@ describe('reports of results', () => {
   test('of many datagrams and lines those that decide are shown, and all where so many are wanted', () => {
     const printed = Array.from({ length: 12 }, (_, at) => ({ at, kind: 'line', text: `line ${at}` }) as const);
     const sent = { at: 0, kind: 'sent', peer: 'a', hex: '12', words: 'rumor' } as const;
-    const entries = [sent, { ...sent, kind: 'got', hex: '22', words: 'private' } as const, ...printed, { ...sent, kind: 'got' } as const];
+    const entries = [
+      sent,
+      { ...sent, kind: 'got', hex: '22', words: 'private' } as const,
+      ...printed,
+      { ...sent, kind: 'got' } as const,
+    ];
     const shown = (requirement: Requirement, most?: number) =>
       evidenceLines(requirement, { expected: '', hex: '22', seen: '', entries }, most).flatMap(
         (line) => /… .*|rumor|private|line \d+$/.exec(line) ?? [],
@@ -155,7 +173,9 @@ describe('reports of results', () => {
 
   test('JUnit XML has a test case for each, and what is not judged is skipped', () => {
     const xml = conformanceToJunit(['./Peerster', '-x="1"'], RESULT);
-    expect(xml).toContain('<testsuite name="./Peerster -x=&quot;1&quot;" tests="4" failures="1" errors="0" skipped="2">');
+    expect(xml).toContain(
+      '<testsuite name="./Peerster -x=&quot;1&quot;" tests="4" failures="1" errors="0" skipped="2">',
+    );
     expect(xml).toContain('<testcase classname="docs/protocol.md" name="G4 holds back"/>');
     expect(xml).toContain('name="G5 answers &lt;all&gt; rumors">');
     expect(xml).toContain('<failure message="expected  a Status">');
@@ -172,10 +192,18 @@ describe('the next step', () => {
   const chapter = (name: string) => CHAPTERS.find((each) => each.name === name)?.requirements ?? [];
 
   test.each([
-    ['a chapter is the next one', chapter('rumors'), 'chapter 3 of the guide, docs/guide/status.md; --only status judges it'],
+    [
+      'a chapter is the next one',
+      chapter('rumors'),
+      'chapter 3 of the guide, docs/guide/status.md; --only status judges it',
+    ],
     ['the last chapter is the whole node', chapter('search'), 'judge the whole node: the same command without --only'],
     ['part of a chapter is the whole node', ['G5'], 'judge the whole node: the same command without --only'],
-    ['the whole node is a network', REQUIREMENT_NAMES, 'run several of these nodes in a network with faults: docs/external-nodes.md'],
+    [
+      'the whole node is a network',
+      REQUIREMENT_NAMES,
+      'run several of these nodes in a network with faults: docs/external-nodes.md',
+    ],
   ])('after %s', (_, names, step) => {
     expect(nextStep(kept(...names))).toBe(step);
   });
@@ -188,6 +216,8 @@ describe('the next step', () => {
 
   test('where nothing could be judged is how programs are started', () => {
     const requirements = [{ ...resultOf('G5', 'not-judged'), note: 'the node is gone' }];
-    expect(nextStep({ failures: [], requirements })).toBe('docs/conform.md shows how a node and its client are started');
+    expect(nextStep({ failures: [], requirements })).toBe(
+      'docs/conform.md shows how a node and its client are started',
+    );
   });
 });

@@ -15,7 +15,15 @@ import { openScenario } from '../support/scenarios.js';
 
 /** So many messages of n1, one after another. */
 function messagesOf(messages: number, text?: string): Workload {
-  return { from: ['n1'], process: { kind: 'constant', every: 100 }, start: 0, end: undefined, messages, size: undefined, text };
+  return {
+    from: ['n1'],
+    process: { kind: 'constant', every: 100 },
+    start: 0,
+    end: undefined,
+    messages,
+    size: undefined,
+    text,
+  };
 }
 
 const SCENARIO: Scenario = {
@@ -32,9 +40,18 @@ const SCENARIO: Scenario = {
   end: { kind: 'converged', within: 60_000 },
   assertions: [{ kind: 'noneLost' }],
 };
-const COMPARED: Scenario = { ...SCENARIO, name: 'twelve <nodes>', topology: 'regular:4', workload: [messagesOf(20)], assertions: [] };
+const COMPARED: Scenario = {
+  ...SCENARIO,
+  name: 'twelve <nodes>',
+  topology: 'regular:4',
+  workload: [messagesOf(20)],
+  assertions: [],
+};
 /** Nothing arrives. */
-const SILENT: Partial<Scenario> = { links: [{ on: { links: 'all' }, fault: { kind: 'cut' } }], end: { kind: 'at', ms: 3_000 } };
+const SILENT: Partial<Scenario> = {
+  links: [{ on: { links: 'all' }, fault: { kind: 'cut' } }],
+  end: { kind: 'at', ms: 3_000 },
+};
 
 async function playRule(spreading: string, changes: Partial<Scenario> = {}, seed = 1, runs = 2): Promise<RuleRuns> {
   const scenario = { ...COMPARED, spreading, ...changes };
@@ -52,7 +69,8 @@ const pageOf = (rule: RuleRuns): string =>
 /** What most tests look at. */
 const [RING, TREE, MONGERING] = [await play(SCENARIO), await playRule('tree'), await playRule('mongering')];
 
-const pictures = (html: string): string[] => [...html.matchAll(/<svg [^>]*aria-label="([^"]*)"/g)].map(([, label]) => label as string);
+const pictures = (html: string): string[] =>
+  [...html.matchAll(/<svg [^>]*aria-label="([^"]*)"/g)].map(([, label]) => label as string);
 
 test('a page shows the outcome, coverage, traffic, load, hops, the infection tree, the network and its graph, and needs no other file', () => {
   const html = pageOf(RING);
@@ -83,7 +101,9 @@ test('several runs are told by their mean, their band and each by its seed', asy
 
 test('what names and texts contain does not become markup', async () => {
   const scenario = { ...SCENARIO, name: '<script>', nodes: SCENARIO.nodes.map(({ name }) => ({ name: `<b>${name}` })) };
-  const html = pageOf(await play({ ...scenario, workload: [{ ...SCENARIO.workload[0], from: ['<b>n1'] }] } as Scenario));
+  const html = pageOf(
+    await play({ ...scenario, workload: [{ ...SCENARIO.workload[0], from: ['<b>n1'] }] } as Scenario),
+  );
   expect(html).not.toMatch(/<script|<b>|<7>/);
 });
 
@@ -94,8 +114,11 @@ test('a run in which nothing was published has a page too', async () => {
 });
 
 test('the better value is the smaller one, and of equal ones none', () => {
-  const best = (rules: Parameters<typeof compareRules>[0]) => compareRules(rules).map(({ values }) => values.map(({ isBest }) => isBest));
-  const byName = new Map(compareRules([TREE, MONGERING]).map((row) => [row.measure.name, row.values.map(({ isBest }) => isBest)]));
+  const best = (rules: Parameters<typeof compareRules>[0]) =>
+    compareRules(rules).map(({ values }) => values.map(({ isBest }) => isBest));
+  const byName = new Map(
+    compareRules([TREE, MONGERING]).map((row) => [row.measure.name, row.values.map(({ isBest }) => isBest)]),
+  );
   expect(byName.get('rumors per delivery')).toEqual([true, false]);
   expect(best([TREE, TREE]).flat()).not.toContain(true);
 });
@@ -110,7 +133,9 @@ test('a rule by which some never have everything is worse than any that takes lo
 
 test('a median says how many runs never have everything', async () => {
   const silent = await playRule('tree', SILENT);
-  const row = compareRules([{ ...TREE, runs: [...TREE.runs, silent.runs[0]] }]).find(({ measure }) => measure.name === 'time to 100 %');
+  const row = compareRules([{ ...TREE, runs: [...TREE.runs, silent.runs[0]] }]).find(
+    ({ measure }) => measure.name === 'time to 100 %',
+  );
   expect(row?.values[0]?.text).toMatch(/^[\d,]+ ms \(1 never\)$/);
   const { timeTo100 } = summarise([TREE.runs[0], silent.runs[0], silent.runs[0]]).numbers;
   expect(timeTo100).toMatchObject({ median: Number.POSITIVE_INFINITY, runs: 1 });
@@ -131,7 +156,9 @@ test('a node that lacks something is marked on the map, and a row of CSV has the
   await network.run();
   const rows = [...csvRowsOf(network, { seed: 7 } as ScenarioRun, true)];
   expect(rows).toHaveLength(1 + 12);
-  expect(rows[0]).toMatch(/^# peerster .*\nseed,engine,spreading,origin,id,node,from,published_ms,accepted_ms,age_ms,hops\n$/);
+  expect(rows[0]).toMatch(
+    /^# peerster .*\nseed,engine,spreading,origin,id,node,from,published_ms,accepted_ms,age_ms,hops\n$/,
+  );
   expect(rows.slice(1, 4)).toEqual([
     '7,emulated,tree,n1,1,n1,,1000,1000,0,0\n',
     '7,emulated,tree,n1,1,n2,n1,1000,1020,20,1\n',
@@ -153,7 +180,9 @@ test('rows of CSV have the ages of which the report has the mean, also of a node
 });
 
 test('the numbers of a run have its times, and a run that is over early keeps what it delivered', async () => {
-  const [{ report }] = (await play({ ...SCENARIO, nodes: Array.from({ length: 50 }, (_, node) => ({ name: `n${node + 1}` })) })).runs;
+  const [{ report }] = (
+    await play({ ...SCENARIO, nodes: Array.from({ length: 50 }, (_, node) => ({ name: `n${node + 1}` })) })
+  ).runs;
   const times = report.coverage.map(({ share, ms }) => [share, ms]);
   expect(times).toEqual(expect.arrayContaining([0.5, 0.95, 0.99, 1].map((share) => [share, expect.any(Number)])));
   for (const [name, share] of [
@@ -172,7 +201,10 @@ test('the numbers of a run have its times, and a run that is over early keeps wh
 
 test('a comparison fails if one of its rules does', async () => {
   const assertions: Scenario['assertions'] = [{ kind: 'noneLost' }];
-  const rules = [await playRule('tree', { assertions }), await playRule('mongering', { ...SILENT, assertions })] as const;
+  const rules = [
+    await playRule('tree', { assertions }),
+    await playRule('mongering', { ...SILENT, assertions }),
+  ] as const;
   expect(JSON.parse(comparisonToJson(rules, provenanceOf('peerster', SCENARIO, [])))).toMatchObject({
     outcome: 'FAIL',
     rules: [

@@ -33,7 +33,12 @@ const result: Result = {
   machine: undefined,
 };
 const run = { seed: 1, seconds: 1, assertionResults: [], result } as unknown as ScenarioRun;
-const rule = { scenario: EMPTY_SCENARIO, engine: 'processes', runs: [run], rate: passRateOf(['FAIL']) } as unknown as RuleRuns;
+const rule = {
+  scenario: EMPTY_SCENARIO,
+  engine: 'processes',
+  runs: [run],
+  rate: passRateOf(['FAIL']),
+} as unknown as RuleRuns;
 
 test('a failure is shown in whatever words', () => {
   const failures = ['G5: n2 has failed in its own words'];
@@ -67,7 +72,8 @@ test('JUnit XML has a case for programs that run to the end', () => {
 test('JUnit XML and the page show it of all', () => {
   const shown = [runsToJunit(rule), requirementsSection(rule)?.content];
   for (const text of shown)
-    for (const node of ['n2', 'n3']) expect(text).toMatch(new RegExp(`1\\.401 s.*${node} printed.*RUMOR, says ${node}`));
+    for (const node of ['n2', 'n3'])
+      expect(text).toMatch(new RegExp(`1\\.401 s.*${node} printed.*RUMOR, says ${node}`));
 });
 
 test('JUnit XML has an error and no failure where the machine was not fit to decide', () => {
@@ -89,7 +95,11 @@ test('a rate has the interval of Wilson, which also few runs and all or none hav
   expect(passRateOf(runs(10, 0)).high).toBe(1);
   expect(passRateOf(runs(3, 0, 2))).toMatchObject({ passed: 3, invalid: 2, share: 1 });
   expect(passRateOf(runs(0, 0, 2)).share).toBeUndefined();
-  expect([runs(3, 0), runs(3, 0, 1), runs(3, 1, 1)].map((all) => outcomeOf(passRateOf(all)))).toEqual(['PASS', 'INVALID', 'FAIL']);
+  expect([runs(3, 0), runs(3, 0, 1), runs(3, 1, 1)].map((all) => outcomeOf(passRateOf(all)))).toEqual([
+    'PASS',
+    'INVALID',
+    'FAIL',
+  ]);
 });
 
 test('what the spreading rule costs stands apart from what nodes send by themselves; each datagram has 28 bytes of headers', () => {
@@ -101,7 +111,9 @@ test('what the spreading rule costs stands apart from what nodes send by themsel
     { kind: 'all', packets: 9, bytes: 900, bytesWithHeaders: 1_152 },
   ]);
   const costOf = (...deliveries: number[]) =>
-    trafficPerDelivery(deliveries.map((each) => ({ report: { traffic, deliveries: each } as unknown as NetworkReport }))).at(-1)?.packets;
+    trafficPerDelivery(
+      deliveries.map((each) => ({ report: { traffic, deliveries: each } as unknown as NetworkReport })),
+    ).at(-1)?.packets;
   expect(costOf(2, 0), 'what a run without deliveries sent is paid for by those of the others').toBe(18);
   expect(costOf(0), 'without any it is what was sent').toBe(18);
 });

@@ -114,7 +114,9 @@ test.each([
     { length: 100 },
     () => estimateMedian(valuesOf(playUntilPrecise(() => draw(random.fraction()), 0.05))).interval,
   );
-  const right = sweeps.filter((interval) => interval !== undefined && interval.low <= median && median <= interval.high);
+  const right = sweeps.filter(
+    (interval) => interval !== undefined && interval.low <= median && median <= interval.high,
+  );
   expect(right.length).toBeGreaterThan(90);
 });
 
@@ -132,11 +134,15 @@ test('a measure has a picture for each value of a third parameter, with a line f
 
 test('a page needs no other file, and shows names as they are', () => {
   const page = pageOf({ spreading: ['tree', './<own>.ts'] }, (_, run) => runOf(run));
-  expect(page.replace(/<script>.*<\/script>/s, '').match(/(src|href)=|url\(|@import|<own>|<sweep>|NaN|Infinity|undefined/)).toBeNull();
+  expect(
+    page.replace(/<script>.*<\/script>/s, '').match(/(src|href)=|url\(|@import|<own>|<sweep>|NaN|Infinity|undefined/),
+  ).toBeNull();
 });
 
 test('where half of the runs never get there the mark is hollow, and the line has a gap', () => {
-  const page = pageOf({ loss: ['0', '50%', '90%'] }, ([loss], run) => runOf(loss === '90%' ? Number.POSITIVE_INFINITY : 100 + run));
+  const page = pageOf({ loss: ['0', '50%', '90%'] }, ([loss], run) =>
+    runOf(loss === '90%' ? Number.POSITIVE_INFINITY : 100 + run),
+  );
   expect(count(page, /class="never"/g)).toBe(SWEEP_MEASURES.length);
   expect(page).toContain('never');
   expect(page.match(/NaN|Infinity/)).toBeNull();
@@ -144,14 +150,17 @@ test('where half of the runs never get there the mark is hollow, and the line ha
 
 test('where no run ever gets there the marks stand at the upper edge, as the page says', () => {
   const heightsOf = (value: number) =>
-    [...pageOf({ loss: ['0', '5%'] }, () => runOf(value)).matchAll(/class="(?:dot|never)" transform="translate\(\S+ (\S+)\)"/g)].map(
-      ([, y]) => y,
-    );
+    [
+      ...pageOf({ loss: ['0', '5%'] }, () => runOf(value)).matchAll(
+        /class="(?:dot|never)" transform="translate\(\S+ (\S+)\)"/g,
+      ),
+    ].map(([, y]) => y);
   expect(new Set(heightsOf(Number.POSITIVE_INFINITY))).toEqual(new Set(heightsOf(100)));
 });
 
 test('the share of runs that passed is shown where some did not', () => {
-  const play = (outcome: 'PASS' | 'FAIL') => pageOf({ loss: ['0', '5%'] }, (_, run) => runOf(run, run === 0 ? outcome : 'PASS'));
+  const play = (outcome: 'PASS' | 'FAIL') =>
+    pageOf({ loss: ['0', '5%'] }, (_, run) => runOf(run, run === 0 ? outcome : 'PASS'));
   expect(play('PASS')).not.toContain('Runs that passed');
   expect(play('FAIL')).toContain('Runs that passed');
   expect(play('FAIL')).toContain('2 runs failed');
@@ -164,8 +173,17 @@ test('the medians are a table with the columns of the runs, and the bounds of ea
     .map((line) => line.split(','));
   const row = Object.fromEntries((heads ?? []).map((head, at) => [head, first?.[at]]));
   expect(others).toHaveLength(3 * 2 * 2 - 1);
-  expect(row).toMatchObject({ loss: '0', spreading: 'tree', topology: 'ring', runs: '20', passed: '20', passed_share: '1' });
-  expect([first, ...others].map((cells) => cells?.[0])).toEqual(['0', '0.05', '0.2'].flatMap((loss) => new Array<string>(4).fill(loss)));
+  expect(row).toMatchObject({
+    loss: '0',
+    spreading: 'tree',
+    topology: 'ring',
+    runs: '20',
+    passed: '20',
+    passed_share: '1',
+  });
+  expect([first, ...others].map((cells) => cells?.[0])).toEqual(
+    ['0', '0.05', '0.2'].flatMap((loss) => new Array<string>(4).fill(loss)),
+  );
   expect(['', '_low', '_high', '_mean'].map((end) => row[`time_to_100_ms${end}`])).toEqual(['9', '5', '14', '9.5']);
 });
 
@@ -173,7 +191,11 @@ const parameters = (...all: readonly (readonly string[])[]) =>
   all.map((values, place) => ({ name: `p${place}`, column: `p${place}`, values, cells: cellsOf(values).cells }));
 
 test('the parameter with most values goes across, the next one is the lines', () => {
-  expect(layOutCharts(parameters(['a', 'b'], ['1', '2', '3'], ['x', 'y', 'z', 'w']))).toEqual({ across: 2, lines: 1, panels: [0] });
+  expect(layOutCharts(parameters(['a', 'b'], ['1', '2', '3'], ['x', 'y', 'z', 'w']))).toEqual({
+    across: 2,
+    lines: 1,
+    panels: [0],
+  });
 });
 
 test('of two with as many values the one with numbers goes across', () => {

@@ -106,7 +106,9 @@ describe('recording', () => {
         for (const [at, frame] of film.entries()) {
           const rows = frame.map((line) => Array.from(plainText(line), () => ' '));
           for (const piece of found.filter(({ from, until }) => from <= at && at < until)) {
-            Array.from(piece.text).forEach((character, index) => ((rows[piece.row] as string[])[piece.column + index] = character));
+            Array.from(piece.text).forEach(
+              (character, index) => ((rows[piece.row] as string[])[piece.column + index] = character),
+            );
           }
           expect(rows.map((row) => row.join('').trimEnd())).toEqual(trimmed(frame));
         }
@@ -135,11 +137,17 @@ describe('recording', () => {
 });
 
 const SIZE = { columns: 80, rows: 24 };
-const SCENE: BoardCaptions = { title: 'Peerster: a test', explanation: 'Something happens.', sides: undefined, footer: [] };
+const SCENE: BoardCaptions = {
+  title: 'Peerster: a test',
+  explanation: 'Something happens.',
+  sides: undefined,
+  footer: [],
+};
 const names = (count: number) => Array.from({ length: count }, (_, node) => `n${node + 1}`);
 const rumor = (origin: string, id: number, text = 'hello') => ({ origin, id, text });
 const lines = (frame: Frame) => frame.map((line) => plainText(line).trimEnd());
-const styleAt = (frame: Frame, row: number, mark: string) => frame[row]?.find(({ text }) => text.startsWith(mark))?.style;
+const styleAt = (frame: Frame, row: number, mark: string) =>
+  frame[row]?.find(({ text }) => text.startsWith(mark))?.style;
 
 describe('board', () => {
   it('a node that is seen to hold the same rumor again changes nothing', () => {
@@ -187,7 +195,8 @@ describe('picture', () => {
   });
 
   it('keeps the marks near their texts on a wide screen', () => {
-    const columnOf = (columns: number) => (lines(drawBoard(new Board(names(4)), SCENE, 0, { columns, rows: 24 }))[4] ?? '').indexOf('n1');
+    const columnOf = (columns: number) =>
+      (lines(drawBoard(new Board(names(4)), SCENE, 0, { columns, rows: 24 }))[4] ?? '').indexOf('n1');
     expect(columnOf(120)).toBeGreaterThan(columnOf(60));
     expect(columnOf(200)).toBe(columnOf(120));
   });
@@ -213,7 +222,12 @@ describe('picture', () => {
     const board = new Board(names(3));
     for (let id = 1; id <= 40; id++) board.note(0, rumor('n1', id), id);
     const frame = lines(drawBoard(board, { ...SCENE, footer: ['the end'] }, 50, { columns: 80, rows: 12 }));
-    expect(frame.filter((line) => line.includes('n1:')).map((line) => line.slice(1, 6))).toEqual(['n1:37', 'n1:38', 'n1:39', 'n1:40']);
+    expect(frame.filter((line) => line.includes('n1:')).map((line) => line.slice(1, 6))).toEqual([
+      'n1:37',
+      'n1:38',
+      'n1:39',
+      'n1:40',
+    ]);
     expect(frame).toHaveLength(12);
     expect(frame.at(-1)).toBe('the end');
   });
@@ -228,7 +242,10 @@ describe('picture', () => {
       [20, 5],
       [1, 1],
     ] as const) {
-      const frame = drawBoard(board, { ...SCENE, explanation: 'word '.repeat(100), footer: ['y'.repeat(300)] }, 1e6, { columns, rows });
+      const frame = drawBoard(board, { ...SCENE, explanation: 'word '.repeat(100), footer: ['y'.repeat(300)] }, 1e6, {
+        columns,
+        rows,
+      });
       expect(frame.length).toBeLessThanOrEqual(rows);
       expect(Math.max(...frame.map((line) => Array.from(plainText(line)).length))).toBeLessThanOrEqual(columns);
     }

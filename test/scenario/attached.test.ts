@@ -6,19 +6,27 @@ import { parseNodeList } from '../../src/scenario/yaml/parts/network.js';
 
 const attached = ['n1', 'n2'].map((name) => ({ name, api: `${name}:1`, gossip: `${name}:2` }));
 const nodes = [{ name: 'n1' }, { name: 'n2' }];
-const problemOf = (scenario: Partial<Scenario>) => () => checkAttached({ ...EMPTY_SCENARIO, attached, nodes, ...scenario });
+const problemOf = (scenario: Partial<Scenario>) => () =>
+  checkAttached({ ...EMPTY_SCENARIO, attached, nodes, ...scenario });
 
 test('nodes that no list has are named before a run, also those that join later', () => {
   expect(problemOf({})).not.toThrow();
   expect(problemOf({ attached: [] })).toThrow('--attach FILE');
   expect(problemOf({ nodes: [...nodes, { name: 'n3' }] })).toThrow('and not n3');
-  expect(problemOf({ timeline: [{ at: 0, action: { do: 'add', name: 'late', neighbours: ['n1'] } }] })).toThrow('and not late');
+  expect(problemOf({ timeline: [{ at: 0, action: { do: 'add', name: 'late', neighbours: ['n1'] } }] })).toThrow(
+    'and not late',
+  );
 });
 
 test('a fault that no node can play on its own links is refused before a run', () => {
-  const slow = { on: { links: 'all' }, fault: { kind: 'slow', delay: 1, packetsPerSecond: 5, queuePackets: 1 } } as const;
+  const slow = {
+    on: { links: 'all' },
+    fault: { kind: 'slow', delay: 1, packetsPerSecond: 5, queuePackets: 1 },
+  } as const;
   expect(problemOf({ links: [slow] })).toThrow('so many packets per second');
-  expect(problemOf({ timeline: [{ at: 0, action: { do: 'fault', fault: { id: 'tired', ...slow } } }] })).toThrow('(tired)');
+  expect(problemOf({ timeline: [{ at: 0, action: { do: 'fault', fault: { id: 'tired', ...slow } } }] })).toThrow(
+    '(tired)',
+  );
   expect(problemOf({ links: [{ ...slow, fault: { ...slow.fault, packetsPerSecond: 0 } }] })).not.toThrow();
 });
 
@@ -37,7 +45,11 @@ test('a list has the nodes with their addresses, and credentials for all of them
 });
 
 test('a network file that names a list is for attached nodes, and credentials are paths from there', () => {
-  const { engine, attached } = parseNetworkFile('{ nodes: 2, topology: line, attach: lab/nodes.yaml }', 'file', () => LIST);
+  const { engine, attached } = parseNetworkFile(
+    '{ nodes: 2, topology: line, attach: lab/nodes.yaml }',
+    'file',
+    () => LIST,
+  );
   expect([engine, attached.map(({ tls, tokenFile }) => [tls, tokenFile])]).toEqual([
     'attached',
     [
@@ -51,7 +63,11 @@ test('a list that is not there yet is a note: a network file is rendered before 
   const missing = (): never => {
     throw new Error('there is no such file', { cause: { code: 'ENOENT' } });
   };
-  const { engine, attached, notes } = parseNetworkFile('{ nodes: 2, topology: line, attach: nodes.yaml }', 'file', missing);
+  const { engine, attached, notes } = parseNetworkFile(
+    '{ nodes: 2, topology: line, attach: nodes.yaml }',
+    'file',
+    missing,
+  );
   expect([engine, attached, notes]).toEqual(['attached', [], ['nodes.yaml: there is no such file']]);
 });
 

@@ -35,7 +35,10 @@ describe('link rules', () => {
   });
 
   it('a range of delays is drawn from evenly, both ends included', () => {
-    const delays = sample(ruleOf({ kind: 'delay', distribution: 'uniform', min: 100, max: 109 }, new Random(SEED)), 100_000);
+    const delays = sample(
+      ruleOf({ kind: 'delay', distribution: 'uniform', min: 100, max: 109 }, new Random(SEED)),
+      100_000,
+    );
     for (let ms = 100; ms <= 109; ms++) {
       expect(delays.filter((each) => each === ms).length / 100_000, `seed ${SEED}`).toBeCloseTo(0.1, 1.7);
     }
@@ -48,11 +51,11 @@ describe('link rules', () => {
     const own = new DescribedLinks([link], ['a', 'b', 'c'], new ActiveFaults(new Random(1), ['a', 'b', 'c']));
     const faults = new ActiveFaults(new Random(1), ['a', 'b', 'c'], faultsOfLink(link));
     for (const links of [own, faults]) {
-      expect([links.transitTime(0, 1, FILLED, 0), links.transitTime(1, 0, FILLED, 0), links.transitTime(1, 2, FILLED, 0)]).toEqual([
-        30,
-        30,
-        PASS,
-      ]);
+      expect([
+        links.transitTime(0, 1, FILLED, 0),
+        links.transitTime(1, 0, FILLED, 0),
+        links.transitTime(1, 2, FILLED, 0),
+      ]).toEqual([30, 30, PASS]);
     }
   });
 });
@@ -65,7 +68,9 @@ const deviation = (numbers: readonly number[]) => {
 describe('delays that are not uniform', () => {
   it('the tables hold the quantiles of their distributions', () => {
     for (const part of [0, 1, 1_000, 2_047, 4_000, 4_095]) {
-      expect(Math.abs((EXPONENTIAL[part] as number) + 1_000 * Math.log(1 - (part + 0.5) / 4_096))).toBeLessThanOrEqual(0.5001);
+      expect(Math.abs((EXPONENTIAL[part] as number) + 1_000 * Math.log(1 - (part + 0.5) / 4_096))).toBeLessThanOrEqual(
+        0.5001,
+      );
     }
     // Φ⁻¹ of 0.5, 0.8413…, 0.97725 and 0.99865, to within a part.
     const close: readonly [number, number][] = [
@@ -81,17 +86,25 @@ describe('delays that are not uniform', () => {
   });
 
   it('normal delays have the mean and deviation asked for, and are whole and never negative', () => {
-    const delays = sample(ruleOf({ kind: 'delay', distribution: 'normal', mean: 80, jitter: 15 }, new Random(3)), 100_000);
+    const delays = sample(
+      ruleOf({ kind: 'delay', distribution: 'normal', mean: 80, jitter: 15 }, new Random(3)),
+      100_000,
+    );
     expect(Math.abs(mean(delays) - 80)).toBeLessThan(0.2);
     expect(Math.abs(deviation(delays) - 15)).toBeLessThan(0.2);
     expect(delays.every((ms) => Number.isInteger(ms))).toBe(true);
     expect(
-      sample(ruleOf({ kind: 'delay', distribution: 'normal', mean: 1, jitter: 50 }, new Random(3)), 100_000).every((ms) => ms >= 0),
+      sample(ruleOf({ kind: 'delay', distribution: 'normal', mean: 1, jitter: 50 }, new Random(3)), 100_000).every(
+        (ms) => ms >= 0,
+      ),
     ).toBe(true);
   });
 
   it('exponential delays have their least and their mean', () => {
-    const delays = sample(ruleOf({ kind: 'delay', distribution: 'exponential', least: 20, more: 50 }, new Random(4)), 100_000);
+    const delays = sample(
+      ruleOf({ kind: 'delay', distribution: 'exponential', least: 20, more: 50 }, new Random(4)),
+      100_000,
+    );
     expect(delays.reduce((a, b) => Math.min(a, b))).toBe(20);
     expect(Math.abs(mean(delays) - 70)).toBeLessThan(0.5);
     expect(Math.abs(deviation(delays) - 50)).toBeLessThan(1);
@@ -126,9 +139,10 @@ describe('the random numbers of datagrams', () => {
     const datagram = new CurrentDatagram();
     for (let node = 1; node <= NODES; node++) datagram.addNode(`n${node}`);
     const faults = ['loss-1', 'loss-2'].map((name) => new LinkRandom(new Random(1).fork(name), datagram));
-    const links = Array.from({ length: NODES * NODES }, (_, at) => [Math.floor(at / NODES), at % NODES] as const).filter(
-      ([a, b]) => a !== b,
-    );
+    const links = Array.from(
+      { length: NODES * NODES },
+      (_, at) => [Math.floor(at / NODES), at % NODES] as const,
+    ).filter(([a, b]) => a !== b);
     const drawn = faults.map(() => links.map(() => [] as number[]));
     for (let number = 0; number < DATAGRAMS; number++) {
       for (const [link, [from, to]] of links.entries()) {

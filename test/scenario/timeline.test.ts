@@ -23,9 +23,14 @@ const START: InitialState = {
 
 const entry = (at: number, action: TimelineAction): TimelineEntry => ({ at, action });
 const fault = (at: number, id?: string, duration?: number): TimelineEntry =>
-  entry(at, { do: 'fault', fault: id === undefined ? LOSS : { ...LOSS, id }, ...(duration === undefined ? {} : { duration }) });
+  entry(at, {
+    do: 'fault',
+    fault: id === undefined ? LOSS : { ...LOSS, id },
+    ...(duration === undefined ? {} : { duration }),
+  });
 const heal = (at: number, ...ids: string[]) => entry(at, { do: 'heal', ids });
-const on = (at: number, command: 'remove' | 'crash' | 'pause' | 'resume', ...nodes: string[]) => entry(at, { do: command, nodes });
+const on = (at: number, command: 'remove' | 'crash' | 'pause' | 'resume', ...nodes: string[]) =>
+  entry(at, { do: command, nodes });
 const restart = (at: number, ...nodes: string[]) => entry(at, { do: 'restart', nodes, memory: 'kept' });
 const add = (at: number, name: string, ...neighbours: string[]) => entry(at, { do: 'add', name, neighbours });
 const link = (at: number, a: string, b: string) => entry(at, { do: 'link', ends: [a, b] });
@@ -54,9 +59,18 @@ describe('the plan of a timeline', () => {
       const random = new Random(seed);
       const start = { ...START, random, names: () => names, state: () => 'up' as const, faults: [] };
       const cut: LinkFault = { on: { links: 'across', groups: [['n3', '25%'], ['*']] }, fault: { kind: 'cut' } };
-      const entries = [on(1, 'crash', '30 %'), on(2, 'crash', '50%'), restart(3, '100%'), entry(4, { do: 'fault', fault: cut })];
+      const entries = [
+        on(1, 'crash', '30 %'),
+        on(2, 'crash', '50%'),
+        restart(3, '100%'),
+        entry(4, { do: 'fault', fault: cut }),
+      ];
       return planTimeline(entries, start).map(({ action }) =>
-        action.do === 'fault' && action.fault.on.links === 'across' ? action.fault.on.groups[0] : 'nodes' in action ? action.nodes : [],
+        action.do === 'fault' && action.fault.on.links === 'across'
+          ? action.fault.on.groups[0]
+          : 'nodes' in action
+            ? action.nodes
+            : [],
       );
     };
     const [first = [], second = [], back = [], group = []] = planned(1);
@@ -67,16 +81,22 @@ describe('the plan of a timeline', () => {
   });
 
   test('gives every fault an id, and heals where its duration is over', () => {
-    const planned = planTimeline([fault(10, undefined, 5), fault(15, 'again', 5), heal(16, 'again'), fault(17, 'again')], START);
-    expect(planned.map(({ at, action }) => [at, action.do === 'fault' ? action.fault.id : action.do === 'heal' ? action.ids : ''])).toEqual(
-      [
-        [10, 'loss-2'],
-        [15, ['loss-2']],
-        [15, 'again'],
-        [16, ['again']],
-        [17, 'again'],
-      ],
+    const planned = planTimeline(
+      [fault(10, undefined, 5), fault(15, 'again', 5), heal(16, 'again'), fault(17, 'again')],
+      START,
     );
+    expect(
+      planned.map(({ at, action }) => [
+        at,
+        action.do === 'fault' ? action.fault.id : action.do === 'heal' ? action.ids : '',
+      ]),
+    ).toEqual([
+      [10, 'loss-2'],
+      [15, ['loss-2']],
+      [15, 'again'],
+      [16, ['again']],
+      [17, 'again'],
+    ]);
   });
 
   test('lets a fault begin when an earlier one of its name ends, wherever the two stand', () => {
@@ -106,15 +126,35 @@ describe('the plan of a timeline', () => {
   });
 
   test.each<[string, TimelineEntry[], RegExp]>([
-    ['a negative time', [send(-1, 'n1')], /^entry 1 of the timeline, at -1 ms: the time is -1 ms; it must be a whole number from 0$/],
+    [
+      'a negative time',
+      [send(-1, 'n1')],
+      /^entry 1 of the timeline, at -1 ms: the time is -1 ms; it must be a whole number from 0$/,
+    ],
     ['half a ms', [send(0.5, 'n1')], /must be a whole number/],
-    ['a restart of a node that is up', [restart(5, 'n1')], /at 5 ms: restart n1: it is up from the beginning; crash it first/],
-    ['two crashes', [on(5, 'crash', 'n1'), on(6, 'crash', 'n1')], /entry 2 .*crash n1: it is down since 5 ms; crash it while it is up/],
+    [
+      'a restart of a node that is up',
+      [restart(5, 'n1')],
+      /at 5 ms: restart n1: it is up from the beginning; crash it first/,
+    ],
+    [
+      'two crashes',
+      [on(5, 'crash', 'n1'), on(6, 'crash', 'n1')],
+      /entry 2 .*crash n1: it is down since 5 ms; crash it while it is up/,
+    ],
     ['a resume of what was not paused', [on(1, 'resume', 'n1')], /pause it first/],
-    ['a text sent at a node that is down', [on(1, 'crash', 'n1'), send(2, 'n1')], /send n1: it is down since 1 ms; send while it is up/],
+    [
+      'a text sent at a node that is down',
+      [on(1, 'crash', 'n1'), send(2, 'n1')],
+      /send n1: it is down since 1 ms; send while it is up/,
+    ],
     ['an empty text', [send(2, 'n1', '')], /a message needs a text/],
     ['something after a removal', [on(1, 'remove', 'n1'), on(2, 'pause', 'n1')], /pause n1: it is gone since 1 ms/],
-    ['a name that is used again', [on(1, 'remove', 'n1'), add(2, 'n1')], /there is or was a node "n1"; take another name/],
+    [
+      'a name that is used again',
+      [on(1, 'remove', 'n1'), add(2, 'n1')],
+      /there is or was a node "n1"; take another name/,
+    ],
     ['a share that is no percentage', [on(1, 'crash', '0.3')], /a share of the nodes is written as 30%/],
     ['the name of nobody', [on(1, 'crash', 'x')], /no node is called "x" by then; add it before/],
     ['a node before it is added', [add(5, 'n4'), send(4, 'n4')], /entry 2 .*at 4 ms: no node is called "n4" by then/],
@@ -145,7 +185,16 @@ describe('the plan of a timeline', () => {
 });
 
 function workload(process: ArrivalProcess, more: Partial<Workload> = {}): Workload {
-  return { from: 'any', process, start: 0, end: undefined, messages: undefined, size: undefined, text: undefined, ...more };
+  return {
+    from: 'any',
+    process,
+    start: 0,
+    end: undefined,
+    messages: undefined,
+    size: undefined,
+    text: undefined,
+    ...more,
+  };
 }
 
 describe('when messages are due', () => {
@@ -156,20 +205,27 @@ describe('when messages are due', () => {
 
   test('no more than so many', () => {
     expect([...dueTimes(workload({ kind: 'constant', every: 10 }, { messages: 2 }), new Random(1))]).toEqual([0, 10]);
-    expect([...dueTimes(workload({ kind: 'burst', messages: 3, every: 10 }, { messages: 4 }), new Random(1))]).toEqual([0, 0, 0, 10]);
+    expect([...dueTimes(workload({ kind: 'burst', messages: 3, every: 10 }, { messages: 4 }), new Random(1))]).toEqual([
+      0, 0, 0, 10,
+    ]);
   });
 
-  test.each(seeds(5))('a Poisson process keeps its mean, and the deviation of its gaps is their mean (seed %i)', (seed) => {
-    const times = [...dueTimes(workload({ kind: 'poisson', every: 200 }, { messages: 20_000 }), new Random(seed))];
-    const gaps = times.map((time, at) => time - (times[at - 1] ?? 0));
-    const mean = gaps.reduce((sum, gap) => sum + gap, 0) / gaps.length;
-    const deviation = Math.sqrt(gaps.reduce((sum, gap) => sum + (gap - mean) ** 2, 0) / gaps.length);
-    expect(Math.abs(mean - 200), replay(seed)).toBeLessThan(6);
-    expect(Math.abs(deviation - 200), replay(seed)).toBeLessThan(8);
-  });
+  test.each(seeds(5))(
+    'a Poisson process keeps its mean, and the deviation of its gaps is their mean (seed %i)',
+    (seed) => {
+      const times = [...dueTimes(workload({ kind: 'poisson', every: 200 }, { messages: 20_000 }), new Random(seed))];
+      const gaps = times.map((time, at) => time - (times[at - 1] ?? 0));
+      const mean = gaps.reduce((sum, gap) => sum + gap, 0) / gaps.length;
+      const deviation = Math.sqrt(gaps.reduce((sum, gap) => sum + (gap - mean) ** 2, 0) / gaps.length);
+      expect(Math.abs(mean - 200), replay(seed)).toBeLessThan(6);
+      expect(Math.abs(deviation - 200), replay(seed)).toBeLessThan(8);
+    },
+  );
 
   test('the same seed gives the same times', () => {
-    const times = (seed: number) => [...dueTimes(workload({ kind: 'poisson', every: 50 }, { messages: 50 }), new Random(seed))];
+    const times = (seed: number) => [
+      ...dueTimes(workload({ kind: 'poisson', every: 50 }, { messages: 50 }), new Random(seed)),
+    ];
     expect(times(3)).toEqual(times(3));
     expect(times(3)).not.toEqual(times(4));
   });
@@ -184,6 +240,8 @@ describe('texts', () => {
   });
 
   test('of their own have their number put in', () => {
-    expect(createMessageText(workload({ kind: 'constant', every: 1 }, { text: 'fire {n}!' }), 7, new Random(1))).toBe('fire 7!');
+    expect(createMessageText(workload({ kind: 'constant', every: 1 }, { text: 'fire {n}!' }), 7, new Random(1))).toBe(
+      'fire 7!',
+    );
   });
 });

@@ -12,7 +12,14 @@ const root = fileURLToPath(new URL('../..', import.meta.url));
 
 async function load(entry, name, plugins = []) {
   const outfile = `${root}.cache/shrinks-${name}.cjs`;
-  const options = { bundle: true, platform: 'node', target: 'node20', format: 'cjs', external: ['esbuild'], logLevel: 'warning' };
+  const options = {
+    bundle: true,
+    platform: 'node',
+    target: 'node20',
+    format: 'cjs',
+    external: ['esbuild'],
+    logLevel: 'warning',
+  };
   await build({ ...options, absWorkingDir: root, entryPoints: [`test/shrinks/${entry}.ts`], outfile, plugins });
   return createRequire(import.meta.url)(outfile);
 }
@@ -47,7 +54,10 @@ export async function withNode(fault, use) {
 }
 
 function buildNode(folder, file, text) {
-  cpSync(root + dirname(file), folder, { recursive: true, filter: (path) => !path.endsWith('.py') || path.endsWith(file) });
+  cpSync(root + dirname(file), folder, {
+    recursive: true,
+    filter: (path) => !path.endsWith('.py') || path.endsWith(file),
+  });
   writeFileSync(join(folder, basename(file)), text);
   if (file.endsWith('.py')) return `env PYTHONPATH=${root}clients/python/src python3 ${join(folder, basename(file))}`;
   if (file.endsWith('.mjs')) return `node ${folder}/node.mjs --reusable`;

@@ -16,7 +16,11 @@ export const NODE_FAULTS = Object.entries({
   ],
   'no-acknowledgement': [
     [GO, '\t\tg.accept(rumor, sender)\n\t}\n\tg.sendStatus(sender)\n', '\t\tg.accept(rumor, sender)\n\t}\n'],
-    [PYTHON, '            self.accept(rumor, sender)\n        self.send_status(sender)\n', '            self.accept(rumor, sender)\n'],
+    [
+      PYTHON,
+      '            self.accept(rumor, sender)\n        self.send_status(sender)\n',
+      '            self.accept(rumor, sender)\n',
+    ],
     [JAVASCRIPT, "if (fault !== 'no-acknowledgement') this.sendStatus(from);", ''],
   ],
   'ids-start-at-0': [
@@ -25,7 +29,11 @@ export const NODE_FAULTS = Object.entries({
     [JAVASCRIPT, "(fault === 'ids-start-at-0' ? 1 : 0)", '1'],
   ],
   'relays-under-its-own-name': [
-    [GO, '\tg.Send(peer, rumor)\n', '\tg.Send(peer, &gossipnode.RumorMessage{Origin: g.Name, ID: rumor.ID, Text: rumor.Text})\n'],
+    [
+      GO,
+      '\tg.Send(peer, rumor)\n',
+      '\tg.Send(peer, &gossipnode.RumorMessage{Origin: g.Name, ID: rumor.ID, Text: rumor.Text})\n',
+    ],
     [PYTHON, 'self.send(peer, rumor)', 'self.send(peer, RumorMessage(self.name, rumor.id, rumor.text))'],
     [JAVASCRIPT, 'send(encodeRumor(rumor), to);', 'send(encodeRumor({ ...rumor, origin: this.name }), to);'],
   ],
@@ -101,21 +109,41 @@ export const NODE_FAULTS = Object.entries({
       '        elif any(next_id > self.next_id(origin) for origin, next_id in theirs.items()):\n            self.send_status(sender)\n',
       '',
     ],
-    [JAVASCRIPT, 'else if ([...nextIds].some(([origin, nextId]) => nextId > this.nextId(origin))) this.sendStatus(from);', ''],
+    [
+      JAVASCRIPT,
+      'else if ([...nextIds].some(([origin, nextId]) => nextId > this.nextId(origin))) this.sendStatus(from);',
+      '',
+    ],
   ],
   'overlooks-what-a-status-does-not-name': [
-    [GO, 'if id := max(theirs[origin], 1); id < g.nextID(origin) {', 'if id := theirs[origin]; id > 0 && id < g.nextID(origin) {'],
+    [
+      GO,
+      'if id := max(theirs[origin], 1); id < g.nextID(origin) {',
+      'if id := theirs[origin]; id > 0 && id < g.nextID(origin) {',
+    ],
     [PYTHON, 'held = max(theirs.get(origin, 1), 1) - 1', 'held = theirs.get(origin, len(rumors) + 1) - 1'],
     [JAVASCRIPT, '(nextIds.get(origin) ?? 1) <= known.length', 'nextIds.get(origin) <= known.length'],
   ],
   'sends-the-newest-first': [
     [GO, 'return g.rumors[origin][id-1]', 'return g.rumors[origin][len(g.rumors[origin])-1]'],
     [PYTHON, 'return rumors[held]', 'return rumors[-1]'],
-    [JAVASCRIPT, 'this.monger(missing[1][Math.max(1, nextIds.get(missing[0]) ?? 1) - 1], from)', 'this.monger(missing[1].at(-1), from)'],
+    [
+      JAVASCRIPT,
+      'this.monger(missing[1][Math.max(1, nextIds.get(missing[0]) ?? 1) - 1], from)',
+      'this.monger(missing[1].at(-1), from)',
+    ],
   ],
   'restarts-at-1': [
-    [GO, '\tif rumor.ID == g.nextID(rumor.Origin) {', '\tif rumor.ID == g.nextID(rumor.Origin) && rumor.Origin != g.Name {'],
-    [PYTHON, 'if rumor.id == self.next_id(rumor.origin):', 'if rumor.id == self.next_id(rumor.origin) and rumor.origin != self.name:'],
+    [
+      GO,
+      '\tif rumor.ID == g.nextID(rumor.Origin) {',
+      '\tif rumor.ID == g.nextID(rumor.Origin) && rumor.Origin != g.Name {',
+    ],
+    [
+      PYTHON,
+      'if rumor.id == self.next_id(rumor.origin):',
+      'if rumor.id == self.next_id(rumor.origin) and rumor.origin != self.name:',
+    ],
     [
       JAVASCRIPT,
       'if (rumor.id === this.nextId(rumor.origin))',

@@ -51,7 +51,13 @@ export async function proveNode(faulty: string, correct: string): Promise<NodePr
   const signal = new AbortController().signal;
   for (let seed = 1; seed <= MOST_SEEDS; seed++) {
     const startedAt = performance.now();
-    const found = await shrink(scenario, { seed, invariants: false, within: LONGEST_SEARCH, signal, onPlayed: () => {} });
+    const found = await shrink(scenario, {
+      seed,
+      invariants: false,
+      within: LONGEST_SEARCH,
+      signal,
+      onPlayed: () => {},
+    });
     if (found === undefined) continue;
     const seconds = (performance.now() - startedAt) / 1_000;
     const { smallest, played, story } = found;
@@ -74,7 +80,9 @@ export async function proveNode(faulty: string, correct: string): Promise<NodePr
         picture: story && drawStory(story, smallest.failure.description),
         failure: smallest.failure.description,
       },
-      areReplaysEqual: replays.every(({ digest, result }) => digest === replays[0]?.digest && result.outcome === 'FAIL'),
+      areReplaysEqual: replays.every(
+        ({ digest, result }) => digest === replays[0]?.digest && result.outcome === 'FAIL',
+      ),
       isKeptByCorrectNodes: kept?.result.outcome === 'PASS',
     };
   }

@@ -50,7 +50,13 @@ export async function prove(): Promise<Proof | undefined> {
   const before = process.cpuUsage();
   const signal = new AbortController().signal;
   plant(true);
-  const result = (await shrink(scenario, { seed, invariants: true, within: LONGEST_SEARCH, signal, onPlayed: () => {} })) as ShrinkResult;
+  const result = (await shrink(scenario, {
+    seed,
+    invariants: true,
+    within: LONGEST_SEARCH,
+    signal,
+    onPlayed: () => {},
+  })) as ShrinkResult;
   const { user, system } = process.cpuUsage(before);
   const file = formatNetworkFile(result.smallest.scenario);
   const again = parseNetworkFile(file, 'smallest.yaml');

@@ -29,10 +29,20 @@ export function randomNetwork(seed: number): Scenario {
     topology,
     spreading: pick(['tree', 'mongering']),
     settings: { antiEntropy: pick([300, 500, 1_000]), routeRumors: pick([0, 3_000]) },
-    links: [{ on: { links: 'all' }, fault: { kind: 'delay', distribution: 'uniform', min: 5, max: 10 + random.below(50) } }],
+    links: [
+      { on: { links: 'all' }, fault: { kind: 'delay', distribution: 'uniform', min: 5, max: 10 + random.below(50) } },
+    ],
     warmUp: 1_000,
     workload: [
-      { from: 'any', process: { kind: 'poisson', every: 250 }, start: 0, end: BUSY_TIME, messages: 40, size: undefined, text: undefined },
+      {
+        from: 'any',
+        process: { kind: 'poisson', every: 250 },
+        start: 0,
+        end: BUSY_TIME,
+        messages: 40,
+        size: undefined,
+        text: undefined,
+      },
     ],
     end: { kind: 'converged', within: 40_000 },
     assertions: [{ kind: 'inOrder' }, { kind: 'noneLost' }],
@@ -40,7 +50,10 @@ export function randomNetwork(seed: number): Scenario {
   const draw = new StepGenerator(random, topology);
   let timeline: readonly TimelineEntry[] = [];
   while (timeline.length < FEWEST_STEPS)
-    ({ timeline } = withPlayableTimeline({ ...scenario, timeline: [...timeline, ...draw.episode()].toSorted((a, b) => a.at - b.at) }));
+    ({ timeline } = withPlayableTimeline({
+      ...scenario,
+      timeline: [...timeline, ...draw.episode()].toSorted((a, b) => a.at - b.at),
+    }));
   return { ...scenario, timeline };
 }
 
@@ -63,7 +76,10 @@ class StepGenerator {
     ];
     switch (random.below(6)) {
       case 0:
-        return pair({ do: 'crash', nodes: [a] }, { do: 'restart', nodes: [a], memory: random.chance(0.3) ? 'lost' : 'kept' });
+        return pair(
+          { do: 'crash', nodes: [a] },
+          { do: 'restart', nodes: [a], memory: random.chance(0.3) ? 'lost' : 'kept' },
+        );
       case 1:
         return pair({ do: 'pause', nodes: [a] }, { do: 'resume', nodes: [a] });
       case 2:
@@ -92,6 +108,9 @@ class StepGenerator {
       { links: random.chance(0.5) ? 'between' : 'oneWay', groups: [[a], [b]] },
       { links: 'across', groups: [[a, b], ['*']] },
     ];
-    return { fault: faults[random.below(faults.length)] as Fault, on: selectors[random.below(selectors.length)] as LinkSelector };
+    return {
+      fault: faults[random.below(faults.length)] as Fault,
+      on: selectors[random.below(selectors.length)] as LinkSelector,
+    };
   }
 }

@@ -75,13 +75,22 @@ class PlumtreeNetwork {
 interface PlayedNetwork {
   readonly numbers: Readonly<Record<'residue' | 'rumorsPerDelivery', number>>;
   /** What the rule has recorded, over all nodes at the end. */
-  readonly measures: Readonly<Record<string, { readonly mean: number; readonly median: number; readonly variance: number }>>;
+  readonly measures: Readonly<
+    Record<string, { readonly mean: number; readonly median: number; readonly variance: number }>
+  >;
 }
 
 /** Plays a file of examples/networks with changes, as `nodes=200` or, of the rule, `.k=2`. */
 async function play(name: string, ...changes: readonly string[]): Promise<PlayedNetwork> {
   const options = changes.flatMap((change) => ['--set', change.replace(/^\./, 'spreading.parameters.')]);
-  const { lines } = await runCommand('network', 'run', join(ROOT, 'examples/networks', name), '--json', '-', ...options);
+  const { lines } = await runCommand(
+    'network',
+    'run',
+    join(ROOT, 'examples/networks', name),
+    '--json',
+    '-',
+    ...options,
+  );
   const { numbers, measures } = JSON.parse(lines.join('\n')).summary;
   const means = Object.entries(numbers as Record<string, { mean: number }>).map(([key, { mean }]) => [key, mean]);
   return { numbers: Object.fromEntries(means), measures };
@@ -127,7 +136,8 @@ describe('the peer sampling service', () => {
   });
 
   test('gives way to a few attackers that know one another: honest nodes lose a quarter of their places in the views', async () => {
-    const liars = 'overrides=[{ nodes: ["*5"], spreading: { rule: ../rules/peer-sampling.ts, parameters: { liar: true } } }]';
+    const liars =
+      'overrides=[{ nodes: ["*5"], spreading: { rule: ../rules/peer-sampling.ts, parameters: { liar: true } } }]';
     const { measures } = await play('peer-sampling.yaml', 'nodes=200', 'end=30s', liars);
     expect(measures['in_degree']?.mean).toBeLessThan(23);
   });

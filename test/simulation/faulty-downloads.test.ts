@@ -106,7 +106,9 @@ function faultOf({ at, file: { name, bytes }, download }: Begun, simulator: Simu
     return isEqual(simulator.network.fileDisk(at)?.results.get(name), bytes) ? undefined : `${name} has other bytes`;
   if (download.state !== 'failed') return `${name} is still ${download.state}`;
   const why = download.error?.message ?? '';
-  return /^nothing of .* has come for 20 s: (there is no route to|.*not answer)/.test(why) ? undefined : `${name} failed: ${why}`;
+  return /^nothing of .* has come for 20 s: (there is no route to|.*not answer)/.test(why)
+    ? undefined
+    : `${name} failed: ${why}`;
 }
 
 describe('downloads in a network that fails and heals', () => {

@@ -16,7 +16,8 @@ interface FlawCase {
   readonly lastRumor: Map<number, number>;
 }
 
-const isRumorOf = (packet: Packet, own: boolean): packet is Rumor => packet.kind === 'rumor' && (packet.origin === NAME) === own;
+const isRumorOf = (packet: Packet, own: boolean): packet is Rumor =>
+  packet.kind === 'rumor' && (packet.origin === NAME) === own;
 const fields = (packet: Packet) => (packet.kind === 'status' ? packet.want : []);
 
 /** As its node sends one Status for each that comes: none of them makes progress. */
@@ -55,7 +56,11 @@ const FLAWS: readonly (readonly [requirement: string, flaw: string, make: (play:
         isRumorOf(packet, true)
           ? rumor(packet.origin, packet.id + 1, packet.text)
           : packet.kind === 'status'
-            ? status(fields(packet).map(({ identifier, nextId }) => want(identifier, identifier === NAME ? nextId + 1 : nextId)))
+            ? status(
+                fields(packet).map(({ identifier, nextId }) =>
+                  want(identifier, identifier === NAME ? nextId + 1 : nextId),
+                ),
+              )
             : packet,
       ],
     }),
@@ -63,14 +68,18 @@ const FLAWS: readonly (readonly [requirement: string, flaw: string, make: (play:
   [
     'G1',
     'begins with id 0',
-    () => ({ replace: (packet) => [isRumorOf(packet, true) ? rumor(packet.origin, packet.id - 1, packet.text) : packet] }),
+    () => ({
+      replace: (packet) => [isRumorOf(packet, true) ? rumor(packet.origin, packet.id - 1, packet.text) : packet],
+    }),
   ],
   [
     'G2',
     'says that it holds one more than it does',
     () => ({
       replace: (packet) => [
-        packet.kind === 'status' ? status(fields(packet).map(({ identifier, nextId }) => want(identifier, nextId + 1))) : packet,
+        packet.kind === 'status'
+          ? status(fields(packet).map(({ identifier, nextId }) => want(identifier, nextId + 1)))
+          : packet,
       ],
     }),
   ],
@@ -89,7 +98,8 @@ const FLAWS: readonly (readonly [requirement: string, flaw: string, make: (play:
     'G5',
     'acknowledges nothing',
     ({ network, lastRumor }) => ({
-      replace: (packet, to) => (packet.kind === 'status' && network.now - (lastRumor.get(to.index) ?? -1_000) < 100 ? [] : [packet]),
+      replace: (packet, to) =>
+        packet.kind === 'status' && network.now - (lastRumor.get(to.index) ?? -1_000) < 100 ? [] : [packet],
     }),
   ],
   [
@@ -100,18 +110,23 @@ const FLAWS: readonly (readonly [requirement: string, flaw: string, make: (play:
   [
     'I6',
     'changes the texts of others',
-    () => ({ replace: (packet) => [isRumorOf(packet, false) ? rumor(packet.origin, packet.id, `${packet.text}!`) : packet] }),
+    () => ({
+      replace: (packet) => [isRumorOf(packet, false) ? rumor(packet.origin, packet.id, `${packet.text}!`) : packet],
+    }),
   ],
   [
     'R6',
     'sends rumors of others that never came to it',
-    () => ({ replace: (packet) => (isRumorOf(packet, true) ? [packet, rumor('n3', 50 + packet.id, 'invented')] : [packet]) }),
+    () => ({
+      replace: (packet) => (isRumorOf(packet, true) ? [packet, rumor('n3', 50 + packet.id, 'invented')] : [packet]),
+    }),
   ],
   [
     'A1',
     'has no anti-entropy',
     ({ network, lastRumor }) => ({
-      replace: (packet, to) => (packet.kind === 'status' && network.now - (lastRumor.get(to.index) ?? -1_000) > 100 ? [] : [packet]),
+      replace: (packet, to) =>
+        packet.kind === 'status' && network.now - (lastRumor.get(to.index) ?? -1_000) > 100 ? [] : [packet],
     }),
   ],
   [
@@ -125,7 +140,9 @@ const FLAWS: readonly (readonly [requirement: string, flaw: string, make: (play:
   [
     'W5',
     'writes the text of a rumor before its id',
-    () => ({ replace: (packet) => [packet.kind === 'rumor' && packet.text.length < 20 ? inAnotherOrder(packet) : packet] }),
+    () => ({
+      replace: (packet) => [packet.kind === 'rumor' && packet.text.length < 20 ? inAnotherOrder(packet) : packet],
+    }),
   ],
 ];
 

@@ -9,7 +9,9 @@ const ORIGINS = 400;
 const EXTENSIONS = sampleOf([{ extensions: 0 }, { extensions: 1 }], ({ extensions }) => extensions === 1);
 
 /** A rumor each of many origins, whose vector just fits a datagram: a Go node can tell no larger one. */
-const preloadedRumors = Array.from({ length: ORIGINS }, (_, index) => rumor(`somebody else ${index}`.padEnd(120, '!'), 1, `text ${index}`));
+const preloadedRumors = Array.from({ length: ORIGINS }, (_, index) =>
+  rumor(`somebody else ${index}`.padEnd(120, '!'), 1, `text ${index}`),
+);
 
 describe('as many origins as a Go node can tell of', () => {
   it('go from a course node to a node of ours, and then there is quiet', () => {
@@ -27,18 +29,21 @@ describe('as many origins as a Go node can tell of', () => {
     expect(go.texts).toContain('and back');
   });
 
-  it.each(EXTENSIONS)('go from a node of ours (extensions $extensions) to a course node, and then there is quiet', ({ extensions }) => {
-    const network = new MemoryNetwork(1);
-    const ours = network.spawn({ name: 'ours', index: 0, settings: { extensions } });
-    const go = new GoNode(network, { name: 'go', index: 1, peers: [0] });
-    const giver = network.peer(9);
-    ours.command((node) => preloadedRumors.forEach((one) => node.receive(one, giver)));
-    ours.command((node) => node.removePeer(giver));
-    expect(network.runUntil(() => go.texts.length === ORIGINS, 120_000)).toBe(true);
-    expect(new Set(go.texts).size).toBe(ORIGINS);
-    expectQuiet(network, ours, go);
-    expect(go.sentCounts.tooLarge).toBe(0);
-  });
+  it.each(EXTENSIONS)(
+    'go from a node of ours (extensions $extensions) to a course node, and then there is quiet',
+    ({ extensions }) => {
+      const network = new MemoryNetwork(1);
+      const ours = network.spawn({ name: 'ours', index: 0, settings: { extensions } });
+      const go = new GoNode(network, { name: 'go', index: 1, peers: [0] });
+      const giver = network.peer(9);
+      ours.command((node) => preloadedRumors.forEach((one) => node.receive(one, giver)));
+      ours.command((node) => node.removePeer(giver));
+      expect(network.runUntil(() => go.texts.length === ORIGINS, 120_000)).toBe(true);
+      expect(new Set(go.texts).size).toBe(ORIGINS);
+      expectQuiet(network, ours, go);
+      expect(go.sentCounts.tooLarge).toBe(0);
+    },
+  );
 });
 
 /** Both say what anti-entropy says, and no more. */
@@ -65,10 +70,13 @@ describe.each(EXTENSIONS)('a burst of five thousand (extensions $extensions)', (
     network.run(1_000);
     const before = ours.map(datagramsOut);
     for (let text = 0; text < 5_000; text++) ours[0]?.publish(`text ${text}`);
-    const whole = () => ours.every(({ node }) => node.log.end === 5_000) && gos.every(({ texts }) => texts.length === 5_000);
+    const whole = () =>
+      ours.every(({ node }) => node.log.end === 5_000) && gos.every(({ texts }) => texts.length === 5_000);
     expect(network.runUntil(whole, 120_000)).toBe(true);
     for (const node of ours) expect(new Set(node.texts()).size).toBe(5_000);
-    const sent = ours.map((node, index) => datagramsOut(node) - (before[index] as number)).reduce((sum, count) => sum + count, 0);
+    const sent = ours
+      .map((node, index) => datagramsOut(node) - (before[index] as number))
+      .reduce((sum, count) => sum + count, 0);
     expect(sent / (5_000 * (size - 1))).toBeLessThan(1.5); // a delivery; it was 1.1 with the plain wire, 0.5 with bundles
   });
 });

@@ -16,7 +16,9 @@ const NODES = 4;
 function give(network: MemoryNetwork, node: MemoryNode, id: number, from: number, to: number): void {
   const giver = network.peer(99 + from);
   for (let first = from; first < to; first += 50) {
-    const rumors = Array.from({ length: Math.min(50, to - first) }, (_, at) => rumor(`origin-${first + at}`, id, `${id}`));
+    const rumors = Array.from({ length: Math.min(50, to - first) }, (_, at) =>
+      rumor(`origin-${first + at}`, id, `${id}`),
+    );
     network.send(encode(bundle(rumors, undefined), 'course'), giver, node.address);
     network.run(1);
   }
@@ -31,7 +33,9 @@ function bytesOut(nodes: readonly MemoryNode[]): number {
 
 function areInSync(nodes: readonly MemoryNode[]): boolean {
   const [first, ...others] = nodes as readonly [MemoryNode, ...MemoryNode[]];
-  return others.every(({ node }) => first.node.vector().every(({ identifier, nextId }) => node.nextId(identifier) === nextId));
+  return others.every(({ node }) =>
+    first.node.vector().every(({ identifier, nextId }) => node.nextId(identifier) === nextId),
+  );
 }
 
 const RULES = sampleOf(['mongering', 'tree'] as const, (rule) => rule === 'tree');

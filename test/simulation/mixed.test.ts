@@ -42,19 +42,36 @@ function addNode(network: MemoryNetwork, kind: Kind, index: number, routes: bool
   const name = `n${index}`;
   const peers = [(index + 1) % NODES, (index * 3 + 1) % NODES].filter((peer) => peer !== index);
   if (kind === 'course' || kind === 'reference') {
-    const go = new GoNode(network, { name, index, peers, reference: kind === 'reference', routeEvery: routes ? 3_000 : 0 });
+    const go = new GoNode(network, {
+      name,
+      index,
+      peers,
+      reference: kind === 'reference',
+      routeEvery: routes ? 3_000 : 0,
+    });
     return { texts: () => go.texts, publish: (text) => go.publish(text) };
   }
   const rule = kind === 'tree' ? SPREADING_RULES.tree : undefined;
-  const node: MemoryNode = network.spawn({ name, index, peers, settings: { extensions: kind === 'plain' ? 0 : 1 }, rule });
+  const node: MemoryNode = network.spawn({
+    name,
+    index,
+    peers,
+    settings: { extensions: kind === 'plain' ? 0 : 1 },
+    rule,
+  });
   return { texts: () => node.texts(), publish: (text) => void node.publish(text) };
 }
 
 /** Everybody talks in a storm with a cut in the middle of it; then it is calm. */
-function play(seed: number, kinds: readonly Kind[]): { readonly members: readonly MixedNode[]; readonly whole: boolean } {
+function play(
+  seed: number,
+  kinds: readonly Kind[],
+): { readonly members: readonly MixedNode[]; readonly whole: boolean } {
   const network = new MemoryNetwork(seed, BAD_CONDITIONS);
   const routes = kinds.includes('reference') && !kinds.includes('course');
-  const members = Array.from({ length: NODES }, (_, index) => addNode(network, kinds[index % kinds.length] as Kind, index, routes));
+  const members = Array.from({ length: NODES }, (_, index) =>
+    addNode(network, kinds[index % kinds.length] as Kind, index, routes),
+  );
   network.run(1_000);
   const sides = new Random(seed).fork('sides');
   const side = new Set(Array.from({ length: NODES }, (_, index) => index).filter(() => sides.chance(0.5)));
@@ -72,18 +89,23 @@ function play(seed: number, kinds: readonly Kind[]): { readonly members: readonl
   return { members, whole };
 }
 
-const WANTED = Array.from({ length: NODES }, (_, origin) => Array.from({ length: ROUNDS }, (_each, round) => `${origin} ${round}`));
+const WANTED = Array.from({ length: NODES }, (_, origin) =>
+  Array.from({ length: ROUNDS }, (_each, round) => `${origin} ${round}`),
+);
 
 function byOrigin(texts: readonly string[]): readonly string[][] {
   return WANTED.map((_, origin) => texts.filter((text) => text.startsWith(`${origin} `)));
 }
 
-describe.each(sampleOf(MIXTURES, ({ length }) => length > 2).map((kinds) => ({ kinds })))('ten nodes, $kinds', ({ kinds }) => {
-  it('hold everything once and in order after loss, duplication, reordering and a cut', () => {
-    for (const seed of seeds(1)) {
-      const { members, whole } = play(seed, kinds);
-      expect(whole, replay(seed)).toBe(true);
-      for (const { texts } of members) expect(byOrigin(texts()), replay(seed)).toEqual(WANTED);
-    }
-  });
-});
+describe.each(sampleOf(MIXTURES, ({ length }) => length > 2).map((kinds) => ({ kinds })))(
+  'ten nodes, $kinds',
+  ({ kinds }) => {
+    it('hold everything once and in order after loss, duplication, reordering and a cut', () => {
+      for (const seed of seeds(1)) {
+        const { members, whole } = play(seed, kinds);
+        expect(whole, replay(seed)).toBe(true);
+        for (const { texts } of members) expect(byOrigin(texts()), replay(seed)).toEqual(WANTED);
+      }
+    });
+  },
+);

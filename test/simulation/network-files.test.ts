@@ -6,19 +6,34 @@ import { runCommand } from '../support/run-command.js';
 import { sampleOf } from '../support/thorough.js';
 
 /** Of seed 1. A change of the protocol's behaviour changes them: renew them then, and say in the commit why. */
-const DIGESTS = JSON.parse(readFileSync(new URL('network-digests.json', import.meta.url), 'utf8')) as Record<string, string>;
+const DIGESTS = JSON.parse(readFileSync(new URL('network-digests.json', import.meta.url), 'utf8')) as Record<
+  string,
+  string
+>;
 const FOLDER = join(ROOT, 'examples/networks');
 const FILES = readdirSync(FOLDER).filter((name) => name.endsWith('.yaml'));
 /** Those that take seconds: they have many nodes, or last long. */
-const LARGE = /^(broadcast|bursts|cars|counter|gossip-glomers|hyparview|peer-sampling|plumtree|pull|push-pull|residue)\./;
+const LARGE =
+  /^(broadcast|bursts|cars|counter|gossip-glomers|hyparview|peer-sampling|plumtree|pull|push-pull|residue)\./;
 
 test.each(sampleOf(FILES, (name) => !LARGE.test(name)))(
   'the example %s keeps what it asserts, and goes the same way as ever',
   async (file) => {
-    const { lines } = await runCommand('network', 'run', join(FOLDER, file), '--engine', 'emulated', '--seed', '1', '--digest');
+    const { lines } = await runCommand(
+      'network',
+      'run',
+      join(FOLDER, file),
+      '--engine',
+      'emulated',
+      '--seed',
+      '1',
+      '--digest',
+    );
     const text = lines.join('\n');
     expect(/^ {2}seed 1 {2}(\w{64})$/m.exec(text)?.[1]).toBe(DIGESTS[file]);
-    expect(text).toContain(/^p(eer-sampling|ush-sum)/.test(file) ? '\nat the end, over all nodes ' : 'asserted\n  kept '); // without rumors there is nothing to assert
+    expect(text).toContain(
+      /^p(eer-sampling|ush-sum)/.test(file) ? '\nat the end, over all nodes ' : 'asserted\n  kept ',
+    ); // without rumors there is nothing to assert
     expect(text).not.toContain('BROKEN');
   },
 );

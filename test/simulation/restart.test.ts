@@ -26,7 +26,8 @@ describe('two nodes of one name', () => {
       const ends = nodes.map(({ node }) => node.log.end);
       const before = nodes.map(datagramsOut);
       network.run(60_000);
-      for (const [index, node] of nodes.entries()) expect(datagramsOut(node) - (before[index] as number)).toBeLessThanOrEqual(10 * 60);
+      for (const [index, node] of nodes.entries())
+        expect(datagramsOut(node) - (before[index] as number)).toBeLessThanOrEqual(10 * 60);
       expect(
         nodes.map(({ node }) => node.log.end),
         replay(seed),

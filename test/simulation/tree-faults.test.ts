@@ -42,7 +42,9 @@ class FaultyNetwork {
       rule: SPREADING_RULES.tree,
     });
     this.texts = new ConvergenceTarget(this.network);
-    this.network.observe({ onAccepted: (at, node, origin, id, from) => this.onAccepted(at, node, `${origin} ${id}`, from) });
+    this.network.observe({
+      onAccepted: (at, node, origin, id, from) => this.onAccepted(at, node, `${origin} ${id}`, from),
+    });
   }
 
   /** Lets time pass in which nodes publish. */

@@ -2,7 +2,15 @@ import { describe, expect, test } from 'vitest';
 import { SPREADING_RULES } from '../../src/core/dissemination/spreading-rules.js';
 import { MemoryNetwork } from '../support/memory-network.js';
 import { replay, seeds } from '../support/seeds.js';
-import { copiesOf, lateness, playTexts, quantile, type Spread, type SpreadOptions, seededLinks } from '../support/spread.js';
+import {
+  copiesOf,
+  lateness,
+  playTexts,
+  quantile,
+  type Spread,
+  type SpreadOptions,
+  seededLinks,
+} from '../support/spread.js';
 import { sampleOf, thoroughly } from '../support/thorough.js';
 
 /** 25 nodes with four neighbours each, links of 100 ms, 50 texts a second. */
@@ -39,7 +47,13 @@ describe('rumors that spread along trees', () => {
 test.each(sampleOf(['star', 'complete'], (topology) => topology === 'star'))(
   'a text along trees is nowhere a second late, not even the first ones in a %s of 60 nodes',
   (topology) => {
-    const { texts, datagrams } = playTexts({ links: seededLinks(topology, 60, 1), delay: 20, texts: 60, every: 200, seed: 1 });
+    const { texts, datagrams } = playTexts({
+      links: seededLinks(topology, 60, 1),
+      delay: 20,
+      texts: 60,
+      every: 200,
+      seed: 1,
+    });
     expect(Math.max(...texts.map(({ ms }) => ms))).toBeLessThanOrEqual(200);
     expect(datagrams).toBeLessThanOrEqual(20);
   },

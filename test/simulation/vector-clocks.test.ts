@@ -34,10 +34,16 @@ function readLog(text: string, expression?: string): Record<string, readonly Log
   const parts = lines.join('\n').split(new RegExp(second.replace('(?<trace>.*)', '(.*)'), 'm'));
   const runs: Record<string, readonly LoggedEvent[]> = {};
   for (let at = 1; at < parts.length; at += 2)
-    runs[parts[at] as string] = [...(parts[at + 1] as string).matchAll(new RegExp(expression ?? first, 'gm'))].map(({ groups }) => {
-      const { event, host, clock } = groups as Record<string, string>;
-      return { event: event as string, host: host as string, clock: JSON.parse(clock as string) as Record<string, number> };
-    });
+    runs[parts[at] as string] = [...(parts[at + 1] as string).matchAll(new RegExp(expression ?? first, 'gm'))].map(
+      ({ groups }) => {
+        const { event, host, clock } = groups as Record<string, string>;
+        return {
+          event: event as string,
+          host: host as string,
+          clock: JSON.parse(clock as string) as Record<string, number>,
+        };
+      },
+    );
   return runs;
 }
 
@@ -83,7 +89,8 @@ class Causality {
   /** By event, all that happened before it. */
   history(): readonly ReadonlySet<number>[] {
     const before: Set<number>[] = [];
-    for (const { causes } of this.events) before.push(new Set(causes.flatMap((cause) => [cause, ...(before[cause] as Set<number>)])));
+    for (const { causes } of this.events)
+      before.push(new Set(causes.flatMap((cause) => [cause, ...(before[cause] as Set<number>)])));
     return before;
   }
 }
@@ -99,7 +106,9 @@ describe('the log with vector clocks', () => {
     log.close();
     const { rough = [] } = readLog(readFileSync(path, 'utf8'));
     expect(rough.length).toBeGreaterThan(200);
-    expect(rough.map(({ host }) => host)).toEqual(causality.events.map(({ node }) => ['ann', 'b%20b', '100%25', 'dan', 'eve'][node]));
+    expect(rough.map(({ host }) => host)).toEqual(
+      causality.events.map(({ node }) => ['ann', 'b%20b', '100%25', 'dan', 'eve'][node]),
+    );
     const history = causality.history();
     const isBefore = (a: LoggedEvent, b: LoggedEvent): boolean =>
       a !== b && Object.entries(a.clock).every(([host, events]) => events <= (b.clock[host] ?? 0));
@@ -112,14 +121,15 @@ describe('the log with vector clocks', () => {
   test('has several runs, of which each begins to count at 1, as ShiViz asks for', async () => {
     const path = join(folder, 'two.log');
     const log = new ClockLog(path);
-    for (const seed of [1, 2]) await playOnce(parseNetworkFile(ROUGH, 'rough'), { seed, observers: [log.observerOf(`seed ${seed}`)] });
+    for (const seed of [1, 2])
+      await playOnce(parseNetworkFile(ROUGH, 'rough'), { seed, observers: [log.observerOf(`seed ${seed}`)] });
     log.close();
     const text = readFileSync(path, 'utf8');
     const runs = readLog(text);
     expect(Object.keys(runs)).toEqual(['seed 1', 'seed 2']);
-    expect(Object.values(readLog(text, '(?<event>.*)\\n(?<host>\\S*) (?<clock>{.*})')).map(({ length }) => length)).toEqual(
-      Object.values(runs).map(({ length }) => length),
-    );
+    expect(
+      Object.values(readLog(text, '(?<event>.*)\\n(?<host>\\S*) (?<clock>{.*})')).map(({ length }) => length),
+    ).toEqual(Object.values(runs).map(({ length }) => length));
     for (const events of Object.values(runs)) {
       const counts = new Map<string, number>();
       for (const { host, clock } of events) {

@@ -14,7 +14,9 @@ export function nativeSha256(bytes: Uint8Array): Uint8Array {
 
 /** The metahash of a file up to 2 MiB in hex, as the programs of the course compute it. */
 export function courseMetahash(bytes: Uint8Array): string {
-  const chunks = Array.from({ length: Math.ceil(bytes.length / 8_192) }, (_, at) => bytes.subarray(at * 8_192, (at + 1) * 8_192));
+  const chunks = Array.from({ length: Math.ceil(bytes.length / 8_192) }, (_, at) =>
+    bytes.subarray(at * 8_192, (at + 1) * 8_192),
+  );
   return Buffer.from(nativeSha256(Buffer.concat(chunks.map(nativeSha256)))).toString('hex');
 }
 

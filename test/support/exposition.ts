@@ -63,10 +63,15 @@ export function valueOf(
 ): number | undefined {
   const wanted = Object.entries(labels).map(([label, value]) => `${label}="${value}"`);
   const all = [...metrics.values()].flatMap(({ samples }) => [...samples]);
-  return all.find(([key]) => (key === name || key.startsWith(`${name}{`)) && wanted.every((pair) => key.includes(pair)))?.[1];
+  return all.find(
+    ([key]) => (key === name || key.startsWith(`${name}{`)) && wanted.every((pair) => key.includes(pair)),
+  )?.[1];
 }
 
 /** The series of Peerster and its API: those of the process come and go with what it does. */
 export function countSeries(metrics: ReadonlyMap<string, ReadMetric>): number {
-  return [...metrics].reduce((sum, [name, { samples }]) => sum + (/^(peerster|grpc)_/.test(name) ? samples.size : 0), 0);
+  return [...metrics].reduce(
+    (sum, [name, { samples }]) => sum + (/^(peerster|grpc)_/.test(name) ? samples.size : 0),
+    0,
+  );
 }

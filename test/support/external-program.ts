@@ -12,5 +12,10 @@ export const PEERSTER_AS_EXTERNAL: ExternalProgram = {
 
 /** A program of one line for the shell, which sees the placeholders as its arguments. */
 export function shellProgram(script: string, changes: Partial<ExternalProgram> = {}): ExternalProgram {
-  return { ...PEERSTER_AS_EXTERNAL, client: undefined, node: `sh -c '${script}' sh {gossip} {name} {peers}`, ...changes };
+  return {
+    ...PEERSTER_AS_EXTERNAL,
+    client: undefined,
+    node: `sh -c '${script}' sh {gossip} {name} {peers}`,
+    ...changes,
+  };
 }

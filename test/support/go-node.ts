@@ -1,5 +1,13 @@
 import { BOUNDS } from '../../src/core/protocol/bounds.js';
-import { type Packet, type Rumor, rumor, type Status, status, type Want, want } from '../../src/core/protocol/packet.js';
+import {
+  type Packet,
+  type Rumor,
+  rumor,
+  type Status,
+  status,
+  type Want,
+  want,
+} from '../../src/core/protocol/packet.js';
 import { Random } from '../../src/core/protocol/random.js';
 import { decode, encode } from '../../src/wire/codec.js';
 import type { MemoryNetwork, MemoryPeer } from './memory-network.js';
@@ -82,7 +90,9 @@ export class GoNode {
   private receiveStatus(received: Status, from: MemoryPeer): void {
     if (received.route) return;
     const nextIds = new Map(received.want.map(({ identifier, nextId }) => [identifier, Math.max(nextId, 1)]));
-    const acknowledged = this.inFlight.filter((one) => one.to === from && one.rumor.id < (nextIds.get(one.rumor.origin) ?? 1));
+    const acknowledged = this.inFlight.filter(
+      (one) => one.to === from && one.rumor.id < (nextIds.get(one.rumor.origin) ?? 1),
+    );
     this.inFlight = this.inFlight.filter((one) => !acknowledged.includes(one));
     const missing = this.firstMissing(nextIds);
     if (missing !== undefined) this.monger(missing, from);

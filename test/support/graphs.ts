@@ -10,4 +10,5 @@ import {
 export const toLinks = (topology: Topology): Links => runToCompletion(toLinksIncrementally(topology));
 export const areConnected = (links: Links): boolean => runToCompletion(areConnectedIncrementally(links));
 /** `ends`: two of each link. */
-export const linksBetween = (nodes: number, ends: readonly number[]): Links => runToCompletion(Adjacency.buildIncrementally(nodes, ends));
+export const linksBetween = (nodes: number, ends: readonly number[]): Links =>
+  runToCompletion(Adjacency.buildIncrementally(nodes, ends));

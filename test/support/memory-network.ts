@@ -221,7 +221,10 @@ export class MemoryNode {
       isSelf: (peer) => peer === address,
       wants: () => this.onEvent !== undefined,
       emit: (event) => this.onEvent?.(event),
-      host: { send: (bytes, to) => network.send(bytes, address, to as MemoryPeer), wakeAt: (deadline) => this.wakeAt(deadline) },
+      host: {
+        send: (bytes, to) => network.send(bytes, address, to as MemoryPeer),
+        wakeAt: (deadline) => this.wakeAt(deadline),
+      },
       signing: start === undefined ? network.signatures.openNew : network.signatures.open,
       fileHost: () => (this.disk = new MemoryDisk((command) => this.runLater(command))),
       ...(rule === undefined ? {} : { rule }),
@@ -229,6 +232,9 @@ export class MemoryNode {
   }
 
   private runLater(command: (files: Files) => void): void {
-    this.network.queue.put(this.network.now, () => void (this.isStopped || this.command(({ files }) => command(files))));
+    this.network.queue.put(
+      this.network.now,
+      () => void (this.isStopped || this.command(({ files }) => command(files))),
+    );
   }
 }

@@ -16,14 +16,18 @@ const PAGES = ['README.md', ...['docs', 'clients'].flatMap(pagesBelow)];
 export function piecesIn(language: string): readonly Piece[] {
   return PAGES.flatMap((page) => {
     const text = readFileSync(join(ROOT, page), 'utf8');
-    return [...text.matchAll(new RegExp(`(?<! -->\\n)^\`\`\`${language}\\n(.*?)^\`\`\``, 'gms'))].map(({ 1: piece = '', index }) => {
-      const line = text.slice(0, index).split('\n').length;
-      return { name: `${page.replace('.md', '').replaceAll('/', '-')}-${line}`, page, text: piece };
-    });
+    return [...text.matchAll(new RegExp(`(?<! -->\\n)^\`\`\`${language}\\n(.*?)^\`\`\``, 'gms'))].map(
+      ({ 1: piece = '', index }) => {
+        const line = text.slice(0, index).split('\n').length;
+        return { name: `${page.replace('.md', '').replaceAll('/', '-')}-${line}`, page, text: piece };
+      },
+    );
   });
 }
 
 function pagesBelow(folder: string): readonly string[] {
   const paths = readdirSync(join(ROOT, folder), { recursive: true, encoding: 'utf8' });
-  return paths.filter((path) => path.endsWith('.md') && !path.includes('node_modules')).map((path) => `${folder}/${path}`);
+  return paths
+    .filter((path) => path.endsWith('.md') && !path.includes('node_modules'))
+    .map((path) => `${folder}/${path}`);
 }

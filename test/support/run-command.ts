@@ -13,7 +13,10 @@ export async function runCommand(...argv: readonly string[]): Promise<CommandEnd
 }
 
 /** The same with an environment. */
-export async function runCommandWith(env: Readonly<Record<string, string>>, ...argv: readonly string[]): Promise<CommandEnd> {
+export async function runCommandWith(
+  env: Readonly<Record<string, string>>,
+  ...argv: readonly string[]
+): Promise<CommandEnd> {
   const io = new FakeIo(env);
   const status = await main(argv, io);
   return { status, lines: toLines(io.stdout), complaints: toLines(io.stderr) };

@@ -32,7 +32,17 @@ export class Simulator {
   readonly counters = new PacketCounters();
 
   constructor(options: SimulatorOptions) {
-    const { links, seed, settings, spreadingRule, linkRule = () => PASS, copies = () => 0, encoded, digest, invariants = false } = options;
+    const {
+      links,
+      seed,
+      settings,
+      spreadingRule,
+      linkRule = () => PASS,
+      copies = () => 0,
+      encoded,
+      digest,
+      invariants = false,
+    } = options;
     this.network = EmulatedNetwork.open({
       links,
       seed,
@@ -43,7 +53,9 @@ export class Simulator {
       audit: { digest, invariants },
       createObservers: () => ({ datagramObservers: encoded === true ? [{}] : [] }),
     });
-    this.network.observe({ onPacket: (_at, _from, _to, kind, bytes) => this.counters.countOut(kind as CountedKind, bytes) });
+    this.network.observe({
+      onPacket: (_at, _from, _to, kind, bytes) => this.counters.countOut(kind as CountedKind, bytes),
+    });
     if (options.observer !== undefined) this.network.observe(options.observer);
     this.watchDepartures(options.onDeparture);
   }

@@ -87,11 +87,23 @@ function openNodes({ links, seed, delay, loss = 0 }: SpreadOptions, tracked: Rea
   return simulator;
 }
 
-function publish(simulator: Simulator, { links, delay }: SpreadOptions, node: number, tracked: Map<string, Tracked>): void {
+function publish(
+  simulator: Simulator,
+  { links, delay }: SpreadOptions,
+  node: number,
+  tracked: Map<string, Tracked>,
+): void {
   const { name } = simulator.node(node);
   const id = simulator.node(node).nextId(name);
   const leastMs = delay * Math.max(...distances(links, node));
-  tracked.set(`${name} ${id}`, { at: simulator.now, number: id, leastMs, lacking: links.nodes - 1, lastAt: 0, copies: 0 });
+  tracked.set(`${name} ${id}`, {
+    at: simulator.now,
+    number: id,
+    leastMs,
+    lacking: links.nodes - 1,
+    lastAt: 0,
+    copies: 0,
+  });
   simulator.publish(node, `text ${id} of a usual length`);
 }
 

@@ -23,6 +23,13 @@ export const UNFIT: MachineReport = {
 
 /** A run of a network without assertions. */
 export function gradedRun(outcome: Outcome): NetworkRun {
-  const result = { outcome, reasons: [], failures: [], violations: [], checked: {}, machine: outcome === 'INVALID' ? UNFIT : undefined };
+  const result = {
+    outcome,
+    reasons: [],
+    failures: [],
+    violations: [],
+    checked: {},
+    machine: outcome === 'INVALID' ? UNFIT : undefined,
+  };
   return { seed: 1, seconds: 1, assertionResults: [], result, arrivedShare: 1, deliveries: 1 };
 }

@@ -54,7 +54,9 @@ export function writeZip(path: string, entries: readonly ZipEntry[]): void {
 
 /** Puts an archive with its files in place of a folder. */
 export function zipFolder(folder: string): void {
-  const names = readdirSync(folder, { recursive: true, encoding: 'utf8' }).filter((name) => statSync(join(folder, name)).isFile());
+  const names = readdirSync(folder, { recursive: true, encoding: 'utf8' }).filter((name) =>
+    statSync(join(folder, name)).isFile(),
+  );
   const entryOf = (name: string): ZipEntry => ({
     name,
     content: readFileSync(join(folder, name)),

@@ -8,7 +8,11 @@ const [NODES, SEEDS] = [1_000, 200];
 
 function measure(k: number): Row {
   const outcomes = Array.from({ length: SEEDS }, (_, index) => simulateMongering(NODES, coinOf(k), index + 1));
-  const row = { k, residue: meanOf(outcomes.map(({ residue }) => residue)), traffic: meanOf(outcomes.map(({ traffic }) => traffic)) };
+  const row = {
+    k,
+    residue: meanOf(outcomes.map(({ residue }) => residue)),
+    traffic: meanOf(outcomes.map(({ traffic }) => traffic)),
+  };
   console.log(`k = ${k}: residue ${row.residue.mean.toFixed(4)}, ${row.traffic.mean.toFixed(3)} rumors per node`);
   return row;
 }
@@ -16,6 +20,9 @@ function measure(k: number): Row {
 const rows = DEMERS.map(({ k }) => measure(k));
 mkdirSync('docs/media', { recursive: true });
 writeFileSync('docs/theory.md', formatPage(rows, { nodes: NODES, seeds: SEEDS }));
-writeFileSync('docs/media/theory.svg', figure(rows, `One rumor, mongering alone, ${NODES.toLocaleString('en-GB')} nodes`));
+writeFileSync(
+  'docs/media/theory.svg',
+  figure(rows, `One rumor, mongering alone, ${NODES.toLocaleString('en-GB')} nodes`),
+);
 console.log('docs/theory.md, docs/media/theory.svg');
 process.exit(agreesWithTheory(rows) ? 0 : 1);

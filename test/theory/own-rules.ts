@@ -30,7 +30,12 @@ export function exampleRule(reference: string): Promise<DisseminationFactory> {
  * One rumor in a complete graph without loss, by the rule alone. Links take 10 ms, so that an answer comes within a round. It ends after so many rounds
  * in which no further node got the rumor.
  */
-export function spreadInRounds(rule: DisseminationFactory, nodes: number, seed: number, quietRounds: number): SpreadInRounds {
+export function spreadInRounds(
+  rule: DisseminationFactory,
+  nodes: number,
+  seed: number,
+  quietRounds: number,
+): SpreadInRounds {
   const simulator = openSimulator({
     links: new CompleteGraph(nodes),
     seed,

@@ -36,7 +36,9 @@ function measure({ nodes, origins, every, copies }: LargeNetwork): boolean {
   console.log(`| ${COLUMNS.join(' | ')} |\n|${' --- |'.repeat(COLUMNS.length)}`);
   console.log(`${row('first of an origin', first)}\n${row('from the fourth on', later)}\n`);
   const memory = process.resourceUsage().maxRSS / 2 ** 20;
-  console.log(`${datagrams.toFixed(2)} datagrams per delivery; ${seconds.toFixed(0)} s and ${memory.toFixed(1)} GiB on this machine`);
+  console.log(
+    `${datagrams.toFixed(2)} datagrams per delivery; ${seconds.toFixed(0)} s and ${memory.toFixed(1)} GiB on this machine`,
+  );
   return Math.max(...lateness(later)) <= 1.2 && copiesOf(first) <= copies[0] && copiesOf(later) <= copies[1];
 }
 

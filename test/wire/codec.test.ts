@@ -32,7 +32,10 @@ describe('every packet', () => {
   it('is written byte for byte as the generated code writes it', () => {
     always((packet, form) => {
       // The Go codec writes an empty packed list, the generated code does not.
-      fc.pre(packet.kind !== 'searchReply' || [...packet.results, ...packet.trees].every((result) => result.chunkMap.length > 0));
+      fc.pre(
+        packet.kind !== 'searchReply' ||
+          [...packet.results, ...packet.trees].every((result) => result.chunkMap.length > 0),
+      );
       const generated = GossipPacket.encode(generatedOf(packet, form)).finish();
       expect(toHex(encode(packet, form))).toBe(toHex(generated));
     });
@@ -112,15 +115,21 @@ describe('vectors of the Go codec', () => {
     expect(decode(fromHex(vector.hex), dialectOf(vector))).toBe('not-one-message');
   });
 
-  it.each(decodeVectors.filter((vector) => vector.go_codec.error === ''))('$name is read as the Go codec reads it', (vector) => {
-    const packet = decode(fromHex(vector.hex), dialectOf(vector));
-    if (typeof packet === 'string') throw new Error(packet);
-    expect(goValueOf(packet, dialectOf(vector))).toEqual(vector.go_codec.value);
-  });
+  it.each(decodeVectors.filter((vector) => vector.go_codec.error === ''))(
+    '$name is read as the Go codec reads it',
+    (vector) => {
+      const packet = decode(fromHex(vector.hex), dialectOf(vector));
+      if (typeof packet === 'string') throw new Error(packet);
+      expect(goValueOf(packet, dialectOf(vector))).toEqual(vector.go_codec.value);
+    },
+  );
 
-  it.each(decodeVectors.filter((vector) => vector.go_codec.error !== ''))('$name is an error to the Go codec and dropped', (vector) => {
-    expect(decode(fromHex(vector.hex), dialectOf(vector))).toBe('malformed');
-  });
+  it.each(decodeVectors.filter((vector) => vector.go_codec.error !== ''))(
+    '$name is an error to the Go codec and dropped',
+    (vector) => {
+      expect(decode(fromHex(vector.hex), dialectOf(vector))).toBe('malformed');
+    },
+  );
 });
 
 describe('vectors of the extensions', () => {

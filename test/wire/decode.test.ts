@@ -55,9 +55,12 @@ describe('unknown fields', () => {
 describe('fields in another order', () => {
   it('are read all the same', () => {
     expect(read(field('12', '1a0548656c6c6f 1001 0a0141'))).toMatchObject({ origin: 'A', id: 1, text: 'Hello' });
-    expect(read(field('1a', '120141', field('0a', '1002 0a03414243')))).toEqual(status([want('ABC', 2)], ALL_ORIGINS, 0, 'A'));
+    expect(read(field('1a', '120141', field('0a', '1002 0a03414243')))).toEqual(
+      status([want('ABC', 2)], ALL_ORIGINS, 0, 'A'),
+    );
   });
-  it('and repeated count as last written', () => expect(read(field('12', '0a0141 1001 1002'))).toMatchObject({ id: 2 }));
+  it('and repeated count as last written', () =>
+    expect(read(field('12', '0a0141 1001 1002'))).toMatchObject({ id: 2 }));
 });
 
 describe('malformed is', () => {
@@ -95,13 +98,16 @@ describe('numbers', () => {
     expect(read('3a09 108080808080808010')).toBe('malformed');
   });
   it('may be longer than they need be', () => expect(read('1203 108100')).toMatchObject({ id: 1 }));
-  it('of 64 bits are skipped where they are unknown', () => expect(read('58ffffffffffffffffff01')).toBe('unknown-kind'));
+  it('of 64 bits are skipped where they are unknown', () =>
+    expect(read('58ffffffffffffffffff01')).toBe('unknown-kind'));
 });
 
 describe('a chunk map', () => {
   const maps = (result: string) => {
     const packet = read(field('42', field('22', result)));
-    return typeof packet === 'object' && packet.kind === 'searchReply' ? packet.results.map((result) => result.chunkMap) : packet;
+    return typeof packet === 'object' && packet.kind === 'searchReply'
+      ? packet.results.map((result) => result.chunkMap)
+      : packet;
   };
   it('is read packed, in one piece or several', () => {
     expect(maps('1a03010203')).toEqual([[1, 2, 3]]);
@@ -175,16 +181,16 @@ describe('a rumor', () => {
 });
 
 describe('what was read', () => {
-  it.each(['120e0a014110011a0548656c6c6f2001', '2a2a0a0142120141180a2220000102030405060708090a0b0c0d0e0f101112131415161718191a1b1c1d1e1f'])(
-    'shares no memory with the datagram: %s',
-    (hex) => {
-      const bytes = Buffer.from(hex, 'hex');
-      const packet = decode(bytes, 'course');
-      const before = structuredClone(packet);
-      bytes.fill(0);
-      expect(packet).toEqual(before);
-    },
-  );
+  it.each([
+    '120e0a014110011a0548656c6c6f2001',
+    '2a2a0a0142120141180a2220000102030405060708090a0b0c0d0e0f101112131415161718191a1b1c1d1e1f',
+  ])('shares no memory with the datagram: %s', (hex) => {
+    const bytes = Buffer.from(hex, 'hex');
+    const packet = decode(bytes, 'course');
+    const before = structuredClone(packet);
+    bytes.fill(0);
+    expect(packet).toEqual(before);
+  });
 
   it('is a part of the datagram where it is a block of a file, and nothing else of it is', () => {
     const bytes = Buffer.from(

@@ -33,7 +33,8 @@ function openNode(settings: object = QUIET) {
     const received: (Packet | Bundle)[] = [];
     network.attach(network.peer(index), (bytes) => received.push(decode(bytes, dialect) as Packet | Bundle));
     const send = (...all: readonly (Packet | Uint8Array)[]): void => {
-      for (const each of all) network.send(each instanceof Uint8Array ? each : encode(each, dialect), network.peer(index), network.peer(0));
+      for (const each of all)
+        network.send(each instanceof Uint8Array ? each : encode(each, dialect), network.peer(index), network.peer(0));
       network.run(5);
     };
     return { received, send };
@@ -43,7 +44,9 @@ function openNode(settings: object = QUIET) {
 
 test('texts go along a line of nodes, in order and each once', () => {
   const network = new MemoryNetwork(1);
-  const line = Array.from({ length: 5 }, (_, index) => network.spawn({ name: `n${index}`, index, peers: index === 0 ? [] : [index - 1] }));
+  const line = Array.from({ length: 5 }, (_, index) =>
+    network.spawn({ name: `n${index}`, index, peers: index === 0 ? [] : [index - 1] }),
+  );
   const texts = Array.from({ length: 20 }, (_, index) => `text ${index}`);
   network.run(1_000);
   for (const text of texts) line[0]?.publish(text);
@@ -56,7 +59,9 @@ test('a rumor is acknowledged in the turn in which it comes, also where it is kn
   const peer = openPeer(1);
   for (const count of [1, 2]) {
     peer.send(rumor('S', 1, 'hello'));
-    expect(peer.received).toMatchObject(Array.from({ length: count }, () => ({ kind: 'status', want: [{ identifier: 'S', nextId: 2 }] })));
+    expect(peer.received).toMatchObject(
+      Array.from({ length: count }, () => ({ kind: 'status', want: [{ identifier: 'S', nextId: 2 }] })),
+    );
   }
   expect(node.texts()).toEqual(['hello']);
 });
@@ -92,11 +97,18 @@ test.each([
 
 test('what is no packet, or comes from the node itself, is counted by its reason, and teaches the node nobody', () => {
   const { network, node, openPeer } = openNode();
-  openPeer(1).send(...[[], [0xff], [0x12, 0x05, 0x01], [0x4a, 0x00], [0x0a, 0x00, 0x12, 0x00]].map((bytes) => new Uint8Array(bytes)));
+  openPeer(1).send(
+    ...[[], [0xff], [0x12, 0x05, 0x01], [0x4a, 0x00], [0x0a, 0x00, 0x12, 0x00]].map((bytes) => new Uint8Array(bytes)),
+  );
   network.send(encode(rumor('S', 1, 'from nobody else'), 'course'), network.peer(0), network.peer(0));
   openPeer(2).send(rumor('S', 1, 'hello'));
   const counted = Object.entries(node.counters.drops).filter(([, count]) => count > 0);
-  expect(Object.fromEntries(counted)).toEqual({ malformed: 2, 'not-one-message': 2, 'unknown-kind': 1, 'own-address': 1 });
+  expect(Object.fromEntries(counted)).toEqual({
+    malformed: 2,
+    'not-one-message': 2,
+    'unknown-kind': 1,
+    'own-address': 1,
+  });
   expect([node.texts(), node.node.listPeers().map(({ peer }) => peer)]).toEqual([['hello'], [network.peer(2)]]);
 });
 
@@ -135,7 +147,9 @@ test('blocks of files leave at once, and all else at the end of the turn as it w
 test.each([0, 1_300, 1_360, 1_390, 3_000])(
   'of what leaves for one peer nothing is lost, and datagrams stay short, after a text of %i bytes',
   (length) => {
-    const trees = ['Ann', 'Bob', 'Eve'].map((origin) => treeStatus([{ origin, nextId: 2, age: 0, isWanted: false, hops: 0 }]));
+    const trees = ['Ann', 'Bob', 'Eve'].map((origin) =>
+      treeStatus([{ origin, nextId: 2, age: 0, isWanted: false, hops: 0 }]),
+    );
     const rumors = [...Array.from({ length: 50 }, (_, at) => 'x'.repeat(at * 9)), 'x'.repeat(length)].map((text, at) =>
       rumor('Ann', at + 1, text),
     );

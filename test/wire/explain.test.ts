@@ -28,7 +28,14 @@ describe('an explanation', () => {
   });
 
   it('has the same as data', () => {
-    const name = { offset: 2, bytes: 3, number: 1, name: 'origin', wireType: 'bytes', value: { text: 'A', utf8: true } };
+    const name = {
+      offset: 2,
+      bytes: 3,
+      number: 1,
+      name: 'origin',
+      wireType: 'bytes',
+      value: { text: 'A', utf8: true },
+    };
     expect(explain(fromHex(field('12', '0a0141 1001')), 'course')).toEqual({
       bytes: 7,
       fields: [
@@ -141,7 +148,10 @@ describe('what a node does with it', () => {
 describe('the table of fields', () => {
   it('is that of gossip.proto', () => {
     const proto = readFileSync(new URL('../../proto/peerster/v1/gossip.proto', import.meta.url), 'utf8');
-    const messages = [...proto.matchAll(/^message (\w+) \{\n(.*?)^\}/gms)].map(([, name, body]) => [name, numbersOf(body as string)]);
+    const messages = [...proto.matchAll(/^message (\w+) \{\n(.*?)^\}/gms)].map(([, name, body]) => [
+      name,
+      numbersOf(body as string),
+    ]);
     const table = Object.entries(SCHEMA).map(([name, fields]) => [
       name,
       Object.fromEntries(Object.entries(fields).map(([n, [field]]) => [n, field])),

@@ -18,7 +18,8 @@ import { extensionVectors } from './support/vectors.js';
 /** A rumor of docs/extension-vectors.json. */
 function vector(name: string): Rumor & { readonly raw: Uint8Array } {
   const packet = decode(fromHex(extensionVectors.find((each) => each.name === name)?.hex ?? ''), 'course');
-  if (typeof packet === 'string' || packet.kind !== 'rumor' || packet.raw === undefined) throw new Error(`${name} is no signed rumor`);
+  if (typeof packet === 'string' || packet.kind !== 'rumor' || packet.raw === undefined)
+    throw new Error(`${name} is no signed rumor`);
   return { ...packet, raw: packet.raw };
 }
 
@@ -47,7 +48,9 @@ describe('the signed rumors of docs/extension-vectors.json', () => {
   test('are written as they are', () => {
     const signature = readRumorSignature(first);
     if (signature === undefined) throw new Error('it has no signature');
-    const written = writeSignedRumor(rumor(first.origin, first.id, first.text), signature, () => signatureBytes(first.raw));
+    const written = writeSignedRumor(rumor(first.origin, first.id, first.text), signature, () =>
+      signatureBytes(first.raw),
+    );
     expect(toHex(written)).toBe(toHex(first.raw));
   });
 
@@ -86,10 +89,17 @@ test.each([
 
 test('each text of a series names the hash of the next as it leaves, and the signature of the first covers that', () => {
   const sign = (bytes: Uint8Array): Uint8Array => Uint8Array.from([...sha256(bytes), ...KEY]);
-  const signatures = new RumorSignatures({ key: KEY, sign, verify: (bytes, signature) => toHex(sign(bytes)) === toHex(signature), sha256 });
+  const signatures = new RumorSignatures({
+    key: KEY,
+    sign,
+    verify: (bytes, signature) => toHex(sign(bytes)) === toHex(signature),
+    sha256,
+  });
   const first = { runId: 1, previousId: 0, previousHash: new Uint8Array(0), key: KEY };
   const series = [1, 2, 3].map((id) => signatures.prepare(rumor('A', id, 'x'), id === 1 ? first : undefined));
   signatures.completeSeries(series);
-  expect(series.slice(0, 2).map((each) => signatures.nextHash(each))).toEqual(series.slice(1).map((each) => signatures.hash(each)));
+  expect(series.slice(0, 2).map((each) => signatures.nextHash(each))).toEqual(
+    series.slice(1).map((each) => signatures.hash(each)),
+  );
   expect(signatures.isValid(series[0] as Rumor, first)).toBe(true);
 });

@@ -1,4 +1,11 @@
-import { type Channel, type ClientMiddleware, type CompatServiceDefinition, createChannel, createClientFactory, Metadata } from 'nice-grpc';
+import {
+  type Channel,
+  type ClientMiddleware,
+  type CompatServiceDefinition,
+  createChannel,
+  createClientFactory,
+  Metadata,
+} from 'nice-grpc';
 import { type NodeServiceClient, NodeServiceDefinition } from '../../../src/gen/peerster/v1/node.js';
 import { type NetworkServiceClient, NetworkServiceDefinition } from '../../../src/gen/peerster/v1alpha/network.js';
 import { type Credentials, type GrpcCredentials, KEEP_ALIVE, toGrpcCredentials } from './credentials.js';
@@ -44,7 +51,11 @@ const CHANNEL = {
  */
 export function connect(address: string, options: ConnectOptions = {}): Connection {
   const { channel, metadata } = open(address, options);
-  return { address, node: clientOf(NodeServiceDefinition, channel, { ...metadata, ...toMetadata(options) }), close: () => channel.close() };
+  return {
+    address,
+    node: clientOf(NodeServiceDefinition, channel, { ...metadata, ...toMetadata(options) }),
+    close: () => channel.close(),
+  };
 }
 
 /** Connects to a server, whose errors are explained. Returns at once, as `connect` does. */
@@ -53,18 +64,26 @@ export function connectToServer(address: string, credentials: Credentials = {}):
   return {
     address,
     networks: clientOf(NetworkServiceDefinition, channel, metadata, explaining),
-    node: (selection) => clientOf(NodeServiceDefinition, channel, { ...metadata, ...toMetadata(selection) }, explaining),
+    node: (selection) =>
+      clientOf(NodeServiceDefinition, channel, { ...metadata, ...toMetadata(selection) }, explaining),
     close: () => channel.close(),
   };
 }
 
 /** A client of one service, whose errors are explained. Returns at once, as `connect` does. */
-export function connectToService<Service extends CompatServiceDefinition>(service: Service, address: string, credentials: Credentials) {
+export function connectToService<Service extends CompatServiceDefinition>(
+  service: Service,
+  address: string,
+  credentials: Credentials,
+) {
   const { channel, metadata } = open(address, credentials);
   return { client: clientOf(service, channel, metadata, explaining), close: () => channel.close() };
 }
 
-function open(address: string, credentials: Credentials): { readonly channel: Channel; readonly metadata: GrpcCredentials['metadata'] } {
+function open(
+  address: string,
+  credentials: Credentials,
+): { readonly channel: Channel; readonly metadata: GrpcCredentials['metadata'] } {
   const { channel, options, metadata } = toGrpcCredentials(credentials);
   return { channel: createChannel(address, channel, { ...CHANNEL, ...options }), metadata };
 }

@@ -39,7 +39,11 @@ const COPY = "copy ca.pem, client.pem and client-key.pem from the folder of the 
 export function toGrpcCredentials({ tls = '', token = '' }: Credentials): GrpcCredentials {
   const metadata: GrpcCredentials['metadata'] = token === '' ? {} : { authorization: `Bearer ${token}` };
   if (tls === '') return { channel: ChannelCredentials.createInsecure(), options: {}, metadata };
-  return { channel: readFolder(tls, token !== ''), options: { 'grpc.ssl_target_name_override': SERVER_NAME, ...KEEP_ALIVE }, metadata };
+  return {
+    channel: readFolder(tls, token !== ''),
+    options: { 'grpc.ssl_target_name_override': SERVER_NAME, ...KEEP_ALIVE },
+    metadata,
+  };
 }
 
 /** What is not given is as $PEERSTER_TLS, a folder, and $PEERSTER_TOKEN_FILE say. Throws as `toGrpcCredentials` does. */
@@ -60,7 +64,8 @@ export function readToken(file: string): string {
 function readFolder(folder: string, hasToken: boolean): ChannelCredentials {
   const own = [join(folder, 'client-key.pem'), join(folder, 'client.pem')];
   const authority = read(join(folder, 'ca.pem'), COPY);
-  const [key, certificate] = hasToken && !own.some((path) => existsSync(path)) ? [] : own.map((path) => read(path, COPY));
+  const [key, certificate] =
+    hasToken && !own.some((path) => existsSync(path)) ? [] : own.map((path) => read(path, COPY));
   try {
     void new X509Certificate(authority); // gRPC takes anything, and then trusts nobody
     return ChannelCredentials.createSsl(authority, key, certificate);

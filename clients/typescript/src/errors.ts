@@ -1,6 +1,14 @@
 import { type CallOptions, ClientError, type ClientMiddleware, type Metadata, Status } from 'nice-grpc-common';
 
-const OF_NODES = new Set(['TIMED_OUT', 'PROGRAM_FAILED', 'CLOSED', 'NO_ROUTE', 'NO_SOURCE', 'SOURCES_SILENT', 'CORRUPT_FILE']);
+const OF_NODES = new Set([
+  'TIMED_OUT',
+  'PROGRAM_FAILED',
+  'CLOSED',
+  'NO_ROUTE',
+  'NO_SOURCE',
+  'SOURCES_SILENT',
+  'CORRUPT_FILE',
+]);
 
 /** The reason of a call whose client was closed, before or meanwhile. */
 export const CLIENT_CLOSED = 'CLIENT_CLOSED';
@@ -39,7 +47,11 @@ export function withLimit(error: unknown, path: string, signal: AbortSignal | un
   if (!isLate || error instanceof ClientError) return error;
   const method = path.slice(path.lastIndexOf('/') + 1);
   const open = READING.test(method) ? '' : `; it may still be carried out: ${adviceOn(method)}`;
-  return new CallError(new ClientError(path, Status.DEADLINE_EXCEEDED, `${method} had no answer in time${open}`), '', {});
+  return new CallError(
+    new ClientError(path, Status.DEADLINE_EXCEEDED, `${method} had no answer in time${open}`),
+    '',
+    {},
+  );
 }
 
 function adviceOn(method: string): string {
@@ -70,7 +82,8 @@ export const explaining: ClientMiddleware = async function* explaining(call, opt
  */
 export async function toCallError(error: ClientError, trailer: Metadata | undefined): Promise<CallError> {
   const failure = explainConnectionFailure(error);
-  if (failure !== undefined) return new CallError(new ClientError(error.path, failure.code, failure.message), failure.reason, {});
+  if (failure !== undefined)
+    return new CallError(new ClientError(error.path, failure.code, failure.message), failure.reason, {});
   const { errorDetailsClientMiddleware, RichClientError } = await import('nice-grpc-error-details');
   const failed = {
     next: (_: unknown, options: CallOptions): never => {
@@ -100,12 +113,18 @@ interface ConnectionFailure {
 const FAILURES: readonly (readonly [pattern: RegExp, message: string])[] = [
   [/certificate has expired/, "the server's certificate has expired: renew it there with peerster tls renew FOLDER"],
   [/certificate is not yet valid/, "the server's certificate is not valid yet: compare the clocks of the two machines"],
-  [/does not match certificate's altnames/, "the server's certificate lacks the name peerster, which every server's has"],
+  [
+    /does not match certificate's altnames/,
+    "the server's certificate lacks the name peerster, which every server's has",
+  ],
   [
     /self.signed certificate|local issuer certificate|verify the first certificate|certificate signature failure/,
     "the server's certificate is of another authority than ca.pem: copy ca.pem, client.pem and client-key.pem from the folder of its -tls again",
   ],
-  [/wrong version number/, 'the server speaks no TLS: start it with -tls=FOLDER, or connect without a folder of certificates'],
+  [
+    /wrong version number/,
+    'the server speaks no TLS: start it with -tls=FOLDER, or connect without a folder of certificates',
+  ],
 ];
 
 /** The status of a call, as gRPC has it. */

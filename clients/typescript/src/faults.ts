@@ -38,5 +38,8 @@ export function duplication(share: number): Fault {
 
 /** Nodes take so many ms longer for each datagram. */
 export function slow(ms: number, ...nodes: readonly string[]): Fault {
-  return Fault.fromPartial({ selection: { senders: named(nodes) }, kind: { $case: 'slow', value: { delay: toDuration(ms) } } });
+  return Fault.fromPartial({
+    selection: { senders: named(nodes) },
+    kind: { $case: 'slow', value: { delay: toDuration(ms) } },
+  });
 }

@@ -11,7 +11,10 @@ import { CallError, CLIENT_CLOSED, withLimit } from './errors.js';
  */
 export function connectLate(address: string, credentials: Credentials = {}): ServerConnection {
   return openLate(address, async () => {
-    const [{ connectToServer }, { withEnvironment }] = await Promise.all([import('./connect.js'), import('./credentials.js')]);
+    const [{ connectToServer }, { withEnvironment }] = await Promise.all([
+      import('./connect.js'),
+      import('./credentials.js'),
+    ]);
     return connectToServer(address, withEnvironment(credentials));
   });
 }
@@ -39,7 +42,11 @@ interface Definition {
 type Method = (request: unknown, options?: CallOptions) => unknown;
 
 /** A client that is made with its first call. */
-function lateClient<Client extends object>({ fullName, methods }: Definition, calls: OpenCalls, make: () => Promise<Client>): Client {
+function lateClient<Client extends object>(
+  { fullName, methods }: Definition,
+  calls: OpenCalls,
+  make: () => Promise<Client>,
+): Client {
   const client = once(make);
   const lateMethods = Object.entries(methods).map(([key, { name, responseStream }]): [string, Method] => {
     const path = `/${fullName}/${name}`;

@@ -126,7 +126,8 @@ export class Network implements AsyncDisposable {
 
   /** Every node that is not gone, with what it does and where it is reached. */
   async *states(until: Until = {}): AsyncGenerator<NetworkNode, void> {
-    for await (const { nodes } of pagesOf((page) => this.rpc.listNodes({ network: this.name, ...page }, until))) yield* nodes;
+    for await (const { nodes } of pagesOf((page) => this.rpc.listNodes({ network: this.name, ...page }, until)))
+      yield* nodes;
   }
 
   /** The network as a whole: of a large one the first 1,000 nodes and 10,000 links. */
@@ -136,7 +137,10 @@ export class Network implements AsyncDisposable {
 
   /** Adds a node, linked with its neighbours. Without a name the server chooses one. */
   async addNode(name = '', neighbours: readonly string[] = [], until: Until = {}): Promise<Node> {
-    const { nodes } = await this.rpc.addNodes({ network: this.name, nodes: [{ name, neighbours: [...neighbours] }] }, until);
+    const { nodes } = await this.rpc.addNodes(
+      { network: this.name, nodes: [{ name, neighbours: [...neighbours] }] },
+      until,
+    );
     return this.node(nodes[0]?.name ?? name);
   }
 
@@ -151,7 +155,10 @@ export class Network implements AsyncDisposable {
   }
 
   /** Crashed nodes come back, with all that they held or (`memory: 'lost'`) as new nodes under their old names. */
-  async restart(names: readonly string[], { memory, ...until }: Until & { memory: 'kept' | 'lost' }): Promise<readonly NetworkNode[]> {
+  async restart(
+    names: readonly string[],
+    { memory, ...until }: Until & { memory: 'kept' | 'lost' },
+  ): Promise<readonly NetworkNode[]> {
     const kept = memory === 'kept' ? NodeMemory.NODE_MEMORY_KEPT : NodeMemory.NODE_MEMORY_LOST;
     return (await this.rpc.restartNodes({ network: this.name, nodes: named(names), memory: kept }, until)).nodes;
   }
@@ -187,7 +194,8 @@ export class Network implements AsyncDisposable {
     const wrong: string[] = [];
     for (const name of await this.up(until)) {
       const had: string[] = [];
-      for await (const { text } of this.node(name).messages({ kind: MessageKind.MESSAGE_KIND_RUMOR }, until)) had.push(text);
+      for await (const { text } of this.node(name).messages({ kind: MessageKind.MESSAGE_KIND_RUMOR }, until))
+        had.push(text);
       const [lacks, more] = [without(texts, had), without(had, texts)];
       if (lacks.length > 0) wrong.push(`${name} lacks ${lacks.join(', ')}`);
       if (more.length > 0) wrong.push(`${name} has too much: ${more.join(', ')}`);
@@ -227,18 +235,27 @@ export class Network implements AsyncDisposable {
 
   /** Resolves once every node that is up holds every rumor that any of them holds. The reason TIMED_OUT comes with who lacks what, and why. */
   async awaitConverged({ timeout = A_MINUTE, ...until }: Within = {}): Promise<Vector> {
-    return toVector((await this.rpc.awaitConverged({ network: this.name, timeout: toDuration(timeout) }, until)).origins);
+    return toVector(
+      (await this.rpc.awaitConverged({ network: this.name, timeout: toDuration(timeout) }, until)).origins,
+    );
   }
 
   /** Lets time pass until these nodes hold at least a vector. Whether they did within the time. */
-  async runUntilHeld(vector: Vector, names: readonly string[] = ['*'], { timeout = A_MINUTE, ...until }: Within = {}): Promise<boolean> {
+  async runUntilHeld(
+    vector: Vector,
+    names: readonly string[] = ['*'],
+    { timeout = A_MINUTE, ...until }: Within = {},
+  ): Promise<boolean> {
     const value = { nodes: named(names), origins: fromVector(vector) };
     const request = { network: this.name, condition: { $case: 'vector', value }, limit: toDuration(timeout) } as const;
     return (await this.rpc.runUntil(request, until)).conditionMet;
   }
 
   /** Why the network has not converged, or why a rumor has not reached a node: in words, and as data. */
-  explain(rumor?: { readonly origin: string; readonly id: number; readonly node: string }, until: Until = {}): Promise<ExplainResponse> {
+  explain(
+    rumor?: { readonly origin: string; readonly id: number; readonly node: string },
+    until: Until = {},
+  ): Promise<ExplainResponse> {
     return this.rpc.explain({ network: this.name, rumor }, until);
   }
 
@@ -246,7 +263,11 @@ export class Network implements AsyncDisposable {
    * The last lines that a node has printed, or would print as a process. `limit`: so many of them. `notable`: only rumors, messages, files and
    * errors. WRONG_STATE: created without `keepLines`.
    */
-  async lines(node: string, limit = 0, { notable = false, ...until }: Until & { notable?: boolean } = {}): Promise<readonly string[]> {
+  async lines(
+    node: string,
+    limit = 0,
+    { notable = false, ...until }: Until & { notable?: boolean } = {},
+  ): Promise<readonly string[]> {
     return (await this.rpc.listLines({ network: this.name, node, limit, notable }, until)).lines;
   }
 
@@ -259,7 +280,10 @@ export class Network implements AsyncDisposable {
    * PASS, FAIL or INVALID, with the requirements of the protocol that the nodes broke; docs/outcomes.md has the rules. `failures`: those that
    * the caller has found, a line each. `GradeResult` adds an exit status.
    */
-  async result({ failures = [], ...until }: Until & { readonly failures?: readonly string[] } = {}): Promise<RunResult> {
+  async result({
+    failures = [],
+    ...until
+  }: Until & { readonly failures?: readonly string[] } = {}): Promise<RunResult> {
     const { result } = await this.rpc.getReport({ network: this.name, failures: [...failures] }, until);
     return result as RunResult;
   }

@@ -96,14 +96,20 @@ export class Node implements AsyncDisposable {
   }
 
   /** Publishes a text as a rumor for everybody, or sends it to one node. */
-  send(text: string, { to = '', requestId = '', copies = 0, timeout = 10_000, ...until }: SendOptions = {}): Promise<SendMessageResponse> {
+  send(
+    text: string,
+    { to = '', requestId = '', copies = 0, timeout = 10_000, ...until }: SendOptions = {},
+  ): Promise<SendMessageResponse> {
     const wait = copies > 1 ? { copies, timeout: toDuration(timeout) } : { copies };
     return this.rpc.sendMessage({ text, destination: to, requestId, ...wait }, until);
   }
 
   /** Everything that it has accepted, oldest first, over as many pages as it takes. */
   async *messages(filter?: Partial<MessageFilter>, until: Until = {}): AsyncGenerator<NodeMessage, void> {
-    for await (const { messages } of pagesOf((page) => this.rpc.listMessages({ pageSize: PAGE, ...page, filter }, until))) yield* messages;
+    for await (const { messages } of pagesOf((page) =>
+      this.rpc.listMessages({ pageSize: PAGE, ...page, filter }, until),
+    ))
+      yield* messages;
   }
 
   /** Every message that it accepts, exactly once and in the order of its log, across cuts and restarts of the node. */
@@ -153,12 +159,20 @@ export class Node implements AsyncDisposable {
   }
 
   /** Resolves once it holds at least a vector. The reason TIMED_OUT comes with what is missing. */
-  async awaitRumors(vector: Vector, { timeout = 10_000, ...until }: Until & { timeout?: number } = {}): Promise<Vector> {
-    return toVector((await this.rpc.awaitRumors({ origins: fromVector(vector), timeout: toDuration(timeout) }, until)).origins);
+  async awaitRumors(
+    vector: Vector,
+    { timeout = 10_000, ...until }: Until & { timeout?: number } = {},
+  ): Promise<Vector> {
+    return toVector(
+      (await this.rpc.awaitRumors({ origins: fromVector(vector), timeout: toDuration(timeout) }, until)).origins,
+    );
   }
 
   /** Resolves once it holds the rumor that `send` returned, at this node or another one. As `awaitRumors` otherwise. */
-  async awaitMessage({ origin, id }: Pick<SendMessageResponse, 'origin' | 'id'>, until: Until & { timeout?: number } = {}): Promise<void> {
+  async awaitMessage(
+    { origin, id }: Pick<SendMessageResponse, 'origin' | 'id'>,
+    until: Until & { timeout?: number } = {},
+  ): Promise<void> {
     await this.awaitRumors({ [origin]: id }, until);
   }
 
@@ -192,7 +206,11 @@ export class Node implements AsyncDisposable {
   }
 
   /** Gets a file into the node's downloads folder under a name, from these nodes or, without any, from whoever a search of it found. */
-  download(metahash: string, name: string, { sources = [], ...until }: Until & { sources?: readonly string[] } = {}): Download {
+  download(
+    metahash: string,
+    name: string,
+    { sources = [], ...until }: Until & { sources?: readonly string[] } = {},
+  ): Download {
     return new Download(this.rpc.downloadFile({ metahash, name, sources: [...sources] }, until));
   }
 
@@ -243,7 +261,8 @@ async function* requestsOf(name: string, content: Content, broken: AbortControll
   yield* requestOf({ $case: 'name', value: name });
   try {
     for await (const bytes of content)
-      for (let at = 0; at < bytes.length; at += PIECE) yield* requestOf({ $case: 'data', value: bytes.subarray(at, at + PIECE) });
+      for (let at = 0; at < bytes.length; at += PIECE)
+        yield* requestOf({ $case: 'data', value: bytes.subarray(at, at + PIECE) });
   } catch (error) {
     broken.abort(error);
     throw error;

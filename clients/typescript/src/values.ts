@@ -44,10 +44,10 @@ export async function* pagesOf<Answer extends Page>(call: ListCall<Answer>): Asy
 type ItemOf<List> = List extends readonly (infer Item)[] ? Item : never;
 
 /** A whole list. `field`: that of an answer which has the items. */
-export async function readAll<Field extends string, Answer extends Page & { readonly [Name in Field]: readonly unknown[] }>(
-  call: ListCall<Answer>,
-  field: Field,
-): Promise<ItemOf<Answer[Field]>[]> {
+export async function readAll<
+  Field extends string,
+  Answer extends Page & { readonly [Name in Field]: readonly unknown[] },
+>(call: ListCall<Answer>, field: Field): Promise<ItemOf<Answer[Field]>[]> {
   const all: ItemOf<Answer[Field]>[] = [];
   for await (const answer of pagesOf(call)) for (const item of answer[field]) all.push(item as ItemOf<Answer[Field]>);
   return all;

@@ -78,7 +78,11 @@ export async function* watch(
 }
 
 function isCut(error: unknown): error is ClientError {
-  return error instanceof ClientError && CUTS.has(error.code) && !(error instanceof CallError && error.reason === CLIENT_CLOSED);
+  return (
+    error instanceof ClientError &&
+    CUTS.has(error.code) &&
+    !(error instanceof CallError && error.reason === CLIENT_CLOSED)
+  );
 }
 
 /** How far a watch has come. */
@@ -122,11 +126,16 @@ async function* once(
  * The responses of a new stream. A server that hangs keeps nobody waiting: throws UNAVAILABLE where the stream does not begin, and TIMED_OUT where `timeout`
  * passes without any answer.
  */
-async function* responsesInTime(connection: Connection, state: WatchState, options: WatchOptions): AsyncGenerator<WatchRumorsResponse> {
+async function* responsesInTime(
+  connection: Connection,
+  state: WatchState,
+  options: WatchOptions,
+): AsyncGenerator<WatchRumorsResponse> {
   const { filter, signal, timeout, runNetwork } = options;
   const ending = new AbortController();
   const until = { signal: signal === undefined ? ending.signal : AbortSignal.any([signal, ending.signal]) };
-  const endAfter = (ms: number, error: ClientError) => setTimeout(() => ending.abort(error), Math.min(ms, LONGEST_TIMER));
+  const endAfter = (ms: number, error: ClientError) =>
+    setTimeout(() => ending.abort(error), Math.min(ms, LONGEST_TIMER));
   let timer = endAfter(...beginningLimit(state, timeout));
   try {
     for await (const response of connection.node.watchRumors({ ...state.start, filter }, until)) {
@@ -135,7 +144,8 @@ async function* responsesInTime(connection: Connection, state: WatchState, optio
       yield response;
       // An emulated network computes for as long as it takes.
       if (!state.isVirtual && timeout !== undefined) timer = endAfter(timeout + ANSWER_TIMEOUT, timedOut(timeout));
-      if (state.isVirtual ? runNetwork !== false : timeout !== undefined) await awaitMessage(connection, state, options, until);
+      if (state.isVirtual ? runNetwork !== false : timeout !== undefined)
+        await awaitMessage(connection, state, options, until);
     }
   } catch (error) {
     throw ending.signal.aborted && !signal?.aborted ? ending.signal.reason : error;
@@ -147,7 +157,14 @@ async function* responsesInTime(connection: Connection, state: WatchState, optio
 /** Ms in which a stream has to begin, and the error where it does not. */
 function beginningLimit({ subscribed, isVirtual }: WatchState, timeout = ANSWER_TIMEOUT): [ms: number, ClientError] {
   const ms = subscribed && !isVirtual ? Math.min(timeout, ANSWER_TIMEOUT) : ANSWER_TIMEOUT;
-  return [ms, new ClientError(NodeServiceDefinition.methods.watchRumors.name, Status.UNAVAILABLE, `no answer came within ${ms} ms`)];
+  return [
+    ms,
+    new ClientError(
+      NodeServiceDefinition.methods.watchRumors.name,
+      Status.UNAVAILABLE,
+      `no answer came within ${ms} ms`,
+    ),
+  ];
 }
 
 /** Resolves once the stream has a message to bring. Throws TIMED_OUT. */
@@ -168,7 +185,11 @@ async function awaitMessage(
 
 function timedOut(timeout: number): CallError {
   const { name } = NodeServiceDefinition.methods.watchRumors;
-  return new CallError(new ClientError(name, Status.DEADLINE_EXCEEDED, `nothing came within ${timeout} ms`), 'TIMED_OUT', {});
+  return new CallError(
+    new ClientError(name, Status.DEADLINE_EXCEEDED, `nothing came within ${timeout} ms`),
+    'TIMED_OUT',
+    {},
+  );
 }
 
 /** Whoever begins now has "seen" what the node held before: a restarted node will tell it all again. */

@@ -29,7 +29,9 @@ export function App({ api }: { readonly api: Api }) {
     <>
       <Header api={api} place={place} />
       {/* Another one for each place, so that it is not scrolled yet. */}
-      <main key={JSON.stringify(place)}>{home === undefined && <Content api={api} server={server} place={place} />}</main>
+      <main key={JSON.stringify(place)}>
+        {home === undefined && <Content api={api} server={server} place={place} />}
+      </main>
     </>
   );
 }
@@ -40,12 +42,25 @@ function findHome([first, second]: readonly Network[]): string | undefined {
   return second === undefined ? linkTo(first.name) : undefined;
 }
 
-function Content({ api, server, place: { network, node, page } }: { readonly api: Api; readonly server: Server; readonly place: Route }) {
+function Content({
+  api,
+  server,
+  place: { network, node, page },
+}: {
+  readonly api: Api;
+  readonly server: Server;
+  readonly place: Route;
+}) {
   if (server.kind === 'node') return <NodeView api={api} name={undefined} />;
   if (network !== undefined && node !== undefined) return <NodeView api={api} name={{ network, node }} />;
   if (network !== undefined)
-    return lessonOf(network) === undefined ? <NetworkView api={api} name={network} /> : <LessonView api={api} name={network} />;
-  if (server.kind === 'networks' && `#${page}`.startsWith(REPLAY_FRAGMENT)) return <ReplayView api={api} fragment={`#${page}`} />;
+    return lessonOf(network) === undefined ? (
+      <NetworkView api={api} name={network} />
+    ) : (
+      <LessonView api={api} name={network} />
+    );
+  if (server.kind === 'networks' && `#${page}`.startsWith(REPLAY_FRAGMENT))
+    return <ReplayView api={api} fragment={`#${page}`} />;
   if (server.kind === 'networks') return <NetworkList api={api} networks={server.networks} />;
   return <FirstCall server={server} />;
 }
@@ -67,7 +82,11 @@ function LessonView({ api, name }: { readonly api: Api; readonly name: string })
     if (seed === undefined) location.replace(linkTo(nameLesson(lesson, drawSeed())));
     else void open().then((isMade) => (isOpen.value = isMade));
   }, [isOpen, lesson, open, seed]);
-  return isOpen.value ? <NetworkView api={api} name={name} lesson={lesson} onEnded={() => void open()} /> : <Failure of={command} />;
+  return isOpen.value ? (
+    <NetworkView api={api} name={name} lesson={lesson} onEnded={() => void open()} />
+  ) : (
+    <Failure of={command} />
+  );
 }
 
 /** Before the server has answered for the first time. */
@@ -105,7 +124,8 @@ function useServer(api: Api): ReadonlySignal<Server> {
         const found = await describeServer(api, stop.signal);
         if (stop.signal.aborted) return;
         // What is shown already says itself that its connection is lost.
-        if (found.kind !== 'failed' || server.value.kind === 'connecting' || server.value.kind === 'failed') server.value = found;
+        if (found.kind !== 'failed' || server.value.kind === 'connecting' || server.value.kind === 'failed')
+          server.value = found;
         if (found.kind === 'networks' && place.network !== undefined) return;
         await wait(PERIOD);
       }
@@ -138,7 +158,11 @@ function Header({ api, place: { network, node } }: { readonly api: Api; readonly
         </a>
       )}
       {network !== undefined && node === undefined && (
-        <button type="button" aria-pressed={areToolsOpen.value} onClick={() => (areToolsOpen.value = !areToolsOpen.value)}>
+        <button
+          type="button"
+          aria-pressed={areToolsOpen.value}
+          onClick={() => (areToolsOpen.value = !areToolsOpen.value)}
+        >
           Tools
         </button>
       )}

@@ -22,7 +22,8 @@ export function knownNetwork({ links, states = {}, faults = [] }: Network): Netw
   const names = [...new Set([...links.flatMap((link) => link.split('-')), ...Object.keys(states)])].toSorted();
   for (const name of names) model.nodes.intern(name);
   const known = faults.map((fault, at) => create(FaultSchema, { id: `fault-${at}`, ...fault }));
-  const key = (link: string): string => linkKey(...(link.split('-').map((name) => model.nodes.intern(name)) as [number, number]));
+  const key = (link: string): string =>
+    linkKey(...(link.split('-').map((name) => model.nodes.intern(name)) as [number, number]));
   model.changes.setPresent(0, {
     states: names.map((name) => states[name] ?? 'up'),
     links: new Set(links.map(key)),
@@ -45,12 +46,16 @@ const STAYS = 'a message stays in its part until there is a way again.';
 describe('what comes of a command', () => {
   test('names the way that messages take round a cut link', () => {
     const network = knownNetwork({ links: RING, faults: [cutBetween('A', 'B')] });
-    expect(afterParting('A', 'B', 'They are apart.')(network)).toBe('They are apart. Messages go another way, over E, D and C.');
+    expect(afterParting('A', 'B', 'They are apart.')(network)).toBe(
+      'They are apart. Messages go another way, over E, D and C.',
+    );
   });
 
   test('names who is cut off where there is no other way', () => {
     const network = knownNetwork({ links: ['A-B', 'B-C'], faults: [cutBetween('B', 'A')] });
-    expect(afterParting('A', 'B', 'They are apart.')(network)).toBe(`They are apart. No way leads from A to the others: ${STAYS}`);
+    expect(afterParting('A', 'B', 'They are apart.')(network)).toBe(
+      `They are apart. No way leads from A to the others: ${STAYS}`,
+    );
   });
 
   test('counts more than two parts', () => {
@@ -64,22 +69,25 @@ describe('what comes of a command', () => {
   });
 
   test('says that all is well where it is', () => {
-    expect(describeParts(knownNetwork({ links: RING, states: { A: 'down' } }))).toBe('All others still reach one another.');
+    expect(describeParts(knownNetwork({ links: RING, states: { A: 'down' } }))).toBe(
+      'All others still reach one another.',
+    );
     expect(describeParts(knownNetwork({ links: ['A-B'], states: { A: 'down' } }))).toBe('Only one node is up.');
     expect(describeParts(knownNetwork({ links: ['A-B'], states: { A: 'down', B: 'down' } }))).toBe('No node is up.');
   });
 
   test('sees no cut in a link that loses a part, and one in a link that loses all', () => {
-    const lossy = (value: number) => knownNetwork({ links: ['A-B'], faults: [{ ...cutBetween('A', 'B'), kind: { case: 'loss', value } }] });
+    const lossy = (value: number) =>
+      knownNetwork({ links: ['A-B'], faults: [{ ...cutBetween('A', 'B'), kind: { case: 'loss', value } }] });
     expect(describeParts(lossy(0.9))).toBe('All others still reach one another.');
     expect(describeParts(lossy(1))).toContain('No way leads from B');
   });
 
   test('knows that a cut between groups leaves alone who is in none', () => {
     const groups = [{ names: ['A'] }, { names: ['B'] }];
-    expect(describeParts(knownNetwork({ links: ['A-B', 'B-C', 'C-A'], faults: [{ kind: CUT, selection: { groups } }] }))).toBe(
-      'All others still reach one another.',
-    );
+    expect(
+      describeParts(knownNetwork({ links: ['A-B', 'B-C', 'C-A'], faults: [{ kind: CUT, selection: { groups } }] })),
+    ).toBe('All others still reach one another.');
   });
 });
 
@@ -92,7 +100,10 @@ describe('loss and delay of a link', () => {
       links: LINKS,
       faults: [
         { kind: { case: 'loss', value: 0.3 }, selection: between },
-        { kind: { case: 'delay', value: { distribution: { case: 'constant', value: { nanos: 5_000_000 } } } }, selection: between },
+        {
+          kind: { case: 'delay', value: { distribution: { case: 'constant', value: { nanos: 5_000_000 } } } },
+          selection: between,
+        },
         { kind: { case: 'loss', value: 0.7 } },
         { kind: { case: 'loss', value: 0.9 }, selection: { ...between, oneWay: true } },
       ],
@@ -151,7 +162,10 @@ describe('a command', () => {
       return Promise.resolve({});
     };
     const networks = new Proxy({}, { get: (_, name) => call(String(name)) });
-    return { session: { name: 'net', model, api: { networks }, effect: signal('') } as unknown as NetworkSession, calls };
+    return {
+      session: { name: 'net', model, api: { networks }, effect: signal('') } as unknown as NetworkSession,
+      calls,
+    };
   }
 
   test('goes to those of the chosen nodes that can take it', async () => {

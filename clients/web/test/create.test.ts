@@ -38,7 +38,9 @@ describe('files for a network', () => {
       ],
       links: [{ fault: { kind: 'delay' } }],
     });
-    expect(addFiles(FIRST_FILE, [file('x "y".csv', 'source,target,delay\na,b,5 ms\n')]).text).toBe('topology: { file: "x \\"y\\".csv" }\n');
+    expect(addFiles(FIRST_FILE, [file('x "y".csv', 'source,target,delay\na,b,5 ms\n')]).text).toBe(
+      'topology: { file: "x \\"y\\".csv" }\n',
+    );
   });
 
   test('never replace a text that was typed by one made for a graph', () => {

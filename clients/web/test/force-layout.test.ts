@@ -4,7 +4,11 @@ import { ForceLayout, type Graph } from '../src/network/graph/force-layout.js';
 type Place = readonly [x: number, y: number];
 type Link = readonly [a: number, b: number];
 
-const graph = (size: number, links: readonly Link[], nodes = Array.from({ length: size }, (_, node) => node)): Graph => ({
+const graph = (
+  size: number,
+  links: readonly Link[],
+  nodes = Array.from({ length: size }, (_, node) => node),
+): Graph => ({
   size,
   nodes: Int32Array.from(nodes),
   links: Int32Array.from(links.flat()),
@@ -23,7 +27,10 @@ function grid(side: number): Link[] {
 function rest(layout: ForceLayout): Place[] {
   while (!layout.isResting) layout.tick();
   const { places } = layout;
-  return Array.from({ length: places.length / 2 }, (_, node) => [places[2 * node] as number, places[2 * node + 1] as number]);
+  return Array.from({ length: places.length / 2 }, (_, node) => [
+    places[2 * node] as number,
+    places[2 * node + 1] as number,
+  ]);
 }
 
 function placesOf(of: Graph): Place[] {
@@ -33,7 +40,8 @@ function placesOf(of: Graph): Place[] {
 }
 
 /** Positive where the way from a by b to c turns to the right. */
-const turn = ([ax, ay]: Place, [bx, by]: Place, [cx, cy]: Place): number => (bx - ax) * (cy - ay) - (by - ay) * (cx - ax);
+const turn = ([ax, ay]: Place, [bx, by]: Place, [cx, cy]: Place): number =>
+  (bx - ax) * (cy - ay) - (by - ay) * (cx - ax);
 
 function countCrossings(places: readonly Place[], links: readonly Link[]): number {
   const isCrossed = ([a, b]: Link, [c, d]: Link): boolean => {
@@ -41,7 +49,10 @@ function countCrossings(places: readonly Place[], links: readonly Link[]): numbe
     const [p, q, r, s] = [a, b, c, d].map((node) => places[node]) as [Place, Place, Place, Place];
     return turn(p, q, r) * turn(p, q, s) < 0 && turn(r, s, p) * turn(r, s, q) < 0;
   };
-  return links.reduce((count, link, at) => count + links.slice(at + 1).filter((other) => isCrossed(link, other)).length, 0);
+  return links.reduce(
+    (count, link, at) => count + links.slice(at + 1).filter((other) => isCrossed(link, other)).length,
+    0,
+  );
 }
 
 describe('the layout of a network', () => {

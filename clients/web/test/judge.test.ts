@@ -23,7 +23,9 @@ test('the first wrong step of a rule is a neighbour that it left out, a datagram
     /^(n\d+) never got message \d+ of n\d+\. Its neighbour (n\d+) had it, and sent it there, but it was lost, and not sent again/;
   const [, node, neighbour] = isLost.exec(lost?.text as string) as unknown as [string, string, string];
   expect(lost?.datagrams).toContainEqual(expect.stringMatching(new RegExp(`^\\d+ ms: ${neighbour} → ${node}, lost$`)));
-  expect((await wrong(flood, frugal))?.text).toMatch(/^n\d+ sent message 1 of n1 to n\d+, which got it from another node/);
+  expect((await wrong(flood, frugal))?.text).toMatch(
+    /^n\d+ sent message 1 of n1 to n\d+, which got it from another node/,
+  );
 });
 
 test('one that sends everything three times reaches everybody though a fifth is lost', async () => {
@@ -39,7 +41,8 @@ test('32 datagrams a message are enough for a rule that learns a tree for each o
     const key = (origin: string, peer: Parameters<typeof node.addressOf>[0]) => `${origin} ${node.addressOf(peer)}`;
     return {
       onRumor(rumor, from) {
-        for (const peer of node.peers) if (peer !== from && !needless.has(key(rumor.origin, peer))) node.send(rumor, peer);
+        for (const peer of node.peers)
+          if (peer !== from && !needless.has(key(rumor.origin, peer))) node.send(rumor, peer);
       },
       onDuplicate: ({ origin }, from) => void node.sendMessage(new TextEncoder().encode(origin), from),
       onMessage: (content, from) => void needless.add(key(new TextDecoder().decode(content), from)),
@@ -50,8 +53,13 @@ test('32 datagrams a message are enough for a rule that learns a tree for each o
 
 test('a rule that answers each datagram with others, one that is async and one that looks for other neighbours are refused', async () => {
   const play = (rule: CreateRule) => judge({ default: rule }, everybody);
-  const echo: CreateRule = (node) => ({ ...flood(node), onDuplicate: (rumor, from) => flood(node).onRumor?.(rumor, from) });
+  const echo: CreateRule = (node) => ({
+    ...flood(node),
+    onDuplicate: (rumor, from) => flood(node).onRumor?.(rumor, from),
+  });
   await expect(play(echo)).rejects.toThrow('does the rule answer each with others?');
   await expect(play(() => ({ onRumor: () => Promise.resolve() as unknown as undefined }))).rejects.toThrow('async');
-  await expect(play((node) => ({ onRumor: () => void node.connect('n7') }))).rejects.toThrow('connect is not a function');
+  await expect(play((node) => ({ onRumor: () => void node.connect('n7') }))).rejects.toThrow(
+    'connect is not a function',
+  );
 });

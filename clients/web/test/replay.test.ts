@@ -36,7 +36,11 @@ const PAIR = { case: 'topology' as const, value: { name: 'line', nodes: 2 } };
 const PROGRAM = { node: '/bin/false {ui} {gossip} {name} {peers}' };
 
 /** Plays a replay on a server that starts whatever programs it is told to. */
-async function play(network: MessageInitShape<typeof CreateNetworkRequestSchema>, stop = new AbortController(), onProgress = () => {}) {
+async function play(
+  network: MessageInitShape<typeof CreateNetworkRequestSchema>,
+  stop = new AbortController(),
+  onProgress = () => {},
+) {
   const { address } = await startTestServer({ programs: { allowsPrograms: true } });
   const api = new Api(createGrpcTransport({ baseUrl: `http://${address}` }), undefined);
   const replay = create(ReplaySchema, { network, end: toDuration(1_000) });

@@ -23,7 +23,10 @@ test.each([
 });
 
 test('nothing of a text is lost, and every link is one of the web', () => {
-  const piece = fc.oneof(fc.string(), fc.constantFrom('http://', 'https://a.b', '\n', '語', '\u202e', '\ud800', 'javascript:'));
+  const piece = fc.oneof(
+    fc.string(),
+    fc.constantFrom('http://', 'https://a.b', '\n', '語', '\u202e', '\ud800', 'javascript:'),
+  );
   fc.assert(
     fc.property(fc.array(piece), (pieces) => {
       const text = pieces.join('');
@@ -41,7 +44,12 @@ test('characters that would change a text unseen are written out; lines, tabs an
 });
 
 test('a text is shortened between characters, and only where it is too long', () => {
-  expect([shorten('👩👩👩', 3), shorten('👩👩👩👩', 3), shorten('abcd', 3), shorten('', 3)]).toEqual(['👩👩👩', '👩👩👩…', 'abc…', '']);
+  expect([shorten('👩👩👩', 3), shorten('👩👩👩👩', 3), shorten('abcd', 3), shorten('', 3)]).toEqual([
+    '👩👩👩',
+    '👩👩👩…',
+    'abc…',
+    '',
+  ]);
 });
 
 const NOW = Date.UTC(2026, 5, 1, 12);
@@ -129,7 +137,9 @@ const [light = {}, changes = {}] = [...css.matchAll(/:root \{([^}]*)\}/g)].map(
 );
 
 /** What is written on what. */
-const TEXTS = ['text', 'quiet', 'accent', 'bad', 'good', 'source'].flatMap((colour) => ['ground', 'panel'].map((on) => [colour, on]));
+const TEXTS = ['text', 'quiet', 'accent', 'bad', 'good', 'source'].flatMap((colour) =>
+  ['ground', 'panel'].map((on) => [colour, on]),
+);
 const ON_BUTTONS = [
   ['text', 'button'],
   ['text', 'hover'],

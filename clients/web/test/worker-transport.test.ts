@@ -30,7 +30,9 @@ describe('the API of the emulator behind messages', () => {
   test('networks are created and listed, and their nodes called by name', async () => {
     const api = openApi();
     await api.networks.createNetwork(FOUR_NODES);
-    expect((await api.networks.listNetworks({})).networks.map(({ name, nodes }) => [name, nodes])).toEqual([['four', 4]]);
+    expect((await api.networks.listNetworks({})).networks.map(({ name, nodes }) => [name, nodes])).toEqual([
+      ['four', 4],
+    ]);
     await api.node({ network: 'four', node: 'n2' }).sendMessage({ text: 'hello' });
     await api.networks.awaitConverged({ network: 'four' });
     const { messages } = await api.node({ network: 'four', node: 'n4' }).listMessages({});
@@ -67,9 +69,15 @@ describe('the API of the emulator behind messages', () => {
         yield { content: { case: 'data' as const, value: new TextEncoder().encode(text) } };
     }
     const { file } = await first.shareFile(pieces());
-    for await (const { event } of third.downloadFile({ metahash: file?.metahash ?? '', name: 'poem.txt', sources: ['n1'] })) void event;
+    for await (const { event } of third.downloadFile({
+      metahash: file?.metahash ?? '',
+      name: 'poem.txt',
+      sources: ['n1'],
+    }))
+      void event;
     let text = '';
-    for await (const { data } of third.readFile({ metahash: file?.metahash ?? '' })) text += new TextDecoder().decode(data);
+    for await (const { data } of third.readFile({ metahash: file?.metahash ?? '' }))
+      text += new TextDecoder().decode(data);
     expect(text).toBe('Tell all the truth but tell it slant');
   });
 });
@@ -130,7 +138,8 @@ describe('streams behind messages', () => {
     const client = clientOf(read);
     const leaving = new AbortController();
     const reading = (async () => {
-      for await (const { data } of client.readFile({}, { signal: leaving.signal })) if (data.length === 0) leaving.abort();
+      for await (const { data } of client.readFile({}, { signal: leaving.signal }))
+        if (data.length === 0) leaving.abort();
     })();
     await expect(reading).rejects.toMatchObject({ code: Code.Canceled });
     await expect.poll(() => ended).toEqual([true]);

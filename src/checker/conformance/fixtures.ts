@@ -15,7 +15,9 @@ export class ChunkedFile {
   readonly metahash: Uint8Array;
 
   constructor(readonly bytes: Uint8Array) {
-    this.chunks = Array.from({ length: Math.ceil(bytes.length / CHUNK) }, (_, i) => bytes.subarray(i * CHUNK, (i + 1) * CHUNK));
+    this.chunks = Array.from({ length: Math.ceil(bytes.length / CHUNK) }, (_, i) =>
+      bytes.subarray(i * CHUNK, (i + 1) * CHUNK),
+    );
     this.hashes = this.chunks.map(sha256);
     this.metafile = new Uint8Array(Buffer.concat(this.hashes));
     this.metahash = sha256(this.metafile);

@@ -19,7 +19,12 @@ const LINE_FORMS = [
   lineForm('O10', 'FLIPPED COIN', ' sending rumor to @'),
   lineForm('O11', 'IN SYNC WITH', ' @'),
   lineForm('O12', 'DSDV', ' .* @', ' Ann @'),
-  lineForm('O13', 'PRIVATE', String.raw` origin .* hop-limit \d+ contents( .*)?`, ' origin Ann hop-limit 10 contents hello'),
+  lineForm(
+    'O13',
+    'PRIVATE',
+    String.raw` origin .* hop-limit \d+ contents( .*)?`,
+    ' origin Ann hop-limit 10 contents hello',
+  ),
 ];
 
 /** `@` stands for an address. */
@@ -28,7 +33,9 @@ function lineForm(requirement: Requirement, start: string, rest: string, example
   return { requirement, start, pattern, example: start + example.replaceAll('@', '127.0.0.1:5000') };
 }
 
-export const LINE_REQUIREMENTS: Readonly<Record<Requirement, string>> = { O1: 'prints its lines without a space at their ends' };
+export const LINE_REQUIREMENTS: Readonly<Record<Requirement, string>> = {
+  O1: 'prints its lines without a space at their ends',
+};
 
 /** The form of a line that harnesses look for; undefined: it is none of these. */
 export function formOf(line: string) {
@@ -83,7 +90,9 @@ export function wireViolations(bytes: Uint8Array): readonly (readonly [Requireme
 }
 
 /** The messages in a list of fields, with their fields. */
-function nestedMessages(fields: readonly ExplainedField[]): { name: keyof typeof SCHEMA; fields: readonly ExplainedField[] }[] {
+function nestedMessages(
+  fields: readonly ExplainedField[],
+): { name: keyof typeof SCHEMA; fields: readonly ExplainedField[] }[] {
   return fields.flatMap(({ value }) =>
     'message' in value ? [{ name: value.message, fields: value.fields }, ...nestedMessages(value.fields)] : [],
   );
@@ -104,7 +113,9 @@ const OPTIONAL = new Set(['StatusPacket.route', 'SearchRequest.keywords']);
 function missingFields(field: ExplainedField): readonly string[] {
   return nestedMessages([field]).flatMap(({ name, fields }) =>
     Object.entries(SCHEMA[name])
-      .filter(([number, [label, kind]]) => Number(number) < 16 && !(kind in SCHEMA) && !OPTIONAL.has(`${name}.${label}`))
+      .filter(
+        ([number, [label, kind]]) => Number(number) < 16 && !(kind in SCHEMA) && !OPTIONAL.has(`${name}.${label}`),
+      )
       .filter(([number]) => !fields.some((each) => each.number === Number(number)))
       .map(([number, [label]]) => `field ${number} (${label}) of ${name}, which is absent`),
   );

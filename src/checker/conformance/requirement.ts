@@ -30,7 +30,12 @@ export class ViolationError extends Error {
 }
 
 /** A violation by something that came too late or too early. On a busy machine it does not count. */
-export function timingViolation(requirement: Requirement, expected: Expectation, window: number, seen?: string): ViolationError {
+export function timingViolation(
+  requirement: Requirement,
+  expected: Expectation,
+  window: number,
+  seen?: string,
+): ViolationError {
   return new ViolationError(requirement, expected, seen, window);
 }
 
@@ -101,11 +106,19 @@ interface Chapter {
 
 export const CHAPTERS: readonly Chapter[] = [
   { name: 'datagrams', homework: 1, requirements: ['W1', 'W2', 'W6', 'S1', 'S2', 'S3', 'O5'] },
-  { name: 'rumors', homework: 1, requirements: ['P1', 'P6', 'G1', 'G2', 'G3', 'G4', 'G5', 'I2', 'O3', 'O6', 'O8', 'O9', 'B1'] },
+  {
+    name: 'rumors',
+    homework: 1,
+    requirements: ['P1', 'P6', 'G1', 'G2', 'G3', 'G4', 'G5', 'I2', 'O3', 'O6', 'O8', 'O9', 'B1'],
+  },
   { name: 'status', homework: 1, requirements: ['G9', 'G10', 'G11', 'G14', 'G16', 'O7', 'O11'] },
   { name: 'coin', homework: 1, requirements: ['G6', 'G7', 'G12', 'G13', 'O10'] },
   { name: 'anti-entropy', homework: 1, requirements: ['A1', 'A2', 'A3'] },
-  { name: 'routing', homework: 2, requirements: ['R1', 'R2', 'R3', 'R4', 'M1', 'M2', 'M3', 'M4', 'M6', 'O4', 'O12', 'O13'] },
+  {
+    name: 'routing',
+    homework: 2,
+    requirements: ['R1', 'R2', 'R3', 'R4', 'M1', 'M2', 'M3', 'M4', 'M6', 'O4', 'O12', 'O13'],
+  },
   { name: 'files', homework: 2, requirements: ['F1', 'F2', 'F3', 'F4', 'F6', 'F10', 'F15', 'O14', 'O15', 'B4'] },
   { name: 'search', homework: 3, requirements: ['W7', 'Q1', 'Q2', 'Q3', 'Q4', 'Q5', 'Q6', 'Q7', 'O16', 'O17'] },
 ];

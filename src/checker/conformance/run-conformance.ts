@@ -4,7 +4,14 @@ import { setTimeout } from 'node:timers/promises';
 import { MOST_STARTS } from '../../network/processes/external/external-programs.js';
 import { decode, encode } from '../../wire/codec.js';
 import { describeDatagram } from '../../wire/explain-text.js';
-import { CHECKS, DEFAULT_CHECK, describeRequirement, PASSIVE_REQUIREMENTS, REQUIREMENTS, UNCHECKED_REQUIREMENTS } from './checks/all.js';
+import {
+  CHECKS,
+  DEFAULT_CHECK,
+  describeRequirement,
+  PASSIVE_REQUIREMENTS,
+  REQUIREMENTS,
+  UNCHECKED_REQUIREMENTS,
+} from './checks/all.js';
 import type { Check, Harness, HarnessOptions, TranscriptEntry } from './harness/harness.js';
 import { LineNodes } from './harness/line-nodes.js';
 import { SocketNodes } from './harness/socket-nodes.js';
@@ -26,17 +33,23 @@ export interface ConformanceOptions {
 }
 
 /** Runs all checks of the wanted requirements. */
-export async function runConformance(harnessOptions: HarnessOptions, options: ConformanceOptions): Promise<ConformanceResult> {
+export async function runConformance(
+  harnessOptions: HarnessOptions,
+  options: ConformanceOptions,
+): Promise<ConformanceResult> {
   const isWanted = (requirement: string) => options.only?.has(requirement as Requirement) ?? true;
   const checks = CHECKS.filter(({ requirements }) => Object.keys(requirements).some(isWanted));
   // Passive requirements need the traffic of some check.
   const wanted = checks.length > 0 || !Object.keys(PASSIVE_REQUIREMENTS).some(isWanted) ? checks : [DEFAULT_CHECK];
   const results = await runChecks(wanted, harnessOptions, options);
-  const decides = (requirement: Requirement) => options.strict === true || harnessOptions.deadlines.course.asked.has(requirement);
+  const decides = (requirement: Requirement) =>
+    options.strict === true || harnessOptions.deadlines.course.asked.has(requirement);
   const startFailure = describeStartFailure(results, harnessOptions.program?.directory);
   const reason = startFailure === undefined ? foreignFormat(results) : 'the node did not start';
   const requirements = REQUIREMENTS.filter(isWanted).map((requirement) =>
-    reason === undefined ? resultOf(requirement, results, decides(requirement)) : notJudged(requirement, '', { note: reason }),
+    reason === undefined
+      ? resultOf(requirement, results, decides(requirement))
+      : notJudged(requirement, '', { note: reason }),
   );
   return { failures: startFailure === undefined ? describeFailures(results) : [startFailure], requirements };
 }
@@ -201,7 +214,8 @@ async function runCheck(check: Check, harness: Harness): Promise<Attempt> {
     const entries = harness.transcript;
     if (error instanceof InconclusiveError) {
       const broken = harness.hasStarted && harness.endReason !== undefined ? check.brokenByCrash : undefined;
-      const crash = broken && ([broken, evidenceOf('that the node goes on', entries, undefined, harness.endReason)] as const);
+      const crash =
+        broken && ([broken, evidenceOf('that the node goes on', entries, undefined, harness.endReason)] as const);
       return attemptOf(check, harness, { violation: crash, unchecked: { note: error.message, reason: error.reason } });
     }
     if (!(error instanceof ViolationError)) throw error;
@@ -275,10 +289,15 @@ function passiveViolations(
   return violations;
 }
 
-function violationsIn(entry: TranscriptEntry, address: string, hasUnusualInput: boolean): readonly (readonly [Requirement, string])[] {
+function violationsIn(
+  entry: TranscriptEntry,
+  address: string,
+  hasUnusualInput: boolean,
+): readonly (readonly [Requirement, string])[] {
   const broken = entry.kind === 'line' ? lineViolation(entry.text) : undefined;
   if (entry.kind !== 'got') return broken === undefined ? [] : [broken];
-  if (entry.source !== address) return [['P1', `a datagram from ${address}, the node's gossip address, and not from ${entry.source}`]];
+  if (entry.source !== address)
+    return [['P1', `a datagram from ${address}, the node's gossip address, and not from ${entry.source}`]];
   const packet = decode(entry.bytes, 'course');
   const form = hasUnusualInput ? [] : wireViolations(entry.bytes);
   if (typeof packet === 'string' || !isExtension(packet)) return form;
@@ -313,7 +332,9 @@ export function sumUp(all: readonly Attempt[], requirements: readonly Requiremen
   const violations = neverKept.filter((requirement) => evidenceOf(requirement).length >= often);
   return {
     kept: new Set([...all.flatMap(({ kept }) => [...kept]), ...broken.filter(wasKept)]),
-    violations: new Map(violations.map((requirement) => [requirement, evidenceOf(requirement).at(-1) as CheckEvidence])),
+    violations: new Map(
+      violations.map((requirement) => [requirement, evidenceOf(requirement).at(-1) as CheckEvidence]),
+    ),
     flaky: new Set(broken.filter(wasKept)),
     /** Whether more attempts would change nothing. */
     isSettled: neverKept.length === 0 || violations.length > 0 || all.length >= MOST_ATTEMPTS * often,
@@ -349,7 +370,11 @@ export async function runWithRetries(
     const hasFailed = attempt.failures.length > 0;
     const isDiscarded = toleratesLag && attempt.excessiveLag !== undefined && !hasFailed;
     if (!isDiscarded) all.push(attempt);
-    const { kept, violations, flaky, isSettled } = sumUp(all, Object.keys(check.requirements) as Requirement[], attempts);
+    const { kept, violations, flaky, isSettled } = sumUp(
+      all,
+      Object.keys(check.requirements) as Requirement[],
+      attempts,
+    );
     if (isDiscarded && ++discarded >= MOST_DISCARDED) return { ...tooBusy(attempt), check, flaky };
     if (isDiscarded) await setTimeout(PAUSE);
     else if (hasFailed) return { ...attempt, kept, check, flaky };
@@ -413,7 +438,12 @@ export interface EvidenceEntry extends Pick<TranscriptEntry, 'at' | 'kind'>, Par
 }
 
 /** `bytes`: the expected datagram. */
-function evidenceOf(expected: string, entries: readonly TranscriptEntry[], bytes: Uint8Array | undefined, seen = ''): CheckEvidence {
+function evidenceOf(
+  expected: string,
+  entries: readonly TranscriptEntry[],
+  bytes: Uint8Array | undefined,
+  seen = '',
+): CheckEvidence {
   const described = entries.map((entry) => {
     const at = Math.round(entry.at);
     return 'bytes' in entry ? { at, kind: entry.kind, peer: entry.peer, ...describe(entry.bytes) } : { ...entry, at };

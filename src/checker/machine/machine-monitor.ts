@@ -62,7 +62,10 @@ export class MachineMonitor {
       cores: availableParallelism(),
       late: { most: Math.max(0, ...this.lateness) },
       slowdown: { p90: percentile(Float64Array.from(this.slowdowns).sort(), 0.9) || 1 },
-      pressure: pressed === undefined ? undefined : Math.min(1, (pressed - (this.pressed ?? 0)) / 1_000 / (performance.now() - this.began)),
+      pressure:
+        pressed === undefined
+          ? undefined
+          : Math.min(1, (pressed - (this.pressed ?? 0)) / 1_000 / (performance.now() - this.began)),
       stolen: ticks && this.ticks && (ticks.stolen - this.ticks.stolen) / Math.max(1, ticks.total - this.ticks.total),
       starved,
       restless: restless.map(describeProcess),
@@ -215,7 +218,9 @@ export function unfitReasons(machine: Omit<MachineReport, 'unfit'>, ackTimeout: 
   const isBurnt = restless.length > 0;
   return [
     ...(late.most > LIMITS.late * ackTimeout && !isBurnt ? [`it stood still for ${Math.round(late.most)} ms`] : []),
-    ...(slowdown.p90 > LIMITS.slowdown && !isBurnt ? [`work took ${slowdown.p90.toFixed(1)} times as long as at best`] : []),
+    ...(slowdown.p90 > LIMITS.slowdown && !isBurnt
+      ? [`work took ${slowdown.p90.toFixed(1)} times as long as at best`]
+      : []),
     ...(stolen > LIMITS.stolen ? [`other machines took ${Math.round(stolen * 100)} % of its processors`] : []),
     ...(starved > LIMITS.starved
       ? [`other programs kept a processor from nodes or clients for ${Math.round(starved * 100)} % of the time`]

@@ -97,7 +97,8 @@ function longestWait(before: Round, now: Round): number {
   for (const [pid, { at, waits }] of now) {
     const last = before.get(pid);
     if (last === undefined) continue;
-    for (const [thread, waited] of waits) longest = Math.max(longest, (waited - (last.waits.get(thread) ?? 0)) / (at - last.at));
+    for (const [thread, waited] of waits)
+      longest = Math.max(longest, (waited - (last.waits.get(thread) ?? 0)) / (at - last.at));
   }
   return Math.min(1, longest);
 }

@@ -6,7 +6,10 @@ import type { ObservedDatagram } from '../../network/engine/network-observer.js'
 import type { TrafficRequirement } from '../../scenario/traffic-requirements.js';
 
 /** The settings that checks hold a node to: ms, hops, probabilities. */
-export type CheckedSettings = Pick<Settings, 'ackTimeout' | 'antiEntropy' | 'antiEntropyJitter' | 'hopLimit' | 'coin'> & {
+export type CheckedSettings = Pick<
+  Settings,
+  'ackTimeout' | 'antiEntropy' | 'antiEntropyJitter' | 'hopLimit' | 'coin'
+> & {
   /** False in simple mode. */
   readonly gossips: boolean;
 };
@@ -208,12 +211,14 @@ class NodeHistory {
   addNeighbourStatus(status: Status, { from, bytes }: ObservedDatagram): void {
     const vector = this.neighbourVectors.get(from) ?? new Map<string, number>();
     this.neighbourVectors.set(from, vector);
-    if (status.scope.kind === 'all' && bytes.length < WHOLE_STATUS_BYTES) for (const origin of vector.keys()) vector.set(origin, 1);
+    if (status.scope.kind === 'all' && bytes.length < WHOLE_STATUS_BYTES)
+      for (const origin of vector.keys()) vector.set(origin, 1);
     for (const { identifier, nextId } of status.want) vector.set(identifier, nextId);
   }
 
   addOwnStatus({ want }: Status): void {
-    for (const { identifier, nextId } of want) if (nextId > this.announcedNextId(identifier)) this.announced.set(identifier, nextId);
+    for (const { identifier, nextId } of want)
+      if (nextId > this.announcedNextId(identifier)) this.announced.set(identifier, nextId);
   }
 
   /** Drops the vector of a neighbour whose link changed: it may be old when the link is back. */
@@ -274,7 +279,13 @@ export class Violations {
     this.checked.set(requirement, (this.checked.get(requirement) ?? 0) + times);
   }
 
-  add(requirement: TrafficRequirement, node: number, at: number, description: string, evidence: readonly ObservedDatagram[]): void {
+  add(
+    requirement: TrafficRequirement,
+    node: number,
+    at: number,
+    description: string,
+    evidence: readonly ObservedDatagram[],
+  ): void {
     this.countKept(requirement, 0);
     const key = `${requirement} ${node}`;
     const known = this.found.get(key);
@@ -287,6 +298,8 @@ export class Violations {
   /** By time, and those of one ms by requirement. */
   get all(): readonly DetectedViolation[] {
     const order = [...this.checked.keys()];
-    return [...this.found.values()].toSorted((a, b) => a.at - b.at || order.indexOf(a.requirement) - order.indexOf(b.requirement));
+    return [...this.found.values()].toSorted(
+      (a, b) => a.at - b.at || order.indexOf(a.requirement) - order.indexOf(b.requirement),
+    );
   }
 }

@@ -35,7 +35,8 @@ export class DatagramCheck extends CheckOfState {
 
   unreadableSent(reason: DropReason, datagram: ObservedDatagram): void {
     const [requirement, what] = VIOLATIONS[reason] ?? [];
-    if (requirement !== undefined) this.state.violations.add(requirement, datagram.from, datagram.at, what ?? '', [datagram]);
+    if (requirement !== undefined)
+      this.state.violations.add(requirement, datagram.from, datagram.at, what ?? '', [datagram]);
   }
 
   /** W5: the codec of Go nodes drops a field that follows one of a higher number. */
@@ -78,10 +79,12 @@ export class HopLimitCheck extends CheckOfState implements TrafficCheck {
     const { name, settings, history } = this.state.node(from);
     const received = this.records.find(from)?.get(packetKeyOf(packet));
     // A packet that comes back to its source, in a loop of routes, is forwarded as by any other node.
-    if (packet.origin === name && received === undefined) return this.checkSource(seen, packet.hopLimit, settings.hopLimit);
+    if (packet.origin === name && received === undefined)
+      return this.checkSource(seen, packet.hopLimit, settings.hopLimit);
     if (received === undefined || history.isIncomplete) return;
     const evidence = [...received, seen];
-    if (packet.destination === name) return this.state.violations.add('M6', from, at, 'sent on what is for itself', evidence);
+    if (packet.destination === name)
+      return this.state.violations.add('M6', from, at, 'sent on what is for itself', evidence);
     const hops = received.map((one) => one.packet.hopLimit);
     if (hops.includes(packet.hopLimit + 1)) return this.state.violations.countKept('M2');
     const what = `sent on with hop limit ${packet.hopLimit} what came with ${hops.join(', ')}`;
@@ -102,7 +105,8 @@ function isAddressed(packet: Packet): packet is UnicastPacket {
 
 /** The parts of a packet that do not change on its way. */
 function packetKeyOf(packet: UnicastPacket): string {
-  const content = packet.kind === 'private' ? packet.text : packet.kind === 'searchReply' ? '' : packet.hashValue.join();
+  const content =
+    packet.kind === 'private' ? packet.text : packet.kind === 'searchReply' ? '' : packet.hashValue.join();
   return `${packet.kind} ${packet.origin} ${packet.destination} ${content}`;
 }
 

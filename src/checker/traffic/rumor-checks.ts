@@ -31,16 +31,23 @@ export class MongeringCheck extends CheckOfState implements TrafficCheck {
     const isQuiet = key === record.lastKey || at - record.lastAt >= QUIET;
     record.lastAt = at;
     record.lastKey = key;
-    if (record.pending !== undefined && record.pending.key !== key && at - record.pending.seen.at < QUIET) record.pending = undefined;
+    if (record.pending !== undefined && record.pending.key !== key && at - record.pending.seen.at < QUIET)
+      record.pending = undefined;
     const { name, history } = this.state.node(to);
-    const isNew = history.find(packet.origin, packet.id)?.first === seen && packet.id === history.announcedNextId(packet.origin);
+    const isNew =
+      history.find(packet.origin, packet.id)?.first === seen && packet.id === history.announcedNextId(packet.origin);
     if (!isQuiet || !isNew || packet.text === '' || packet.origin === name) return;
     if (this.hasOthers(to, from, at)) record.pending ??= { seen, key };
   }
 
   sent({ packet, from, to, at }: Seen): void {
     const record = this.records.find(from);
-    if (record?.pending === undefined || packet.kind !== 'rumor' || `${packet.id} ${packet.origin}` !== record.pending.key) return;
+    if (
+      record?.pending === undefined ||
+      packet.kind !== 'rumor' ||
+      `${packet.id} ${packet.origin}` !== record.pending.key
+    )
+      return;
     // A rumor that first goes back to its sender is not passed on to others: later sendings depend on coins.
     if (to === record.pending.seen.from) return this.countWithheld(from, record, at);
     record.pending = undefined;
@@ -168,7 +175,8 @@ export class OwnRumorCheck extends CheckOfState implements TrafficCheck {
     const { packet, to, bytes, at } = seen;
     const own = this.records.find(to);
     if (own === undefined || !isVector(packet)) return;
-    if (reliableNextId(packet, this.state.node(to).name, bytes) !== own.missing || !this.claimsToHold(to, own.missing)) return;
+    if (reliableNextId(packet, this.state.node(to).name, bytes) !== own.missing || !this.claimsToHold(to, own.missing))
+      return;
     own.requests++;
     own.evidence.push(seen);
     const limit = this.state.isStrict('G1') ? 1 : REQUEST_LIMIT;
@@ -177,12 +185,16 @@ export class OwnRumorCheck extends CheckOfState implements TrafficCheck {
 
   private checkText(seen: Seen<Rumor>): void {
     const { packet: rumor, from, at } = seen;
-    const own = this.records.ensure(() => ({ sent: new Map(), missing: 1, requests: 0, sentSince: 0, evidence: [] }), from);
+    const own = this.records.ensure(
+      () => ({ sent: new Map(), missing: 1, requests: 0, sentSince: 0, evidence: [] }),
+      from,
+    );
     const before = own.sent.get(rumor.id);
     if (before === undefined) {
       own.sent.set(rumor.id, seen);
       this.state.violations.countKept('G1');
-    } else if (!isSameText(before.packet, rumor)) this.state.violations.add('I6', from, at, 'sent two texts under one id', [before, seen]);
+    } else if (!isSameText(before.packet, rumor))
+      this.state.violations.add('I6', from, at, 'sent two texts under one id', [before, seen]);
     else this.state.violations.countKept('I6');
     while (own.sent.has(own.missing)) resetMissing(own, own.missing + 1);
     if (rumor.id > own.missing) own.sentSince++;
@@ -222,9 +234,12 @@ export class ForwardedRumorCheck extends CheckOfState implements TrafficCheck {
     if (packet.kind !== 'rumor' || packet.origin === name || history.isIncomplete) return;
     const received = history.find(packet.origin, packet.id);
     if (received === undefined)
-      return violations.add('R6', from, at, `sent rumor ${packet.id} of ${packet.origin}, which never came to it`, [seen]);
+      return violations.add('R6', from, at, `sent rumor ${packet.id} of ${packet.origin}, which never came to it`, [
+        seen,
+      ]);
     violations.countKept('R6');
-    if ([received.rumor, ...received.others].some(({ text }) => text === packet.text)) return violations.countKept('I6');
+    if ([received.rumor, ...received.others].some(({ text }) => text === packet.text))
+      return violations.countKept('I6');
     const what = `sent rumor ${packet.id} of ${packet.origin} with another text than it came with`;
     violations.add('I6', from, at, what, [received.first, seen]);
   }

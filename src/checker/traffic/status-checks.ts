@@ -75,7 +75,8 @@ export class IdleStatusCheck extends CheckOfState implements TrafficCheck {
     if (!isVector(packet) || packet.scope.kind !== 'all' || at - record.rumorAt < ANSWER_TIME) return;
     const { announced } = this.state.node(to).history;
     const inSync =
-      packet.want.length === announced.size && packet.want.every(({ identifier, nextId }) => announced.get(identifier) === nextId);
+      packet.want.length === announced.size &&
+      packet.want.every(({ identifier, nextId }) => announced.get(identifier) === nextId);
     if (!inSync || record.open !== undefined) return;
     record.idle++;
     record.open = seen;
@@ -100,7 +101,8 @@ export class IdleStatusCheck extends CheckOfState implements TrafficCheck {
   }
 
   tick(now: number): void {
-    for (const [record] of this.records) if (record.open !== undefined && now - record.open.at > ANSWER_TIME) record.open = undefined;
+    for (const [record] of this.records)
+      if (record.open !== undefined && now - record.open.at > ANSWER_TIME) record.open = undefined;
   }
 }
 
@@ -157,7 +159,8 @@ export class AcknowledgementCheck extends CheckOfState implements TrafficCheck {
 
   private report({ answered, unanswered }: RumorLink, node: number, neighbour: number, now: number): void {
     const missed = unanswered.length;
-    if (!this.state.isStrict('G5') && (missed < UNANSWERED_LIMIT || missed < UNANSWERED_SHARE * (missed + answered))) return;
+    if (!this.state.isStrict('G5') && (missed < UNANSWERED_LIMIT || missed < UNANSWERED_SHARE * (missed + answered)))
+      return;
     const within = this.state.node(node).settings.ackTimeout;
     const what = `left ${missed} of ${missed + answered} rumors of ${this.state.node(neighbour).name} without a Status for ${within} ms`;
     this.state.violations.add('G5', node, now, what, unanswered);
@@ -191,7 +194,13 @@ export class AntiEntropyCheck extends CheckOfState implements TrafficCheck {
   private checkSilence(node: number, now: number, limit: number): void {
     const { at, evidence } = this.records.ensure(() => ({ at: now, evidence: [] }), node);
     if (now - at < limit) return;
-    this.state.violations.add('A1', node, now, `sent no Status for ${Math.round(now - at)} ms, though it has neighbours`, evidence);
+    this.state.violations.add(
+      'A1',
+      node,
+      now,
+      `sent no Status for ${Math.round(now - at)} ms, though it has neighbours`,
+      evidence,
+    );
     this.records.delete(node);
   }
 }
@@ -239,7 +248,8 @@ export class CoinCheck extends CheckOfState implements TrafficCheck {
     if ((history.nextIdAt(to, origin) ?? 1) <= id) return;
     record.redundant++;
     record.evidence = [...record.evidence.slice(-3), seen];
-    if (record.sent < LEAST_SENT || record.redundant < REDUNDANT_SHARE * record.sent) return this.state.violations.countKept('G13');
+    if (record.sent < LEAST_SENT || record.redundant < REDUNDANT_SHARE * record.sent)
+      return this.state.violations.countKept('G13');
     const what = `sent rumor ${id} of ${origin} ${record.sent} times, ${record.redundant} of them to peers that had said that they hold it`;
     this.state.violations.add('G13', from, at, what, record.evidence);
   }

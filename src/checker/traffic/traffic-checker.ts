@@ -4,12 +4,36 @@ import type { DropReason, NodeEvent } from '../../core/protocol/events.js';
 import { isVector, type Packet } from '../../core/protocol/packet.js';
 import { validatePacket } from '../../core/protocol/validity.js';
 import type { Engine, PrintedLine } from '../../network/engine/engine.js';
-import type { NetworkObserver, NodeChange, ObservedDatagram, PacketObserver } from '../../network/engine/network-observer.js';
+import type {
+  NetworkObserver,
+  NodeChange,
+  ObservedDatagram,
+  PacketObserver,
+} from '../../network/engine/network-observer.js';
 import { LineFormatter, PRINTED_KINDS, visible } from '../../node/logging/line-formatter.js';
-import { CheckerState, type DetectedViolation, type NodeDirectory, type TrafficCheck, Violations } from './checker-state.js';
+import {
+  CheckerState,
+  type DetectedViolation,
+  type NodeDirectory,
+  type TrafficCheck,
+  Violations,
+} from './checker-state.js';
 import { DatagramCheck, HopLimitCheck, SearchBudgetCheck } from './datagram-checks.js';
-import { AcceptanceCheck, ForwardedRumorCheck, MissingRumorCheck, MongeringCheck, OwnRumorCheck, VectorCheck } from './rumor-checks.js';
-import { AcknowledgementCheck, AntiEntropyCheck, CoinCheck, IdleStatusCheck, StatusLoopCheck } from './status-checks.js';
+import {
+  AcceptanceCheck,
+  ForwardedRumorCheck,
+  MissingRumorCheck,
+  MongeringCheck,
+  OwnRumorCheck,
+  VectorCheck,
+} from './rumor-checks.js';
+import {
+  AcknowledgementCheck,
+  AntiEntropyCheck,
+  CoinCheck,
+  IdleStatusCheck,
+  StatusLoopCheck,
+} from './status-checks.js';
 
 interface TrafficCheckerOptions extends NodeDirectory {
   /** Rumors spread by mongering, not by another rule. */
@@ -115,7 +139,10 @@ export class LastLines {
 
   constructor(private readonly engine: Engine) {
     if (engine.kind === 'processes') return;
-    engine.observe({ onEvent: (at, node, event) => this.note(node, { at, event }), wants: (kind) => PRINTED_KINDS.has(kind) });
+    engine.observe({
+      onEvent: (at, node, event) => this.note(node, { at, event }),
+      wants: (kind) => PRINTED_KINDS.has(kind),
+    });
   }
 
   /** The lines that a node printed around a moment, as far as they are kept, oldest first. */

@@ -11,7 +11,10 @@ process.on('uncaughtException', (error) => {
 
 const io = systemIo();
 const argv = process.argv.slice(2);
-const status = tryFastPath(argv, { out: writerTo(1, (text) => io.out(text)), err: writerTo(2, (text) => io.err(text)) });
+const status = tryFastPath(argv, {
+  out: writerTo(1, (text) => io.out(text)),
+  err: writerTo(2, (text) => io.err(text)),
+});
 if (status !== undefined) process.exitCode = status;
 else if (isSupervisor(argv)) void supervise();
 // Ends the process even with connections left open.

@@ -14,7 +14,10 @@ declare const PEERSTER_PROGRAM_ID: string;
 export function loadProgram(): { main: typeof main } {
   // V8 crashes on the cache of another version of Node that has the same V8.
   const cachedData = readCache(join(dirname(__filename), `peerster-${PEERSTER_PROGRAM_ID}-${process.version}.cache`));
-  const script = new Script(readProgram(), { filename: 'peerster', ...(cachedData === undefined ? {} : { cachedData }) });
+  const script = new Script(readProgram(), {
+    filename: 'peerster',
+    ...(cachedData === undefined ? {} : { cachedData }),
+  });
   const program = { exports: {} as { main: typeof main } };
   script.runInThisContext()(require, program, program.exports);
   return program.exports;

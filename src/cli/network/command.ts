@@ -29,7 +29,9 @@ import type { UpFlags } from './up.js';
 
 const networkSubcommands = commanderCommand((io) => {
   const parser = new Parser('peerster network')
-    .description('Runs networks of nodes on this machine. create and the commands below it control the networks of a running server.')
+    .description(
+      'Runs networks of nodes on this machine. create and the commands below it control the networks of a running server.',
+    )
     .addCommand(upParser(io))
     .addCommand(serveParser(io))
     .addCommand(runParser(io))
@@ -101,8 +103,18 @@ function upParser(io: Io): Parser {
       ).choices(ENGINE_KINDS),
     )
     .addOption(attachOption(' and are to be the nodes; --nodes says how many of them'))
-    .option('--port <port>', 'port of the API of networks, see docs/networks.md; 0: any free one', integerParser(0, 65_535), 0)
-    .option('--ui-port <port>', 'UIPort of the first node; the others follow; 0: any free ones', integerParser(0, 65_535), 0)
+    .option(
+      '--port <port>',
+      'port of the API of networks, see docs/networks.md; 0: any free one',
+      integerParser(0, 65_535),
+      0,
+    )
+    .option(
+      '--ui-port <port>',
+      'UIPort of the first node; the others follow; 0: any free ones',
+      integerParser(0, 65_535),
+      0,
+    )
     .option('--within <seconds>', 'time limit for a message to reach all nodes', integerParser(1, 86_400), 30)
     .option('--once', 'run the demo at full speed in plain lines, then exit')
     .option('--plain', 'print lines instead of pictures, as without a terminal or with NO_COLOR')
@@ -138,21 +150,32 @@ function serveParser(io: Io): Parser {
       'encrypt the port, and let in only who has a certificate of this folder; it is made if it is missing (docs/remote.md)',
     )
     .option('--token-file <file>', 'let in who sends one of the tokens in this file; it is made if it is missing')
-    .option('--data <folder>', 'keep networks with real sockets there, and bring them back with this server; it is made if it is missing')
-    .option('--insecure', 'allow a --host that other machines can reach, although nothing is encrypted: for laboratories')
+    .option(
+      '--data <folder>',
+      'keep networks with real sockets there, and bring them back with this server; it is made if it is missing',
+    )
+    .option(
+      '--insecure',
+      'allow a --host that other machines can reach, although nothing is encrypted: for laboratories',
+    )
     .option(
       '--origin <url...>',
       'where else browsers find the page, as https://lab.example.org, if a proxy stands in front (docs/remote.md)',
     )
     .option('--programs', 'let requests start external programs as nodes: they can run any command')
-    .option('--rules', 'let network files bring spreading rules of their own: code that runs with the rights of this server')
+    .option(
+      '--rules',
+      'let network files bring spreading rules of their own: code that runs with the rights of this server',
+    )
     .addOption(attachOption('; the networks of requests that name no engine are made of them'))
     .option(
       '--metrics <[address:]port>',
       'serve /metrics for Prometheus, /livez and /readyz over HTTP (docs/monitoring.md); a port alone is open to this machine only, 0 is any free one',
       parseMetrics,
     )
-    .addOption(new Option('--output <format>', 'what the server writes').choices(['text', 'json', 'none']).default('text'))
+    .addOption(
+      new Option('--output <format>', 'what the server writes').choices(['text', 'json', 'none']).default('text'),
+    )
     .option('--ready', 'print one line of JSON once the server is ready')
     .addHelpText('after', SERVE_EXAMPLES)
     .action(async (flags: ServeFlags) => (await import('./serve.js')).serve(flags, io));
@@ -200,7 +223,11 @@ function diffParser(io: Io): Parser {
       'changes the file: a setting, what links do, or a key of the file, as loss=5% for both runs or loss=0,5%; may be repeated',
       addText,
     )
-    .option('--node <command>', 'command of an external program that is the nodes of both runs; given twice: of A, then of B', collect)
+    .option(
+      '--node <command>',
+      'command of an external program that is the nodes of both runs; given twice: of A, then of B',
+      collect,
+    )
     .option('--directory <folder>', 'folder of that program; likewise', collect)
     .option('--build <command>', 'shell command that builds it there; likewise', collect)
     .option('--engine <name>', "what runs the nodes: only emulated has runs that can be compared (default: the file's)")
@@ -222,7 +249,9 @@ function parseSeeds(text: string): BothRuns<number> {
 function parsePair(text: string): BothRuns<string> {
   const [a = '', b = a, ...more] = text.split(',').map((value) => value.trim());
   if (a !== '' && b !== '' && more.length === 0) return [a, b];
-  throw new InvalidArgumentError('Write one value for both runs, or two with a comma between them: the first for A, the second for B.');
+  throw new InvalidArgumentError(
+    'Write one value for both runs, or two with a comma between them: the first for A, the second for B.',
+  );
 }
 
 function collect(text: string, before: readonly string[] = []): readonly string[] {
@@ -253,7 +282,11 @@ function shrinkParser(io: Io): Parser {
         'still break the same assertion, requirement or invariant in the same way. Nodes may be external programs by lines of JSON (docs/lines.md).',
     )
     .argument('<file>', 'a network file, or - for standard input')
-    .option('--seed <number>', "seed of the run that fails (default: the file's, or 1)", integerParser(0, Number.MAX_SAFE_INTEGER))
+    .option(
+      '--seed <number>',
+      "seed of the run that fails (default: the file's, or 1)",
+      integerParser(0, Number.MAX_SAFE_INTEGER),
+    )
     .option('--spreading <rule>', `${SPREADING} (default: the file's)`)
     .addOption(CHANGE_OPTION)
     .option('--invariants', 'check invariants after every step of every node')
@@ -282,10 +315,17 @@ function renderParser(io: Io): Parser {
     )
     .addArgument(new Argument('<platform>', 'what runs the nodes').choices(PLATFORMS))
     .argument('<file>', 'a network file, or - for standard input')
-    .option('--to <folder>', 'write the manifests and the list of nodes into this folder (default: manifests on standard output)')
+    .option(
+      '--to <folder>',
+      'write the manifests and the list of nodes into this folder (default: manifests on standard output)',
+    )
     .addOption(CHANGE_OPTION)
     .option('--image <image>', 'the image of examples/containers/Dockerfile, as the platform finds it', 'peerster')
-    .option('--port <number>', "first of the ports of this machine that lead to the nodes' APIs (default: 20001)", integerParser(1, 65_535))
+    .option(
+      '--port <number>',
+      "first of the ports of this machine that lead to the nodes' APIs (default: 20001)",
+      integerParser(1, 65_535),
+    )
     .addOption(
       new Option(
         '--tls <folder>',
@@ -367,8 +407,14 @@ function withFileFlags(parser: Parser): Parser {
     .option('--json <file>', 'write the reports as JSON; - for standard output')
     .option('--junit <file>', 'write the results as JUnit XML')
     .option('--html <file>', 'write the report as an HTML page with charts')
-    .option('--rows <file>', 'write a CSV row for each message at each node that has it at the end, below a line with # and the command')
-    .option('--measures <file>', 'write what a spreading rule of your own records as CSV: a row for each node, at equal steps of time')
+    .option(
+      '--rows <file>',
+      'write a CSV row for each message at each node that has it at the end, below a line with # and the command',
+    )
+    .option(
+      '--measures <file>',
+      'write what a spreading rule of your own records as CSV: a row for each node, at equal steps of time',
+    )
     .option('--pcap <folder>', 'write captures of all links: the datagrams sent, and those that arrived')
     .option('--shiviz <file>', 'write a log with vector clocks, which ShiViz draws as a diagram of who caused what');
 }

@@ -50,7 +50,8 @@ export async function diffFiles(file: string, other: string | undefined, flags: 
   for (const note of notesOf(...runs.map(({ scenario }) => scenario))) io.err(`note: ${note}\n`);
   const diff = await play(runs, io);
   if (flags.json !== '-') io.out(formatDiff(runs, diff));
-  if (flags.json !== undefined) writeJson(flags.json, diffToJson(runs, diff, [...first.sources, ...second.sources]), io);
+  if (flags.json !== undefined)
+    writeJson(flags.json, diffToJson(runs, diff, [...first.sources, ...second.sources]), io);
   if (diff.runs[0].digest !== diff.runs[1].digest) throw new ExitError(DIFFERENT);
 }
 
@@ -74,7 +75,9 @@ async function play(runs: BothRuns<AskedRun>, io: Io): Promise<RunsDiff> {
       },
     });
   } catch (error) {
-    throw new UsageError(signal.aborted ? 'stopped before both runs were over' : (error as Error).message, { cause: error });
+    throw new UsageError(signal.aborted ? 'stopped before both runs were over' : (error as Error).message, {
+      cause: error,
+    });
   } finally {
     progressLine.clear();
   }
@@ -127,8 +130,15 @@ interface AskedRun extends RunToCompare {
 }
 
 /** Throws UsageError for runs that cannot be, or are not in virtual time. */
-async function planRuns([first, second]: BothRuns<NetworkFileText>, flags: DiffFlags, io: Io): Promise<BothRuns<AskedRun>> {
-  const runs = [await planRun(first, runFlagsOf(flags, 0), io), await planRun(second, runFlagsOf(flags, 1), io)] as const;
+async function planRuns(
+  [first, second]: BothRuns<NetworkFileText>,
+  flags: DiffFlags,
+  io: Io,
+): Promise<BothRuns<AskedRun>> {
+  const runs = [
+    await planRun(first, runFlagsOf(flags, 0), io),
+    await planRun(second, runFlagsOf(flags, 1), io),
+  ] as const;
   const [a, b] = runs.map(({ scenario }) => hasExternalNodes(scenario));
   if (a === b) return runs;
   throw new UsageError(
@@ -146,7 +156,11 @@ async function planRun(source: NetworkFileText, flags: RunFlags, io: Io): Promis
         'captures of both: peerster network run --pcap, peerster decode --pcap',
     );
   const [{ scenario: played }] = await variantsOf(scenario, flags, source);
-  return { scenario: { ...played, programs: showRecipes(played.programs, io) }, seed, command: formatRunCommand(file, seed, flags) };
+  return {
+    scenario: { ...played, programs: showRecipes(played.programs, io) },
+    seed,
+    command: formatRunCommand(file, seed, flags),
+  };
 }
 
 const SIDES = ['A', 'B'] as const;
@@ -162,7 +176,8 @@ function formatDiff(asked: BothRuns<AskedRun>, diff: RunsDiff): string {
   const { runs, differences } = diff;
   const heads = asked.map(({ command }, side) => `${SIDES[side]}  ${command}`);
   const [first, ...others] = differences;
-  const body = first === undefined ? formatSame(diff) : [...formatFirst(first, others), ...formatOthers(others, diff.nodes)];
+  const body =
+    first === undefined ? formatSame(diff) : [...formatFirst(first, others), ...formatOthers(others, diff.nodes)];
   const remarks = asked[0].seed !== asked[1].seed && !diff.haveSameNeighbours ? OTHER_LINKS : [];
   const ends = runs[0].digest === runs[1].digest ? '' : `\nIn the end\n${formatEnds(runs)}`;
   return `${[...heads, '', ...body, ...remarks, ...runs.flatMap(formatViolations)].map(printable).join('\n')}\n${ends}`;
@@ -190,7 +205,9 @@ function formatSame({ runs: [a, b], nodes }: RunsDiff): string[] {
       'Every node did the same at the same times. What differs is what nodes announce to one another, or the order of different nodes within a millisecond.',
     ];
   const [shorter, longer] = a.endedAt < b.endedAt ? SIDES : SIDES.toReversed();
-  return [`The same until ${formatSeconds(Math.min(a.endedAt, b.endedAt))}, when ${shorter} was over. ${longer} went on.`];
+  return [
+    `The same until ${formatSeconds(Math.min(a.endedAt, b.endedAt))}, when ${shorter} was over. ${longer} went on.`,
+  ];
 }
 
 function formatFirst(difference: NodeDifference, others: readonly NodeDifference[]): string[] {
@@ -219,7 +236,9 @@ function explainFirst({ node, at, after, isOrder }: NodeDifference, others: read
 }
 
 function formatSide(side: string, node: string, entries: readonly NodeHistoryEntry[]): string[] {
-  return entries.length === 0 ? [`${side}  nothing more of ${node}`] : entries.map((entry) => formatEntry(side, node, entry));
+  return entries.length === 0
+    ? [`${side}  nothing more of ${node}`]
+    : entries.map((entry) => formatEntry(side, node, entry));
 }
 
 function formatEntry(side: string, node: string, entry: NodeHistoryEntry): string {
@@ -253,15 +272,25 @@ const MEASURES: readonly (readonly [string, SummaryNumber, string])[] = [
 
 function formatEnds(runs: BothRuns<ComparedRun>): string {
   const row = (name: string, cell: (run: ComparedRun) => string): string[] => [name, ...runs.map(cell)];
-  const measures = MEASURES.map(([name, number, unit]) => row(name, ({ report }) => formatValue(numberOf(report, number), unit)));
+  const measures = MEASURES.map(([name, number, unit]) =>
+    row(name, ({ report }) => formatValue(numberOf(report, number), unit)),
+  );
   return formatTable(
     ['', ...SIDES],
-    [row('outcome', ({ result }) => result.outcome), row('over after', ({ endedAt }) => formatSeconds(endedAt)), ...measures],
+    [
+      row('outcome', ({ result }) => result.outcome),
+      row('over after', ({ endedAt }) => formatSeconds(endedAt)),
+      ...measures,
+    ],
   );
 }
 
 /** Everything that is known of where two runs begin to differ, as JSON. Times are ms of the network's time. `sources`: all files that they were made from. */
-function diffToJson(asked: BothRuns<AskedRun>, { runs, differences, nodes }: RunsDiff, sources: readonly ReadFile[]): string {
+function diffToJson(
+  asked: BothRuns<AskedRun>,
+  { runs, differences, nodes }: RunsDiff,
+  sources: readonly ReadFile[],
+): string {
   const [a, b] = runs;
   const result = {
     same: a.digest === b.digest,

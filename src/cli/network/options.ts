@@ -3,7 +3,12 @@ import { existsSync } from 'node:fs';
 import { resolve } from 'node:path';
 import { Option, type Command as Parser } from 'commander';
 import { checkRuleName, isRuleName } from '../../core/dissemination/spreading-rules.js';
-import { formatOptions, quoteShellWord, splitShellWords, withCourseCommands } from '../../scenario/programs/commands.js';
+import {
+  formatOptions,
+  quoteShellWord,
+  splitShellWords,
+  withCourseCommands,
+} from '../../scenario/programs/commands.js';
 import {
   DEFAULT_PROGRAM,
   type ExternalProgram,
@@ -27,18 +32,20 @@ export function topologyOption(fallback: string): Option {
 
 /** `fallback`: the default as the help describes it. */
 export function delayOption(range: string, fallback = range): Option {
-  return new Option('--delay <ms>', `delay of each datagram on a link: 50, or ${range} at random (default: ${fallback})`).argParser(
-    parseDelayRange,
-  );
+  return new Option(
+    '--delay <ms>',
+    `delay of each datagram on a link: 50, or ${range} at random (default: ${fallback})`,
+  ).argParser(parseDelayRange);
 }
 
 export const LOSS_OPTION = new Option('--loss <fraction>', 'share of the datagrams that a link loses: 0.2 or 20%')
   .default(0)
   .argParser(parseFraction);
 
-export const SEED_OPTION = new Option('--seed <number>', 'seed of all random choices (default: a random one)').argParser(
-  integerParser(0, Number.MAX_SAFE_INTEGER),
-);
+export const SEED_OPTION = new Option(
+  '--seed <number>',
+  'seed of all random choices (default: a random one)',
+).argParser(integerParser(0, Number.MAX_SAFE_INTEGER));
 
 /** For commands that play a network file several times. */
 export const FIRST_SEED_OPTION = new Option(
@@ -122,8 +129,11 @@ const SCRIPT = /^[^-].*\.(?:py|[cm]?js|sh|rb|jar)$/;
 /** Without --directory files are those of the user's folder, and there is nothing to build. */
 function folderProblems({ node = '', client = '', build, directory }: ProgramFlags): string[] {
   if (directory !== undefined) return [];
-  const isMissing = (word: string, place: number): boolean => (place === 0 ? isPath(word) : SCRIPT.test(word)) && !existsSync(word);
-  const missing = withUsageErrors(() => [node, client].flatMap((command) => splitShellWords(command).slice(0, 2).filter(isMissing)));
+  const isMissing = (word: string, place: number): boolean =>
+    (place === 0 ? isPath(word) : SCRIPT.test(word)) && !existsSync(word);
+  const missing = withUsageErrors(() =>
+    [node, client].flatMap((command) => splitShellWords(command).slice(0, 2).filter(isMissing)),
+  );
   return [
     ...missing.map((file) => `there is no file ${file}: build it, or give the folder that has it with --directory`),
     ...(build === undefined ? [] : ['--build needs --directory, the folder to build in']),
@@ -131,7 +141,10 @@ function folderProblems({ node = '', client = '', build, directory }: ProgramFla
 }
 
 /** The same for a scenario. `fromFile`: the programs of its file; without --node the flags change only the rest of these. */
-export function programChoicesFromFlags(flags: ProgramFlags, fromFile: readonly ProgramAssignment[] = []): readonly ProgramAssignment[] {
+export function programChoicesFromFlags(
+  flags: ProgramFlags,
+  fromFile: readonly ProgramAssignment[] = [],
+): readonly ProgramAssignment[] {
   if (fromFile.length > 0 && flags.node === undefined)
     return fromFile.map(({ nodes, program }) => ({ nodes, program: applyFlags(program, flags) }));
   const program = programFromFlags(flags);
@@ -156,14 +169,29 @@ function applyFlags(program: ExternalProgram, flags: ProgramFlags): ExternalProg
 }
 
 /** The options as text for a command that does the same, each after a blank. */
-export function formatProgramFlags({ node, client, build, directory, shared, readyLine, interface: connection }: ProgramFlags): string {
+export function formatProgramFlags({
+  node,
+  client,
+  build,
+  directory,
+  shared,
+  readyLine,
+  interface: connection,
+}: ProgramFlags): string {
   const commands = formatOptions({ directory, build, node, client, 'ready-line': readyLine }, quoteShellWord);
   return commands + formatOptions({ shared, interface: connection });
 }
 
 function refuseStrayFlags({ client, build, shared, readyLine, interface: connection }: ProgramFlags): undefined {
-  const given = { '--client': client, '--build': build, '--shared': shared, '--ready-line': readyLine, '--interface': connection };
+  const given = {
+    '--client': client,
+    '--build': build,
+    '--shared': shared,
+    '--ready-line': readyLine,
+    '--interface': connection,
+  };
   const [flag] = Object.entries(given).find(([, value]) => value !== undefined) ?? [];
-  if (flag !== undefined) throw new UsageError(`${flag} goes with --node, the command that starts external nodes, or with --directory`);
+  if (flag !== undefined)
+    throw new UsageError(`${flag} goes with --node, the command that starts external nodes, or with --directory`);
   return undefined;
 }

@@ -15,7 +15,13 @@ import { engineFor } from '../../scenario/programs/external-program.js';
 import { formatRuleReference, mapRulePath, parseRuleReference } from '../../scenario/rule-reference.js';
 import type { Scenario } from '../../scenario/scenario.js';
 import type { EngineKind } from '../../scenario/scenario-node.js';
-import { checkSettingsOfNodes, checkSettingsWithoutRule, mapRules, rulesOf, spreadingOf } from '../../scenario/spreading.js';
+import {
+  checkSettingsOfNodes,
+  checkSettingsWithoutRule,
+  mapRules,
+  rulesOf,
+  spreadingOf,
+} from '../../scenario/spreading.js';
 import {
   type FileChange,
   findPath,
@@ -34,7 +40,9 @@ export async function readChangedScenario(source: NetworkFileText, flags: Scenar
   const changes = (flags.set ?? []).map(parseChange);
   const choosesRule = (flags.spreading ?? flags.compare) !== undefined;
   if (choosesRule && changes.some(({ name }) => /^spreading\b/.test(name)))
-    throw new UsageError("--spreading and --compare replace what --set says of it: parameters follow the path, as './my-rule.ts?fanOut=2'");
+    throw new UsageError(
+      "--spreading and --compare replace what --set says of it: parameters follow the path, as './my-rule.ts?fanOut=2'",
+    );
   const isRuleReplaced = choosesRule || flags.attach !== undefined || formatProgramFlags(flags) !== ''; // beside programs nodes monger
   return applyFlags(await parseScenario(source, changes, io, isRuleReplaced), flags);
 }
@@ -48,7 +56,13 @@ export async function parseScenario(
 ): Promise<Scenario> {
   const [label, folder] = [labelOf(file), dirname(file)];
   try {
-    const scenario = parseChangedNetworkFile(text, label, changes, (path) => readReferencedFile(folder, path, sources), isRuleReplaced);
+    const scenario = parseChangedNetworkFile(
+      text,
+      label,
+      changes,
+      (path) => readReferencedFile(folder, path, sources),
+      isRuleReplaced,
+    );
     await readRules(rulesOf(scenario), folder, sources);
     const name = scenario.name === '' ? basename(label, extname(label)) : scenario.name;
     return { ...mapPaths(scenario, (path) => resolve(folder, path)), name };
@@ -72,7 +86,12 @@ export function mapPaths(scenario: Scenario, toPath: (path: string) => string): 
 }
 
 /** Prints the problems of a file, unless a change is to blame. Returns the UsageError to be thrown. */
-function reportProblems({ message, file, problems }: YamlFileError, text: string, changes: readonly FileChange[], io: Io): UsageError {
+function reportProblems(
+  { message, file, problems }: YamlFileError,
+  text: string,
+  changes: readonly FileChange[],
+  io: Io,
+): UsageError {
   const lines = text.split('\n').length;
   const ofChanges = problems.flatMap(({ line, message: problem }) => {
     const change = changes[line - lines - 1];
@@ -106,7 +125,9 @@ export async function readNetworkText(file: string, io: Io): Promise<NetworkFile
   } catch (error) {
     const { code, message } = error as NodeJS.ErrnoException;
     if (code === 'ENOENT') throw new UsageError(`there is no file ${file}`);
-    throw new UsageError(code === 'EISDIR' ? `${file} is a folder; name a file in it` : `cannot read ${labelOf(file)}: ${message}`);
+    throw new UsageError(
+      code === 'EISDIR' ? `${file} is a folder; name a file in it` : `cannot read ${labelOf(file)}: ${message}`,
+    );
   }
 }
 
@@ -115,9 +136,12 @@ function readReferencedFile(folder: string, path: string, sources: ReadFile[]): 
   try {
     return decodeText(readSource(folder, path, sources));
   } catch (error) {
-    throw new Error((error as NodeJS.ErrnoException).code === 'ENOENT' ? 'there is no such file' : (error as Error).message, {
-      cause: error,
-    });
+    throw new Error(
+      (error as NodeJS.ErrnoException).code === 'ENOENT' ? 'there is no such file' : (error as Error).message,
+      {
+        cause: error,
+      },
+    );
   }
 }
 
@@ -163,7 +187,8 @@ function parseChangedValues(texts: readonly string[] = []): ChangedValues {
 function parseChange(text: string): FileChange {
   const { name, values } = withUsageErrors(() => parseAssignment(text));
   const [value, ...more] = values as [string, ...string[]];
-  if (more.length > 0) throw new UsageError(`--set ${text}: give one value; peerster network sweep --vary takes several`);
+  if (more.length > 0)
+    throw new UsageError(`--set ${text}: give one value; peerster network sweep --vary takes several`);
   return { name, value };
 }
 
@@ -171,7 +196,8 @@ function parseChange(text: string): FileChange {
 export function parseChangedSettings(texts: readonly string[]): ChangedValues['settings'] {
   const { settings, changes } = parseChangedValues(texts);
   const [other] = changes;
-  if (other !== undefined) throw new UsageError(`--set ${formatChange(other)}: ${other.name} is no setting; docs/settings.md has them all`);
+  if (other !== undefined)
+    throw new UsageError(`--set ${formatChange(other)}: ${other.name} is no setting; docs/settings.md has them all`);
   return settings;
 }
 
@@ -183,7 +209,8 @@ async function readRules(rules: readonly string[], folder: string, sources: Read
     if (statSync(module, { throwIfNoEntry: false })?.isFile() !== true) continue;
     readSource(folder, path, sources);
     const { listSources } = await import('../../network/plugins/compile.js');
-    for (const source of await listSources(module)) if (source !== module) readSource(folder, relative(resolve(folder), source), sources);
+    for (const source of await listSources(module))
+      if (source !== module) readSource(folder, relative(resolve(folder), source), sources);
   }
 }
 
@@ -199,12 +226,19 @@ export type Variants = readonly [Variant, ...Variant[]];
  * The scenario once for each rule of --compare, or once by the rule of --spreading or of the file. Nodes with a rule of their own keep it. Throws
  * UsageError, also for a rule that cannot be loaded.
  */
-export async function variantsOf(scenario: Scenario, flags: RuleFlags, { sources }: NetworkFileText): Promise<Variants> {
+export async function variantsOf(
+  scenario: Scenario,
+  flags: RuleFlags,
+  { sources }: NetworkFileText,
+): Promise<Variants> {
   const titles = chosenRules(flags, scenario).map((title) => withUsageErrors(() => checkRuleName(title)));
   await readRules(titles, '.', sources);
   const [first = { title: spreadingOf(scenario), scenario }, ...others] = titles.map((title) => ({
     title,
-    scenario: { ...scenario, spreading: isRuleName(title) ? title : withParametersOf(spreadingOf(scenario), mapRulePath(title, resolve)) },
+    scenario: {
+      ...scenario,
+      spreading: isRuleName(title) ? title : withParametersOf(spreadingOf(scenario), mapRulePath(title, resolve)),
+    },
   }));
   const variants: Variants = [first, ...others];
   if (new Set(variants.map((variant) => variant.scenario.spreading)).size < variants.length)
@@ -230,7 +264,9 @@ function chosenRules({ compare, spreading }: RuleFlags, scenario: Scenario): rea
   if (chosen.length > 0 && !hasOwnNodes(scenario))
     throw new UsageError(`all nodes are external programs, which spread rumors in their own way: leave out ${flag}`);
   if (compare?.includes('simple') === true)
-    throw new UsageError('in simple mode texts have no ids, by which a report follows them: compare tree, mongering and rules of your own');
+    throw new UsageError(
+      'in simple mode texts have no ids, by which a report follows them: compare tree, mongering and rules of your own',
+    );
   return chosen;
 }
 
@@ -264,7 +300,9 @@ interface ScenarioFlags extends ProgramFlags {
 export function formatScenarioFlags(flags: ScenarioFlags): string {
   const { engine, attach, compare, spreading, set, sandbox } = flags;
   return (
-    formatOptions({ engine, attach, compare: compare?.join(), spreading, set }) + formatProgramFlags(flags) + formatOptions({ sandbox })
+    formatOptions({ engine, attach, compare: compare?.join(), spreading, set }) +
+    formatProgramFlags(flags) +
+    formatOptions({ sandbox })
   );
 }
 
@@ -304,12 +342,16 @@ export function resolveFlags(flags: RunFlags, scenario: Scenario): ResolvedRunFl
   const sizeError = sizeProblem(engine, scenario.nodes.length);
   if (sizeError !== undefined) throw new UsageError(sizeError);
   if (flags.measures !== undefined && engine !== 'emulated' && engine !== 'local')
-    throw new UsageError(`the engine ${engine} has no measures of spreading rules: for --measures take emulated or local`);
+    throw new UsageError(
+      `the engine ${engine} has no measures of spreading rules: for --measures take emulated or local`,
+    );
   const resolved = { ...flags, engine, seed };
   if (repeat === undefined) return { ...resolved, sameSeed: false };
   if (runs > 1) throw new UsageError('--runs takes a seed for each run, --repeat one for all: give one of them');
   if (engine === 'emulated' && scenario.programs.length === 0)
-    throw new UsageError('in virtual time the same seed gives the same run: take --runs, or --engine local or processes');
+    throw new UsageError(
+      'in virtual time the same seed gives the same run: take --runs, or --engine local or processes',
+    );
   return { ...resolved, runs: repeat, sameSeed: true };
 }
 
@@ -321,7 +363,11 @@ export function formatCommand(file: string, flags: ResolvedRunFlags): string {
 }
 
 /** The command that plays a single run, or all with its seed: what differs between them shows only then. */
-export function formatRunCommand(file: string, seed: number, flags: ScenarioFlags & Pick<RunFlags, 'invariants' | 'repeat'>): string {
+export function formatRunCommand(
+  file: string,
+  seed: number,
+  flags: ScenarioFlags & Pick<RunFlags, 'invariants' | 'repeat'>,
+): string {
   const { invariants, repeat } = flags;
   return `peerster network run ${formatShellWord(file)} --seed ${seed}${formatScenarioFlags(flags)}${formatOptions({ invariants, repeat })}`;
 }
@@ -346,6 +392,8 @@ export function readAttachedNodes(
   if (engine !== 'attached')
     throw new UsageError(`--attach names nodes that run already, and --engine ${engine} starts its own: leave one out`);
   if (programs.length > 0)
-    throw new UsageError('--attach names nodes that run already, and external programs would be started: leave one out');
+    throw new UsageError(
+      '--attach names nodes that run already, and external programs would be started: leave one out',
+    );
   return readNodeList(attach);
 }

@@ -2,7 +2,13 @@ import { createHash } from 'node:crypto';
 import { existsSync, readFileSync } from 'node:fs';
 import { join, relative, resolve } from 'node:path';
 import { type PodAccess, renderKubernetes } from '../../experiment/render/kubernetes.js';
-import { NODE_IMAGE, type Platform, type RenderedNetwork, renderCompose, renderPodman } from '../../experiment/render/rendered-network.js';
+import {
+  NODE_IMAGE,
+  type Platform,
+  type RenderedNetwork,
+  renderCompose,
+  renderPodman,
+} from '../../experiment/render/rendered-network.js';
 import { ensureFolder } from '../../node/disk/ensure-folder.js';
 import { replaceFile } from '../../node/disk/partial-files.js';
 import { CertificateFolder } from '../../node/tls/certificate-folder.js';
@@ -10,7 +16,13 @@ import { completeFolder } from '../../node/tls/complete-folder.js';
 import { formatShellWord } from '../../scenario/programs/commands.js';
 import type { Scenario } from '../../scenario/scenario.js';
 import { type Io, UsageError, withUsageErrors } from '../io.js';
-import { formatScenarioFlags, labelOf, type NetworkFileText, readChangedScenario, readNetworkText } from './read-network-file.js';
+import {
+  formatScenarioFlags,
+  labelOf,
+  type NetworkFileText,
+  readChangedScenario,
+  readNetworkText,
+} from './read-network-file.js';
 
 /** The options of `peerster network render`. */
 export interface RenderFlags {
@@ -42,7 +54,9 @@ export async function renderFile(platform: Platform, file: string, flags: Render
 function checkAccess(platform: Platform, { tls, insecure, port }: RenderFlags): void {
   if (platform !== 'kubernetes') {
     if (tls !== undefined)
-      throw new UsageError(`--tls is for kubernetes: nodes under ${platform} make their certificates themselves, in a volume`);
+      throw new UsageError(
+        `--tls is for kubernetes: nodes under ${platform} make their certificates themselves, in a volume`,
+      );
   } else if (port !== undefined && (tls !== undefined || insecure === true))
     throw new UsageError(
       `--port is for nodes that only this machine reaches: with ${tls === undefined ? '--insecure' : '--tls'} they are called by their names in the cluster, at port ${NODE_IMAGE.apiPort}`,
@@ -50,7 +64,12 @@ function checkAccess(platform: Platform, { tls, insecure, port }: RenderFlags): 
 }
 
 /** The commands that start the nodes, play the network file on them, and remove them. */
-function formatNextSteps({ start, remove }: RenderedNetwork, folder: string, file: string, set: RenderFlags['set']): string {
+function formatNextSteps(
+  { start, remove }: RenderedNetwork,
+  folder: string,
+  file: string,
+  set: RenderFlags['set'],
+): string {
   const path = file === '-' ? 'FILE' : formatShellWord(relative(folder, file));
   const steps = [
     `cd ${formatShellWord(folder)}`,
@@ -92,7 +111,10 @@ async function accessOf({ tls, insecure, port = FIRST_PORT, to = '.' }: RenderFl
 function writeFiles(folder: string, files: Readonly<Record<string, string>>, from: NetworkFileText): void {
   // Standard input has no name: another text is another network.
   const source = from.file === '-' ? `standard input, ${hash(from.text)}` : relative(folder, from.file);
-  const paths = Object.entries(files).map(([name, text]) => ({ path: join(folder, name), text: withSource(text, source) }));
+  const paths = Object.entries(files).map(([name, text]) => ({
+    path: join(folder, name),
+    text: withSource(text, source),
+  }));
   try {
     const other = paths.find(({ path }) => existsSync(path) && !isFrom(source, readFileSync(path, 'utf8')));
     if (other !== undefined)

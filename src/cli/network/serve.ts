@@ -39,7 +39,8 @@ export interface ServeFlags extends ProgramFlags {
 /** Serves networks until SIGTERM or Ctrl-C. */
 export async function serve(flags: ServeFlags, io: Io): Promise<void> {
   if (flags.output !== 'json') return serveUntilStopped(flags, io, (text) => io.err(`${text}\n`));
-  const log = (message: string, level: LogLevel): void => io.err(`${formatJsonLine({ node: undefined, level, message })}\n`);
+  const log = (message: string, level: LogLevel): void =>
+    io.err(`${formatJsonLine({ node: undefined, level, message })}\n`);
   logFailures(undefined, new LineWriter(io.errFd));
   try {
     await serveUntilStopped(flags, io, log);
@@ -49,8 +50,23 @@ export async function serve(flags: ServeFlags, io: Io): Promise<void> {
   }
 }
 
-async function serveUntilStopped(flags: ServeFlags, io: Io, log: (text: string, level: LogLevel) => void): Promise<void> {
-  const { port, host, insecure = false, tls, tokenFile, programs = false, rules = false, metrics, attach, data } = flags;
+async function serveUntilStopped(
+  flags: ServeFlags,
+  io: Io,
+  log: (text: string, level: LogLevel) => void,
+): Promise<void> {
+  const {
+    port,
+    host,
+    insecure = false,
+    tls,
+    tokenFile,
+    programs = false,
+    rules = false,
+    metrics,
+    attach,
+    data,
+  } = flags;
   const stop = io.stopSignal();
   withUsageErrors(() => checkBindHost({ host, insecure, tls, tokenFile, labels: NETWORK_PORT }));
   const defaultProgram = programFromFlags(flags);
@@ -70,7 +86,12 @@ async function serveUntilStopped(flags: ServeFlags, io: Io, log: (text: string, 
     page: findPage(),
     origins: withUsageErrors(() => readOrigins(flags.origin ?? [])),
     metrics,
-    programs: { allowsPrograms: programs, allowsRules: rules, defaultProgram, attached: attach === undefined ? [] : readNodeList(attach) },
+    programs: {
+      allowsPrograms: programs,
+      allowsRules: rules,
+      defaultProgram,
+      attached: attach === undefined ? [] : readNodeList(attach),
+    },
   });
   try {
     io.out(formatStart(server, flags));

@@ -16,7 +16,14 @@ import { ExplainedError, type Io, UsageError, writeOutput } from '../io.js';
 import { ProgressLine } from '../output/format-values.js';
 import type { ProgramFlags } from './options.js';
 import type { RunFlags } from './read-network-file.js';
-import { formatScenarioFlags, mapPaths, readChangedScenario, readNetworkText, toFileName, variantsOf } from './read-network-file.js';
+import {
+  formatScenarioFlags,
+  mapPaths,
+  readChangedScenario,
+  readNetworkText,
+  toFileName,
+  variantsOf,
+} from './read-network-file.js';
 
 /** Writes the smallest network file that fails in the same way, unless this one is it. Throws an Error of one line where the run does not fail. */
 export async function shrinkFile(file: string, flags: ShrinkFlags, io: Io): Promise<void> {
@@ -90,12 +97,14 @@ async function search(
   const startedAt = performance.now();
   const onPlayed = ({ best, played }: ShrinkSearch): void => {
     const seconds = Math.round((performance.now() - startedAt) / 1_000);
-    if (progressLine.isDue()) progressLine.show(`${scenario.name}: ${formatSize(best)} left after ${played} runs, ${seconds} s`);
+    if (progressLine.isDue())
+      progressLine.show(`${scenario.name}: ${formatSize(best)} left after ${played} runs, ${seconds} s`);
   };
   try {
     return await shrink(scenario, { ...options, signal: io.stopSignal(), onPlayed });
   } catch (error) {
-    if (io.stopSignal().aborted) throw new Error(`${scenario.name}: stopped before the search for a smaller case began`, { cause: error });
+    if (io.stopSignal().aborted)
+      throw new Error(`${scenario.name}: stopped before the search for a smaller case began`, { cause: error });
     throw error;
   } finally {
     progressLine.clear();
@@ -127,11 +136,20 @@ export function formatShrinkCommand(file: string, seed: number, flags: Omit<Shri
 /** As `2 nodes, 1 link, 3 steps, 1 message`. */
 function formatSize(scenario: Scenario): string {
   const { nodes, links, steps, messages } = sizeOf(scenario);
-  return [formatCount(nodes, 'node'), formatCount(links, 'link'), formatCount(steps, 'step'), formatCount(messages, 'message')].join(', ');
+  return [
+    formatCount(nodes, 'node'),
+    formatCount(links, 'link'),
+    formatCount(steps, 'step'),
+    formatCount(messages, 'message'),
+  ].join(', ');
 }
 
 /** The comments at the beginning of the new file. */
-function formatComments({ original, smallest, moment, story }: ShrinkResult, file: string, flags: ShrinkFlags): readonly string[] {
+function formatComments(
+  { original, smallest, moment, story }: ShrinkResult,
+  file: string,
+  flags: ShrinkFlags,
+): readonly string[] {
   const { name, seed } = original.scenario;
   return [
     `The smallest case of ${name} with seed ${seed} that fails in the same way: ${formatSize(smallest.scenario)} of ${formatSize(original.scenario)}.`,
@@ -152,7 +170,9 @@ function formatResult(result: ShrinkResult, file: string | undefined, flags: Shr
     `before   ${formatSize(original.scenario)}`,
     `now      ${formatSize(smallest.scenario)}, after ${formatCount(played, 'run')}`,
     ...(isDone ? [] : ['         the search was ended; with more time (--within) less may be left']),
-    file === undefined ? 'written  nothing: no smaller network was found' : `written  ${file}; play it with: ${playCommand(file, flags)}`,
+    file === undefined
+      ? 'written  nothing: no smaller network was found'
+      : `written  ${file}; play it with: ${playCommand(file, flags)}`,
     '',
   ].join('\n');
 }

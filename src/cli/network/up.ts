@@ -13,7 +13,13 @@ import { type NetworkServer, serveNetworks } from '../../experiment/service/serv
 import { MessageKind } from '../../gen/peerster/v1/node.js';
 import { whenAborted } from '../../node/when-aborted.js';
 import { Board, type RumorRow } from '../../report/terminal/board.js';
-import { combineDisplays, type Display, liveDisplay, plainDisplay, terminalScreen } from '../../report/terminal/display.js';
+import {
+  combineDisplays,
+  type Display,
+  liveDisplay,
+  plainDisplay,
+  terminalScreen,
+} from '../../report/terminal/display.js';
 import { framesToSvg, recordingScreen, type TimedFrame } from '../../report/terminal/recording.js';
 import type { DelayRange, LinkFault } from '../../scenario/faults/fault.js';
 import { formatNames } from '../../scenario/node-patterns.js';
@@ -50,7 +56,13 @@ export async function runUp(given: UpFlags, io: Io): Promise<void> {
   const description = describeDemoNetwork({ ...flags, delay: delayRange, seed });
   let server: NetworkServer | undefined;
   try {
-    server = await serveNetworks({ host: '127.0.0.1', port: flags.port, insecure: false, network: ['net1', network], page: findPage() });
+    server = await serveNetworks({
+      host: '127.0.0.1',
+      port: flags.port,
+      insecure: false,
+      network: ['net1', network],
+      page: findPage(),
+    });
     await runDemo({ flags, io, network, server, sides: bisect(topology), random: random.fork('story'), description });
   } finally {
     await (server ?? network).close();
@@ -65,12 +77,17 @@ async function openDemoNetwork(
 ): Promise<Network> {
   const { engine, loss, uiPort, once, spreading } = flags;
   if (uiPort > 0 && engine !== 'local')
-    throw new UsageError(`--ui-port goes with --engine local; nodes of the engine ${engine} have ports of the system's choice, or none`);
+    throw new UsageError(
+      `--ui-port goes with --engine local; nodes of the engine ${engine} have ports of the system's choice, or none`,
+    );
   const names = Array.from({ length: topology.nodes }, (_, node) => given.attached[node]?.name ?? `n${node + 1}`);
   const pairs = topology.edges.map(([a, b]) => [names[a], names[b]] as [string, string]);
   const nodes = names.map((name) => ({ name }));
   const links = linkFaults(delay, loss);
-  const network = await openNetwork({ ...EMPTY_SCENARIO, ...given, engine, nodes, topology: pairs, links, spreading }, { uiPort });
+  const network = await openNetwork(
+    { ...EMPTY_SCENARIO, ...given, engine, nodes, topology: pairs, links, spreading },
+    { uiPort },
+  );
   if (network.engine.time.isVirtual) network.engine.time.setSpeed(once ? SPEED.once : SPEED.watched);
   return network;
 }
@@ -157,7 +174,13 @@ async function runDemo(options: Omit<Demo, 'connection' | 'display' | 'board' | 
   const signal = AbortSignal.any([finished.signal, stop]);
   const pace = flags.once ? FULL_SPEED : WATCHED_PACE;
   try {
-    const watching = watchDeliveries(Node.over(connection, { node: '*' }), board, clock, (node, row) => display.held(node, row), signal);
+    const watching = watchDeliveries(
+      Node.over(connection, { node: '*' }),
+      board,
+      clock,
+      (node, row) => display.held(node, row),
+      signal,
+    );
     const watched = Promise.race([watching, whenAborted(noneLeft.signal)]).then(() => !signal.aborted);
     const playing = playDemo({ ...options, connection, display, board, pace, signal }).then(() => false);
     const areNodesGone = await Promise.race([watched, playing]);
@@ -172,7 +195,8 @@ async function runDemo(options: Omit<Demo, 'connection' | 'display' | 'board' | 
     await connection.close();
     display.close();
   }
-  if (frames !== undefined) writeFileSync(flags.record as string, framesToSvg(frames, RECORDING_SIZE, description.sentence));
+  if (frames !== undefined)
+    writeFileSync(flags.record as string, framesToSvg(frames, RECORDING_SIZE, description.sentence));
 }
 
 /** Creates the file at once, so that one that cannot be written is reported before the demo. */
@@ -210,17 +234,38 @@ function openDisplay(
   frames: TimedFrame[] | undefined,
 ): Display {
   const terminal = process.stdout;
-  if (frames === undefined && !flags.once && !flags.plain && terminal.isTTY && allowsColor(io) && io.env.TERM !== 'dumb') {
+  if (
+    frames === undefined &&
+    !flags.once &&
+    !flags.plain &&
+    terminal.isTTY &&
+    allowsColor(io) &&
+    io.env.TERM !== 'dumb'
+  ) {
     return liveDisplay(board, clock, terminalScreen(terminal), title);
   }
   io.out(`${title}\n`);
   const plain = plainDisplay(board, clock, (text) => io.out(text));
-  return frames === undefined ? plain : combineDisplays(liveDisplay(board, clock, recordingScreen(RECORDING_SIZE, frames), title), plain);
+  return frames === undefined
+    ? plain
+    : combineDisplays(liveDisplay(board, clock, recordingScreen(RECORDING_SIZE, frames), title), plain);
 }
 
 /** The pace of the demo: the ms between two messages and those to read an explanation, and the messages before the cut, during it, and after it. */
-const WATCHED_PACE = { messageInterval: 1_000, readingTime: 2_000, messagesBefore: 6, messagesDuring: 6, messagesAfter: 2 };
-const FULL_SPEED: typeof WATCHED_PACE = { messageInterval: 0, readingTime: 0, messagesBefore: 4, messagesDuring: 4, messagesAfter: 0 };
+const WATCHED_PACE = {
+  messageInterval: 1_000,
+  readingTime: 2_000,
+  messagesBefore: 6,
+  messagesDuring: 6,
+  messagesAfter: 2,
+};
+const FULL_SPEED: typeof WATCHED_PACE = {
+  messageInterval: 0,
+  readingTime: 0,
+  messagesBefore: 4,
+  messagesDuring: 4,
+  messagesAfter: 0,
+};
 
 /** Rumors have not spread in time. The message names the nodes that lack them. */
 class NotConvergedError extends Error {}
@@ -229,7 +274,9 @@ class NotConvergedError extends Error {}
 async function playScript(demo: Demo): Promise<void> {
   const { display, pace } = demo;
   const allNodes = demo.board.names.map((_, node) => node);
-  display.explain(`${demo.description.sentence}. Each knows only its neighbours. Messages are handed to them from outside.`);
+  display.explain(
+    `${demo.description.sentence}. Each knows only its neighbours. Messages are handed to them from outside.`,
+  );
   await pauseToRead(demo);
   await sendMessages(demo, 0, pace.messagesBefore, () => allNodes);
   await waitForDelivery(demo, allNodes, () => true);
@@ -244,11 +291,14 @@ async function playPartition(demo: Demo): Promise<void> {
   const halves = [0, 1].map((side) => allNodes.filter((node) => sides[node] === side)) as [number[], number[]];
   const heal = cut(demo, halves);
   display.cut(sides);
-  display.explain(`The network is cut in two: ${formatSides(names, halves)} cannot hear one another. Both sides go on talking.`);
+  display.explain(
+    `The network is cut in two: ${formatSides(names, halves)} cannot hear one another. Both sides go on talking.`,
+  );
   try {
     await pauseToRead(demo);
     await sendMessages(demo, pace.messagesBefore, pace.messagesDuring, (n) => halves[n % 2] as number[]);
-    for (const half of halves) await waitForDelivery(demo, half, ({ origin }) => half.some((node) => names[node] === origin));
+    for (const half of halves)
+      await waitForDelivery(demo, half, ({ origin }) => half.some((node) => names[node] === origin));
     await pauseToRead(demo);
   } finally {
     heal();
@@ -259,14 +309,18 @@ async function playPartition(demo: Demo): Promise<void> {
 }
 
 /** Cuts the halves off from one another. Returns the function that heals them, which somebody else may do before. */
-function cut({ network: { faults }, board, display, signal }: Demo, halves: readonly (readonly number[])[]): () => void {
+function cut(
+  { network: { faults }, board, display, signal }: Demo,
+  halves: readonly (readonly number[])[],
+): () => void {
   const groups = halves.map((half) => half.map((node) => board.names[node] as string));
   const id = faults.add({ on: { links: 'across', groups }, fault: { kind: 'cut' } });
   const stopListening = faults.onChange((changed) => {
     if (changed !== id) return;
     stopListening();
     display.cut(undefined);
-    if (!signal.aborted) display.explain('The cut is healed. Neighbours compare what they have and hand over what was missed.');
+    if (!signal.aborted)
+      display.explain('The cut is healed. Neighbours compare what they have and hand over what was missed.');
   });
   return () => {
     if (faults.isInForce(id)) faults.remove(id);
@@ -281,7 +335,12 @@ function formatSides(names: readonly string[], halves: readonly [number[], numbe
 }
 
 /** Sends `count` messages from number `first` on, each at a random node of its candidates that is up. */
-async function sendMessages(demo: Demo, first: number, count: number, candidates: (n: number) => readonly number[]): Promise<void> {
+async function sendMessages(
+  demo: Demo,
+  first: number,
+  count: number,
+  candidates: (n: number) => readonly number[],
+): Promise<void> {
   for (let n = first; n < first + count; n++) {
     const nodes = candidates(n).filter((node) => isUp(demo, node));
     const node = nodes[demo.random.below(Math.max(1, nodes.length))];
@@ -310,7 +369,9 @@ async function waitForDelivery(demo: Demo, nodes: readonly number[], of: (row: R
   const missing = () =>
     nodes
       .filter((node) => isUp(demo, node))
-      .flatMap((node) => board.rows.filter((row) => of(row) && row.heldAt[node] === undefined).map((row) => ({ node, row })));
+      .flatMap((node) =>
+        board.rows.filter((row) => of(row) && row.heldAt[node] === undefined).map((row) => ({ node, row })),
+      );
   if (await waitUntil(() => missing().length === 0, demo.flags.within * 1_000, demo.signal)) return;
   const all = missing().map(({ node, row }) => `${board.names[node]} lacks ${row.origin}:${row.id}`);
   throw new NotConvergedError(`not everything has spread within ${demo.flags.within} s: ${formatNames(all)}`);
@@ -333,7 +394,9 @@ export function formatNodeRanges(names: readonly string[], nodes: readonly numbe
     else ranges.push([node]);
   }
   return ranges
-    .map((run) => (run.length === 1 ? names[run[0] as number] : `${names[run[0] as number]} to ${names[run.at(-1) as number]}`))
+    .map((run) =>
+      run.length === 1 ? names[run[0] as number] : `${names[run[0] as number]} to ${names[run.at(-1) as number]}`,
+    )
     .join(', ');
 }
 
@@ -431,7 +494,8 @@ const MAX_LISTED = 20;
 export function formatCommandHints(nodes: readonly ReachableNode[], networkAddress: string, program: string): string[] {
   const [first, second] = [nodes[0], nodes[Math.floor(nodes.length / 2)]] as [ReachableNode, ReachableNode];
   const method = 'peerster.v1.NodeService/SendMessage';
-  const [address, header] = first.uiAddress === undefined ? [networkAddress, ` -H 'peerster-node: ${first.name}'`] : [first.uiAddress, ''];
+  const [address, header] =
+    first.uiAddress === undefined ? [networkAddress, ` -H 'peerster-node: ${first.name}'`] : [first.uiAddress, ''];
   return [
     ' The nodes stay up; Ctrl-C ends them. To talk to them from another terminal:',
     ...formatCommand(program, `send --address ${formatAddressFlags(first, networkAddress)} "hello"`),
@@ -458,7 +522,9 @@ function formatAddressFlags({ name, uiAddress }: ReachableNode, networkAddress: 
 }
 
 function formatPorts(nodes: readonly { readonly name: string; readonly uiAddress: string }[]): string[] {
-  const items = nodes.slice(0, MAX_LISTED).map(({ name, uiAddress }) => `${name} ${uiAddress.slice(uiAddress.lastIndexOf(':') + 1)}`);
+  const items = nodes
+    .slice(0, MAX_LISTED)
+    .map(({ name, uiAddress }) => `${name} ${uiAddress.slice(uiAddress.lastIndexOf(':') + 1)}`);
   const lines: string[] = [];
   for (const item of nodes.length > MAX_LISTED ? [...items, '…'] : items) {
     const last = lines.at(-1);

@@ -6,7 +6,13 @@ import { Readable } from 'node:stream';
 import { pipeline } from 'node:stream/promises';
 import type { Node } from '../../../clients/typescript/src/node.js';
 import { shownName } from '../../core/protocol/names.js';
-import { type DownloadProgress, NodeFile, type SearchEnded, SearchEndReason, SearchMatch } from '../../gen/peerster/v1/node.js';
+import {
+  type DownloadProgress,
+  NodeFile,
+  type SearchEnded,
+  SearchEndReason,
+  SearchMatch,
+} from '../../gen/peerster/v1/node.js';
 import { commanderCommand } from '../commander-command.js';
 import { parseInteger } from '../go-flags.js';
 import { type Io, standardInput, UsageError } from '../io.js';
@@ -25,7 +31,13 @@ export const filesCommand = commanderCommand((io) =>
 async function listFiles({ json, ...to }: NodeClientFlags, io: Io): Promise<void> {
   const files = await withNode(to, (node) => node.files());
   if (json) io.out(files.map((file) => formatJsonMessage(NodeFile, file)).join(''));
-  else printList(['NAME', 'SIZE', 'CHUNKS', 'METAHASH'], files.map(fileCells), 'no files yet; share one with peerster share FILE', io);
+  else
+    printList(
+      ['NAME', 'SIZE', 'CHUNKS', 'METAHASH'],
+      files.map(fileCells),
+      'no files yet; share one with peerster share FILE',
+      io,
+    );
 }
 
 function fileCells({ name, sizeBytes, chunkCount, chunksHeld, metahash }: NodeFile): string[] {
@@ -38,13 +50,21 @@ interface ShareFlags extends NodeClientFlags {
   readonly shared?: boolean;
 }
 
-const SHARE_EXAMPLES = ['peerster share film.mp4', 'peerster share --shared film.mp4', 'tar c . | peerster share - --as backup.tar --json'];
+const SHARE_EXAMPLES = [
+  'peerster share film.mp4',
+  'peerster share --shared film.mp4',
+  'tar c . | peerster share - --as backup.tar --json',
+];
 /** Bytes read at once. */
 const READ_BYTES = 262_144;
 
 /** `peerster share FILE`. */
 export const shareCommand = commanderCommand((io) =>
-  nodeClientParser('share', 'Shares a file. Others find it by its name and download it by its metahash, which is printed.', SHARE_EXAMPLES)
+  nodeClientParser(
+    'share',
+    'Shares a file. Others find it by its name and download it by its metahash, which is printed.',
+    SHARE_EXAMPLES,
+  )
     .argument('<file>', 'a file on this machine, or - for standard input')
     .option(...JSON_OPTION)
     .option('--as <name>', "the name to share it under (default: the file's own)")
@@ -66,7 +86,8 @@ async function shareFile(file: string, flags: ShareFlags, io: Io): Promise<void>
 /** Fails for what cannot be shared before the node is called. */
 async function sizeOf(file: string): Promise<number> {
   const stats = await stat(file);
-  if (stats.isDirectory()) throw new UsageError(`${file} is a folder; share it as one file: tar c ${file} | peerster share - --as NAME`);
+  if (stats.isDirectory())
+    throw new UsageError(`${file} is a folder; share it as one file: tar c ${file} | peerster share - --as NAME`);
   return stats.size;
 }
 
@@ -78,7 +99,8 @@ async function* withProgress(bytes: AsyncIterable<Uint8Array>, size: number, io:
   for await (const chunk of bytes) {
     yield chunk;
     sent += chunk.length;
-    if (size > 0 && progress.isDue()) progress.show(formatProgressBar(sent, size, (sent * 1_000) / (performance.now() - startedAt)));
+    if (size > 0 && progress.isDue())
+      progress.show(formatProgressBar(sent, size, (sent * 1_000) / (performance.now() - startedAt)));
   }
   progress.clear();
 }
@@ -106,7 +128,12 @@ export const downloadCommand = commanderCommand((io) =>
     .argument('<metahash>', 'of the file: 64 hex digits')
     .option(...JSON_OPTION)
     .option('--as <name>', 'the name to save it under (default: the metahash)')
-    .option('--from <node>', 'download only from this node; may be repeated (default: any that a search found)', append, [])
+    .option(
+      '--from <node>',
+      'download only from this node; may be repeated (default: any that a search found)',
+      append,
+      [],
+    )
     .option('--output <file>', 'also copy it to this file on this machine; - for standard output')
     .option('--cancel', 'cancel a running download; the chunks received so far are kept')
     .action((metahash: string, flags: DownloadFlags) => runDownload(metahash, flags, io)),
@@ -204,5 +231,7 @@ function formatMatch({ fileName, node, metahash, chunks, chunkCount }: SearchMat
 function formatEnd({ reason: verdict, fullMatches }: SearchEnded): string {
   const full = `${fullMatches} full ${fullMatches === 1 ? 'match' : 'matches'}`;
   if (verdict === SearchEndReason.SEARCH_END_REASON_CANCELLED) return `cancelled, with ${full}`;
-  return verdict === SearchEndReason.SEARCH_END_REASON_FOUND ? `finished: ${full}` : `over: ${full}, and nobody answers any more`;
+  return verdict === SearchEndReason.SEARCH_END_REASON_FOUND
+    ? `finished: ${full}`
+    : `over: ${full}, and nobody answers any more`;
 }

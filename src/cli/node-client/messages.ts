@@ -4,7 +4,15 @@ import { Argument, Option } from 'commander';
 import { CallError } from '../../../clients/typescript/src/errors.js';
 import type { Node } from '../../../clients/typescript/src/node.js';
 import { shownName } from '../../core/protocol/names.js';
-import { type MessageFilter, MessageKind, NodeMessage, Peer, PeerDialect, Route, SendMessageResponse } from '../../gen/peerster/v1/node.js';
+import {
+  type MessageFilter,
+  MessageKind,
+  NodeMessage,
+  Peer,
+  PeerDialect,
+  Route,
+  SendMessageResponse,
+} from '../../gen/peerster/v1/node.js';
 import { toEnum, toWord } from '../../node/grpc/messages/enums.js';
 import { printable } from '../../node/logging/line-formatter.js';
 import { commanderCommand, integerParser } from '../commander-command.js';
@@ -39,7 +47,14 @@ async function printMessages(flags: NodeClientFlags & FilterFlags, io: Io): Prom
     }
     const rows = all.map((message) => messageCells(message, filter));
     // Private messages have a destination and no id, all others an id and no destination.
-    const headings = ['NUMBER', 'TIME', 'ORIGIN', filter.kind === MessageKind.MESSAGE_KIND_PRIVATE ? 'TO' : 'ID', 'FROM', 'TEXT'];
+    const headings = [
+      'NUMBER',
+      'TIME',
+      'ORIGIN',
+      filter.kind === MessageKind.MESSAGE_KIND_PRIVATE ? 'TO' : 'ID',
+      'FROM',
+      'TEXT',
+    ];
     if (!flags.json) printList(headings, rows, hintFor(flags), io);
   });
 }
@@ -48,7 +63,9 @@ async function printMessages(flags: NodeClientFlags & FilterFlags, io: Io): Prom
 function hintFor({ kind, origin, conversation }: FilterFlags): string {
   if (kind === 'private' || conversation !== undefined)
     return `no private messages yet; send one with peerster send --to ${conversation ?? 'NAME'} TEXT`;
-  return kind === undefined && origin === undefined ? 'no messages yet; publish one with peerster send TEXT' : 'no such messages yet';
+  return kind === undefined && origin === undefined
+    ? 'no messages yet; publish one with peerster send TEXT'
+    : 'no such messages yet';
 }
 
 interface FilterFlags {
@@ -131,14 +148,20 @@ async function sendText(argument: string, flags: SendFlags, io: Io): Promise<voi
   const answer = await withNode(flags, (node) => sent(node).catch((error: unknown) => throwWait(error, requestId)));
   if (flags.json) io.out(formatJsonMessage(SendMessageResponse, answer));
   else if (flags.to) io.out(`sent to ${shownName(flags.to)} as a private message of ${shownName(answer.origin)}\n`);
-  else io.out(`published as ${answer.id === 0 ? 'a simple message' : `rumor ${answer.id}`} of ${shownName(answer.origin)}\n`);
+  else
+    io.out(
+      `published as ${answer.id === 0 ? 'a simple message' : `rumor ${answer.id}`} of ${shownName(answer.origin)}\n`,
+    );
 }
 
 /** Names the id by which a repeat goes on waiting for copies: the same command would publish the text once more. */
 function throwWait(error: unknown, requestId: string | undefined): never {
   if (!(error instanceof CallError) || error.reason !== 'TIMED_OUT' || requestId === undefined) throw error;
   const without = error.facts['id'] === '0' ? '' : '; without it the text is published once more';
-  throw new ExplainedError(error.facts['commandLine'] ?? error.details, `To go on waiting, add --request-id ${requestId}${without}.`);
+  throw new ExplainedError(
+    error.facts['commandLine'] ?? error.details,
+    `To go on waiting, add --request-id ${requestId}${without}.`,
+  );
 }
 
 interface WatchFlags extends NodeClientFlags, FilterFlags {
@@ -162,7 +185,11 @@ export const watchCommand = commanderCommand((io) =>
   )
     .option(...JSON_OPTION)
     .option('--from-start', 'start with the oldest message, not with the next one')
-    .addOption(new Option('--after <next>', 'go on after a message: the "next" that --json has shown with it').conflicts('fromStart'))
+    .addOption(
+      new Option('--after <next>', 'go on after a message: the "next" that --json has shown with it').conflicts(
+        'fromStart',
+      ),
+    )
     .option('--origin <node>', 'only of this origin')
     .addOption(KIND_OPTION)
     .action((flags: WatchFlags) => watchMessages(flags, io)),
@@ -208,7 +235,9 @@ export const peersCommand = commanderCommand((io) =>
       if (action === 'list' && peer === undefined) return listPeers(flags, io);
       if (action === 'add' && peer !== undefined) return addPeer(peer, flags, io);
       if (action === 'remove' && peer !== undefined) return removePeer(peer, flags, io);
-      return parser.error(`"${[action, peer].join(' ').trim()}" is not understood; write list, add ADDRESS or remove ADDRESS`);
+      return parser.error(
+        `"${[action, peer].join(' ').trim()}" is not understood; write list, add ADDRESS or remove ADDRESS`,
+      );
     }),
 );
 
@@ -241,7 +270,8 @@ function formatAge(time: Peer['lastHeardTime']): string {
   return `${Math.max(0, seconds).toFixed(1)} s ago`;
 }
 
-const NO_ROUTES = 'no routes yet; a node learns them from rumors of others, which peerster node -rtimer=SECONDS sends by itself';
+const NO_ROUTES =
+  'no routes yet; a node learns them from rumors of others, which peerster node -rtimer=SECONDS sends by itself';
 const ROUTES_EXAMPLES = ['peerster routes', 'peerster routes --address 127.0.0.1:10001 --json'];
 
 /** `peerster routes`. */

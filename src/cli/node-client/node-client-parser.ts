@@ -2,7 +2,13 @@ import { Command as Parser } from 'commander';
 import { Status } from 'nice-grpc';
 import { CallError, isUnanswered } from '../../../clients/typescript/src/errors.js';
 import { Node } from '../../../clients/typescript/src/node.js';
-import { addCredentialOptions, addressOption, ConnectionOption, type CredentialFlags, readCredentials } from '../commander-command.js';
+import {
+  addCredentialOptions,
+  addressOption,
+  ConnectionOption,
+  type CredentialFlags,
+  readCredentials,
+} from '../commander-command.js';
 
 /** The address of a node; on a server of networks also its name and network. */
 interface ConnectionFlags extends CredentialFlags {
@@ -22,7 +28,10 @@ export function nodeClientParser(name: string, about: string, examples: readonly
     .addOption(addressOption('UIPort of the node', 10_000))
     .addOption(new ConnectionOption('--node <node>', 'which node, if the address is that of a server of networks'))
     .addOption(new ConnectionOption('--network <network>', 'which network, if that server has several'));
-  return addCredentialOptions(parser).addHelpText('after', `\nExamples:\n${examples.map((example) => `  ${example}`).join('\n')}`);
+  return addCredentialOptions(parser).addHelpText(
+    'after',
+    `\nExamples:\n${examples.map((example) => `  ${example}`).join('\n')}`,
+  );
 }
 
 /** The option of commands that print text by default. */
@@ -43,7 +52,9 @@ export async function withNode<T>(flags: ConnectionFlags, call: (node: Node) => 
 
 function describeFailure(error: CallError, { address, node }: ConnectionFlags): string {
   const { code, details, facts } = error;
-  if (!isUnanswered(error) && (code !== Status.UNAVAILABLE || node !== undefined)) return (facts['commandLine'] ?? details) || Status[code];
-  const [who, command] = node === undefined ? ['node', 'peerster node'] : ['server of networks', 'peerster network serve'];
+  if (!isUnanswered(error) && (code !== Status.UNAVAILABLE || node !== undefined))
+    return (facts['commandLine'] ?? details) || Status[code];
+  const [who, command] =
+    node === undefined ? ['node', 'peerster node'] : ['server of networks', 'peerster network serve'];
   return `no ${who} answers at ${address}; start one with ${command}, or say where it is with --address`;
 }

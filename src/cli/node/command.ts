@@ -29,14 +29,22 @@ import { findPage } from '../page-file.js';
 import { NODE_FLAGS, NODE_NOTES, NODE_USAGE, type NodeArguments, type Output, parseNodeArguments } from './flags.js';
 
 /** `peerster node`: one node with its gRPC API, until a signal or a Shutdown call. */
-export const nodeCommand = goCommand({ usage: NODE_USAGE, flags: NODE_FLAGS, notes: NODE_NOTES, isDeployed: true, run });
+export const nodeCommand = goCommand({
+  usage: NODE_USAGE,
+  flags: NODE_FLAGS,
+  notes: NODE_NOTES,
+  isDeployed: true,
+  run,
+});
 
 async function run(values: FlagValues, io: Io): Promise<number> {
   const options = parseNodeArguments(values);
   const stop = io.stopSignal();
   const logWriter = new LineWriter(io.errFd);
   const logger = new Logger({ ...options, name: options.name ?? options.defaultName, to: logWriter });
-  const lineWriter = new LineWriter(io.outFd, (reason) => logger.log('warn', `lines for standard output are lost: ${reason}`));
+  const lineWriter = new LineWriter(io.outFd, (reason) =>
+    logger.log('warn', `lines for standard output are lost: ${reason}`),
+  );
   if (options.format === 'json') logFailures(options.name, logWriter);
   let stopRequestedAt = performance.now();
   try {
@@ -51,7 +59,8 @@ async function run(values: FlagValues, io: Io): Promise<number> {
     return error instanceof UsageError ? 2 : 1;
   } finally {
     await logger.flush();
-    for (const writer of [lineWriter, logWriter]) writer.close(stopRequestedAt + DRAIN_TIMEOUT - performance.now(), STALLED_TIMEOUT);
+    for (const writer of [lineWriter, logWriter])
+      writer.close(stopRequestedAt + DRAIN_TIMEOUT - performance.now(), STALLED_TIMEOUT);
   }
 }
 
@@ -95,7 +104,9 @@ class NodeProgram {
     const isOfRun = attachable?.isTaken === true;
     const failed = new AbortController();
     try {
-      const opening = startNode(attachable?.takeOptions(options) ?? options, outputs.logger, (failure) => failed.abort(failure));
+      const opening = startNode(attachable?.takeOptions(options) ?? options, outputs.logger, (failure) =>
+        failed.abort(failure),
+      );
       const node = await Promise.race([opening, this.stopped]);
       if (node !== undefined) return await this.play(node, failed.signal);
       void opening.then((lateNode) => lateNode.close()).catch(() => {});
@@ -167,7 +178,9 @@ class NodeProgram {
       onAdvice: (advice) => logger.log('warn', advice),
       version: VERSION,
       onInternalError: (message, error) =>
-        logger.log('error', message, { cause: error instanceof Error ? (error.stack ?? error.message) : String(error) }),
+        logger.log('error', message, {
+          cause: error instanceof Error ? (error.stack ?? error.message) : String(error),
+        }),
     };
     if (this.attachable === undefined) return serveNode(node, options);
     const { serveAttachableNode } = await import('../../network/attached/node/attachment-service.js');
@@ -194,11 +207,18 @@ class NodeProgram {
     const page = this.web?.url;
     const pageHint = page === undefined ? '' : `, or in a browser at ${page}`;
     const send = `${programName(process.argv[1])} send --address ${uiAddress}${formatCredentials(access)} "hello"`;
-    if (isInteractive && format !== 'json') logWriter.write(`${name} gossips at ${gossipAddress}; talk to it with ${send}${pageHint}\n`);
+    if (isInteractive && format !== 'json')
+      logWriter.write(`${name} gossips at ${gossipAddress}; talk to it with ${send}${pageHint}\n`);
     if (verbose) lineWriter.write(formatRunning(name, output));
     const { tls, tokenFile } = access ?? {};
     if (ready)
-      lineWriter.write(formatReady(name, { gossipAddress, uiAddress, page, metrics: metrics?.url, tls, tokenFile, incarnation }, output));
+      lineWriter.write(
+        formatReady(
+          name,
+          { gossipAddress, uiAddress, page, metrics: metrics?.url, tls, tokenFile, incarnation },
+          output,
+        ),
+      );
     lineWriter.flush();
   }
 }
@@ -213,7 +233,11 @@ async function startNode(
     checkBindHost(options.ui);
     const spreading = await findSpreadingRule(options.spreading, onFailure);
     warnOfIdleSettings(options, logger);
-    return await openUdpNode({ ...options, spreading, report: (level, message, facts) => logger.log(level, message, facts) });
+    return await openUdpNode({
+      ...options,
+      spreading,
+      report: (level, message, facts) => logger.log(level, message, facts),
+    });
   } catch (error) {
     throw error instanceof PeersterError ? toStartError(error) : error;
   }

@@ -22,7 +22,8 @@ export const NODE_FLAGS: readonly Flag[] = [
     name: 'tls',
     value: 'FOLDER',
     variable: 'PEERSTER_NODE_TLS', // PEERSTER_TLS is the copy of who calls
-    about: 'encrypt UIPort and GUIPort, and let in only who has a certificate of this folder; it is made if it is missing (docs/remote.md)',
+    about:
+      'encrypt UIPort and GUIPort, and let in only who has a certificate of this folder; it is made if it is missing (docs/remote.md)',
   },
   {
     name: 'token-file',
@@ -32,7 +33,8 @@ export const NODE_FLAGS: readonly Flag[] = [
   },
   {
     name: 'insecure',
-    about: 'allow an address for UIPort and GUIPort that other machines can reach, although nothing is encrypted: for laboratories',
+    about:
+      'allow an address for UIPort and GUIPort that other machines can reach, although nothing is encrypted: for laboratories',
   },
   {
     name: 'gossipAddr',
@@ -44,7 +46,8 @@ export const NODE_FLAGS: readonly Flag[] = [
   {
     name: 'name',
     value: 'NAME',
-    about: 'the origin of its messages (default "node-", the gossip port and a hash of machine and address; for port 0 a random name)',
+    about:
+      'the origin of its messages (default "node-", the gossip port and a hash of machine and address; for port 0 a random name)',
   },
   { name: 'peers', value: 'IP:PORT,…', about: 'the first peers: addresses or host names' },
   { name: 'simple', about: 'simple mode, as -spreading=simple: every text goes to all peers, without mongering' },
@@ -52,9 +55,15 @@ export const NODE_FLAGS: readonly Flag[] = [
     name: 'spreading',
     value: 'RULE',
     fallback: 'mongering',
-    about: 'how rumors spread: mongering, tree, simple, or a module with a rule of your own, as ./my-rule.ts (docs/rules.md)',
+    about:
+      'how rumors spread: mongering, tree, simple, or a module with a rule of your own, as ./my-rule.ts (docs/rules.md)',
   },
-  { name: 'antiEntropy', value: 'SECONDS', fallback: '1', about: 'period of the Status sent to a random peer; 0 turns it off' },
+  {
+    name: 'antiEntropy',
+    value: 'SECONDS',
+    fallback: '1',
+    about: 'period of the Status sent to a random peer; 0 turns it off',
+  },
   {
     name: 'rtimer',
     value: 'SECONDS',
@@ -66,9 +75,13 @@ export const NODE_FLAGS: readonly Flag[] = [
   {
     name: 'data',
     value: 'FOLDER',
-    about: 'folder that keeps the log, the peers and the chunks of files for the next run of this node (default: none, it begins anew)',
+    about:
+      'folder that keeps the log, the peers and the chunks of files for the next run of this node (default: none, it begins anew)',
   },
-  { name: 'forget-peers', about: 'begin without the peers that -data has kept: for a network in which addresses change' },
+  {
+    name: 'forget-peers',
+    about: 'begin without the peers that -data has kept: for a network in which addresses change',
+  },
   {
     name: 'sync',
     value: 'MODE',
@@ -81,8 +94,15 @@ export const NODE_FLAGS: readonly Flag[] = [
     value: 'SIZE',
     about: 'bytes that the log in -data may take, as 500MB or 10GB; the oldest messages go (default: no limit)',
   },
-  { name: 'retention-age', value: 'TIME', about: 'age from which messages may go from -data, as 12h or 30d (default: no limit)' },
-  { name: 'sign', about: 'sign messages, and take those of other nodes that sign only with their signatures (as -set=signatures=1)' },
+  {
+    name: 'retention-age',
+    value: 'TIME',
+    about: 'age from which messages may go from -data, as 12h or 30d (default: no limit)',
+  },
+  {
+    name: 'sign',
+    about: 'sign messages, and take those of other nodes that sign only with their signatures (as -set=signatures=1)',
+  },
   {
     name: 'sign-key',
     value: 'FILE',
@@ -98,12 +118,14 @@ export const NODE_FLAGS: readonly Flag[] = [
   {
     name: 'GUIPort',
     value: 'PORT',
-    about: 'port of the web page and of the API as JSON; it may be that of UIPort; 0 for any free one (default: no page)',
+    about:
+      'port of the web page and of the API as JSON; it may be that of UIPort; 0 for any free one (default: no page)',
   },
   {
     name: 'origin',
     value: 'URL,…',
-    about: 'where else browsers find the page, as https://lab.example.org, if a proxy stands in front of GUIPort (docs/remote.md)',
+    about:
+      'where else browsers find the page, as https://lab.example.org, if a proxy stands in front of GUIPort (docs/remote.md)',
   },
   { name: 'v', about: 'print "Gossiper running" once the node is up' },
   { name: 'ready', about: 'print one line of JSON with the real addresses once the node is up' },
@@ -124,7 +146,8 @@ export const NODE_FLAGS: readonly Flag[] = [
     name: 'output',
     value: 'FORMAT',
     fallback: 'lines',
-    about: 'what standard output has: lines, as course programs print them; json, the same events as one object a line; or none',
+    about:
+      'what standard output has: lines, as course programs print them; json, the same events as one object a line; or none',
   },
   {
     name: 'faults',
@@ -166,7 +189,12 @@ export function parseRetention(dashes: '-' | '--', size: string | undefined, age
   };
 }
 
-function parseAmount(flag: string, text: string | undefined, units: Readonly<Record<string, number>>, what: string): number | undefined {
+function parseAmount(
+  flag: string,
+  text: string | undefined,
+  units: Readonly<Record<string, number>>,
+  what: string,
+): number | undefined {
   if (text === undefined) return undefined;
   const [, amount, name = ''] = /^(\d+(?:\.\d+)?)([a-z]+)$/i.exec(text) ?? [];
   const unit = units[name];
@@ -175,7 +203,8 @@ function parseAmount(flag: string, text: string | undefined, units: Readonly<Rec
 }
 
 /** The arguments of `peerster node`, checked as far as possible without opening anything. */
-export interface NodeArguments extends Omit<UdpNodeOptions, 'connections' | 'memory' | 'report' | 'spreading' | 'wrapSocket'> {
+export interface NodeArguments
+  extends Omit<UdpNodeOptions, 'connections' | 'memory' | 'report' | 'spreading' | 'wrapSocket'> {
   readonly defaultName: string;
   readonly peers: readonly string[];
   readonly settings: Readonly<Record<string, number>>;
@@ -231,14 +260,20 @@ export function parseNodeArguments(values: FlagValues): NodeArguments {
     retention: parseRetention('-', values.text('retention-size'), values.text('retention-age')),
     ui: parseUi(values),
     guiPort: parseOptionalNumber('GUIPort', values, 65_535),
-    origins: withUsageErrors(() => readOrigins((values.text('origin') ?? '').split(',').filter((origin) => origin !== ''))),
+    origins: withUsageErrors(() =>
+      readOrigins((values.text('origin') ?? '').split(',').filter((origin) => origin !== '')),
+    ),
     spreading: parseSpreading(values),
     verbose: values.isOn('v'),
     ready: values.isOn('ready'),
     output,
     level: parseChoice('log-level', LOG_LEVELS, values),
     format:
-      values.text('log-format') === undefined ? (output === 'json' ? 'json' : 'pretty') : parseChoice('log-format', LOG_FORMATS, values),
+      values.text('log-format') === undefined
+        ? output === 'json'
+          ? 'json'
+          : 'pretty'
+        : parseChoice('log-format', LOG_FORMATS, values),
     metrics: metrics === '' ? undefined : withUsageErrors(() => parseMetricsAddress(metrics, '-metrics')),
     hasFaults: values.isOn('faults'),
   };
@@ -284,7 +319,11 @@ function parseSpreading(values: FlagValues): string {
   if (!isRuleName(checked)) return mapRulePath(checked, resolve);
   if (!isTyped)
     withUsageErrors(() =>
-      checkSettingsOfRule(parseSettings(values.list('set')), checked, (needed) => `unless told otherwise: add -spreading=${needed}`),
+      checkSettingsOfRule(
+        parseSettings(values.list('set')),
+        checked,
+        (needed) => `unless told otherwise: add -spreading=${needed}`,
+      ),
     );
   return checked;
 }
@@ -306,7 +345,8 @@ function parseOptionalNumber(name: string, values: FlagValues, max: number): num
 function parseSeconds(name: string, values: FlagValues): number {
   const text = values.text(name) as string;
   const seconds = Number(text);
-  if (!/^\d+(\.\d+)?$/.test(text) || seconds > 3_600) throw new UsageError(`-${name} is "${text}"; it must be 0 to 3600 seconds`);
+  if (!/^\d+(\.\d+)?$/.test(text) || seconds > 3_600)
+    throw new UsageError(`-${name} is "${text}"; it must be 0 to 3600 seconds`);
   return seconds * 1_000;
 }
 
@@ -317,7 +357,8 @@ function parseSettings(lists: readonly string[]): Record<string, number> {
 
 function parseChange(pair: string): [string, number] {
   const [, name, value] = /^\s*([^=]+?)\s*=\s*(.*\S)\s*$/.exec(pair) ?? [];
-  if (name === undefined || value === undefined) throw new UsageError(`-set has "${pair}"; write NAME=VALUE, as -set=coin=80%`);
+  if (name === undefined || value === undefined)
+    throw new UsageError(`-set has "${pair}"; write NAME=VALUE, as -set=coin=80%`);
   const setting = SETTING_NAMES.find((each) => each === name);
   return [name, setting === undefined ? Number.NaN : withUsageErrors(() => parseSetting(setting, value))]; // a node refuses other names
 }

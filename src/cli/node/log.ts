@@ -43,7 +43,8 @@ const CHECK: Subcommand = {
 
 const EXPORT: Subcommand = {
   name: 'export',
-  about: 'Prints the messages of a log, oldest first, a line of JSON each, as peerster messages --json does. The node may be running.',
+  about:
+    'Prints the messages of a log, oldest first, a line of JSON each, as peerster messages --json does. The node may be running.',
   options: [
     ['--facts', 'print instead what the log holds beside messages: peers, answered requests and so on'],
     ['--skip-damaged', 'leave out what is damaged, and print all else'],
@@ -61,7 +62,11 @@ const COMPACT: Subcommand = {
     ['--retention-age <time>', 'remove messages that are older, as 12h or 30d'],
     ['--skip-damaged', 'leave out what is damaged, and keep all else'],
   ],
-  examples: ['peerster log compact data', 'peerster log compact data --retention-age 30d', 'peerster log compact data --skip-damaged'],
+  examples: [
+    'peerster log compact data',
+    'peerster log compact data --retention-age 30d',
+    'peerster log compact data --skip-damaged',
+  ],
   run: compact,
 };
 
@@ -87,7 +92,9 @@ const RESTORE: Subcommand = {
 /** `peerster log check|export|compact|backup|restore`. */
 export const logCommand = commanderCommand((io) =>
   new Parser('peerster log')
-    .description('Checks, prints, shortens and backs up the log that a node keeps in its data folder (peerster node -data).')
+    .description(
+      'Checks, prints, shortens and backs up the log that a node keeps in its data folder (peerster node -data).',
+    )
     .addCommand(subcommandParser(CHECK, io))
     .addCommand(subcommandParser(EXPORT, io))
     .addCommand(subcommandParser(COMPACT, io))
@@ -95,7 +102,10 @@ export const logCommand = commanderCommand((io) =>
     .addCommand(subcommandParser(RESTORE, io)),
 );
 
-function subcommandParser({ name, about, folders = [DATA_FOLDER], options, examples, run }: Subcommand, io: Io): Parser {
+function subcommandParser(
+  { name, about, folders = [DATA_FOLDER], options, examples, run }: Subcommand,
+  io: Io,
+): Parser {
   const parser = new Parser(name).description(about);
   for (const [form, description] of folders) parser.argument(form, description);
   for (const [form, description] of options) parser.option(form, description);
@@ -108,14 +118,20 @@ const NO_READER: LogReader = { onStart() {}, onMessage() {} };
 /** Prints what a log holds. Throws an Error of one line for one that is damaged or in doubt. */
 async function checkLog(folder: string, _flags: object, io: Io): Promise<void> {
   if (isBackup(folder))
-    io.out(`The backup is as it was written: ${formatCount(verifyBackup(folder).length, 'file')} with the right checksum.\n`);
+    io.out(
+      `The backup is as it was written: ${formatCount(verifyBackup(folder).length, 'file')} with the right checksum.\n`,
+    );
   const disk = findLog(folder);
   const contents = readOrExplain(disk, io);
   io.out(formatSegments(contents));
   const { segments, state, cutBytes, doubt } = contents;
-  if (doubt !== undefined && !isBackup(folder)) throw new Error(`${doubt}; readers may get some messages twice once the node has started`);
+  if (doubt !== undefined && !isBackup(folder))
+    throw new Error(`${doubt}; readers may get some messages twice once the node has started`);
   const messages = formatCount(state.position - (segments[0]?.position ?? 0), 'message');
-  const rest = cutBytes === 0 ? '' : `; ${formatNumber(cutBytes)} bytes at its end are not complete, and were never reported as saved`;
+  const rest =
+    cutBytes === 0
+      ? ''
+      : `; ${formatNumber(cutBytes)} bytes at its end are not complete, and were never reported as saved`;
   io.out(`The log is whole: ${messages} of ${formatCount(state.nextIds.size, 'origin')}${rest}.\n`);
 }
 
@@ -132,7 +148,10 @@ function readOrExplain(disk: LogDisk, io: Io): LogContents {
 function describeReadable(disk: LogDisk): string {
   let messages = 0;
   const damages: string[] = [];
-  const reader: LogReader = { onStart() {}, onMessage: (_, position) => void (messages += position === undefined ? 0 : 1) };
+  const reader: LogReader = {
+    onStart() {},
+    onMessage: (_, position) => void (messages += position === undefined ? 0 : 1),
+  };
   const steps = salvageLog(disk, reader, (damage) => damages.push(damage));
   while (steps.next().done !== true);
   return `${damages.map((damage) => `${damage}\n`).join('')}${formatNumber(messages)} messages are readable\n`;
@@ -154,13 +173,19 @@ interface CompactFlags {
 }
 
 /** Writes the log of a data folder anew. Throws an Error of one line. */
-async function compact(folder: string, { retentionSize, retentionAge, skipDamaged }: CompactFlags, io: Io): Promise<void> {
+async function compact(
+  folder: string,
+  { retentionSize, retentionAge, skipDamaged }: CompactFlags,
+  io: Io,
+): Promise<void> {
   const retention = parseRetention('--', retentionSize, retentionAge);
   findLog(folder);
   await whileLocked(folder, async () => {
     const before = sizeOf(folder);
     const onDamage = skipDamaged === true ? (damage: string) => io.err(`peerster log: ${damage}\n`) : undefined;
-    await compactLog(folder, { retention, onDamage, now: Date.now, random: () => randomInt(2 ** 32) }).catch(explainUnwritten);
+    await compactLog(folder, { retention, onDamage, now: Date.now, random: () => randomInt(2 ** 32) }).catch(
+      explainUnwritten,
+    );
     io.out(`${formatBytes(before)} before, ${formatBytes(sizeOf(folder))} now\n`);
   });
 }
@@ -201,7 +226,12 @@ async function backUp(folder: string, _flags: object, io: Io, backup: string): P
 }
 
 /** Puts a backup into a data folder. Throws an Error of one line. */
-async function restore(backup: string, { replace = false }: { readonly replace?: boolean }, io: Io, folder: string): Promise<void> {
+async function restore(
+  backup: string,
+  { replace = false }: { readonly replace?: boolean },
+  io: Io,
+  folder: string,
+): Promise<void> {
   if (!isBackup(backup)) throw new Error(`${backup} is no backup that peerster log backup has made to its end`);
   if (isBackup(folder)) throw new Error(`${folder} is a backup: name the data folder of the node`);
   ensureFolder(folder);
@@ -210,7 +240,9 @@ async function restore(backup: string, { replace = false }: { readonly replace?:
       throw new Error(`${folder} has a log: name a new folder, or give --replace to lose that log`);
     await restoreBackup(backup, folder, replace);
   });
-  io.out(`${folder} has the log of ${backup}. Start the node with peers: they send what came later, its own messages included.\n`);
+  io.out(
+    `${folder} has the log of ${backup}. Start the node with peers: they send what came later, its own messages included.\n`,
+  );
 }
 
 interface ExportFlags {
@@ -223,9 +255,14 @@ async function exportLog(folder: string, { facts = false, skipDamaged = false }:
   const lines: string[] = [];
   const reader: LogReader = {
     onStart() {},
-    onMessage: (record, position) => void (!facts && position !== undefined && lines.push(formatStored(record.read(), position))),
+    onMessage: (record, position) =>
+      void (!facts && position !== undefined && lines.push(formatStored(record.read(), position))),
   };
-  const steps = readOrSalvage(findLog(folder), reader, skipDamaged ? (damage) => io.err(`peerster log: ${damage}\n`) : undefined);
+  const steps = readOrSalvage(
+    findLog(folder),
+    reader,
+    skipDamaged ? (damage) => io.err(`peerster log: ${damage}\n`) : undefined,
+  );
   let step = steps.next();
   for (; step.done !== true; step = steps.next()) io.out(lines.splice(0).join(''));
   if (facts) for (const [key, value] of step.value.state.facts) io.out(`${JSON.stringify({ key, value })}\n`);

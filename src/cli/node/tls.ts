@@ -37,7 +37,11 @@ function clientParser(io: Io): Parser {
     .description('Makes the folder that somebody needs to call the server, or renews the certificate in it.')
     .argument(...FOLDER)
     .addOption(new Option('--name <name>', 'who it is').makeOptionMandatory())
-    .addOption(new Option('--scope <scope>', 'what it allows: to look, to send and change, or everything').choices(SCOPES).default('write'))
+    .addOption(
+      new Option('--scope <scope>', 'what it allows: to look, to send and change, or everything')
+        .choices(SCOPES)
+        .default('write'),
+    )
     .addOption(daysOption(VALID_DAYS.client))
     .option('--to <folder>', 'the folder to make (default: the name)')
     .action((folder, flags) => makeClient(folder, flags, io));
@@ -54,7 +58,9 @@ function showParser(io: Io): Parser {
 function renewParser(io: Io): Parser {
   return new Parser('renew')
     .summary("renew the server's certificate")
-    .description("Renews the server's certificate. A server that runs takes it up within seconds; its clients need nothing new.")
+    .description(
+      "Renews the server's certificate. A server that runs takes it up within seconds; its clients need nothing new.",
+    )
     .argument(...FOLDER)
     .option('--host <name...>', 'further names or addresses by which browsers and other tools find the server')
     .addOption(daysOption(VALID_DAYS.server))
@@ -79,7 +85,8 @@ interface RenewFlags {
 async function makeClient(folder: string, { to, ...identity }: ClientFlags, io: Io): Promise<void> {
   const { name, scope } = identity;
   if (name.trim() === '' || name.length > 64) throw new UsageError('--name must have 1 to 64 characters');
-  if (to === undefined && /[/\\]|^\.+$/.test(name)) throw new UsageError(`the name ${name} is no folder's: say by --to where its files go`);
+  if (to === undefined && /[/\\]|^\.+$/.test(name))
+    throw new UsageError(`the name ${name} is no folder's: say by --to where its files go`);
   const copy = new CertificateFolder(to ?? name);
   const certificate = await issueClient(open(folder), copy, identity);
   io.out(

@@ -41,12 +41,16 @@ export function formatMinutes(seconds: number): string {
 
 /** Shares from 0 to 1 as bars of one character each. */
 export function formatCurve(shares: readonly number[]): string {
-  return shares.map((share) => BAR_LEVELS[Math.min(BAR_LEVELS.length - 1, Math.floor(share * BAR_LEVELS.length))]).join('');
+  return shares
+    .map((share) => BAR_LEVELS[Math.min(BAR_LEVELS.length - 1, Math.floor(share * BAR_LEVELS.length))])
+    .join('');
 }
 
 /** A text table: columns under their headings. What a cell hides is shown: names come from strangers. Only texts stay as they were written, but for control characters. */
 export function formatTable(headings: readonly string[], rows: readonly (readonly string[])[]): string {
-  const cells = [headings, ...rows].map((row) => row.map((cell, column) => (headings[column] === 'TEXT' ? printable : shownName)(cell)));
+  const cells = [headings, ...rows].map((row) =>
+    row.map((cell, column) => (headings[column] === 'TEXT' ? printable : shownName)(cell)),
+  );
   const widths = headings.map((_, column) => Math.max(...cells.map((row) => (row[column] ?? '').length)));
   const lines = cells.map((row) => row.map((cell, column) => cell.padEnd(widths[column] ?? 0)).join('  '));
   return lines.map((line) => `${line.trimEnd()}\n`).join('');
@@ -54,12 +58,15 @@ export function formatTable(headings: readonly string[], rows: readonly (readonl
 
 /** Lines of a table of numbers: the first `names` columns begin at the left, the others end at the right. */
 export function formatColumns(rows: readonly (readonly string[])[], names = 1): string[] {
-  const widths = (rows[0] as readonly string[]).map((_, column) => Math.max(...rows.map((row) => (row[column] as string).length)));
+  const widths = (rows[0] as readonly string[]).map((_, column) =>
+    Math.max(...rows.map((row) => (row[column] as string).length)),
+  );
   return rows.map((row) =>
     row
       .map(
         (cell, column) =>
-          (column === 0 ? '' : '   ') + (column < names ? cell.padEnd(widths[column] as number) : cell.padStart(widths[column] as number)),
+          (column === 0 ? '' : '   ') +
+          (column < names ? cell.padEnd(widths[column] as number) : cell.padStart(widths[column] as number)),
       )
       .join('')
       .trimEnd(),

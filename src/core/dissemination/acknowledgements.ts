@@ -85,7 +85,8 @@ export class Acknowledgements implements Timer {
   private acknowledge(pending: PendingAck, now: number): void {
     const { peer } = pending;
     if (this.parts.peers.can(peer, Ability.bundles)) return this.acknowledgeExtended(pending);
-    if (this.mayAcknowledge(pending, now)) this.parts.context.outbox.send(wholeVector(this.parts, peer, pending.origins), peer);
+    if (this.mayAcknowledge(pending, now))
+      this.parts.context.outbox.send(wholeVector(this.parts, peer, pending.origins), peer);
   }
 
   /**
@@ -99,7 +100,8 @@ export class Acknowledgements implements Timer {
     if (refusedCount < rumorCount && this.parts.vector.fits(Math.min(CHEAP_STATUS_BYTES, bytes))) return true;
     const isFruitless = refusedCount === rumorCount || !this.parts.vector.fits(bytes);
     const pause = hasNewRumor ? 0 : isFruitless ? this.parts.settings.ackTimeout : this.parts.settings.retransmitMin;
-    if (this.acknowledgedAt === undefined || this.acknowledgedAt.size > BOUNDS.learntPeers) this.acknowledgedAt = new Map();
+    if (this.acknowledgedAt === undefined || this.acknowledgedAt.size > BOUNDS.learntPeers)
+      this.acknowledgedAt = new Map();
     if (now - (this.acknowledgedAt.get(peer) ?? Number.NEGATIVE_INFINITY) < pause) return false;
     this.acknowledgedAt.set(peer, now);
     return true;
@@ -119,11 +121,15 @@ export class Acknowledgements implements Timer {
 
   private sendDifference(pending: PendingAck): void {
     const { peer, unknownWants, onlyOrigin } = pending;
-    if (onlyOrigin !== undefined) return void this.parts.context.outbox.send(this.parts.vector.alone(onlyOrigin.want), peer);
+    if (onlyOrigin !== undefined)
+      return void this.parts.context.outbox.send(this.parts.vector.alone(onlyOrigin.want), peer);
     const wants = pending.origins.map((origin) => origin.want);
     if (unknownWants !== undefined) wants.push(...unknownWants);
     for (let from = 0; from < wants.length; from += MAX_WANTS)
-      this.parts.context.outbox.send(this.parts.vector.only(wants.length <= MAX_WANTS ? wants : wants.slice(from, from + MAX_WANTS)), peer);
+      this.parts.context.outbox.send(
+        this.parts.vector.only(wants.length <= MAX_WANTS ? wants : wants.slice(from, from + MAX_WANTS)),
+        peer,
+      );
   }
 }
 

@@ -2,7 +2,13 @@ import { fingerprint } from '../hashing/fingerprint.js';
 import { QUESTION_BYTES } from '../peers/strangers.js';
 import { BOUNDS } from '../protocol/bounds.js';
 import type { Peer } from '../protocol/context.js';
-import { Ability, type Fingerprints, fingerprintStatus, type RangeFingerprint, type Status } from '../protocol/packet.js';
+import {
+  Ability,
+  type Fingerprints,
+  fingerprintStatus,
+  type RangeFingerprint,
+  type Status,
+} from '../protocol/packet.js';
 import type { Timer } from '../protocol/timers.js';
 import type { Origin } from '../rumors/origin.js';
 import { indexAfter } from '../rumors/vector.js';
@@ -35,7 +41,8 @@ export class AntiEntropy implements Timer {
     const { dissemination } = this.node;
     dissemination?.tidy();
     const silentPeer = dissemination?.missed();
-    const isDone = this.parts.rumors.losses === undefined && dissemination?.hasSentVectorSince?.(now - antiEntropy) === true;
+    const isDone =
+      this.parts.rumors.losses === undefined && dissemination?.hasSentVectorSince?.(now - antiEntropy) === true;
     if (isDone) return silentPeer === undefined ? undefined : this.sendVector(silentPeer);
     const peer = this.parts.peers.pick(this.lastPeer) ?? this.lastPeer;
     if (silentPeer !== undefined && silentPeer !== peer) this.sendVector(silentPeer);
@@ -109,7 +116,9 @@ export class Reconciliation {
     this.charge(from, LEAST_COST);
     const differing = ranges
       .slice(0, MOST_FINGERPRINTS)
-      .filter(({ after, upTo, fingerprint }) => this.sums.fingerprint(this.sums.find(after, upTo), salt) !== fingerprint);
+      .filter(
+        ({ after, upTo, fingerprint }) => this.sums.fingerprint(this.sums.find(after, upTo), salt) !== fingerprint,
+      );
     if (differing.length === 0) return true;
     this.answer(this.rotate(differing), salt, from);
     return false;
@@ -183,7 +192,8 @@ export class Reconciliation {
 /** Adds a range to a list, and joins it with the one before where it follows on it. */
 function addRange(ranges: NameRange[], range: NameRange): void {
   const last = ranges[ranges.length - 1];
-  if (last !== undefined && last.upTo === range.after) ranges[ranges.length - 1] = { after: last.after, upTo: range.upTo };
+  if (last !== undefined && last.upTo === range.after)
+    ranges[ranges.length - 1] = { after: last.after, upTo: range.upTo };
   else ranges.push(range);
 }
 

@@ -45,7 +45,10 @@ export const CHEAP_STATUS_BYTES = 4_096;
 /** Bytes that the entries of a Status for a peer may take. To a stranger another Status or a short rumor can still follow. */
 export function statusBytesFor({ settings, peers }: Parts, peer: Peer): number {
   const room = peers.roomFor(peer) - STATUS_HEADER_BYTES;
-  return Math.min(settings.statusBytes, Math.max(0, room - 2 * QUESTION_BYTES, Math.min(room, QUESTION_BYTES - STATUS_HEADER_BYTES)));
+  return Math.min(
+    settings.statusBytes,
+    Math.max(0, room - 2 * QUESTION_BYTES, Math.min(room, QUESTION_BYTES - STATUS_HEADER_BYTES)),
+  );
 }
 
 /**

@@ -110,7 +110,11 @@ export class Mongering extends Replicator implements Dissemination {
   }
 
   mayGetStatus(peer: Peer): boolean {
-    return this.only?.includes(peer) !== false && !this.parts.peers.isStranger(peer) && this.sessions.get(peer)?.state !== 'silent';
+    return (
+      this.only?.includes(peer) !== false &&
+      !this.parts.peers.isStranger(peer) &&
+      this.sessions.get(peer)?.state !== 'silent'
+    );
   }
 
   /** A peer was sent the whole vector early. */
@@ -225,7 +229,12 @@ class EarlyStatuses implements Timer {
     const { peers } = this.parts;
     for (; this.left > 0 && peers.count > 0; this.left--, this.at++) {
       const peer = peers.at(this.at % peers.count);
-      if (peer !== this.bringer && peers.mayLack(peer, this.since) && !this.done.includes(peer) && this.host.mayGetStatus(peer))
+      if (
+        peer !== this.bringer &&
+        peers.mayLack(peer, this.since) &&
+        !this.done.includes(peer) &&
+        this.host.mayGetStatus(peer)
+      )
         return peer;
     }
     return undefined;

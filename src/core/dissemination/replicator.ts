@@ -95,7 +95,11 @@ export abstract class Replicator implements SessionRule {
     const session = this.sessions.getOrOpen(from);
     const origin = this.parts.rumors.find(name);
     const progress = origin === undefined ? undefined : session.find(origin);
-    while (progress !== undefined && progress.inFlightCount > 0 && progress.origin.get(progress.firstInFlightId)?.text === '')
+    while (
+      progress !== undefined &&
+      progress.inFlightCount > 0 &&
+      progress.origin.get(progress.firstInFlightId)?.text === ''
+    )
       acknowledged.push(session.land(progress) as Rumor);
     return acknowledged;
   }
@@ -103,18 +107,23 @@ export abstract class Replicator implements SessionRule {
   private compare(status: Status, from: Peer, policy: StatusPolicy | undefined): readonly Rumor[] {
     const { peers, rumors, vector } = this.parts;
     const isMany = rumors.origins.length > MANY_ORIGINS && status.scope.kind !== 'listed';
-    const unlisted = isMany ? (this.unlisted ??= new UnlistedOrigins(this.parts)).choose(status.scope, from) : undefined;
+    const unlisted = isMany
+      ? (this.unlisted ??= new UnlistedOrigins(this.parts)).choose(status.scope, from)
+      : undefined;
     const existing = this.sessions.get(from);
-    if (existing === undefined && unlisted === undefined && vector.isWhole(status) && !peers.wasAway(from)) return this.emitInSync(from);
+    if (existing === undefined && unlisted === undefined && vector.isWhole(status) && !peers.wasAway(from))
+      return this.emitInSync(from);
     const comparison = new VectorComparison(this.parts, status, from, unlisted);
     if (comparison.withheld !== undefined) rumors.withheld ??= { origin: comparison.withheld.name, peer: from };
     const acknowledged = existing === undefined ? NOTHING : this.onHeard(existing, comparison);
     const wasAway = peers.wasAway(from);
     const wasMissing = wasAway && peers.wasMissing(from);
     if (wasAway) peers.isBack(from);
-    if (existing === undefined && comparison.isEqual) return comparison.isPartial ? acknowledged : this.emitInSync(from);
+    if (existing === undefined && comparison.isEqual)
+      return comparison.isPartial ? acknowledged : this.emitInSync(from);
     const session = existing ?? this.sessions.getOrOpen(from);
-    if (wasMissing || (wasAway && acknowledged.length === 0)) session.onReturned(this.lacksMuch(comparison, wasMissing));
+    if (wasMissing || (wasAway && acknowledged.length === 0))
+      session.onReturned(this.lacksMuch(comparison, wasMissing));
     else session.onAnswered();
     this.addAllBehind(session, comparison, policy);
     this.reply(session, comparison, policy);
@@ -159,7 +168,9 @@ export abstract class Replicator implements SessionRule {
     const unlisted = behind.length - unlistedFrom;
     const first = listedCount >= LONG_LIST && unlisted > 0 ? this.parts.context.random.below(unlisted) : 0;
     for (let step = 0; step < behind.length && (step < unlistedFrom || session.behind.length < maxBehind); step++) {
-      const lack = behind[step < unlistedFrom ? step : unlistedFrom + ((step - unlistedFrom + first) % unlisted)] as Lack;
+      const lack = behind[
+        step < unlistedFrom ? step : unlistedFrom + ((step - unlistedFrom + first) % unlisted)
+      ] as Lack;
       if (!policy?.isServed(lack.origin, session.peer)) this.addBehind(session, lack, maxBehind);
     }
   }
@@ -181,7 +192,8 @@ export abstract class Replicator implements SessionRule {
     if (session.behind.length === 0) session.onUpToDate();
     if (comparison.ahead.length > 0) this.handleAhead(session, comparison, policy);
     else if (session.behind.length === 0 && !comparison.isPartial) this.emitInSync(session.peer);
-    if (session.behind.length > 0 && session.inFlightCount === 0 && this.parts.peers.isStranger(session.peer)) this.defer(session);
+    if (session.behind.length > 0 && session.inFlightCount === 0 && this.parts.peers.isStranger(session.peer))
+      this.defer(session);
   }
 
   /** The peer holds rumors that this node lacks. */
@@ -208,7 +220,8 @@ export abstract class Replicator implements SessionRule {
   private requestMissing(session: PeerSession, comparison: VectorComparison): void {
     const { now, outbox } = this.parts.context;
     const isAsked = comparison.isOfListed && this.parts.rumors.version === 0;
-    if (!isAsked && session.requestedAt >= 0 && now - session.requestedAt < this.parts.settings.statusAnswerEvery) return;
+    if (!isAsked && session.requestedAt >= 0 && now - session.requestedAt < this.parts.settings.statusAnswerEvery)
+      return;
     if (outbox.send(this.buildRequest(session.peer, comparison), session.peer)) session.requestedAt = now;
   }
 
@@ -226,7 +239,12 @@ export abstract class Replicator implements SessionRule {
    * instead: by its acknowledgement it is a stranger no longer.
    */
   private announceAbilities(peer: Peer): void {
-    if (this.parts.peers.isStranger(peer) || !this.parts.peers.can(peer, Ability.bundles) || !this.parts.peers.greet(peer)) return;
+    if (
+      this.parts.peers.isStranger(peer) ||
+      !this.parts.peers.can(peer, Ability.bundles) ||
+      !this.parts.peers.greet(peer)
+    )
+      return;
     this.parts.context.outbox.send(this.parts.vector.only([]), peer);
   }
 
@@ -307,7 +325,8 @@ class UnlistedOrigins {
 
   private renew(share: Share, times: number): Share {
     const { now } = this.parts.context;
-    if (now >= share.renewedAt + SHARE_PERIOD) Object.assign(share, { left: times * this.parts.rumors.origins.length, renewedAt: now });
+    if (now >= share.renewedAt + SHARE_PERIOD)
+      Object.assign(share, { left: times * this.parts.rumors.origins.length, renewedAt: now });
     return share;
   }
 }
@@ -389,7 +408,8 @@ class VectorComparison {
     const near = rumors.origins[place];
     const origin = near?.name === name ? near : rumors.find(name);
     if (origin === undefined) {
-      if (nextId > 1 && rumors.hasRoomFor(this.from) && utf8Length(name) <= BOUNDS.nameBytes) this.addAhead(want(name, 1));
+      if (nextId > 1 && rumors.hasRoomFor(this.from) && utf8Length(name) <= BOUNDS.nameBytes)
+        this.addAhead(want(name, 1));
       return;
     }
     if (origin.stamp === this.stamp) return;

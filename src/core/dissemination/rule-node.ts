@@ -159,7 +159,9 @@ export class RuleMessages {
   send(content: Uint8Array, to: Peer): boolean {
     const { peers, vector } = this.parts;
     if (content.length > BOUNDS.ruleMessageBytes)
-      throw new RangeError(`a message of a rule has at most ${BOUNDS.ruleMessageBytes} bytes; this one has ${content.length}`);
+      throw new RangeError(
+        `a message of a rule has at most ${BOUNDS.ruleMessageBytes} bytes; this one has ${content.length}`,
+      );
     if (vector.abilities === 0 || !peers.has(to)) return false;
     if (peers.hasShownDialect(to) || this.parts.abilitiesOf?.(to) !== undefined) return this.sendNow(content, to);
     const waiting = this.waiting.get(to);
@@ -226,7 +228,8 @@ class RuleTimers implements Timer {
 
   /** Returns what cancels it. Throws RangeError for what is no time. */
   plan(ms: number, isPeriodic: boolean, run: () => void): () => void {
-    if (!(ms >= 0 && ms < Number.POSITIVE_INFINITY)) throw new RangeError(`a timer takes a number of ms, 0 or more; it is ${ms}`);
+    if (!(ms >= 0 && ms < Number.POSITIVE_INFINITY))
+      throw new RangeError(`a timer takes a number of ms, 0 or more; it is ${ms}`);
     const wait = Math.max(1, Math.ceil(ms)); // after 0 ms the same turn would go on for ever
     const action = { at: this.context.now + wait, period: isPeriodic ? wait : undefined, run };
     this.insert(action);
@@ -275,17 +278,23 @@ class RuleTimers implements Timer {
 function checkPeer(peer: Peer | undefined): Peer {
   if (typeof peer?.port === 'number') return peer;
   const advice = peer === undefined ? '; randomPeer returns undefined where there is no other neighbour' : '';
-  throw new TypeError(`a peer is one of node.peers, or the "from" of a call; this one is ${describeValue(peer)}${advice}`);
+  throw new TypeError(
+    `a peer is one of node.peers, or the "from" of a call; this one is ${describeValue(peer)}${advice}`,
+  );
 }
 
 function checkAddress(address: string): string {
   if (typeof address === 'string') return address;
-  throw new TypeError(`node.connect takes the text of an address, as node.address is one; this one is ${describeValue(address)}`);
+  throw new TypeError(
+    `node.connect takes the text of an address, as node.address is one; this one is ${describeValue(address)}`,
+  );
 }
 
 function checkRumor(rumor: Rumor | undefined): Rumor {
   if (rumor?.kind === 'rumor') return rumor;
-  throw new TypeError(`node.send takes a rumor as the node has handed it over, and then a peer; this one is ${describeValue(rumor)}`);
+  throw new TypeError(
+    `node.send takes a rumor as the node has handed it over, and then a peer; this one is ${describeValue(rumor)}`,
+  );
 }
 
 function checkContent(content: Uint8Array): Uint8Array {

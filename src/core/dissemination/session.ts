@@ -189,7 +189,8 @@ export class PeerSession {
   /** Forgets where the peer is up to date, if origins are many: all that is kept takes memory. */
   tidy(): void {
     if (this.progress.size <= KEPT_PROGRESS) return;
-    for (const progress of this.progress) if (progress.inFlightCount === 0 && !progress.isQueued) this.progress.delete(progress);
+    for (const progress of this.progress)
+      if (progress.inFlightCount === 0 && !progress.isQueued) this.progress.delete(progress);
   }
 }
 
@@ -273,7 +274,8 @@ export class PeerSessions implements Timer {
   closeIfIdle(peer: Peer): void {
     const session = this.get(peer);
     if (session === undefined || !session.isIdle || session.isBusy || this.isLoaded) return;
-    const hasRequested = session.requestedAt >= 0 && this.parts.context.now - session.requestedAt < this.parts.settings.statusAnswerEvery;
+    const hasRequested =
+      session.requestedAt >= 0 && this.parts.context.now - session.requestedAt < this.parts.settings.statusAnswerEvery;
     if (!hasRequested) this.close(session);
   }
 
@@ -310,10 +312,12 @@ export class PeerSessions implements Timer {
     const origin = rumors.find(rumor.origin);
     if (origin === undefined) return false;
     const session = this.getOrOpen(to);
-    if (origin.vouched !== undefined && rumor.id >= endFor(this.parts, origin, session.find(origin)?.nextId ?? 1, to)) return false;
+    if (origin.vouched !== undefined && rumor.id >= endFor(this.parts, origin, session.find(origin)?.nextId ?? 1, to))
+      return false;
     const progress = session.progressOf(origin, rumor.id);
     if (progress.sentAt(rumor.id) > context.now - settings.ackTimeout) return false;
-    if ((progress.nextId > rumor.id || (!announce && this.isKnownToHold(to, rumor))) && !this.allowsRedundant()) return false;
+    if ((progress.nextId > rumor.id || (!announce && this.isKnownToHold(to, rumor))) && !this.allowsRedundant())
+      return false;
     this.track(session);
     if (!(announce ? this.hasRoom(session) : this.mayRepeat(session))) {
       // A silent peer's next Status will show what it lacks; a queue for it would fill its window again after each timeout.
@@ -376,13 +380,15 @@ export class PeerSessions implements Timer {
     for (let at = 0; at < behind.length; at++) {
       const progress = behind[at] as Progress;
       const mayWait = at >= FIRST_BEHIND && progress.inFlightCount === 0;
-      const waits = mayWait && (session.isWaitingForPacer || session.inFlightCount >= this.urgentWindowOf(session, progress));
+      const waits =
+        mayWait && (session.isWaitingForPacer || session.inFlightCount >= this.urgentWindowOf(session, progress));
       if (progress.isBehind && !waits) this.sendMissingOf(session, progress);
       if (progress.isBehind) behind[kept++] = progress;
       else progress.isQueued = false;
     }
     if (kept < behind.length) behind.length = kept;
-    if (session.isWaitingForPacer && ++session.pauseCount % PAUSES_OF_TURN === 0) behind.push(behind.shift() as Progress);
+    if (session.isWaitingForPacer && ++session.pauseCount % PAUSES_OF_TURN === 0)
+      behind.push(behind.shift() as Progress);
   }
 
   private sendMissingOf(session: PeerSession, progress: Progress): void {
@@ -391,10 +397,15 @@ export class PeerSessions implements Timer {
     const lostBefore = now - this.retransmitTimeout(session);
     if (this.isFedByOthers(session, progress) || this.isRefused(session, progress)) return;
     if (progress.nextId >= end || progress.nextId < progress.origin.keptFrom) progress.isBehind = false;
-    for (let id = progress.origin.skipVouched(progress.nextId); id < end && progress.isBehind; id = progress.origin.skipVouched(id + 1)) {
+    for (
+      let id = progress.origin.skipVouched(progress.nextId);
+      id < end && progress.isBehind;
+      id = progress.origin.skipVouched(id + 1)
+    ) {
       const sentAt = progress.sentAt(id);
       if (sentAt > lostBefore) continue;
-      if (sentAt === Number.NEGATIVE_INFINITY && !this.hasRoom(session) && !this.isUrgent(session, progress, id)) return;
+      if (sentAt === Number.NEGATIVE_INFINITY && !this.hasRoom(session) && !this.isUrgent(session, progress, id))
+        return;
       if (session.state === 'catch-up' && !this.catchUp.isReady(now)) {
         session.isWaitingForPacer = true;
         return;
@@ -432,7 +443,10 @@ export class PeerSessions implements Timer {
 
   /** What is missing before a rumor in flight goes even when the window is full: everything in flight may be waiting for it. */
   private isUrgent(session: PeerSession, progress: Progress, id: number): boolean {
-    return (id === progress.nextId || id < progress.lastInFlightId) && session.inFlightCount < this.urgentWindowOf(session, progress);
+    return (
+      (id === progress.nextId || id < progress.lastInFlightId) &&
+      session.inFlightCount < this.urgentWindowOf(session, progress)
+    );
   }
 
   /** The last quarter is for origins of which the peer holds something: it may refuse the others, as its table of origins is full. */
@@ -619,12 +633,18 @@ export class PeerSessions implements Timer {
   /** Ms after which a rumor in flight is sent again. */
   private retransmitTimeout(session: PeerSession): number {
     const { retransmitMin, retransmitStart, ackTimeout } = this.parts.settings;
-    return Math.min(ackTimeout, session.rtt.timeout(retransmitMin + (this.rule.ackDelayOf?.(session.peer) ?? 0), retransmitStart));
+    return Math.min(
+      ackTimeout,
+      session.rtt.timeout(retransmitMin + (this.rule.ackDelayOf?.(session.peer) ?? 0), retransmitStart),
+    );
   }
 
   /** Ms at which the next probe is due: the wait doubles with each. */
   private probeAt(session: PeerSession): number {
-    const since = Math.max(session.heardAt, session.inFlightCount > 0 ? session.findOldestSentAt() : session.lastUsedAt);
+    const since = Math.max(
+      session.heardAt,
+      session.inFlightCount > 0 ? session.findOldestSentAt() : session.lastUsedAt,
+    );
     return since + this.retransmitTimeout(session) * 2 ** session.probeCount;
   }
 

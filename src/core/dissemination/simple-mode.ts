@@ -34,7 +34,8 @@ export class SimpleMode {
 
   private forward(message: SimpleMessage, except: Peer | undefined): void {
     const count = Math.min(this.peers.count, this.peers.configuredCount + BOUNDS.simpleLearntPeers);
-    for (let at = 0; at < count; at++) if (this.peers.at(at) !== except) this.context.outbox.send(message, this.peers.at(at));
+    for (let at = 0; at < count; at++)
+      if (this.peers.at(at) !== except) this.context.outbox.send(message, this.peers.at(at));
   }
 
   private record(message: SimpleMessage, from: Peer | undefined): number {

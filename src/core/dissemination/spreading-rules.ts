@@ -45,6 +45,8 @@ export function checkRuleName(text: string): string {
   const names = Object.keys(SPREADING_RULES);
   const near = suggestSpelling(text, names);
   const advice =
-    near === undefined ? `take ${names.join(', ')}, or a rule of your own by its path, as ./my-rule.ts` : `did you mean ${near}?`;
+    near === undefined
+      ? `take ${names.join(', ')}, or a rule of your own by its path, as ./my-rule.ts`
+      : `did you mean ${near}?`;
   throw invalidRequest(`there is no spreading rule "${text}"; ${advice}`);
 }

@@ -77,7 +77,8 @@ class ParentChoice {
       this.earliest = from;
     }
     const { earliest } = this;
-    if (earliest === undefined || earliest === this.parent || !(this.earliestAt + MARGIN < this.parentAt)) return undefined;
+    if (earliest === undefined || earliest === this.parent || !(this.earliestAt + MARGIN < this.parentAt))
+      return undefined;
     return this.noteLead(earliest, id) ? earliest : undefined;
   }
 

@@ -70,7 +70,8 @@ export class TreeUpdates implements Timer {
   expedite(peer: Peer): void {
     const { now } = this.context;
     const updates = this.byPeer.get(peer);
-    if (updates !== undefined && updates.queue.length > 0 && now - updates.sentAt >= LEAST_PAUSE) this.hasten(updates, now);
+    if (updates !== undefined && updates.queue.length > 0 && now - updates.sentAt >= LEAST_PAUSE)
+      this.hasten(updates, now);
   }
 
   /** The peer holds as much as this node: it needs no entry, unless it waits for one. */
@@ -88,7 +89,8 @@ export class TreeUpdates implements Timer {
   endTurn(): void {
     const { now, timers } = this.context;
     if (this.nextDueAt <= now) this.sendDue(now);
-    if (this.isArmed ? this.deadline !== this.nextDueAt : this.nextDueAt < Number.POSITIVE_INFINITY) timers.arm(this, this.nextDueAt);
+    if (this.isArmed ? this.deadline !== this.nextDueAt : this.nextDueAt < Number.POSITIVE_INFINITY)
+      timers.arm(this, this.nextDueAt);
   }
 
   /** The turn ends after this, and what is due leaves with it. */
@@ -97,7 +99,13 @@ export class TreeUpdates implements Timer {
   private updatesFor(peer: Peer): PeerUpdates {
     let updates = this.byPeer.get(peer);
     if (updates === undefined) {
-      updates = { peer, queue: new EntryQueue(this.queueCount++), rumorCount: 0, dueAt: Number.POSITIVE_INFINITY, sentAt: 0 };
+      updates = {
+        peer,
+        queue: new EntryQueue(this.queueCount++),
+        rumorCount: 0,
+        dueAt: Number.POSITIVE_INFINITY,
+        sentAt: 0,
+      };
       this.byPeer.set(peer, updates);
     }
     return updates;
@@ -192,7 +200,9 @@ class EntryQueue {
   }
 
   private stateOf(subject: Subject): number {
-    return this.hasBitsIn(subject) ? (subject.entryStates >> (2 * this.index)) & 0b11 : (this.states?.get(subject) ?? NOT_QUEUED);
+    return this.hasBitsIn(subject)
+      ? (subject.entryStates >> (2 * this.index)) & 0b11
+      : (this.states?.get(subject) ?? NOT_QUEUED);
   }
 
   private setState(subject: Subject, state: number): void {
@@ -261,7 +271,8 @@ export class MissingRumors implements Timer {
   }
 
   forget(peer: Peer): void {
-    for (const missing of this.byOrigin.values()) missing.holders = missing.holders.filter((holder) => holder.peer !== peer);
+    for (const missing of this.byOrigin.values())
+      missing.holders = missing.holders.filter((holder) => holder.peer !== peer);
   }
 
   fire(now: number): void {

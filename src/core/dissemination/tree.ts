@@ -86,7 +86,8 @@ export class Tree implements Dissemination, StatusPolicy {
     const branch = this.findBranch(rumor.origin);
     if (this.knowsTrees(from)) {
       const { now, name } = this.parts.context;
-      if (branch !== undefined && rumor.origin !== name) this.announceTrial(branch, branch.onBrought(rumor.id, from, now));
+      if (branch !== undefined && rumor.origin !== name)
+        this.announceTrial(branch, branch.onBrought(rumor.id, from, now));
       this.noteHolder(rumor.origin, { peer: from, nextId: rumor.id, at: now }); // one before its turn shows a gap
     }
     this.acknowledge(rumor, branch, from, false);
@@ -105,7 +106,9 @@ export class Tree implements Dissemination, StatusPolicy {
     if (!this.knowsTrees(from)) return this.mongering.onStatus(statusOf(entries), from); // a stranger has no place in trees
     for (const entry of entries) this.onEntry(entry, from);
     const session = this.mongering.sessions.get(from);
-    const answered = entries.filter(({ origin, isWanted }) => isWanted || session?.isOwed(this.parts.rumors.find(origin)));
+    const answered = entries.filter(
+      ({ origin, isWanted }) => isWanted || session?.isOwed(this.parts.rumors.find(origin)),
+    );
     this.mongering.onStatus(statusOf(answered), from, new WantedOnly(answered));
   }
 
@@ -147,7 +150,8 @@ export class Tree implements Dissemination, StatusPolicy {
   /** The same for rumors that this node lacks: they may be on their way here. */
   onAhead(ahead: readonly Want[], peer: Peer): boolean {
     const { now } = this.parts.context;
-    for (const { identifier, nextId } of ahead) this.missing.add(identifier, { peer, nextId: nextId + 1, at: now }, UNDER_WAY);
+    for (const { identifier, nextId } of ahead)
+      this.missing.add(identifier, { peer, nextId: nextId + 1, at: now }, UNDER_WAY);
     return true;
   }
 
@@ -438,7 +442,8 @@ class LossEstimate {
   /** How many neighbours beside the parent are to bring each rumor, so that hardly one is late. */
   get extraParents(): number {
     let extra = 0;
-    if (this.share >= NEGLIGIBLE) for (let late = this.share; late > LATE && extra < MOST_EXTRA; late *= this.share) extra++;
+    if (this.share >= NEGLIGIBLE)
+      for (let late = this.share; late > LATE && extra < MOST_EXTRA; late *= this.share) extra++;
     return extra;
   }
 }

@@ -121,7 +121,12 @@ export function userRuleFactory(options: UserRuleOptions): DisseminationFactory 
 /** The same for a function. What it throws is thrown in the step of the node. Functions of the same text are the same rule. */
 export function factoryOfFunction(create: CreateRule): DisseminationFactory {
   const createChecked: CreateRule = (node) => checkRule(create(node), 'spreading');
-  return userRuleFactory({ create: createChecked, hash: ruleHash(create.toString()), parameters: {}, run: (act) => act() });
+  return userRuleFactory({
+    create: createChecked,
+    hash: ruleHash(create.toString()),
+    parameters: {},
+    run: (act) => act(),
+  });
 }
 
 /** The hash by which nodes know that they have the same rule, of its source. */

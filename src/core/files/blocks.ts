@@ -54,7 +54,9 @@ export function expectedChild(block: HashBlock, at: number): ExpectedBlock {
 export function readHashBlock(bytes: Uint8Array, expected: ExpectedBlock | undefined): HashBlock | string {
   const block = isTreeBlock(bytes) ? readTreeBlock(bytes) : readMetafile(bytes, expected?.size);
   if (typeof block === 'string' || expected === undefined) return block;
-  return block.level === expected.level && block.size === expected.size ? block : 'a block of its tree is not what the one above it tells';
+  return block.level === expected.level && block.size === expected.size
+    ? block
+    : 'a block of its tree is not what the one above it tells';
 }
 
 /** A tree block's bytes. */
@@ -78,7 +80,8 @@ function readMetafile(bytes: Uint8Array, size: number | undefined): HashBlock | 
   if (count === 0) return 'its metafile is empty';
   if (!Number.isInteger(count) || bytes.length > CHUNK_BYTES)
     return `its metafile has ${bytes.length} bytes, which are not 1 to 256 hashes`;
-  if (size !== undefined && Math.ceil(size / CHUNK_BYTES) !== count) return 'a metafile of its tree names another number of chunks';
+  if (size !== undefined && Math.ceil(size / CHUNK_BYTES) !== count)
+    return 'a metafile of its tree names another number of chunks';
   return createHashBlock(0, size, bytes, 0);
 }
 

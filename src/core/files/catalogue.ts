@@ -92,7 +92,10 @@ export class Catalogue {
   /** Replaces one of the same name. Throws TOO_MANY_FILES. */
   put(file: OwnFile): OwnFile {
     if (!this.byName.has(file.name) && this.byName.size >= BOUNDS.ownFiles)
-      throw new PeersterError('TOO_MANY_FILES', `a node has at most ${BOUNDS.ownFiles} files; start another node for more`);
+      throw new PeersterError(
+        'TOO_MANY_FILES',
+        `a node has at most ${BOUNDS.ownFiles} files; start another node for more`,
+      );
     this.byName.set(file.name, file);
     return file;
   }

@@ -71,7 +71,8 @@ export class Download implements BlockReceiver {
     if (this.state !== 'running') return;
     const { now } = this.shared.context;
     this.scheduler.requeueOverdue();
-    if (now >= this.progressAt + this.shared.settings.dataPatience) return this.fail('SOURCES_SILENT', this.timeoutMessage());
+    if (now >= this.progressAt + this.shared.settings.dataPatience)
+      return this.fail('SOURCES_SILENT', this.timeoutMessage());
     this.advance();
   }
 
@@ -114,7 +115,8 @@ export class Download implements BlockReceiver {
     file.size = sizeOrError;
     this.end('done', undefined);
     const { outbox } = this.shared.context;
-    if (outbox.wants('reconstructed')) outbox.emit({ kind: 'reconstructed', file: this.order.name, metahash: this.order.metahash });
+    if (outbox.wants('reconstructed'))
+      outbox.emit({ kind: 'reconstructed', file: this.order.name, metahash: this.order.metahash });
   }
 
   cancel(): void {
@@ -122,7 +124,10 @@ export class Download implements BlockReceiver {
   }
 
   fail(code: PeersterError['code'], why: string): void {
-    const had = this.file === undefined ? '' : `; ${this.file.chunksHeld} of ${this.file.chunkCount} chunks are kept: ask again to go on`;
+    const had =
+      this.file === undefined
+        ? ''
+        : `; ${this.file.chunksHeld} of ${this.file.chunkCount} chunks are kept: ask again to go on`;
     this.end('failed', new PeersterError(code, `${why}${had}`));
   }
 
@@ -155,7 +160,10 @@ export class Download implements BlockReceiver {
       const next = this.hashTree.nextBlock();
       if (next === undefined) return;
       if (opened === PARTS_PER_STEP) return void (this.resumeAt = this.shared.context.now + 1);
-      const bytes = this.shared.host.lengthOf(next.key) < 0 ? this.requestHashBlock(next.hash, next.key) : this.readFromStore(next.key);
+      const bytes =
+        this.shared.host.lengthOf(next.key) < 0
+          ? this.requestHashBlock(next.hash, next.key)
+          : this.readFromStore(next.key);
       if (bytes === undefined || !this.addHashBlock(bytes)) return;
     }
   }
@@ -196,7 +204,9 @@ export class Download implements BlockReceiver {
     const { name, metahash } = this.order;
     const known = this.shared.catalogue.find(metahash);
     if (known?.name === name) return known;
-    return this.shared.catalogue.put(OwnFile.partial(name, metahash, this.hashTree.chunkCount as number, this.hashTree.size));
+    return this.shared.catalogue.put(
+      OwnFile.partial(name, metahash, this.hashTree.chunkCount as number, this.hashTree.size),
+    );
   }
 
   private findStoredChunks(part: FilePart): void {
@@ -210,7 +220,10 @@ export class Download implements BlockReceiver {
     if (!part.markPresent(at)) return;
     const expectedLength = part.lengthOf(at);
     if (length > CHUNK_BYTES || (expectedLength !== undefined && expectedLength !== length))
-      return this.fail('CORRUPT_FILE', `${this.order.name} cannot be downloaded: a chunk has not the length that its tree tells`);
+      return this.fail(
+        'CORRUPT_FILE',
+        `${this.order.name} cannot be downloaded: a chunk has not the length that its tree tells`,
+      );
     this.bytesHeld += length;
     this.file?.addChunk(part.firstChunk + at);
     if (part.isComplete) this.finishPart(part);

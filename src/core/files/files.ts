@@ -127,14 +127,19 @@ export class Files implements Timer {
   private receiveReply(reply: DataReply): DropReason | undefined {
     const receivers = new Set<BlockReceiver>();
     let reason = this.takeBlock(reply, reply.origin, receivers);
-    for (const block of reply.more.slice(0, BOUNDS.replyBlocks - 1)) reason = this.takeBlock(block, reply.origin, receivers) ?? reason;
+    for (const block of reply.more.slice(0, BOUNDS.replyBlocks - 1))
+      reason = this.takeBlock(block, reply.origin, receivers) ?? reason;
     for (const receiver of receivers) receiver.advance();
     this.rearm();
     return reason;
   }
 
   /** Keeps a block that somebody waits for, and adds who that is to `receivers`. */
-  private takeBlock({ hashValue, data }: DataBlock, origin: string, receivers: Set<BlockReceiver>): DropReason | undefined {
+  private takeBlock(
+    { hashValue, data }: DataBlock,
+    origin: string,
+    receivers: Set<BlockReceiver>,
+  ): DropReason | undefined {
     const key = toHex(hashValue);
     const request = this.shared.requests.get(key);
     if (request === undefined) return 'unasked';
@@ -147,10 +152,16 @@ export class Files implements Timer {
 
   private checkStart(download: Download): void {
     if (this.downloads.size >= BOUNDS.downloads)
-      throw new PeersterError('TOO_MANY_FILES', `a node downloads at most ${BOUNDS.downloads} files at a time; wait for one to end`);
+      throw new PeersterError(
+        'TOO_MANY_FILES',
+        `a node downloads at most ${BOUNDS.downloads} files at a time; wait for one to end`,
+      );
     const { metahash, name } = download.order;
     if (download.scheduler.sources.length > 0 || this.find(metahash)?.isComplete === true) return;
-    throw new PeersterError('NO_SOURCE', `nobody is known to have ${name}: search for it first, or name a node that has it`);
+    throw new PeersterError(
+      'NO_SOURCE',
+      `nobody is known to have ${name}: search for it first, or name a node that has it`,
+    );
   }
 
   private rearm(): void {
@@ -163,7 +174,10 @@ export class Files implements Timer {
 function joinDownload(running: Download, name: string): Download {
   const { name: known } = running.order;
   if (known === name) return running;
-  throw new PeersterError('WRONG_STATE', `this file is being downloaded as ${known} already: wait for it, or cancel it`);
+  throw new PeersterError(
+    'WRONG_STATE',
+    `this file is being downloaded as ${known} already: wait for it, or cancel it`,
+  );
 }
 
 /** Answers requests for blocks with those that the store has, chunks of unfinished downloads included. */
@@ -194,7 +208,12 @@ class DataRequestHandler {
   }
 
   /** Adds the block to `blocks`, or sends it alone once it has been read. */
-  private serve({ origin }: DataRequest, hashValue: Uint8Array, from: Peer, blocks: DataBlock[]): DropReason | undefined {
+  private serve(
+    { origin }: DataRequest,
+    hashValue: Uint8Array,
+    from: Peer,
+    blocks: DataBlock[],
+  ): DropReason | undefined {
     if (hashValue.length !== HASH_BYTES) return 'bad-hash';
     const key = toHex(hashValue);
     if (this.host.lengthOf(key) < 0) return 'not-held';
@@ -208,7 +227,9 @@ class DataRequestHandler {
 
   private answer(origin: string, [first, ...more]: readonly DataBlock[]): DropReason | undefined {
     if (first === undefined) return undefined;
-    const hopOrReason = this.router.send(dataReply(this.context.name, origin, this.settings.hopLimit, first.hashValue, first.data, more));
+    const hopOrReason = this.router.send(
+      dataReply(this.context.name, origin, this.settings.hopLimit, first.hashValue, first.data, more),
+    );
     return typeof hopOrReason === 'string' ? hopOrReason : undefined;
   }
 }

@@ -64,7 +64,8 @@ export class FilePart {
   /** The first missing chunk (from 0, within the part) that `suits`, given its number within the file; -1 if there is none. */
   nextMissing(suits: (chunk: number) => boolean): number {
     if (this.isFullyRequested) return -1;
-    for (let at = this.cursor; at < this.count; at++) if (this.states[at] === MISSING && suits(this.firstChunk + at)) return at;
+    for (let at = this.cursor; at < this.count; at++)
+      if (this.states[at] === MISSING && suits(this.firstChunk + at)) return at;
     return -1;
   }
 

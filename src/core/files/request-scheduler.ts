@@ -121,7 +121,8 @@ export class RequestScheduler {
 
   private updateSources(): void {
     const { from, metahash } = this.order;
-    const holders = from.length > 0 ? from.map((node) => ({ node, chunks: undefined })) : this.shared.finder.holders(metahash);
+    const holders =
+      from.length > 0 ? from.map((node) => ({ node, chunks: undefined })) : this.shared.finder.holders(metahash);
     for (const holder of holders) {
       if (holder.node === this.shared.context.name) continue;
       let source = this.sources.find(({ name }) => name === holder.node);
@@ -155,7 +156,9 @@ export class RequestScheduler {
     const chunk = request.chunk;
     if (chunk !== undefined && !this.mayRequestFrom(source, chunk)) return false;
     if (!request.wasSentTo(source.name)) return true;
-    return !this.sources.some((other) => !other.isSilent && !request.wasSentTo(other.name) && this.sourceHas(other, chunk));
+    return !this.sources.some(
+      (other) => !other.isSilent && !request.wasSentTo(other.name) && this.sourceHas(other, chunk),
+    );
   }
 
   /** Who is silent is asked only for what nobody else has. */
@@ -193,7 +196,13 @@ export class RequestScheduler {
     const { outbox } = this.shared.context;
     const chunk = request.chunk === undefined ? 0 : request.chunk + 1;
     if ((chunk === 0 && request.key !== this.order.metahash) || !outbox.wants('downloading')) return;
-    outbox.emit({ kind: 'downloading', file: this.order.name, metahash: this.order.metahash, chunk, from: source.name });
+    outbox.emit({
+      kind: 'downloading',
+      file: this.order.name,
+      metahash: this.order.metahash,
+      chunk,
+      from: source.name,
+    });
   }
 }
 
@@ -340,7 +349,8 @@ class Source {
     for (const request of lost) this.drop(request);
     // While nothing comes at all, each wait in vain is still the same loss.
     if (this.answersSinceLoss > 0)
-      this.batchAfter = this.answersSinceLoss > BATCH_RESET_FACTOR * this.batchAfter ? BATCH_AFTER : 2 * this.batchAfter;
+      this.batchAfter =
+        this.answersSinceLoss > BATCH_RESET_FACTOR * this.batchAfter ? BATCH_AFTER : 2 * this.batchAfter;
     this.answersSinceLoss = 0;
     if (now - this.windowReducedAt < Math.max(this.smoothedRtt, 1)) return;
     this.windowReducedAt = now;
@@ -356,7 +366,8 @@ class Source {
   /** Ms until an answer counts as lost. Waits in vain make it longer, all in a row or those for one block, whichever were more. */
   private timeout(factor: number): number {
     const { dataRetryMin, dataRetryStart, dataRetryMax } = this.settings;
-    const measured = this.smoothedRtt < 0 ? dataRetryStart : Math.max(dataRetryMin, this.smoothedRtt + 4 * this.rttVariation);
+    const measured =
+      this.smoothedRtt < 0 ? dataRetryStart : Math.max(dataRetryMin, this.smoothedRtt + 4 * this.rttVariation);
     return Math.min(measured * Math.max(this.backOff, factor), dataRetryMax);
   }
 

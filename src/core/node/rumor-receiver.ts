@@ -74,7 +74,8 @@ export class RumorReceiver {
   handle(rumor: Rumor, from: Peer): void {
     const reception = this.receptionOf(rumor, from);
     const { outbox } = this.parts.context;
-    if (outbox.wants('rumor')) outbox.emit({ kind: 'rumor', rumor, from, isNew: isAccepted(reception) || reception === 'early' });
+    if (outbox.wants('rumor'))
+      outbox.emit({ kind: 'rumor', rumor, from, isNew: isAccepted(reception) || reception === 'early' });
     if (isAccepted(reception)) return this.accept(rumor, from, reception === 'replaced');
     if (reception === 'early') return this.node.rule.onNew(rumor, from);
     if (reception === 'announced') this.learnAnnounced(rumor, from);
@@ -91,7 +92,9 @@ export class RumorReceiver {
    */
   private receptionOf(rumor: Rumor, from: Peer): Reception | 'announced' {
     const isAnnounced =
-      rumor.text === '' && rumor.raw === undefined && (this.parts.peers.dialect(from) === 'reference' || this.isDoubtful(rumor, from));
+      rumor.text === '' &&
+      rumor.raw === undefined &&
+      (this.parts.peers.dialect(from) === 'reference' || this.isDoubtful(rumor, from));
     return isAnnounced ? 'announced' : this.parts.rumors.receive(rumor, from);
   }
 
@@ -127,7 +130,11 @@ export class RumorReceiver {
     if (isReplacement) return; // nothing waits for it, and what waits has not been checked
     const { outbox } = this.parts.context;
     const isSpread = this.parts.rumors.areSpreadInAnyOrder;
-    for (let next = this.parts.rumors.release(rumor.origin); next !== undefined; next = this.parts.rumors.release(rumor.origin)) {
+    for (
+      let next = this.parts.rumors.release(rumor.origin);
+      next !== undefined;
+      next = this.parts.rumors.release(rumor.origin)
+    ) {
       if (!isSpread && outbox.wants('released')) outbox.emit({ kind: 'released', rumor: next.rumor, from: next.from });
       this.routes.learn(next.rumor, next.from);
       if (!isSpread) rule.onNew(next.rumor, next.from);
@@ -178,7 +185,8 @@ class NamesakeDetector {
   /** A rumor of the node's own name came that it has not issued. `metAt`: ms of the first Status of a peer; undefined: none came. */
   onForeignRumor(rumor: Rumor, from: Peer, metAt: number | undefined): void {
     const { now, outbox } = this.context;
-    const isEarlier = metAt === undefined || (now - metAt <= LONGEST_CATCH_UP && now - Math.max(metAt, this.earlierAt) <= LONG_PAUSE);
+    const isEarlier =
+      metAt === undefined || (now - metAt <= LONGEST_CATCH_UP && now - Math.max(metAt, this.earlierAt) <= LONG_PAUSE);
     if (isEarlier) this.earlierAt = now;
     else if (outbox.wants('namesake')) outbox.emit({ kind: 'namesake', rumor, from });
   }

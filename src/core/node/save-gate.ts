@@ -61,7 +61,8 @@ export class SaveGate implements DurableLog {
   send(packet: Packet, to: Peer): void {
     if (this.held === undefined || !showsOwn(packet, this.name)) this.outbox.send(packet, to);
     else if (this.log.full === undefined) this.held.push({ packet, to });
-    else if (packet.kind === 'status' && packet.fingerprints === undefined) this.outbox.send(this.withoutUnsaved(packet), to);
+    else if (packet.kind === 'status' && packet.fingerprints === undefined)
+      this.outbox.send(this.withoutUnsaved(packet), to);
   }
 
   private withoutUnsaved(status: Status): Status {

@@ -51,7 +51,8 @@ export class UnicastServices {
 
   /** Throws WRONG_STATE in simple mode. */
   get searches(): Searches {
-    if (this.isSimple) throw new PeersterError('WRONG_STATE', 'a node in simple mode has no searches; start it without -simple');
+    if (this.isSimple)
+      throw new PeersterError('WRONG_STATE', 'a node in simple mode has no searches; start it without -simple');
     return this.ownSearches;
   }
 

@@ -40,7 +40,8 @@ export class Peers extends PeerTable {
 
   /** Takes back learnt peers of an earlier run. They are no strangers: they had shown then that they are at their addresses. */
   restore(learnt: readonly Peer[]): void {
-    for (const peer of learnt) if (!this.has(peer) && !this.isSelf(peer)) this.insertWithState(this.list.length, peer, []);
+    for (const peer of learnt)
+      if (!this.has(peer) && !this.isSelf(peer)) this.insertWithState(this.list.length, peer, []);
   }
 
   /** Notes that a valid packet of `peer` came, and learns the peer if it is new. `bytes`: see `Strangers.onHeard`. */
@@ -133,7 +134,10 @@ export class Peers extends PeerTable {
     if (this.strangers?.isAcknowledgedBy(status, from)) this.trust(from);
     const abilities = this.settings.extensions === 0 ? 0 : status.abilities & ABILITIES_MASK;
     const dialect = status.route === undefined ? COURSE : REFERENCE;
-    this.note(from, (this.known(from) & (HEARD | NEW | RETURNED | GREETED | NO_GOSSIP)) | dialect | (abilities << ABILITIES_SHIFT));
+    this.note(
+      from,
+      (this.known(from) & (HEARD | NEW | RETURNED | GREETED | NO_GOSSIP)) | dialect | (abilities << ABILITIES_SHIFT),
+    );
   }
 
   /** A peer has sent what only nodes with an ability send: its first Status may come much later. */
@@ -166,7 +170,10 @@ export class Peers extends PeerTable {
     const at = this.indexOf(peer);
     if (at < 0 || at >= this.configured) {
       if (this.configured >= BOUNDS.configuredPeers)
-        throw new PeersterError('TOO_MANY_PEERS', `a node has at most ${BOUNDS.configuredPeers} configured peers; remove one first`);
+        throw new PeersterError(
+          'TOO_MANY_PEERS',
+          `a node has at most ${BOUNDS.configuredPeers} configured peers; remove one first`,
+        );
       this.trust(peer);
       const state = at < 0 ? [] : this.removeWithState(at, peer);
       this.insertWithState(this.configured++, peer, state);

@@ -73,7 +73,12 @@ export class Strangers {
    */
   allowGreeting(peer: Peer): void {
     const allowance = this.allowances.get(peer);
-    if (allowance === undefined || allowance.bytes >= GREETING_BYTES || !this.greetings.tryAcquire(NO_PEER, this.context.now)) return;
+    if (
+      allowance === undefined ||
+      allowance.bytes >= GREETING_BYTES ||
+      !this.greetings.tryAcquire(NO_PEER, this.context.now)
+    )
+      return;
     allowance.bytes = GREETING_BYTES;
   }
 
@@ -99,13 +104,15 @@ export class Strangers {
     allowance.heardAt = this.context.now;
     allowance.owesAnswer = false;
     if (packet.kind === 'dataRequest') allowance.requests++;
-    if (packet.kind === 'status' && packet.response === undefined && bytes <= SMALL_STATUS_BYTES) allowance.status ??= packet;
+    if (packet.kind === 'status' && packet.response === undefined && bytes <= SMALL_STATUS_BYTES)
+      allowance.status ??= packet;
   }
 
   /** If a Status answers the question for its address, nothing limits a stranger any more, and its first Status is returned. */
   openBy(answer: Status, from: Peer): Status | undefined {
     const allowance = this.allowances.get(from);
-    if (allowance === undefined || answer.response === undefined || !this.isAcknowledgedBy(answer, from)) return undefined;
+    if (allowance === undefined || answer.response === undefined || !this.isAcknowledgedBy(answer, from))
+      return undefined;
     allowance.bytes = Number.POSITIVE_INFINITY;
     return allowance.status;
   }
@@ -174,7 +181,9 @@ export class Strangers {
     const { rumors, challenge } = allowance;
     if (response !== undefined) return response === challenge;
     if (route) return rumors.some(({ origin, text }) => route === origin && text === '');
-    return rumors.some(({ origin, id }) => want.some(({ identifier, nextId }) => identifier === origin && nextId === id + 1));
+    return rumors.some(({ origin, id }) =>
+      want.some(({ identifier, nextId }) => identifier === origin && nextId === id + 1),
+    );
   }
 }
 

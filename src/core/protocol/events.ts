@@ -64,10 +64,22 @@ export type NodeEvent =
   /** A newer rumor of its origin came: what is for that node goes to this neighbour from now on. */
   | { readonly kind: 'route'; readonly rumor: Rumor; readonly nextHop: Peer }
   /** A chunk (from 1; 0: the metafile) of a download is asked of this node for the first time. */
-  | { readonly kind: 'downloading'; readonly file: string; readonly metahash: string; readonly chunk: number; readonly from: string }
+  | {
+      readonly kind: 'downloading';
+      readonly file: string;
+      readonly metahash: string;
+      readonly chunk: number;
+      readonly from: string;
+    }
   /** A download is done: the file is where its user finds it. */
   | { readonly kind: 'reconstructed'; readonly file: string; readonly metahash: string }
-  | { readonly kind: 'download-failed'; readonly file: string; readonly metahash: string; readonly code: string; readonly why: string }
+  | {
+      readonly kind: 'download-failed';
+      readonly file: string;
+      readonly metahash: string;
+      readonly code: string;
+      readonly why: string;
+    }
   /** A search found a file at a node, or other chunks of it than before. */
   | { readonly kind: 'found'; readonly match: Match }
   /** There are enough full matches, for the first time in this search. */
@@ -83,7 +95,13 @@ export type NodeEvent =
   /** An origin has signed two rumors where there can only be one: it has forked, or another node has its key. Told once. */
   | { readonly kind: 'forked'; readonly rumor: Rumor; readonly from: Peer }
   /** `rumor`: the one that was refused for its signature. */
-  | { readonly kind: 'dropped'; readonly reason: DropReason; readonly from: Peer; readonly bytes: number; readonly rumor?: Rumor };
+  | {
+      readonly kind: 'dropped';
+      readonly reason: DropReason;
+      readonly from: Peer;
+      readonly bytes: number;
+      readonly rumor?: Rumor;
+    };
 
 export type EventKind = NodeEvent['kind'];
 

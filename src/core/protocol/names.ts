@@ -36,13 +36,17 @@ export function shownName(name: string): string {
   if (PLAIN.test(name)) return name;
   const seen = shownText(name);
   const looksLatin = (seen.match(WORDS) ?? []).every((word) => LATIN.test(word) || LOOKALIKES.test(word));
-  const marked = seen.replace(WORDS, (word) => (LATIN.test(word) || looksLatin ? word.replace(OTHERS, escapeCharacter) : word));
+  const marked = seen.replace(WORDS, (word) =>
+    LATIN.test(word) || looksLatin ? word.replace(OTHERS, escapeCharacter) : word,
+  );
   return EAST_ASIAN.test(name) ? marked : marked.replace(OTHER_FORMS, escapeCharacter);
 }
 
 /** A sentence that has names in it. Its words may be of several alphabets, so only what cannot be seen, or turns the direction, is written out. */
 export function shownText(text: string): string {
-  return PLAIN.test(text) ? text : text.replace(UNSEEN, (characters) => Array.from(characters, escapeCharacter).join(''));
+  return PLAIN.test(text)
+    ? text
+    : text.replace(UNSEEN, (characters) => Array.from(characters, escapeCharacter).join(''));
 }
 
 /** `\n` and `\r` as they are written in programs, anything else as `\u` and four hex digits. */

@@ -19,7 +19,8 @@ export function checkName(name: string, owner = 'node'): string {
 
 /** The same for a node of a network, in which `*` stands for all nodes. */
 export function checkNameInNetwork(name: string): string {
-  if (name === '*') throw new PeersterError('INVALID_NAME', 'a node of a network cannot be called "*", which stands for all its nodes');
+  if (name === '*')
+    throw new PeersterError('INVALID_NAME', 'a node of a network cannot be called "*", which stands for all its nodes');
   return checkName(name);
 }
 

@@ -217,7 +217,9 @@ export function rumor(origin: string, id: number, text: string, raw?: Uint8Array
 /** The same entry is mostly the same object: in a network at rest all nodes say the same, and a node says it again and again. */
 export function want(identifier: string, nextId: number): Want {
   const last = identifier.length - 1;
-  const slot = (nextId * 31 + identifier.charCodeAt(last) * 7 + identifier.charCodeAt(last - 1) * 61 + last) & (WANT_CACHE_SIZE - 1);
+  const slot =
+    (nextId * 31 + identifier.charCodeAt(last) * 7 + identifier.charCodeAt(last - 1) * 61 + last) &
+    (WANT_CACHE_SIZE - 1);
   const cached = wantCache[slot];
   if (cached !== undefined && cached.nextId === nextId && cached.identifier === identifier) return cached;
   const created = { identifier, nextId };
@@ -230,12 +232,30 @@ const WANT_CACHE_SIZE = 1_024;
 const wantCache: (Want | undefined)[] = new Array<Want | undefined>(WANT_CACHE_SIZE).fill(undefined);
 
 export function status(want: readonly Want[], scope: Scope = ALL_ORIGINS, abilities = 0, route?: string): Status {
-  return { kind: 'status', want, scope, abilities, route, challenge: undefined, response: undefined, fingerprints: undefined };
+  return {
+    kind: 'status',
+    want,
+    scope,
+    abilities,
+    route,
+    challenge: undefined,
+    response: undefined,
+    fingerprints: undefined,
+  };
 }
 
 /** A Status that speaks of no origin: it asks whether its receiver is at its address, or answers that. */
 export function addressCheck(challenge: number | undefined, response: number | undefined, abilities: number): Status {
-  return { kind: 'status', want: [], scope: LISTED_ORIGINS, abilities, route: undefined, challenge, response, fingerprints: undefined };
+  return {
+    kind: 'status',
+    want: [],
+    scope: LISTED_ORIGINS,
+    abilities,
+    route: undefined,
+    challenge,
+    response,
+    fingerprints: undefined,
+  };
 }
 
 /** A Status that lists no origin: it has fingerprints of what its sender holds. */
@@ -251,7 +271,13 @@ export function ruleMessage(rule: number, content: Uint8Array, greeting?: Status
   return { kind: 'ruleMessage', rule, content, greeting };
 }
 
-export function privateMessage(origin: string, id: number, text: string, destination: string, hopLimit: number): PrivateMessage {
+export function privateMessage(
+  origin: string,
+  id: number,
+  text: string,
+  destination: string,
+  hopLimit: number,
+): PrivateMessage {
   return { kind: 'private', origin, id, text, destination, hopLimit };
 }
 
@@ -281,7 +307,12 @@ export function searchRequest(origin: string, budget: number, keywords: readonly
   return { kind: 'searchRequest', origin, budget, keywords };
 }
 
-export function searchResult(fileName: string, metafileHash: Uint8Array, chunkMap: readonly number[], chunkCount: number): SearchResult {
+export function searchResult(
+  fileName: string,
+  metafileHash: Uint8Array,
+  chunkMap: readonly number[],
+  chunkCount: number,
+): SearchResult {
   return { fileName, metafileHash, chunkMap, chunkCount };
 }
 

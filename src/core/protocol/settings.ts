@@ -12,7 +12,13 @@ export interface Constant {
 }
 
 export const CONSTANTS = {
-  ackTimeout: { unit: 'ms', about: 'a rumor without its Status for this long flips the coin', value: 1_000, min: 1, max: 3_600_000 },
+  ackTimeout: {
+    unit: 'ms',
+    about: 'a rumor without its Status for this long flips the coin',
+    value: 1_000,
+    min: 1,
+    max: 3_600_000,
+  },
   coin: {
     unit: 'probability',
     about: 'that mongering of an acknowledged rumor goes on with another peer',
@@ -21,8 +27,21 @@ export const CONSTANTS = {
     max: 1,
     spreading: 'mongering',
   },
-  fanOut: { unit: 'peers', about: 'that a new rumor is first sent to', value: 1, min: 1, max: 64, spreading: 'mongering' },
-  antiEntropy: { unit: 'ms', about: 'between Statuses sent to a random peer; 0 turns it off', value: 1_000, min: 0, max: 3_600_000 },
+  fanOut: {
+    unit: 'peers',
+    about: 'that a new rumor is first sent to',
+    value: 1,
+    min: 1,
+    max: 64,
+    spreading: 'mongering',
+  },
+  antiEntropy: {
+    unit: 'ms',
+    about: 'between Statuses sent to a random peer; 0 turns it off',
+    value: 1_000,
+    min: 0,
+    max: 3_600_000,
+  },
   antiEntropyJitter: {
     unit: 'fraction',
     about: 'by which each anti-entropy period is lengthened or shortened at random',
@@ -32,13 +51,20 @@ export const CONSTANTS = {
   },
   earlyStatus: {
     unit: 'ms',
-    about: 'that a neighbour which mongering may have missed waits for a Status at most, or for one to another neighbour; 0 turns it off',
+    about:
+      'that a neighbour which mongering may have missed waits for a Status at most, or for one to another neighbour; 0 turns it off',
     value: 30,
     min: 0,
     max: 60_000,
     spreading: 'mongering',
   },
-  silentPeriods: { unit: 'periods', about: 'of silence after which a learnt peer is chosen last', value: 10, min: 1, max: 1_000_000 },
+  silentPeriods: {
+    unit: 'periods',
+    about: 'of silence after which a learnt peer is chosen last',
+    value: 10,
+    min: 1,
+    max: 1_000_000,
+  },
   window: { unit: 'rumors', about: 'in flight to one peer on the plain wire', value: 8, min: 1, max: 1_024 },
   bundleWindow: { unit: 'rumors', about: 'in flight to one peer that reads bundles', value: 192, min: 1, max: 65_536 },
   bundleBytes: {
@@ -48,9 +74,27 @@ export const CONSTANTS = {
     min: 64,
     max: 65_000,
   },
-  ackDelay: { unit: 'ms', about: 'that a Status may wait under load, to answer more rumors', value: 5, min: 0, max: 1_000 },
-  statusBytes: { unit: 'bytes', about: 'of a Status; a larger vector goes in parts', value: 60_000, min: 64, max: 65_000 },
-  statusPartBytes: { unit: 'bytes', about: 'of one part of a Status to a peer that reads parts', value: 8_000, min: 64, max: 65_000 },
+  ackDelay: {
+    unit: 'ms',
+    about: 'that a Status may wait under load, to answer more rumors',
+    value: 5,
+    min: 0,
+    max: 1_000,
+  },
+  statusBytes: {
+    unit: 'bytes',
+    about: 'of a Status; a larger vector goes in parts',
+    value: 60_000,
+    min: 64,
+    max: 65_000,
+  },
+  statusPartBytes: {
+    unit: 'bytes',
+    about: 'of one part of a Status to a peer that reads parts',
+    value: 8_000,
+    min: 64,
+    max: 65_000,
+  },
   retransmitMin: {
     unit: 'ms',
     about: 'least wait before a rumor in flight is sent to the same peer again',
@@ -58,10 +102,34 @@ export const CONSTANTS = {
     min: 1,
     max: 60_000,
   },
-  retransmitStart: { unit: 'ms', about: 'the same before a round trip has been measured', value: 250, min: 1, max: 60_000 },
-  catchUpRate: { unit: 'datagrams/s', about: 'that a node spends on peers that are catching up', value: 400, min: 1, max: 1_000_000 },
-  redundantRate: { unit: 'rumors/s', about: 'sent to peers that are known to hold them already', value: 10, min: 1, max: 1_000_000 },
-  feedWait: { unit: 'ms', about: 'under load, that a peer which others feed is left to them', value: 5, min: 0, max: 60_000 },
+  retransmitStart: {
+    unit: 'ms',
+    about: 'the same before a round trip has been measured',
+    value: 250,
+    min: 1,
+    max: 60_000,
+  },
+  catchUpRate: {
+    unit: 'datagrams/s',
+    about: 'that a node spends on peers that are catching up',
+    value: 400,
+    min: 1,
+    max: 1_000_000,
+  },
+  redundantRate: {
+    unit: 'rumors/s',
+    about: 'sent to peers that are known to hold them already',
+    value: 10,
+    min: 1,
+    max: 1_000_000,
+  },
+  feedWait: {
+    unit: 'ms',
+    about: 'under load, that a peer which others feed is left to them',
+    value: 5,
+    min: 0,
+    max: 60_000,
+  },
   catchUpFrom: {
     unit: 'rumors',
     about: 'missed in an absence from which on the rate for catching up applies',
@@ -78,13 +146,20 @@ export const CONSTANTS = {
   },
   strangerFactor: {
     unit: 'times',
-    about: 'the bytes that came from an address, headers included, that it gets until it has acknowledged something; 0: it is trusted',
+    about:
+      'the bytes that came from an address, headers included, that it gets until it has acknowledged something; 0: it is trusted',
     value: 3,
     min: 0,
     max: 1_000,
   },
   greet: { unit: 'peers', about: 'that are told at once when a node starts', value: 8, min: 0, max: 1_024 },
-  settleTime: { unit: 'ms', about: 'that the first own id waits for a Status when peers are configured', value: 200, min: 0, max: 60_000 },
+  settleTime: {
+    unit: 'ms',
+    about: 'that the first own id waits for a Status when peers are configured',
+    value: 200,
+    min: 0,
+    max: 60_000,
+  },
   hopLimit: { unit: 'hops', about: 'that a packet for one node may take', value: 10, min: 1, max: 4_294_967_295 },
   returnRouteSilence: {
     unit: 'ms',
@@ -93,10 +168,28 @@ export const CONSTANTS = {
     min: 0,
     max: 3_600_000,
   },
-  dataWindow: { unit: 'blocks', about: 'of a file that one source is asked for at a time', value: 32, min: 1, max: 1_024 },
-  dataRetryStart: { unit: 'ms', about: 'wait for an asked block before a round trip has been measured', value: 500, min: 1, max: 60_000 },
+  dataWindow: {
+    unit: 'blocks',
+    about: 'of a file that one source is asked for at a time',
+    value: 32,
+    min: 1,
+    max: 1_024,
+  },
+  dataRetryStart: {
+    unit: 'ms',
+    about: 'wait for an asked block before a round trip has been measured',
+    value: 500,
+    min: 1,
+    max: 60_000,
+  },
   dataRetryMin: { unit: 'ms', about: 'least wait before a block is asked for again', value: 30, min: 1, max: 60_000 },
-  dataRetryMax: { unit: 'ms', about: 'longest wait before a block is asked for again', value: 5_000, min: 1, max: 3_600_000 },
+  dataRetryMax: {
+    unit: 'ms',
+    about: 'longest wait before a block is asked for again',
+    value: 5_000,
+    min: 1,
+    max: 3_600_000,
+  },
   dataPatience: {
     unit: 'ms',
     about: 'without any new block after which a download fails',
@@ -104,9 +197,27 @@ export const CONSTANTS = {
     min: 1,
     max: 3_600_000,
   },
-  dataRate: { unit: 'blocks/s', about: 'that one neighbour is answered with at most', value: 50_000, min: 10, max: 1_000_000 },
-  routeRumors: { unit: 'ms', about: 'between the route rumors of a node; 0 for none', value: 0, min: 0, max: 3_600_000 },
-  searchFirst: { unit: 'nodes', about: 'budget of the first round of a search without one', value: 2, min: 1, max: 1_000_000 },
+  dataRate: {
+    unit: 'blocks/s',
+    about: 'that one neighbour is answered with at most',
+    value: 50_000,
+    min: 10,
+    max: 1_000_000,
+  },
+  routeRumors: {
+    unit: 'ms',
+    about: 'between the route rumors of a node; 0 for none',
+    value: 0,
+    min: 0,
+    max: 3_600_000,
+  },
+  searchFirst: {
+    unit: 'nodes',
+    about: 'budget of the first round of a search without one',
+    value: 2,
+    min: 1,
+    max: 1_000_000,
+  },
   searchMost: {
     unit: 'nodes',
     about: 'budget of its last round; each round has twice that of the one before',
@@ -115,7 +226,13 @@ export const CONSTANTS = {
     max: 1_000_000,
   },
   searchEvery: { unit: 'ms', about: 'between the rounds of a search', value: 1_000, min: 1, max: 3_600_000 },
-  searchPatience: { unit: 'ms', about: 'that a search goes on after its last round', value: 2_000, min: 1, max: 3_600_000 },
+  searchPatience: {
+    unit: 'ms',
+    about: 'that a search goes on after its last round',
+    value: 2_000,
+    min: 1,
+    max: 3_600_000,
+  },
   searchMatches: { unit: 'full matches', about: 'that are enough', value: 2, min: 1, max: 1_000_000 },
   searchWindow: {
     unit: 'ms',
@@ -124,8 +241,20 @@ export const CONSTANTS = {
     min: 0,
     max: 3_600_000,
   },
-  searchReplyBytes: { unit: 'bytes', about: 'of a search reply; more results go in several', value: 8_000, min: 64, max: 65_000 },
-  searchRate: { unit: 'requests/s', about: 'of searches that are taken from one neighbour', value: 200, min: 1, max: 1_000_000 },
+  searchReplyBytes: {
+    unit: 'bytes',
+    about: 'of a search reply; more results go in several',
+    value: 8_000,
+    min: 64,
+    max: 65_000,
+  },
+  searchRate: {
+    unit: 'requests/s',
+    about: 'of searches that are taken from one neighbour',
+    value: 200,
+    min: 1,
+    max: 1_000_000,
+  },
   treeUpdates: {
     unit: 'ms',
     about: 'between two packets that only tell a neighbour what a node holds, where rumors spread along trees',
@@ -166,9 +295,15 @@ export function settings(changes: Partial<Record<string, number>>): Settings {
     if (value === undefined) continue;
     const constant: Constant | undefined = Object.hasOwn(CONSTANTS, name) ? CONSTANTS[name as SettingName] : undefined;
     if (constant === undefined)
-      throw new PeersterError('INVALID_SETTING', `there is no setting "${name}"; there are: ${SETTING_NAMES.join(', ')}`);
+      throw new PeersterError(
+        'INVALID_SETTING',
+        `there is no setting "${name}"; there are: ${SETTING_NAMES.join(', ')}`,
+      );
     if (!(value >= constant.min && value <= constant.max)) {
-      throw new PeersterError('INVALID_SETTING', `${name} is ${value}; it must be ${constant.min} to ${constant.max} (${constant.unit})`);
+      throw new PeersterError(
+        'INVALID_SETTING',
+        `${name} is ${value}; it must be ${constant.min} to ${constant.max} (${constant.unit})`,
+      );
     }
     all[name] = value;
   }
@@ -192,7 +327,9 @@ export interface IdleSetting {
 export function findIdleSettings(changes: Partial<Record<string, number>>, rules: readonly string[]): IdleSetting[] {
   return SETTING_NAMES.flatMap((name) => {
     const { spreading: needed }: Constant = CONSTANTS[name];
-    return changes[name] === undefined || needed === undefined || rules.includes(needed) ? [] : [{ name, needed, rules }];
+    return changes[name] === undefined || needed === undefined || rules.includes(needed)
+      ? []
+      : [{ name, needed, rules }];
   });
 }
 

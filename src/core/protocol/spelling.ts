@@ -5,9 +5,14 @@ const LONGEST_WORD = 64;
 export function suggestSpelling<T extends string>(word: string, candidates: readonly T[]): T | undefined {
   if (word.length > LONGEST_WORD) return undefined;
   const near = candidates.filter((candidate) => Math.abs(candidate.length - word.length) <= 2);
-  const ranked = near.map((candidate) => ({ candidate, distance: editDistance(word.toLowerCase(), candidate.toLowerCase()) }));
+  const ranked = near.map((candidate) => ({
+    candidate,
+    distance: editDistance(word.toLowerCase(), candidate.toLowerCase()),
+  }));
   const best = ranked.sort((a, b) => a.distance - b.distance)[0];
-  return best !== undefined && best.distance <= 2 && best.distance < best.candidate.length / 2 ? best.candidate : undefined;
+  return best !== undefined && best.distance <= 2 && best.distance < best.candidate.length / 2
+    ? best.candidate
+    : undefined;
 }
 
 /** Levenshtein's edit distance. */

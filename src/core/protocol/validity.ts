@@ -44,8 +44,12 @@ export function checkText(text: string): void {
     throw new PeersterError('INVALID_TEXT', 'the text is not well-formed Unicode: a character of it is cut in half');
   const bytes = utf8Length(text);
   if (bytes > BOUNDS.textBytes) {
-    throw new PeersterError('TEXT_TOO_LONG', `the text has ${bytes} bytes; ${BOUNDS.textBytes} is the most that fits a message`, {
-      limit: String(BOUNDS.textBytes),
-    });
+    throw new PeersterError(
+      'TEXT_TOO_LONG',
+      `the text has ${bytes} bytes; ${BOUNDS.textBytes} is the most that fits a message`,
+      {
+        limit: String(BOUNDS.textBytes),
+      },
+    );
   }
 }

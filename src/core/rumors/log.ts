@@ -85,11 +85,16 @@ export class Log {
   /** The entry at a position, below `end` or not yet. Throws POSITION_GONE (fact `oldest`, from 1) or POSITION_AHEAD (fact `end`). */
   at(position: number): Entry {
     if (position < this.oldest) {
-      throw new PeersterError('POSITION_GONE', `message ${position + 1} is no longer kept; the oldest is ${this.oldest + 1}`, {
-        oldest: String(this.oldest + 1),
-      });
+      throw new PeersterError(
+        'POSITION_GONE',
+        `message ${position + 1} is no longer kept; the oldest is ${this.oldest + 1}`,
+        {
+          oldest: String(this.oldest + 1),
+        },
+      );
     }
-    const entry = position < this.firstPosition ? this.restored?.at(position) : this.entries[position - this.firstPosition];
+    const entry =
+      position < this.firstPosition ? this.restored?.at(position) : this.entries[position - this.firstPosition];
     if (entry === undefined)
       throw new PeersterError('POSITION_AHEAD', `position ${position} is not written yet; the next is ${this.end}`, {
         end: String(this.end),
@@ -182,7 +187,15 @@ export interface DurableLog {
 const RAW_OVERHEAD = 256;
 
 /** Replaces an evicted entry, so that its text can be collected. */
-const FORGOTTEN: Entry = { kind: 'rumor', origin: '', id: 0, text: '', destination: undefined, receivedFrom: undefined, at: 0 };
+const FORGOTTEN: Entry = {
+  kind: 'rumor',
+  origin: '',
+  id: 0,
+  text: '',
+  destination: undefined,
+  receivedFrom: undefined,
+  at: 0,
+};
 
 /** Positions of the log's entries of one kind, ascending. */
 class Positions {
@@ -288,7 +301,10 @@ export class RestoredEntries {
   }
 
   /** Notes the next entry. */
-  add({ kind, origin, id }: { readonly kind: EntryKind; readonly origin: string; readonly id: number }, size: number): void {
+  add(
+    { kind, origin, id }: { readonly kind: EntryKind; readonly origin: string; readonly id: number },
+    size: number,
+  ): void {
     const position = this.end++;
     this.bytes += size;
     if (kind === 'private') this.privatePositions.push(position);

@@ -59,7 +59,8 @@ export class Origin {
 
   /** The entry of this origin in a vector: the same object until it changes. */
   get want(): Want {
-    if (this.cachedWant === undefined || this.cachedWant.nextId !== this.nextId) this.cachedWant = want(this.name, this.nextId);
+    if (this.cachedWant === undefined || this.cachedWant.nextId !== this.nextId)
+      this.cachedWant = want(this.name, this.nextId);
     return this.cachedWant;
   }
 
@@ -92,7 +93,8 @@ export class Origin {
   /** Appends the next rumor: `next.id` must be `nextId`. */
   append(next: Rumor): void {
     this.removeRouteRumor();
-    if (next.text !== '' || (next.raw !== undefined && next.raw.length <= BOUNDS.routeRumorBytes)) this.insertText(this.texts.length, next);
+    if (next.text !== '' || (next.raw !== undefined && next.raw.length <= BOUNDS.routeRumorBytes))
+      this.insertText(this.texts.length, next);
     if (next.text === '' && next.raw !== undefined) this.hasKeptRouteRumor = true;
     if (next.text !== '') {
       this.newest = next;
@@ -167,7 +169,8 @@ export class Origin {
   voucherOf({ id, text, raw }: Rumor): Rumor | undefined {
     if (text !== '' || raw !== undefined) return undefined;
     const { restored } = this;
-    const next = restored !== undefined && id < restored.lastId ? restored.findFrom(id) : this.texts[this.lowerBound(id)];
+    const next =
+      restored !== undefined && id < restored.lastId ? restored.findFrom(id) : this.texts[this.lowerBound(id)];
     return next?.raw === undefined ? undefined : next;
   }
 
@@ -234,7 +237,10 @@ export class Origin {
   /** Whether the rumor that is held under an id has a text; so, too, where it was forgotten. */
   private hasText(id: number): boolean {
     const { restored } = this;
-    return id < this.keptFrom || (restored !== undefined && id <= restored.lastId ? restored.has(id) : this.get(id)?.text !== '');
+    return (
+      id < this.keptFrom ||
+      (restored !== undefined && id <= restored.lastId ? restored.has(id) : this.get(id)?.text !== '')
+    );
   }
 
   private textAt(id: number): Rumor | undefined {

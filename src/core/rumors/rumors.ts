@@ -62,7 +62,8 @@ export class Rumors {
   /** The origins in code-unit order of their names. */
   get sorted(): readonly Origin[] {
     const { origins, sortedCache } = this;
-    if (sortedCache.length < origins.length) this.sortedCache = merge(sortedCache, origins.slice(sortedCache.length).sort(byName));
+    if (sortedCache.length < origins.length)
+      this.sortedCache = merge(sortedCache, origins.slice(sortedCache.length).sort(byName));
     return this.sortedCache;
   }
 
@@ -81,7 +82,8 @@ export class Rumors {
       origin.vouched ??= vouched;
     }
     this.losses = losses;
-    for (const origin of this.origins) if (losses === 'all' || (losses === 'own' && origin.name === this.context.name)) origin.findLost();
+    for (const origin of this.origins)
+      if (losses === 'all' || (losses === 'own' && origin.name === this.context.name)) origin.findLost();
     const own = this.find(this.context.name);
     if (own !== undefined) own.passesLost = losses === 'own'; // an earlier run has gone on above them
     this.version++;
@@ -235,7 +237,9 @@ export class Rumors {
 
   /** The origins of others of which the log does not show all: the newest rumors are route rumors or were evicted, or `isLacking` says so. */
   listBeyondLog(isLacking: (origin: Origin) => boolean): readonly Origin[] {
-    return this.origins.filter((origin) => origin.name !== this.context.name && (origin.nextId > origin.nextTextId || isLacking(origin)));
+    return this.origins.filter(
+      (origin) => origin.name !== this.context.name && (origin.nextId > origin.nextTextId || isLacking(origin)),
+    );
   }
 
   /** An entry that was evicted from the log can no longer be sent to peers that lack it. */
@@ -291,7 +295,11 @@ export class Rumors {
   private takeEarly(rumor: Rumor, from: Peer): Reception {
     const origin = this.meet(rumor.origin, from);
     if (origin === undefined) return 'origins-full';
-    this.reorderBuffer ??= new ReorderBuffer(Number.POSITIVE_INFINITY, Number.POSITIVE_INFINITY, Number.POSITIVE_INFINITY);
+    this.reorderBuffer ??= new ReorderBuffer(
+      Number.POSITIVE_INFINITY,
+      Number.POSITIVE_INFINITY,
+      Number.POSITIVE_INFINITY,
+    );
     if (this.reorderBuffer.get(rumor.origin, rumor.id) !== undefined) return 'known';
     const bytes = earlyBytes(rumor);
     if (origin.earlyBytes + bytes > this.bounds.heldBytes - this.earlyBytes) return 'out-of-window'; // whoever invents rumors gets half of the room
@@ -348,7 +356,8 @@ const RECENT_ENTRIES = 64;
 
 function countByPeer(origins: readonly Origin[]): Map<Peer, number> {
   const counts = new Map<Peer, number>();
-  for (const { introducedBy } of origins) if (introducedBy !== undefined) counts.set(introducedBy, (counts.get(introducedBy) ?? 0) + 1);
+  for (const { introducedBy } of origins)
+    if (introducedBy !== undefined) counts.set(introducedBy, (counts.get(introducedBy) ?? 0) + 1);
   return counts;
 }
 
@@ -405,7 +414,8 @@ export class ReorderBuffer {
     this.remove(key); // its origin has given the id again
     this.rumors.set(key, { rumor, from, at: now });
     this.bytes += sizeOf(rumor);
-    while (this.rumors.size > this.capacity || this.bytes > this.byteCapacity) this.remove(this.rumors.keys().next().value as string);
+    while (this.rumors.size > this.capacity || this.bytes > this.byteCapacity)
+      this.remove(this.rumors.keys().next().value as string);
   }
 
   /** Removes and returns the rumor with this id, if any. */
@@ -429,7 +439,8 @@ const LONGEST_WAIT = 1_000;
 /** A text that is published again has another signature. */
 function isSame(one: Rumor, other: Rumor): boolean {
   return (
-    one.text === other.text && (one.raw === other.raw || (one.raw !== undefined && other.raw !== undefined && areEqual(one.raw, other.raw)))
+    one.text === other.text &&
+    (one.raw === other.raw || (one.raw !== undefined && other.raw !== undefined && areEqual(one.raw, other.raw)))
   );
 }
 

@@ -62,7 +62,11 @@ export class SequenceRecovery implements Timer {
     this.restoredNextId = start.nextOwnId;
     this.claimedNextId = start.nextOwnId;
     if (this.isSettled) rumors.skipOwnIds(start.nextOwnId);
-    else context.timers.arm(this, context.now + settings.settleTime * (this.isBehind || start.isDoubtful ? MAX_SETTLE_TIMES : 1));
+    else
+      context.timers.arm(
+        this,
+        context.now + settings.settleTime * (this.isBehind || start.isDoubtful ? MAX_SETTLE_TIMES : 1),
+      );
   }
 
   fire(): void {
@@ -91,7 +95,8 @@ export class SequenceRecovery implements Timer {
     const { name, now } = this.context;
     this.unconfirmedUntil ??= now + MAX_SETTLE_TIMES * this.context.settings.settleTime;
     let reportedNextId = 1;
-    for (const { identifier, nextId } of status.want) if (identifier === name && nextId > reportedNextId) reportedNextId = nextId;
+    for (const { identifier, nextId } of status.want)
+      if (identifier === name && nextId > reportedNextId) reportedNextId = nextId;
     if (reportedNextId > this.claimedNextId) this.claimedNextId = reportedNextId;
     const isComplete = reportedNextId === 1 || (now > this.unconfirmedUntil && reportedNextId <= this.nextId);
     if (isNamed && status.scope.kind === 'all' && isComplete) this.confirm();
@@ -143,7 +148,10 @@ export class SequenceRecovery implements Timer {
   /** Waits longer for rumors of an earlier incarnation, up to a limit. */
   private extendWait(): void {
     const { settleTime } = this.context.settings;
-    this.context.timers.arm(this, Math.min(this.context.now + settleTime, this.startedAt + MAX_SETTLE_TIMES * settleTime));
+    this.context.timers.arm(
+      this,
+      Math.min(this.context.now + settleTime, this.startedAt + MAX_SETTLE_TIMES * settleTime),
+    );
   }
 
   /** Waits for further conflicts, up to a limit: a peer may claim rumors that it never sends. */

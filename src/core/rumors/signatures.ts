@@ -163,8 +163,17 @@ export class Chains {
   restore({ name, key, nextId, nextHash }: RestoredOrigin, lastText: Rumor | undefined): void {
     if (key === undefined || this.chains.has(name) || !this.isKeyOf(name, key)) return;
     const lastId = nextHash === undefined ? 0 : nextId - 1;
-    this.chains.set(name, { key, runId: 0, lastId, signed: NO_HASH, signedId: lastId, next: nextHash, isForked: false });
-    if (lastText !== undefined && this.options.signatures.nextHash(lastText) !== undefined) this.extend(lastText, undefined);
+    this.chains.set(name, {
+      key,
+      runId: 0,
+      lastId,
+      signed: NO_HASH,
+      signedId: lastId,
+      next: nextHash,
+      isForked: false,
+    });
+    if (lastText !== undefined && this.options.signatures.nextHash(lastText) !== undefined)
+      this.extend(lastText, undefined);
   }
 
   /** Whether the text whose signature stands for the last one is held no longer: then the log does not show whose name it is. */
@@ -182,7 +191,15 @@ export class Chains {
   /** Begins the chain of a name, unless there is one. */
   bind(name: string, key: Uint8Array, runId: number): void {
     if (!this.chains.has(name))
-      this.chains.set(name, { key: key.slice(), runId, lastId: 0, signed: NO_HASH, signedId: 0, next: undefined, isForked: false });
+      this.chains.set(name, {
+        key: key.slice(),
+        runId,
+        lastId: 0,
+        signed: NO_HASH,
+        signedId: 0,
+        next: undefined,
+        isForked: false,
+      });
   }
 
   /** Goes on with the chain that the held rumors of an origin show. */

@@ -47,7 +47,8 @@ export class SignedRumors {
     const signature = this.signatures.read(received);
     if (!this.chains.mustBeSigned(received.origin)) {
       if (signature === undefined) return received;
-      if (this.rumors.find(received.origin)?.lastText !== undefined) return rumor(received.origin, received.id, received.text);
+      if (this.rumors.find(received.origin)?.lastText !== undefined)
+        return rumor(received.origin, received.id, received.text);
     }
     const arrival = { rumor: received, from, signature };
     const others = this.arrivals.get(received.origin);
@@ -75,9 +76,12 @@ export class SignedRumors {
     for (const [at, arrival] of arrivals.entries()) {
       const { rumor, from, signature } = arrival;
       if (rumor.id < nextId) this.checkOld(arrival);
-      else if (signature === undefined && this.signatures.nextHash(rumor) === undefined) this.refuse(arrival, 'unsigned');
-      else if (signature === undefined && rumor.id === nextId && !this.chains.announces(rumor)) this.refuse(arrival, 'forged');
-      else if ((signature?.previousId ?? rumor.id - 1) < nextId) return this.checkSeries([arrival], arrivals.slice(at + 1));
+      else if (signature === undefined && this.signatures.nextHash(rumor) === undefined)
+        this.refuse(arrival, 'unsigned');
+      else if (signature === undefined && rumor.id === nextId && !this.chains.announces(rumor))
+        this.refuse(arrival, 'forged');
+      else if ((signature?.previousId ?? rumor.id - 1) < nextId)
+        return this.checkSeries([arrival], arrivals.slice(at + 1));
       else this.handler.handle(rumor, from); // a text before it is missing: it is buffered
     }
     return [];
@@ -180,7 +184,8 @@ export class SignedRumors {
     if (signature === undefined) return this.refuse(arrival, 'unsigned');
     if (!this.isGenuine(arrival)) return this.refuse(arrival, 'forged');
     const signed = this.chains.findSigned(origin.voucherOf(held) ?? held, origin);
-    if (signed !== undefined && this.signatures.read(signed)?.runId === signature.runId) return this.refuse(arrival, 'forked');
+    if (signed !== undefined && this.signatures.read(signed)?.runId === signature.runId)
+      return this.refuse(arrival, 'forked');
     if (held.text === '') this.link(rumor, signature); // it replaces a route rumor
     this.handler.handle(rumor, from);
   }
@@ -193,7 +198,11 @@ export class SignedRumors {
   }
 
   private isGenuine({ rumor, signature }: Arrival): boolean {
-    return signature !== undefined && this.chains.isKeyOf(rumor.origin, signature.key) && this.signatures.isValid(rumor, signature);
+    return (
+      signature !== undefined &&
+      this.chains.isKeyOf(rumor.origin, signature.key) &&
+      this.signatures.isValid(rumor, signature)
+    );
   }
 
   private refuse({ rumor, from }: Arrival, reason: DropReason): void {

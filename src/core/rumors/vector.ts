@@ -46,7 +46,13 @@ export class Vector {
     const { version } = this.rumors;
     const isSame = lastCut.vector?.deref() === this && lastCut.version === version && lastCut.bytes === bytes;
     if (!isSame || lastCut.isForReference !== isForReference)
-      lastCut = { vector: new WeakRef(this), version, bytes, isForReference, status: this.cut(first, bytes, isForReference) };
+      lastCut = {
+        vector: new WeakRef(this),
+        version,
+        bytes,
+        isForReference,
+        status: this.cut(first, bytes, isForReference),
+      };
     return lastCut.status;
   }
 
@@ -59,7 +65,9 @@ export class Vector {
   /** A Status of only these origins. */
   only(wants: readonly Want[]): Status {
     const [first] = wants;
-    return wants.length === 1 && first !== undefined ? this.alone(first) : status(wants, LISTED_ORIGINS, this.abilities);
+    return wants.length === 1 && first !== undefined
+      ? this.alone(first)
+      : status(wants, LISTED_ORIGINS, this.abilities);
   }
 
   /** A Status of only this origin. */
@@ -80,7 +88,12 @@ export class Vector {
     });
   }
 
-  private asMuchAsFits(first: readonly Origin[], bytes: number, scope: Scope, wantOf = (origin: Origin): Want => origin.want): Status {
+  private asMuchAsFits(
+    first: readonly Origin[],
+    bytes: number,
+    scope: Scope,
+    wantOf = (origin: Origin): Want => origin.want,
+  ): Status {
     const wants: Want[] = [];
     const listed = new Set(first);
     let bytesLeft = bytes;
@@ -104,7 +117,8 @@ export class Vector {
     const from = indexAfter(sorted, after);
     const end = upTo === undefined ? sorted.length : indexAfter(sorted, upTo);
     let to = from;
-    for (let bytesLeft = bytes; to < end && (to === from || bytesLeft > 0); to++) bytesLeft -= sizeOfWant((sorted[to] as Origin).want);
+    for (let bytesLeft = bytes; to < end && (to === from || bytesLeft > 0); to++)
+      bytesLeft -= sizeOfWant((sorted[to] as Origin).want);
     const last = to >= end ? upTo : (sorted[to - 1] as Origin).name;
     return status(listWants(sorted.slice(from, to)), { kind: 'range', after, upTo: last }, this.abilities);
   }

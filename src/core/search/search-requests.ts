@@ -35,7 +35,10 @@ export class SearchRequestHandler {
     // Before it is noted as taken: the same request may come by a neighbour that asks less.
     if (keywordBytes(request) > BOUNDS.keywordBytes || !this.rateLimiter.tryAcquire(from, now)) return 'busy';
     if (this.recentRequests.isRepeated(request, now)) return 'copy';
-    this.flood.send(limitBudget(request, this.peers.isStranger(from) ? BOUNDS.strangerBudget : BOUNDS.searchBudget), from);
+    this.flood.send(
+      limitBudget(request, this.peers.isStranger(from) ? BOUNDS.strangerBudget : BOUNDS.searchBudget),
+      from,
+    );
     return this.answer(request, from);
   }
 
@@ -85,7 +88,11 @@ interface ResultBatch {
 }
 
 /** The results for the files that match, in lists of about `bytes` at the most: what does not fit one SearchReply goes in several. */
-export function* collectResults({ own }: SearchableFiles, keywords: readonly string[], bytes: number): Generator<ResultBatch> {
+export function* collectResults(
+  { own }: SearchableFiles,
+  keywords: readonly string[],
+  bytes: number,
+): Generator<ResultBatch> {
   let batch: ResultBatch | undefined;
   let bytesLeft = bytes;
   for (const file of own) {
@@ -99,7 +106,9 @@ export function* collectResults({ own }: SearchableFiles, keywords: readonly str
       bytesLeft = bytes;
     }
     batch ??= { results: [], trees: [] };
-    (isTree ? batch.trees : batch.results).push(searchResult(name, fromHex(metahash) as Uint8Array, chunkMap, fullMapLength));
+    (isTree ? batch.trees : batch.results).push(
+      searchResult(name, fromHex(metahash) as Uint8Array, chunkMap, fullMapLength),
+    );
     bytesLeft -= size;
   }
   if (batch !== undefined) yield batch;
@@ -115,7 +124,8 @@ export function isSoughtBy(keywords: readonly string[], name: string, metahash: 
 
 /** Whether a file's name contains one of the keywords, case-sensitive; `*` stands for any characters. How a letter is encoded does not matter. */
 export function matchesKeywords(name: string, keywords: readonly string[]): boolean {
-  if (lastSought.keywords !== keywords) lastSought = { keywords, normalized: keywords.map((keyword) => keyword.normalize()) };
+  if (lastSought.keywords !== keywords)
+    lastSought = { keywords, normalized: keywords.map((keyword) => keyword.normalize()) };
   const letters = name.normalize();
   return lastSought.normalized.some((keyword) => contains(letters, keyword));
 }
@@ -146,7 +156,9 @@ export class SearchFlood {
 
   /** `except`: whom the request came from. */
   send({ origin, budget, keywords }: SearchRequest, except: Peer | undefined): void {
-    const others = [...this.neighbours.all].filter((peer) => peer !== except && this.neighbours.roomFor(peer) >= QUESTION_BYTES);
+    const others = [...this.neighbours.all].filter(
+      (peer) => peer !== except && this.neighbours.roomFor(peer) >= QUESTION_BYTES,
+    );
     this.random ??= this.context.random.fork('search');
     splitBudget(budget, others.length, this.random).forEach((share, at) => {
       if (share > 0) this.context.outbox.send(searchRequest(origin, share, keywords), others[at] as Peer);

@@ -40,7 +40,8 @@ export class Searches implements Timer {
   /** Searches for a file by its metahash, unless that goes on or there are too many searches. An answer shows the way to its sender too. */
   seek(metahash: string): void {
     const running = this.searches.filter(({ verdict }) => verdict === undefined);
-    if (running.length < BOUNDS.searches && !running.some(({ keywords }) => keywords.includes(metahash))) this.start([metahash], 0);
+    if (running.length < BOUNDS.searches && !running.some(({ keywords }) => keywords.includes(metahash)))
+      this.start([metahash], 0);
   }
 
   find(id: number): Search | undefined {
@@ -114,14 +115,16 @@ export class Searches implements Timer {
   private checkFinished(search: Search): void {
     if (search.isFinished || search.fullMatches < this.settings.searchMatches) return;
     search.isFinished = true;
-    if (this.context.outbox.wants('search-finished')) this.context.outbox.emit({ kind: 'search-finished', search: search.id });
+    if (this.context.outbox.wants('search-finished'))
+      this.context.outbox.emit({ kind: 'search-finished', search: search.id });
     if (search.verdict === undefined) this.end(search, 'found');
   }
 
   private end(search: Search, verdict: SearchVerdict): void {
     search.verdict = verdict;
     search.dueAt = Number.POSITIVE_INFINITY;
-    if (this.context.outbox.wants('search-over')) this.context.outbox.emit({ kind: 'search-over', search: search.id, verdict });
+    if (this.context.outbox.wants('search-over'))
+      this.context.outbox.emit({ kind: 'search-over', search: search.id, verdict });
   }
 
   private rearm(): void {
@@ -132,12 +135,16 @@ export class Searches implements Timer {
 
   private makeRoom(): void {
     if (this.searches.length >= BOUNDS.searches && !this.forgetOldest())
-      throw new PeersterError('TOO_MANY_SEARCHES', `a node has at most ${BOUNDS.searches} searches at a time; wait for one, or cancel one`);
+      throw new PeersterError(
+        'TOO_MANY_SEARCHES',
+        `a node has at most ${BOUNDS.searches} searches at a time; wait for one, or cancel one`,
+      );
   }
 
   /** All searches together may keep twice as much as one. */
   private hasRoomForMatches(): boolean {
-    while (this.searches.reduce((sum, { weight }) => sum + weight, 0) >= 2 * BOUNDS.foundChunks) if (!this.forgetOldest()) return false;
+    while (this.searches.reduce((sum, { weight }) => sum + weight, 0) >= 2 * BOUNDS.foundChunks)
+      if (!this.forgetOldest()) return false;
     return true;
   }
 
@@ -150,11 +157,18 @@ export class Searches implements Timer {
 }
 
 function checkQuery(keywords: readonly string[], budget: number): void {
-  if (keywords.length === 0) throw new PeersterError('INVALID_REQUEST', 'a search needs a keyword; "*" finds every file');
+  if (keywords.length === 0)
+    throw new PeersterError('INVALID_REQUEST', 'a search needs a keyword; "*" finds every file');
   if (keywords.reduce((sum, keyword) => sum + utf8Length(keyword), 0) > BOUNDS.keywordBytes)
-    throw new PeersterError('INVALID_REQUEST', `the keywords are longer than ${BOUNDS.keywordBytes} bytes together; use fewer`);
+    throw new PeersterError(
+      'INVALID_REQUEST',
+      `the keywords are longer than ${BOUNDS.keywordBytes} bytes together; use fewer`,
+    );
   if (!Number.isSafeInteger(budget) || budget < 0)
-    throw new PeersterError('INVALID_REQUEST', `budget is ${budget}; it must be 0 (the search widens by itself) to 2^53 - 1`);
+    throw new PeersterError(
+      'INVALID_REQUEST',
+      `budget is ${budget}; it must be 0 (the search widens by itself) to 2^53 - 1`,
+    );
 }
 
 /** A search of this node, with its matches so far. */

@@ -48,7 +48,15 @@ export class PrivateMessages {
   }
 
   private record(origin: string, text: string, destination: string, via: Peer | undefined): number {
-    return this.log.append({ kind: 'private', origin, id: 0, text, destination, receivedFrom: via, at: this.context.now });
+    return this.log.append({
+      kind: 'private',
+      origin,
+      id: 0,
+      text,
+      destination,
+      receivedFrom: via,
+      at: this.context.now,
+    });
   }
 }
 

@@ -53,7 +53,8 @@ export class Router {
     const { origin, destination, hopLimit, hashValue } = packet;
     if (packet.kind === 'dataRequest') {
       const hopOrReason = this.send(dataRequest(origin, destination, hopLimit, hashValue));
-      for (const each of packet.more.slice(0, BOUNDS.requestBlocks - 1)) this.send(dataRequest(origin, destination, hopLimit, each));
+      for (const each of packet.more.slice(0, BOUNDS.requestBlocks - 1))
+        this.send(dataRequest(origin, destination, hopLimit, each));
       return hopOrReason;
     }
     const hopOrReason = this.send(dataReply(origin, destination, hopLimit, hashValue, packet.data));
@@ -70,7 +71,14 @@ export class Router {
       case 'private':
         return privateMessage(origin, knowsExtensions ? packet.id : 0, packet.text, destination, hopLimit);
       case 'dataRequest':
-        return dataRequest(origin, destination, hopLimit, packet.hashValue, packet.more, knowsExtensions ? packet.blocksPerReply : 1);
+        return dataRequest(
+          origin,
+          destination,
+          hopLimit,
+          packet.hashValue,
+          packet.more,
+          knowsExtensions ? packet.blocksPerReply : 1,
+        );
       case 'dataReply':
         return dataReply(origin, destination, hopLimit, packet.hashValue, packet.data, packet.more);
       case 'searchReply':

@@ -88,10 +88,12 @@ export class RoutingTable {
   list(): readonly Route[] {
     const routes: Route[] = [];
     for (const { name, nextHop, freshness } of this.entries.origins)
-      if (nextHop !== undefined && this.neighbours.has(nextHop)) routes.push({ destination: name, nextHop, id: Math.ceil(freshness / 2) });
+      if (nextHop !== undefined && this.neighbours.has(nextHop))
+        routes.push({ destination: name, nextHop, id: Math.ceil(freshness / 2) });
     for (const destination of this.returnRoutes?.destinations ?? []) {
       const nextHop = this.returnRoutes?.nextHop(destination);
-      if (nextHop !== undefined && this.nextHopByRumor(destination) === undefined) routes.push({ destination, nextHop, id: 0 });
+      if (nextHop !== undefined && this.nextHopByRumor(destination) === undefined)
+        routes.push({ destination, nextHop, id: 0 });
     }
     return routes;
   }

@@ -1,7 +1,13 @@
 // Plays two runs side by side until a node does something else in one of them, and shows that moment: entry by entry, node by node, whatever the order
 // between nodes.
 import { areEqual } from '../../core/hashing/hash.js';
-import { describeArrival, describeChange, describeEvent, describeSending, isDescribed } from '../../network/engine/capture/clock-log.js';
+import {
+  describeArrival,
+  describeChange,
+  describeEvent,
+  describeSending,
+  isDescribed,
+} from '../../network/engine/capture/clock-log.js';
 import { Digest } from '../../network/engine/digest.js';
 import type { ObservedNodes, RunObserver } from '../../network/engine/network-observer.js';
 import { EVENT_LOOP } from '../../network/engine/time-slicing.js';
@@ -72,7 +78,10 @@ class PairOfRuns {
   async play(): Promise<RunsDiff> {
     const played = await Promise.allSettled([this.playOne(0), this.playOne(1)]);
     if (this.failure.signal.aborted) throw this.failure.signal.reason;
-    const runs = played.map((each) => (each as PromiseFulfilledResult<ComparedRun>).value) as [ComparedRun, ComparedRun];
+    const runs = played.map((each) => (each as PromiseFulfilledResult<ComparedRun>).value) as [
+      ComparedRun,
+      ComparedRun,
+    ];
     const { differences, size } = this.comparison;
     const [a, b] = ([0, 1] as const).map((side) => this.neighboursOf(side, differences[0]?.node));
     return { runs, differences, nodes: size, haveSameNeighbours: a === b };
@@ -83,7 +92,10 @@ class PairOfRuns {
     const { initialLinks: links, engine } = this.networks[side] as Network;
     const node = engine.names.indexOf(name ?? '');
     if (node < 0 || node >= links.nodes) return '';
-    const names = Array.from({ length: links.degree(node) }, (_, at) => engine.names[links.neighbour(node, at)] as string);
+    const names = Array.from(
+      { length: links.degree(node) },
+      (_, at) => engine.names[links.neighbour(node, at)] as string,
+    );
     return names.toSorted().join();
   }
 
@@ -205,11 +217,14 @@ type AddEntry = (node: string, entry: NodeHistoryEntry) => void;
 /** Writes the histories of a network's nodes: the datagrams that they sent and got, and the events that no datagram shows. */
 function historyObserver(nodes: ObservedNodes, add: AddEntry): RunObserver {
   let order = 0;
-  const addEvent = (at: number, node: number, text: string): void => add(nodes.nameOf(node), { at, order: order++, kind: 'event', text });
+  const addEvent = (at: number, node: number, text: string): void =>
+    add(nodes.nameOf(node), { at, order: order++, kind: 'event', text });
   return {
     wants: isDescribed,
-    sent: (at, from, to, bytes) => add(nodes.nameOf(from), { at, order: order++, kind: 'sent', peer: nodes.nameOf(to), bytes }),
-    arrived: (at, from, to, bytes) => add(nodes.nameOf(to), { at, order: order++, kind: 'got', peer: nodes.nameOf(from), bytes }),
+    sent: (at, from, to, bytes) =>
+      add(nodes.nameOf(from), { at, order: order++, kind: 'sent', peer: nodes.nameOf(to), bytes }),
+    arrived: (at, from, to, bytes) =>
+      add(nodes.nameOf(to), { at, order: order++, kind: 'got', peer: nodes.nameOf(from), bytes }),
     onEvent: (at, node, event) => addEvent(at, node, describeEvent(event)),
     onNodeChange: (at, node, change) => addEvent(at, node, describeChange(change)),
   };
@@ -258,9 +273,11 @@ export class HistoryComparison {
   /** Adds the next entry of a node. What comes after the end of the other run is no difference. */
   add(side: Side, node: string, entry: NodeHistoryEntry): void {
     let compared = this.nodes.get(node);
-    if (compared === undefined) this.nodes.set(node, (compared = { node, before: [], after: [[], []], isDifferent: false }));
+    if (compared === undefined)
+      this.nodes.set(node, (compared = { node, before: [], after: [[], []], isDifferent: false }));
     const own = compared.after[side];
-    if (compared.isDifferent ? isKept(entry, own.length, own) : entry.at <= this.ends[side === 0 ? 1 : 0]) own.push(entry);
+    if (compared.isDifferent ? isKept(entry, own.length, own) : entry.at <= this.ends[side === 0 ? 1 : 0])
+      own.push(entry);
   }
 
   /** Compares what both runs have done before that ms: it is complete. */
@@ -323,7 +340,13 @@ export class HistoryComparison {
           [...before, ...common],
           [onlyA, onlyB],
         ];
-    return { node, at, before: shared.slice(-KEPT_BEFORE), after: [a.slice(0, KEPT_AFTER), b.slice(0, KEPT_AFTER)], isOrder };
+    return {
+      node,
+      at,
+      before: shared.slice(-KEPT_BEFORE),
+      after: [a.slice(0, KEPT_AFTER), b.slice(0, KEPT_AFTER)],
+      isOrder,
+    };
   }
 }
 

@@ -47,7 +47,15 @@ export async function findSubmissions(paths: readonly string[], places: SearchFo
   const found: Submission[] = [];
   for (const [file, path] of files) {
     const studentOf = studentsIn({ path: dirname(resolve(path)), file: dirname(file) });
-    found.push(...(await finder.search({ path, file, name: studentOf(stemOf(basename(resolve(path)))), isClass: true, depth: 0 })));
+    found.push(
+      ...(await finder.search({
+        path,
+        file,
+        name: studentOf(stemOf(basename(resolve(path)))),
+        isClass: true,
+        depth: 0,
+      })),
+    );
   }
   return { submissions: withUniqueNames(await finder.joinParticipants(found, participantOf)), skipped: finder.skipped };
 }
@@ -63,7 +71,8 @@ class SubmissionFinder {
     const { path, file, name, depth, isClass } = place;
     try {
       if (isArchive(file) && !isFolder(file)) return await this.searchArchive(place);
-      if (!statSync(file).isDirectory()) return [withProblem(place, `there is no program, only the file ${basename(path)}`)];
+      if (!statSync(file).isDirectory())
+        return [withProblem(place, `there is no program, only the file ${basename(path)}`)];
       if (isProgramFolder(file, isClass)) return [{ name, path, folder: file, problem: undefined }];
       return depth > DEEPEST ? [withProblem(place, 'it has only folders in folders')] : await this.searchFolder(place);
     } catch (error) {
@@ -72,7 +81,10 @@ class SubmissionFinder {
   }
 
   /** What each participant has handed in, in place of all that was found of him. Where his files cannot be put together, the others are still found. */
-  async joinParticipants(found: readonly Submission[], idOf: (of: Submission) => string | undefined): Promise<readonly Submission[]> {
+  async joinParticipants(
+    found: readonly Submission[],
+    idOf: (of: Submission) => string | undefined,
+  ): Promise<readonly Submission[]> {
     const joined: Submission[] = [];
     for (const each of found) {
       const id = idOf(each);
@@ -85,7 +97,8 @@ class SubmissionFinder {
   }
 
   private async searchArchive(place: Place): Promise<readonly Submission[]> {
-    if (FOREIGN.test(startOf(place.file))) throw new Error('there is no tool for it, so unpack it into a folder beside it');
+    if (FOREIGN.test(startOf(place.file)))
+      throw new Error('there is no tool for it, so unpack it into a folder beside it');
     const folder = join(this.folders.scratch, String(this.unpacked++));
     const allowance = place.allowance ?? (await Allowance.of(place.file));
     try {
@@ -101,10 +114,13 @@ class SubmissionFinder {
     const { path, file, isClass } = place;
     const names = this.withoutOthers(place, listFolder(file));
     // No path leads to a folder whose name is not in UTF-8.
-    const holders = names.filter((name) => isArchive(name) || isFolder(join(file, name)) || !existsSync(join(file, name)));
+    const holders = names.filter(
+      (name) => isArchive(name) || isFolder(join(file, name)) || !existsSync(join(file, name)),
+    );
     if (isClass && (holders.length > 1 || names.some(isNamedByPlatform))) {
       const found = await this.searchClass(place, names, holders);
-      const isOne = holders.some((name) => CLIENT_NAME.test(name)) && isNodeWithClient(found.map(({ folder }) => folder));
+      const isOne =
+        holders.some((name) => CLIENT_NAME.test(name)) && isNodeWithClient(found.map(({ folder }) => folder));
       return isOne ? (await this.choose(found)).map((each) => ({ ...each, name: place.name })) : found;
     }
     const studentOf = studentsIn(place);
@@ -122,12 +138,20 @@ class SubmissionFinder {
   }
 
   /** Each folder and archive is a student's, or a group of them. */
-  private async searchClass(place: Place, names: readonly string[], holders: readonly string[]): Promise<readonly Submission[]> {
+  private async searchClass(
+    place: Place,
+    names: readonly string[],
+    holders: readonly string[],
+  ): Promise<readonly Submission[]> {
     const studentOf = studentsIn(place);
     const idsInCanvas = new Map<Submission, string | undefined>();
     for (const name of names) {
       if (holders.includes(name) || isNamedByPlatform(name)) {
-        const found = await this.search({ ...placeIn(place, name, studentOf(stemOf(name))), isClass: false, allowance: undefined });
+        const found = await this.search({
+          ...placeIn(place, name, studentOf(stemOf(name))),
+          isClass: false,
+          allowance: undefined,
+        });
         for (const each of found) idsInCanvas.set(each, CANVAS.exec(name)?.groups?.['participant']);
       } else this.skipped.push({ path: join(place.path, name), reason: 'it is no folder and no archive' });
     }
@@ -150,7 +174,8 @@ class SubmissionFinder {
     const isApart = isNodeWithClient(programs.map(({ folder }) => folder));
     const parts = isApart ? programs : kept;
     for (const each of found)
-      if (!parts.includes(each)) this.skipped.push({ path: each.path, reason: each.problem ?? 'it has no node, and one lies beside it' });
+      if (!parts.includes(each))
+        this.skipped.push({ path: each.path, reason: each.problem ?? 'it has no node, and one lies beside it' });
     if (!isApart) return kept;
     const folder = join(this.folders.scratch, String(this.unpacked++));
     for (const [at, part] of parts.entries()) {
@@ -177,7 +202,9 @@ function reasonToLeaveOut(file: string): string | undefined {
   // It may lead to the program of another student, or around in a circle.
   if (kindOf(file)?.isSymbolicLink()) return 'it is a link: give what it leads to by its own path';
   if (isArchive(file) && kindOf(stemOf(file))?.isDirectory()) return 'it is unpacked beside it';
-  return ['results', 'grades.csv'].every((name) => existsSync(join(file, name))) ? 'it has the grades of an earlier command' : undefined;
+  return ['results', 'grades.csv'].every((name) => existsSync(join(file, name)))
+    ? 'it has the grades of an earlier command'
+    : undefined;
 }
 
 function placeIn(place: Place, child: string, name: string): Place {
@@ -189,7 +216,10 @@ function withProblem({ name, path }: Pick<Place, 'name' | 'path'>, problem: stri
 }
 
 function withOwnFailure(place: Pick<Place, 'name' | 'path'>, error: unknown): Submission {
-  return { ...withProblem(place, `${basename(place.path)} cannot be read here: ${(error as Error).message}`), isOwnFailure: true };
+  return {
+    ...withProblem(place, `${basename(place.path)} cannot be read here: ${(error as Error).message}`),
+    isOwnFailure: true,
+  };
 }
 
 /** One of several programs of a student, with his name before its own, also where a platform has put them into no folder. */
@@ -234,7 +264,8 @@ function partsOf(path: string): readonly string[] {
 }
 
 /** What only a program has: the folders in it are its parts, whatever they have themselves. */
-const OWN_FILES = /^(client|go\.mod|cmakelists\.txt|cargo\.toml|pom\.xml|build\.(gradle|gradle\.kts|sbt|zig)|mix\.exs)$/i;
+const OWN_FILES =
+  /^(client|go\.mod|cmakelists\.txt|cargo\.toml|pom\.xml|build\.(gradle|gradle\.kts|sbt|zig)|mix\.exs)$/i;
 /** How students name the folder or archive of a client, and nobody that of a student: beside a node it shows that both are one submission. */
 const CLIENT_NAME = /^[a-z_-]*cli(ent)?(?![a-z])/i;
 /** Files that say how a program is built, but that may also lie beside the submissions of a class. */
@@ -270,11 +301,14 @@ function isProgramFolder(folder: string, isClass: boolean): boolean {
   if (names.some((name) => OWN_FILES.test(name))) return true;
   if (!hasParts(folder, names)) return false;
   const isProgram = (text: string, path: string) =>
-    (isNode(text) && !isTest(path)) || (isClass && (isArchive(path) || path.split('/').some((part) => OWN_FILES.test(part))));
+    (isNode(text) && !isTest(path)) ||
+    (isClass && (isArchive(path) || path.split('/').some((part) => OWN_FILES.test(part))));
   const mayHoldOne = (name: string) =>
     isFolder(join(folder, name)) ? findSource(join(folder, name), isProgram) : isClass && isArchive(name);
-  const isProject = !isClass && findSource(folder, (text, path) => !path.includes('/') && (PROJECT_FILES.test(path) || isNode(text)));
-  if (!isProject && names.filter((name) => !PARTS.includes(name) && !isTest(`${name}/`) && mayHoldOne(name)).length > 1) return false;
+  const isProject =
+    !isClass && findSource(folder, (text, path) => !path.includes('/') && (PROJECT_FILES.test(path) || isNode(text)));
+  if (!isProject && names.filter((name) => !PARTS.includes(name) && !isTest(`${name}/`) && mayHoldOne(name)).length > 1)
+    return false;
   return findSource(folder, isNode) !== undefined || findSource(folder, (_, path) => isArchive(path)) === undefined;
 }
 
@@ -351,10 +385,15 @@ interface GradescopeSubmission {
 /** The submitters of each folder, those of a group with commas. Empty where there is no such file, or another one of its name. */
 function readSubmitters(file: string): ReadonlyMap<string, string> {
   try {
-    const submissions = Object.entries(parse(readFileSync(file, 'utf8')) as Record<string, GradescopeSubmission | null>);
-    const namesOf = (submission: GradescopeSubmission | null) => (submission?.[':submitters'] ?? []).map((each) => each[':name']);
+    const submissions = Object.entries(
+      parse(readFileSync(file, 'utf8')) as Record<string, GradescopeSubmission | null>,
+    );
+    const namesOf = (submission: GradescopeSubmission | null) =>
+      (submission?.[':submitters'] ?? []).map((each) => each[':name']);
     return new Map(
-      submissions.map(([folder, submission]) => [folder, namesOf(submission).join(', ')] as const).filter(([, names]) => names !== ''),
+      submissions
+        .map(([folder, submission]) => [folder, namesOf(submission).join(', ')] as const)
+        .filter(([, names]) => names !== ''),
     );
   } catch {
     return new Map();

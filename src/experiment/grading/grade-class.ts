@@ -13,7 +13,14 @@ import type { Scenario } from '../../scenario/scenario.js';
 import { TRAFFIC_REQUIREMENTS, type TrafficRequirement } from '../../scenario/traffic-requirements.js';
 import type { Network } from '../network.js';
 import { brokenAssertions } from '../run-all.js';
-import { checkedBy, commandsOf, type GradedNetwork, type Grading, pointsByRequirement, statementOf } from './grading-file.js';
+import {
+  checkedBy,
+  commandsOf,
+  type GradedNetwork,
+  type Grading,
+  pointsByRequirement,
+  statementOf,
+} from './grading-file.js';
 
 /**
  * The grades of all submissions. Nothing is run: the same results with other points are graded anew at once. What most of them break costs nothing: perhaps
@@ -25,18 +32,27 @@ export function gradeClass(grading: Grading, results: readonly SubmissionResult[
   const gradeAll = (free: ReadonlySet<Requirement>) =>
     sorted.map((result) => ({ ...gradeSubmission(grading, result, free), remarks: remarksOn(result, results) }));
   const strict = { grading, grades: gradeAll(new Set()) };
-  const free = new Set(findClassBreaches(strict).flatMap(({ requirement, isSuspicious }) => (isSuspicious ? requirement : [])));
+  const free = new Set(
+    findClassBreaches(strict).flatMap(({ requirement, isSuspicious }) => (isSuspicious ? requirement : [])),
+  );
   return free.size === 0 ? strict : { grading, grades: gradeAll(free) };
 }
 
 /** Moodle takes one grade for each participant, and of several programs only the teacher knows which one counts. */
-function remarksOn({ participant, submission }: SubmissionResult, results: readonly SubmissionResult[]): readonly string[] {
+function remarksOn(
+  { participant, submission }: SubmissionResult,
+  results: readonly SubmissionResult[],
+): readonly string[] {
   const { length } = results.filter((each) => participant !== undefined && each.participant === participant);
   return length < 2 ? [] : [`${dirname(submission)} handed in ${length} programs: enter the grade that counts`];
 }
 
 /** `free`: requirements that cost nothing. */
-function gradeSubmission(given: Grading, result: SubmissionResult, free: ReadonlySet<Requirement>): Omit<Grade, 'remarks'> {
+function gradeSubmission(
+  given: Grading,
+  result: SubmissionResult,
+  free: ReadonlySet<Requirement>,
+): Omit<Grade, 'remarks'> {
   const grading = { ...given, commands: commandsOf(given, result.submission) };
   const requirements = gradeRequirements(grading, result, free);
   const parts = scoreParts(grading, result, requirements);
@@ -61,7 +77,11 @@ function gradeSubmission(given: Grading, result: SubmissionResult, free: Readonl
   };
 }
 
-function scoreParts(grading: Grading, result: SubmissionResult, requirements: readonly RequirementGrade[]): readonly GradedPart[] {
+function scoreParts(
+  grading: Grading,
+  result: SubmissionResult,
+  requirements: readonly RequirementGrade[],
+): readonly GradedPart[] {
   const { own, shared } = requirementWorths(grading, result);
   return [
     ...grading.networks.map((network) => scoreNetwork(network, result)),
@@ -70,7 +90,11 @@ function scoreParts(grading: Grading, result: SubmissionResult, requirements: re
   ];
 }
 
-function scoreRequirements(name: string, worths: ReadonlyMap<Requirement, number>, all: readonly RequirementGrade[]): GradedPart {
+function scoreRequirements(
+  name: string,
+  worths: ReadonlyMap<Requirement, number>,
+  all: readonly RequirementGrade[],
+): GradedPart {
   const requirements = all.filter(({ requirement }) => worths.has(requirement));
   const namesOf = (outcome: RequirementGrade['outcome']) =>
     requirements.flatMap((each) => (each.outcome === outcome ? each.requirement : [])).join(' ');
@@ -82,7 +106,12 @@ function scoreRequirements(name: string, worths: ReadonlyMap<Requirement, number
     ...(hidden === '' ? [] : [`hidden by a basic flaw: ${hidden}`]),
   ].join('; ');
   const sum = (amounts: readonly number[]) => amounts.reduce((total, each) => total + each, 0);
-  return { name, points: sum(requirements.map(({ points }) => points)), earned: sum(requirements.map(({ earned }) => earned)), why };
+  return {
+    name,
+    points: sum(requirements.map(({ points }) => points)),
+    earned: sum(requirements.map(({ earned }) => earned)),
+    why,
+  };
 }
 
 /** Half a step is rounded upwards. */
@@ -93,14 +122,20 @@ function totalOf(parts: readonly GradedPart[], { rounding, maximum }: Grading): 
   return Number(Math.min(maximum, rounded).toFixed(3));
 }
 
-function doubtsOf({ networks }: Grading, result: SubmissionResult, requirements: readonly RequirementGrade[]): readonly string[] {
+function doubtsOf(
+  { networks }: Grading,
+  result: SubmissionResult,
+  requirements: readonly RequirementGrade[],
+): readonly string[] {
   const excused = requirements.filter(({ outcome }) => outcome === 'excused');
   const [first] = excused;
   return [
     ...networks.flatMap(({ name }) => networkDoubt(name, result) ?? []),
     ...(first === undefined
       ? []
-      : [`${excused.map(({ requirement }) => requirement).join(' ')} ${excused.length === 1 ? 'counts' : 'count'} as kept: ${first.note}`]),
+      : [
+          `${excused.map(({ requirement }) => requirement).join(' ')} ${excused.length === 1 ? 'counts' : 'count'} as kept: ${first.note}`,
+        ]),
   ];
 }
 
@@ -149,13 +184,21 @@ const LEAST_JUDGED = 5;
 /** The requirements that some submission breaks, most often broken first. */
 export function findClassBreaches({ grading, grades }: ClassGrades): readonly ClassBreach[] {
   const all = grades.flatMap(({ requirements }) => requirements);
-  const broken = new Map(all.filter(({ outcome }) => outcome === 'broken').map(({ requirement, statement }) => [requirement, statement]));
+  const broken = new Map(
+    all.filter(({ outcome }) => outcome === 'broken').map(({ requirement, statement }) => [requirement, statement]),
+  );
   const breaches = [...broken].map(([requirement, statement]) => {
     const outcomes = all.filter((each) => each.requirement === requirement).map(({ outcome }) => outcome);
     const breakers = outcomes.filter((outcome) => outcome === 'broken').length;
     const judged = breakers + outcomes.filter((outcome) => outcome === 'kept').length;
     const isAnswered = grading.asked.has(requirement) || requirement in grading.requirements;
-    return { requirement, statement, breakers, judged, isSuspicious: !isAnswered && judged >= LEAST_JUDGED && breakers > judged / 2 };
+    return {
+      requirement,
+      statement,
+      breakers,
+      judged,
+      isSuspicious: !isAnswered && judged >= LEAST_JUDGED && breakers > judged / 2,
+    };
   });
   return breaches.toSorted((one, other) => other.breakers - one.breakers);
 }
@@ -195,10 +238,14 @@ function programFlaws(grading: Grading, result: SubmissionResult): readonly Flaw
   );
   const ended = networks.flatMap(({ name, runs }) =>
     runs.flatMap(({ seed, result: { failures } }) =>
-      failures.length === 0 ? [] : flawOf(failures.join('\n'), `in ${name}, with seed ${seed}`, networkCommand(grading, name, seed)),
+      failures.length === 0
+        ? []
+        : flawOf(failures.join('\n'), `in ${name}, with seed ${seed}`, networkCommand(grading, name, seed)),
     ),
   );
-  const alone = (conformance?.failures ?? []).map((reason) => flawOf(reason, 'alone, among scripted peers', conformCommand(grading)));
+  const alone = (conformance?.failures ?? []).map((reason) =>
+    flawOf(reason, 'alone, among scripted peers', conformCommand(grading)),
+  );
   return withoutRepetitions([...unstarted, ...ended, ...alone]);
 }
 
@@ -227,10 +274,19 @@ function requirementFlaws(grading: Grading, requirements: readonly RequirementGr
       ({ network, seed, violation: { node, description, at } }) =>
         `${network}, seed ${seed}: ${node} ${description} (${formatSeconds(at)})`,
     );
-    const flaw = { title: `${requirement} is broken, by which ${statement}`, details: firstOf(places), cost: points - earned };
+    const flaw = {
+      title: `${requirement} is broken, by which ${statement}`,
+      details: firstOf(places),
+      cost: points - earned,
+    };
     if (check?.evidence !== undefined)
-      return { ...flaw, ...describeEvidence(requirement, check.evidence), command: conformCommand(grading, requirement) };
-    const command = first === undefined ? conformCommand(grading, requirement) : networkCommand(grading, first.network, first.seed);
+      return {
+        ...flaw,
+        ...describeEvidence(requirement, check.evidence),
+        command: conformCommand(grading, requirement),
+      };
+    const command =
+      first === undefined ? conformCommand(grading, requirement) : networkCommand(grading, first.network, first.seed);
     return { ...flaw, evidence: first === undefined ? [] : evidenceItems(first.violation), command };
   });
   return [...flaws, ...unseenFlaws(grading, requirements)];
@@ -244,7 +300,13 @@ function unseenFlaws(grading: Grading, requirements: readonly RequirementGrade[]
     const names = some.map(({ requirement }) => requirement);
     const details = some.map(({ requirement, statement }) => `${requirement}: ${statement}`);
     const cost = some.reduce((sum, { points, earned }) => sum + points - earned, 0);
-    return { title: `${why}; not shown: ${names.join(' ')}`, details, evidence: [], cost, command: conformCommand(grading, names.join()) };
+    return {
+      title: `${why}; not shown: ${names.join(' ')}`,
+      details,
+      evidence: [],
+      cost,
+      command: conformCommand(grading, names.join()),
+    };
   });
 }
 
@@ -258,7 +320,8 @@ function describeEvidence(requirement: Requirement, evidence: Evidence): Pick<Fl
   const last = entries.at(-1)?.at ?? 0;
   const shown = decidingEntries(requirement, evidence);
   const left = entries.length - shown.length;
-  const others = left === 0 ? [] : [{ at: 0, who: '…', says: `${left} others, which the line below shows with --verbose` }];
+  const others =
+    left === 0 ? [] : [{ at: 0, who: '…', says: `${left} others, which the line below shows with --verbose` }];
   const observed = seen === '' ? [] : [{ at: last, who: 'the node', says: seen }];
   return {
     expected: words === undefined ? expected : `${expected}: ${words}`,
@@ -267,7 +330,8 @@ function describeEvidence(requirement: Requirement, evidence: Evidence): Pick<Fl
 }
 
 function describeEntry({ at, kind, peer = '', words, text = '', hex }: Evidence['entries'][number]): EvidenceItem {
-  if (kind === 'line' || kind === 'client') return { at, who: kind === 'line' ? 'the node printed' : 'the client was called', says: text };
+  if (kind === 'line' || kind === 'client')
+    return { at, who: kind === 'line' ? 'the node printed' : 'the client was called', says: text };
   const who = kind === 'sent' ? `${peer} -> the node` : `the node -> ${peer}`;
   return { at, who, says: words ?? '', ...(hex === undefined ? {} : { bytes: hex }) };
 }
@@ -304,7 +368,8 @@ function networkCommand({ commands = {} }: Grading, network: string, seed: numbe
 /** Builds the submission again in its folder, and checks one requirement; without one all of them. Nodes since 2021, which it does not know, play a network. */
 function conformCommand(grading: Grading, requirement?: string): string {
   const { year, networks, commands: { build, node, client } = {} } = grading;
-  if (!YEARS[year ?? 2018].isOurs && networks[0] !== undefined) return networkCommand(grading, networks[0].name, networks[0].seed);
+  if (!YEARS[year ?? 2018].isOurs && networks[0] !== undefined)
+    return networkCommand(grading, networks[0].name, networks[0].seed);
   const flags = formatOptions({ only: requirement, profile: year, directory: '.', client });
   return `${build === undefined ? '' : `${build} && `}peerster conform${flags}${node === undefined ? '' : ` -- ${node}`}`;
 }
@@ -376,7 +441,10 @@ function playedIn({ networks }: SubmissionResult, network: string) {
   const { runs = [], reasons = [] } = networks.find(({ name }) => name === network) ?? {};
   const deciding = runs
     .filter((run) => !isUndecided(run))
-    .map((run) => ({ ...run, assertionResults: run.assertionResults.map((each) => (each.isUnknown ? { ...each, isKept: true } : each)) }));
+    .map((run) => ({
+      ...run,
+      assertionResults: run.assertionResults.map((each) => (each.isUnknown ? { ...each, isKept: true } : each)),
+    }));
   return { reasons, all: runs.length, deciding };
 }
 
@@ -386,7 +454,12 @@ function scoreNetwork({ name, points, scenario }: GradedNetwork, result: Submiss
   const count = runs.length + reasons.length;
   if (count === 0) return { name, points, earned: points, why: networkDoubt(name, result) ?? '' };
   const earned = (points * runs.reduce((sum, run) => sum + shareOf(run, scenario), 0)) / count;
-  return { name, points, earned, why: reasons[0] === undefined ? explainRuns(runs, scenario) : splitFailure(reasons[0]).title };
+  return {
+    name,
+    points,
+    earned,
+    why: reasons[0] === undefined ? explainRuns(runs, scenario) : splitFailure(reasons[0]).title,
+  };
 }
 
 /** Why a network needs another look; undefined: it was judged as a whole. */
@@ -478,17 +551,26 @@ function requirementWorths(grading: Grading, result: SubmissionResult) {
     requirement in UNCHECKED_REQUIREMENTS
       ? networks.length > 0 && requirement in TRAFFIC_REQUIREMENTS
       : YEARS[year ?? 2018].asked.has(requirement);
-  const deciding = REQUIREMENTS.filter((requirement) => wanted.has(requirement) && !own.has(requirement) && decides(requirement));
+  const deciding = REQUIREMENTS.filter(
+    (requirement) => wanted.has(requirement) && !own.has(requirement) && decides(requirement),
+  );
   const unasked = result.conformance?.requirements.filter(({ reason }) => reason?.kind === 'no-placeholder') ?? [];
   const asked = deciding.filter((requirement) => !unasked.some((each) => each.requirement === requirement));
   const sharing = asked.length === 0 ? deciding : asked;
   const worth = (conform?.points ?? 0) / sharing.length;
   const worthy = new Map([...own].filter(([, points]) => points > 0));
-  return { own: worthy, shared: new Map(conform === undefined ? [] : sharing.map((requirement) => [requirement, worth] as const)) };
+  return {
+    own: worthy,
+    shared: new Map(conform === undefined ? [] : sharing.map((requirement) => [requirement, worth] as const)),
+  };
 }
 
 /** Each requirement that has points or is broken, in the order of docs/protocol.md. */
-function gradeRequirements(grading: Grading, result: SubmissionResult, free: ReadonlySet<Requirement>): readonly RequirementGrade[] {
+function gradeRequirements(
+  grading: Grading,
+  result: SubmissionResult,
+  free: ReadonlySet<Requirement>,
+): readonly RequirementGrade[] {
   const { own, shared } = requirementWorths(grading, result);
   const seen = seenViolations(grading, result);
   const isPending = grading.conform !== undefined && result.conformance === undefined && result.failure === undefined;
@@ -500,7 +582,9 @@ function gradeRequirements(grading: Grading, result: SubmissionResult, free: Rea
     const outcome = isPending && found !== 'broken' ? 'excused' : found;
     if (points === undefined && outcome !== 'broken') return [];
     const note = outcome === 'kept' || outcome === 'broken' ? '' : (check?.note ?? NOT_PLAYED);
-    return [{ requirement, statement: statementOf(requirement) ?? '', outcome, note, points: points ?? 0, check, violations }];
+    return [
+      { requirement, statement: statementOf(requirement) ?? '', outcome, note, points: points ?? 0, check, violations },
+    ];
   });
   const shares = {
     kept: 1,
@@ -509,7 +593,10 @@ function gradeRequirements(grading: Grading, result: SubmissionResult, free: Rea
     missed: 0,
     hidden: hiddenShare(judged.filter(({ requirement, points }) => points > 0 && !free.has(requirement))),
   } as const;
-  return judged.map((each) => ({ ...each, earned: each.points * (free.has(each.requirement) ? 1 : shares[each.outcome]) }));
+  return judged.map((each) => ({
+    ...each,
+    earned: each.points * (free.has(each.requirement) ? 1 : shares[each.outcome]),
+  }));
 }
 
 /**
@@ -545,7 +632,9 @@ function outcomeOf({ requirement, check, violations, isOwn }: Observed, result: 
 }
 
 function wasKeptInTraffic(requirement: Requirement, { networks }: SubmissionResult): boolean {
-  return networks.some(({ runs }) => runs.some((run) => (run.result.checked[requirement as TrafficRequirement] ?? 0) > 0));
+  return networks.some(({ runs }) =>
+    runs.some((run) => (run.result.checked[requirement as TrafficRequirement] ?? 0) > 0),
+  );
 }
 
 /** Whether its nodes brought anything to one another: a node that does nothing breaks nothing. */

@@ -18,9 +18,14 @@ export function* gradeReports(graded: ClassGrades, submission?: string): Generat
   const names = fileNamesOf(graded.grades.map(({ result }) => result.submission));
   const nameOf = (submission: string) => names.get(submission) as string;
   yield { path: 'grades.csv', text: gradesToCsv(graded) };
-  yield { path: 'index.html', text: classPage(graded, (submission) => `students/${encodeURIComponent(nameOf(submission))}.html`) };
+  yield {
+    path: 'index.html',
+    text: classPage(graded, (submission) => `students/${encodeURIComponent(nameOf(submission))}.html`),
+  };
   yield { path: 'grades.xml', text: gradesToJunit(graded) };
-  const participants = graded.grades.filter(({ result, remarks }) => result.participant !== undefined && remarks.length === 0);
+  const participants = graded.grades.filter(
+    ({ result, remarks }) => result.participant !== undefined && remarks.length === 0,
+  );
   if (participants.length > 0) yield { path: 'moodle/grades.csv', text: gradesToMoodle(participants) };
   for (const grade of graded.grades) {
     if (submission !== undefined && submission !== grade.result.submission) continue;
@@ -32,7 +37,10 @@ export function* gradeReports(graded: ClassGrades, submission?: string): Generat
         path: `moodle/feedback/${name.replaceAll('_', '-')}_${grade.result.participant}_assignfeedback_file_/feedback.html`, // Moodle before 4.1 needs the last _
         text: page,
       };
-    yield { path: `gradescope/${name}/results.json`, text: grade.total === undefined ? undefined : gradeToGradescope(grade) };
+    yield {
+      path: `gradescope/${name}/results.json`,
+      text: grade.total === undefined ? undefined : gradeToGradescope(grade),
+    };
   }
 }
 
@@ -42,7 +50,9 @@ export async function writeReports(folder: string, graded: ClassGrades): Promise
   writeTexts(folder, graded);
   const { default: writeWorkbook } = await import('write-excel-file/node');
   const table = tableOf(graded);
-  const columns = (table[0] ?? []).map((_, at) => ({ width: Math.min(60, Math.max(...table.map((row) => `${row[at]}  `.length))) }));
+  const columns = (table[0] ?? []).map((_, at) => ({
+    width: Math.min(60, Math.max(...table.map((row) => `${row[at]}  `.length))),
+  }));
   await writeWorkbook(table, { stickyRowsCount: 1, columns }).toFile(join(folder, 'grades.xlsx'));
 }
 
@@ -126,7 +136,12 @@ function rowOf(grade: Grade, maximum: number): (string | number)[] {
 /** The columns of the worksheet by which Moodle takes grades for an assignment. It leaves out who has none, and refuses grades that are older than its own. */
 function gradesToMoodle(grades: readonly Grade[]): string {
   const now = new Date().toISOString();
-  const rows = grades.map(({ result, total = '' }) => [`Participant ${result.participant}`, result.submission, total, now]);
+  const rows = grades.map(({ result, total = '' }) => [
+    `Participant ${result.participant}`,
+    result.submission,
+    total,
+    now,
+  ]);
   return formatCsv([['Identifier', 'Full name', 'Grade', 'Last modified (grade)'], ...rows]);
 }
 
@@ -164,10 +179,17 @@ export function gradesToJunit({ grading, grades }: ClassGrades): string {
 }
 
 function suiteOf({ result, parts, flaws, doubts }: Grade): JunitSuite {
-  const broken = flaws.map((flaw): JunitCase => ({ name: flaw.title, broken: { message: flaw.title, details: formatFlaw(flaw) } }));
+  const broken = flaws.map(
+    (flaw): JunitCase => ({ name: flaw.title, broken: { message: flaw.title, details: formatFlaw(flaw) } }),
+  );
   const whole = parts.filter(({ earned, points }) => earned >= points).map(({ name }): JunitCase => ({ name }));
   const doubtful = doubts.map((doubt): JunitCase => ({ name: 'to be judged again', skipped: doubt }));
-  return { name: result.submission, className: result.submission, seconds: result.seconds, cases: [...broken, ...whole, ...doubtful] };
+  return {
+    name: result.submission,
+    className: result.submission,
+    seconds: result.seconds,
+    cases: [...broken, ...whole, ...doubtful],
+  };
 }
 
 /** A flaw with its evidence, as plain text. */

@@ -50,7 +50,10 @@ export interface GivenCommands {
 
 /** The commands of a submission: its own, or else those of the whole class. */
 export function commandsOf({ commands = {}, programs, year }: Grading, submission: string): GivenCommands {
-  const { student: _, ...own } = programs.find(({ student }) => isOf(student, submission)) ?? { student: '', ...commands };
+  const { student: _, ...own } = programs.find(({ student }) => isOf(student, submission)) ?? {
+    student: '',
+    ...commands,
+  };
   const isGiven = (own.build ?? own.node ?? own.client) !== undefined; // a recipe finds it with the others
   return isGiven && !YEARS[year ?? 2018].isOurs ? { ...own, interface: 'http' } : own;
 }
@@ -83,7 +86,11 @@ interface GradedConformance {
 
 /** The points that can be earned at most. */
 function allPoints(grading: Omit<Grading, 'maximum'>): number {
-  const all = [...grading.networks.map(({ points }) => points), grading.conform?.points ?? 0, ...pointsByRequirement(grading).values()];
+  const all = [
+    ...grading.networks.map(({ points }) => points),
+    grading.conform?.points ?? 0,
+    ...pointsByRequirement(grading).values(),
+  ];
   return Math.round(all.reduce((sum, each) => sum + each, 0) * 1e6) / 1e6; // shared points are fractions
 }
 
@@ -149,23 +156,31 @@ export function statementOf(requirement: Requirement): string | undefined {
 
 const sectionFields = Object.entries(SECTIONS)
   .filter(([letter]) => askedIn(letter, 2019).length > 0)
-  .map(([letter, name]) => [letter, { shape: points, about: `${name}: shared evenly by what is asked of this section` }] as const);
+  .map(
+    ([letter, name]) =>
+      [letter, { shape: points, about: `${name}: shared evenly by what is asked of this section` }] as const,
+  );
 const requirementFields = REQUIREMENTS.flatMap((requirement): [string, Field<number>][] => {
   const about = statementOf(requirement);
   return about === undefined ? [] : [[requirement, { shape: points, about }]];
 });
 
-const requirementPoints = record('points by requirement', Object.fromEntries([...sectionFields, ...requirementFields])) as Shape<
-  Grading['requirements']
->;
+const requirementPoints = record(
+  'points by requirement',
+  Object.fromEntries([...sectionFields, ...requirementFields]),
+) as Shape<Grading['requirements']>;
 
 /** The points of each requirement. Those of a section are shared by its requirements that are asked for and have none of their own. */
-export function pointsByRequirement(grading: Pick<Grading, 'requirements' | 'year' | 'conform'>): ReadonlyMap<Requirement, number> {
+export function pointsByRequirement(
+  grading: Pick<Grading, 'requirements' | 'year' | 'conform'>,
+): ReadonlyMap<Requirement, number> {
   const { requirements: written, year, conform } = grading;
   const resolved = new Map<Requirement, number>();
   for (const [name, amount = 0] of Object.entries(written)) {
     const sharing =
-      name.length > 1 ? [name as Requirement] : askedIn(name, year, conform).filter((requirement) => !(requirement in written));
+      name.length > 1
+        ? [name as Requirement]
+        : askedIn(name, year, conform).filter((requirement) => !(requirement in written));
     for (const requirement of sharing) resolved.set(requirement, amount / sharing.length);
   }
   return resolved;
@@ -178,7 +193,9 @@ export function checkedBy(conform: Grading['conform']): ReadonlySet<Requirement>
 
 function askedIn(section: string, year: CourseYear | undefined, conform?: Grading['conform']): readonly Requirement[] {
   const checked = checkedBy(conform);
-  return requirementsNamed(section).filter((requirement) => YEARS[year ?? 2018].asked.has(requirement) && checked.has(requirement));
+  return requirementsNamed(section).filter(
+    (requirement) => YEARS[year ?? 2018].asked.has(requirement) && checked.has(requirement),
+  );
 }
 
 /** A network with the texts of the files that it was read from. */
@@ -226,7 +243,8 @@ function readNetworkFile(path: string, content: string, node: Node, context: Par
     };
   } catch (error) {
     if (!(error instanceof YamlFileError)) throw error;
-    for (const { line, column, message } of error.problems) context.addProblem(node, `${path}:${line}:${column}: ${message}`);
+    for (const { line, column, message } of error.problems)
+      context.addProblem(node, `${path}:${line}:${column}: ${message}`);
     return undefined;
   }
 }
@@ -248,8 +266,14 @@ const entry = record('a graded network', {
   file: { shape: networkFile, about: 'a network file, from this file' },
   network: { shape: ownNetwork, about: 'or the network itself, as docs/network-file.md describes it' },
   points: { shape: points, about: 'for a submission that keeps all assertions in all runs', required: true },
-  runs: { shape: integer(1, 1_000), about: `how often it is played, each time with the next seed; ${DEFAULT_RUNS} unless told otherwise` },
-  seed: { shape: integer(0, Number.MAX_SAFE_INTEGER - 1_000), about: 'of the first run; that of the network unless told otherwise' },
+  runs: {
+    shape: integer(1, 1_000),
+    about: `how often it is played, each time with the next seed; ${DEFAULT_RUNS} unless told otherwise`,
+  },
+  seed: {
+    shape: integer(0, Number.MAX_SAFE_INTEGER - 1_000),
+    about: 'of the first run; that of the network unless told otherwise',
+  },
 });
 
 /** The networks of a grading file, in their order. */
@@ -261,22 +285,36 @@ const networks: Shape<readonly GradedNetwork[]> = listOf({
     if (parsed === undefined) return undefined;
     const { file, network = file, runs = DEFAULT_RUNS } = parsed;
     if (network === undefined || (file !== undefined && parsed.network !== undefined))
-      return context.addProblem(node, 'a graded network has either "file", the path of a network file, or "network", the network itself');
+      return context.addProblem(
+        node,
+        'a graded network has either "file", the path of a network file, or "network", the network itself',
+      );
     const title = parsed.name ?? network.fileName ?? name.parse(network.scenario.name);
     if (title === undefined) return context.addProblem(node, `this network needs "name": ${name.title}`);
     reportProblems(network, parsed.points, (message) => context.addProblem(node, message));
     const { scenario, included } = network;
     const files = [{ path: `${title}.yaml`, text: network.text }, ...included] as const;
-    return context.withSource({ name: title, files, scenario, seed: parsed.seed ?? scenario.seed ?? 1, runs, points: parsed.points }, node);
+    return context.withSource(
+      { name: title, files, scenario, seed: parsed.seed ?? scenario.seed ?? 1, runs, points: parsed.points },
+      node,
+    );
   },
 });
 
-function reportProblems({ scenario, included }: ReadNetwork, worth: number, addProblem: (message: string) => void): void {
+function reportProblems(
+  { scenario, included }: ReadNetwork,
+  worth: number,
+  addProblem: (message: string) => void,
+): void {
   if (scenario.assertions.length === 0 && worth > 0)
-    addProblem('this network asserts nothing, so that nothing in it can earn points: add "assert", as [inOrder, noneLost]');
+    addProblem(
+      'this network asserts nothing, so that nothing in it can earn points: add "assert", as [inOrder, noneLost]',
+    );
   const outside = included.find(({ path }) => posix.isAbsolute(path) || posix.normalize(path).startsWith('..'));
   if (outside !== undefined)
-    addProblem(`${outside.path} is not in the folder of its network: put it there, so that students can save both and repeat a run`);
+    addProblem(
+      `${outside.path} is not in the folder of its network: put it there, so that students can save both and repeat a run`,
+    );
 }
 
 const names = [...CHAPTERS.map(({ name }) => name), ...Object.keys(SECTIONS), ...REQUIREMENTS];
@@ -289,8 +327,15 @@ const nameOfRequirements = scalar(
 const conform: Shape<GradedConformance> = shortOr(
   transform(points, (amount): GradedConformance => ({ points: amount, only: undefined })),
   record('the points of peerster conform', {
-    points: { shape: points, about: 'shared evenly by all that it decides on and that has no points of its own', required: true },
-    only: { shape: listOf(nameOfRequirements), about: 'what is asked of these submissions; everything unless told otherwise' },
+    points: {
+      shape: points,
+      about: 'shared evenly by all that it decides on and that has no points of its own',
+      required: true,
+    },
+    only: {
+      shape: listOf(nameOfRequirements),
+      about: 'what is asked of these submissions; everything unless told otherwise',
+    },
   }),
 );
 
@@ -303,16 +348,28 @@ const program = record('the commands of a student', {
 const fields = record('a grading file', {
   name: { shape: text, about: 'what reports are called, as the name of the course or the homework' },
   about: { shape: text, about: 'for whom reads the file' },
-  profile: { shape: profile, about: 'the year of the course, for the timeouts of peerster conform; networks have a profile of their own' },
-  homework: { shape: integer(1, 3), about: 'of the course: what later ones ask for is not checked; 3 unless told otherwise' },
+  profile: {
+    shape: profile,
+    about: 'the year of the course, for the timeouts of peerster conform; networks have a profile of their own',
+  },
+  homework: {
+    shape: integer(1, 3),
+    about: 'of the course: what later ones ask for is not checked; 3 unless told otherwise',
+  },
   networks: { shape: networks, about: 'the networks in which every submission is played' },
-  conform: { shape: conform, about: 'points for the requirements that peerster conform checks; without it, it is not run' },
+  conform: {
+    shape: conform,
+    about: 'points for the requirements that peerster conform checks; without it, it is not run',
+  },
   requirements: {
     shape: requirementPoints,
     about: 'requirements or sections with points of their own, as { G5: 5, F: 10 }; 0: it is not graded',
   },
   asked: { shape: listOf(nameOfRequirements), about: 'what counts although most of the class break it' },
-  programs: { shape: listOf(program), about: 'submissions that are built or called otherwise than the others; what is left out is found' },
+  programs: {
+    shape: listOf(program),
+    about: 'submissions that are built or called otherwise than the others; what is left out is found',
+  },
   sharedFailures: {
     shape: bool,
     about:
@@ -328,7 +385,8 @@ export const grading: Shape<Grading> = transform(fields, toGrading);
 function toGrading(parsed: NonNullable<ReturnType<typeof fields.read>>): Grading {
   const year = parsed.profile === undefined ? undefined : (Number(parsed.profile) as CourseYear);
   const { networks: written, conform, requirements = {} } = parsed;
-  const isDefault = written === undefined && conform === undefined && Object.values(requirements).every((amount) => amount === 0);
+  const isDefault =
+    written === undefined && conform === undefined && Object.values(requirements).every((amount) => amount === 0);
   const chosen = isDefault
     ? parseGradingFile(defaultGradingFile(year, parsed.homework), 'the default grading', () => '')
     : { networks: written ?? [], conform };
@@ -350,7 +408,10 @@ function toGrading(parsed: NonNullable<ReturnType<typeof fields.read>>): Grading
 function withoutLater(conform: Grading['conform'], written: Grading['requirements'], homework = 3): Grading['conform'] {
   const later = CHAPTERS.filter((chapter) => chapter.homework > homework).flatMap((chapter) => chapter.requirements);
   if (conform === undefined || conform.only !== undefined || later.length === 0) return conform;
-  return { ...conform, only: REQUIREMENTS.filter((requirement) => !later.includes(requirement) || requirement in written) };
+  return {
+    ...conform,
+    only: REQUIREMENTS.filter((requirement) => !later.includes(requirement) || requirement in written),
+  };
 }
 
 /**
@@ -376,15 +437,26 @@ function* readGrading(contents: unknown, context: ParseContext): Incremental<Gra
 function* findProblems(grading: Grading): Generator<ScenarioProblem> {
   const { maximum, rounding, conform, year } = grading;
   const all = allPoints(grading);
-  if (all === 0) yield { where: grading, message: 'nothing here has points: give some to networks, to conform or to requirements' };
-  else if (maximum > all) yield { where: grading, message: `the maximum is ${maximum}, and all points together are only ${all}` };
+  if (all === 0)
+    yield { where: grading, message: 'nothing here has points: give some to networks, to conform or to requirements' };
+  else if (maximum > all)
+    yield { where: grading, message: `the maximum is ${maximum}, and all points together are only ${all}` };
   else if (maximum === 0) yield { where: grading, message: 'the maximum is 0: nobody could earn anything' };
   else if (rounding > maximum)
-    yield { where: grading, message: `totals are multiples of ${rounding}, and the maximum is ${maximum}: write a smaller "rounding"` };
+    yield {
+      where: grading,
+      message: `totals are multiples of ${rounding}, and the maximum is ${maximum}: write a smaller "rounding"`,
+    };
   if (conform !== undefined && !YEARS[year ?? 2018].isOurs)
-    yield { where: conform, message: `peerster conform checks nodes of 2018 and 2019, not those of ${year}: leave it out` };
+    yield {
+      where: conform,
+      message: `peerster conform checks nodes of 2018 and 2019, not those of ${year}: leave it out`,
+    };
   else if (conform?.only?.length === 0)
-    yield { where: conform, message: '"only" names nothing, so that nothing is checked: name requirements, or leave it out' };
+    yield {
+      where: conform,
+      message: '"only" names nothing, so that nothing is checked: name requirements, or leave it out',
+    };
   yield* findNetworkProblems(grading);
   yield* findUnseen(grading);
 }
@@ -398,12 +470,18 @@ function* findNetworkProblems({ networks, year }: Grading): Generator<ScenarioPr
   for (const network of networks) {
     const name = network.name.toLowerCase();
     if (names.has(name))
-      yield { where: network, message: `something is called "${network.name}" already: give this network another "name"` };
+      yield {
+        where: network,
+        message: `something is called "${network.name}" already: give this network another "name"`,
+      };
     names.add(name);
     const { ackTimeout, antiEntropy } = { ...YEARS[2018].times, ...network.scenario.settings };
     const { times } = YEARS[year ?? 2018];
     if (year !== undefined && (ackTimeout < times.ackTimeout || antiEntropy < times.antiEntropy))
-      yield { where: network, message: `nodes of ${year} wait longer than this network expects: write "profile: ${year}" into it, too` };
+      yield {
+        where: network,
+        message: `nodes of ${year} wait longer than this network expects: write "profile: ${year}" into it, too`,
+      };
   }
 }
 
@@ -417,8 +495,11 @@ function* findUnseen(grading: Grading): Generator<ScenarioProblem> {
     yield { where: requirements, message: `nothing of ${unasked} is asked for: "only" or "homework" leaves it out` };
   const checked = conform === undefined ? new Set<Requirement>() : checkedBy(conform);
   const unseen = [...worths].flatMap(([requirement, worth]) =>
-    worth > 0 && !(networks.length > 0 && requirement in TRAFFIC_REQUIREMENTS) && !checked.has(requirement) ? requirement : [],
+    worth > 0 && !(networks.length > 0 && requirement in TRAFFIC_REQUIREMENTS) && !checked.has(requirement)
+      ? requirement
+      : [],
   );
   const how = conform === undefined ? 'add "conform: 0", so that it is run' : 'add them to its "only"';
-  if (unseen.length > 0) yield { where: requirements, message: `only peerster conform can judge ${unseen.join(', ')}: ${how}` };
+  if (unseen.length > 0)
+    yield { where: requirements, message: `only peerster conform can judge ${unseen.join(', ')}: ${how}` };
 }

@@ -57,7 +57,11 @@ export class GradingQueue {
   constructor(private readonly options: QueueOptions) {}
 
   /** What there is to do. */
-  get state(): { readonly waiting: number; readonly undecided: number; readonly active: ReadonlyMap<QueuedSubmission, number> } {
+  get state(): {
+    readonly waiting: number;
+    readonly undecided: number;
+    readonly active: ReadonlyMap<QueuedSubmission, number>;
+  } {
     return { waiting: this.waiting.length, undecided: this.undecided.length, active: this.active };
   }
 
@@ -69,7 +73,8 @@ export class GradingQueue {
       else if (deservesRepetition(known)) this.undecided.push([candidate, known]);
     }
     await Promise.all(Array.from({ length: this.options.jobs }, () => this.gradeWaiting()));
-    for (let next = this.undecided.shift(); next !== undefined; next = this.undecided.shift()) await this.repeat(...next);
+    for (let next = this.undecided.shift(); next !== undefined; next = this.undecided.shift())
+      await this.repeat(...next);
   }
 
   private async gradeWaiting(): Promise<void> {
@@ -95,7 +100,10 @@ export class GradingQueue {
   }
 
   /** Undefined: the signal has ended it. */
-  private async grade(candidate: QueuedSubmission, before: SubmissionResult | undefined): Promise<SubmissionResult | undefined> {
+  private async grade(
+    candidate: QueuedSubmission,
+    before: SubmissionResult | undefined,
+  ): Promise<SubmissionResult | undefined> {
     const { signal } = this.options;
     if (signal.aborted) return undefined;
     this.active.set(candidate, performance.now());
@@ -104,7 +112,11 @@ export class GradingQueue {
     } catch (error) {
       if (signal.aborted) return undefined;
       const { submission, fingerprint } = candidate;
-      return { ...notYetGraded(submission.name), fingerprint, failure: `it was not graded: ${(error as Error).message}` };
+      return {
+        ...notYetGraded(submission.name),
+        fingerprint,
+        failure: `it was not graded: ${(error as Error).message}`,
+      };
     } finally {
       this.active.delete(candidate);
     }
@@ -166,12 +178,21 @@ export function notYetGraded(submission: string): SubmissionResult {
 }
 
 /** What is to be played with a built submission. `before`: a result of which only the undecided parts are played again. */
-export function toJob({ networks, conform, year }: Grading, program: ExternalProgram, before: SubmissionResult | undefined): GradingJob {
+export function toJob(
+  { networks, conform, year }: Grading,
+  program: ExternalProgram,
+  before: SubmissionResult | undefined,
+): GradingJob {
   const missing = before === undefined || isWhole(before) ? undefined : undecidedOf(before);
   return {
     networks: networks
       .filter(({ name }) => missing?.networks.has(name) ?? true)
-      .map(({ name, scenario, seed, runs }) => ({ name, seed, runs, scenario: { ...scenario, programs: [{ nodes: ['*'], program }] } })),
+      .map(({ name, scenario, seed, runs }) => ({
+        name,
+        seed,
+        runs,
+        scenario: { ...scenario, programs: [{ nodes: ['*'], program }] },
+      })),
     conform: missing?.conformance === false ? undefined : conform,
     year,
     program,
@@ -216,7 +237,11 @@ interface WorkerFiles {
 }
 
 /** Each file is there as a whole or not at all. It has what JSON would lose, as infinite numbers. */
-export function writeWorkerFile<Name extends keyof WorkerFiles>(folder: string, name: Name, data: WorkerFiles[Name]): void {
+export function writeWorkerFile<Name extends keyof WorkerFiles>(
+  folder: string,
+  name: Name,
+  data: WorkerFiles[Name],
+): void {
   replaceFile(join(folder, name), serialize(data));
 }
 
@@ -246,7 +271,9 @@ export async function gradeSubmission(
 ): Promise<SubmissionResult> {
   const beganAt = performance.now();
   const { name, folder, problem = '', isOwnFailure = false } = submission;
-  const { isLate, failure, ...observed } = folder ? await observe(submission, before, options) : { ...failedWith(problem), isOwnFailure };
+  const { isLate, failure, ...observed } = folder
+    ? await observe(submission, before, options)
+    : { ...failedWith(problem), isOwnFailure };
   return {
     submission: name,
     fingerprint,
@@ -258,9 +285,15 @@ export async function gradeSubmission(
 }
 
 /** What only the teacher can say of a submission, with the line that says it; undefined: that is not why it failed. */
-function askTeacher({ name }: Submission, { year }: Grading, { unclear, commands }: PeersterError['facts']): string | undefined {
+function askTeacher(
+  { name }: Submission,
+  { year }: Grading,
+  { unclear, commands }: PeersterError['facts'],
+): string | undefined {
   const all = `build: make, node: ./node${YEARS[year ?? 2018].isOurs ? ', client: ./client' : ''}`;
-  return unclear && `${unclear}: say in a grading file programs: { student: ${JSON.stringify(name)}, ${commands ?? all} }`;
+  return (
+    unclear && `${unclear}: say in a grading file programs: { student: ${JSON.stringify(name)}, ${commands ?? all} }`
+  );
 }
 
 /** Throws PROGRAM_FAILED where a client was handed in of which no recipe knows how it is built. */
@@ -268,10 +301,17 @@ function checkClient({ directory }: ExternalProgram): void {
   const source = findClient(directory);
   if (source === undefined) return;
   const commands = `client: ./${join(dirname(source), 'client')}`;
-  throw new PeersterError('PROGRAM_FAILED', source, { unclear: `nothing shows how its client is built, ${source}`, commands });
+  throw new PeersterError('PROGRAM_FAILED', source, {
+    unclear: `nothing shows how its client is built, ${source}`,
+    commands,
+  });
 }
 
-async function observe(submission: Submission, before: SubmissionResult | undefined, options: GraderOptions): Promise<BuiltAndObserved> {
+async function observe(
+  submission: Submission,
+  before: SubmissionResult | undefined,
+  options: GraderOptions,
+): Promise<BuiltAndObserved> {
   const { grading, signal, outage } = options;
   const given = options.programIn(submission.folder ?? '', commandsOf(grading, submission.name));
   const builder = new ExternalPrograms(signal);
@@ -279,11 +319,13 @@ async function observe(submission: Submission, before: SubmissionResult | undefi
   try {
     ({ program, steps } = prepare(given));
     if (grading.networks.length > 0 && isWithoutClient(program)) checkClient(given);
-    if (grading.conform !== undefined && !courseOf(program).isOurs) throw new Error(`${OTHER_COURSE}: --profile 2021 grades it`);
+    if (grading.conform !== undefined && !courseOf(program).isOurs)
+      throw new Error(`${OTHER_COURSE}: --profile 2021 grades it`);
     if ((program.fetch ?? []).length > 0 && performance.now() < outage.until) throw new Error(outage.fault);
     const [first] = await builder.buildAll([{ nodes: ['*'], program }]);
     const observed = await runWorkerProcess(toJob(grading, first?.program ?? program, before), options);
-    if (observed.failure !== undefined) throw new PeersterError('PROGRAM_FAILED', observed.failure, observed.isLate ? { late: 'yes' } : {});
+    if (observed.failure !== undefined)
+      throw new PeersterError('PROGRAM_FAILED', observed.failure, observed.isLate ? { late: 'yes' } : {});
     return { steps, ...mergeObserved(before, observed) };
   } catch (error) {
     if (signal.aborted) throw error;
@@ -318,7 +360,9 @@ function prepare(given: ExternalProgram): ReturnType<typeof applyRecipe> {
   } catch (error) {
     if (given.node === '') throw error;
   }
-  const provide = [given.node, given.client ?? ''].filter((command) => command !== '').map((command) => provideCommand(command, given));
+  const provide = [given.node, given.client ?? '']
+    .filter((command) => command !== '')
+    .map((command) => provideCommand(command, given));
   return { steps, program: { ...program, node: given.node || program.node, build: [...program.build, ...provide] } };
 }
 
@@ -354,7 +398,9 @@ function provideCommand(command: string, { isSandboxed }: ExternalProgram): stri
   const isThere = `[ -x "$(command -v ${path})" ] && [ ! -d "$(command -v ${path})" ]${run}`;
   const missing = [name, ...scripts].join(' with ');
   const besides = isSandboxed ? ', and besides its own sees only programs of the system, as in /usr' : '';
-  const hint = quoteShellWord(`it has no program ${missing}, even once it is built${besides}: say another "node", "client" or "build"`);
+  const hint = quoteShellWord(
+    `it has no program ${missing}, even once it is built${besides}: say another "node", "client" or "build"`,
+  );
   const build = `make; ${isThere} || make ${path} || go build -o ${path} ${formatShellWord(`./${dirname(name)}`)}`;
   return `${replace}; ${prepare}; ${isThere} || timeout 60 sh -c ${quoteShellWord(build)} > /dev/null 2>&1; status=$?; ${isThere} || { echo ${hint}; exit $((status == 124 ? 124 : 127)); }`;
 }
@@ -383,7 +429,10 @@ async function runWorkerProcess(job: GradingJob, options: WorkerOptions): Promis
   const folder = await mkdtemp(join(scratch, 'worker-'));
   writeWorkerFile(folder, 'job', job);
   const argv = workerCommand(folder);
-  const worker = supervisor.launch({ argv: isSandboxed ? isolatedCommand(argv) : argv, env: { ...process.env, TMPDIR: folder } });
+  const worker = supervisor.launch({
+    argv: isSandboxed ? isolatedCommand(argv) : argv,
+    env: { ...process.env, TMPDIR: folder },
+  });
   const stop = (): void => void worker.kill();
   signal.addEventListener('abort', stop, { once: true });
   try {
@@ -417,7 +466,9 @@ function withOverrun(observed: Observed, { networks, conform }: GradingJob, reas
     ...observed,
     networks: [...observed.networks, ...missing],
     conformance:
-      conform === undefined ? undefined : (observed.conformance ?? conformanceReportOf([], { failures: [reason], requirements: [] })),
+      conform === undefined
+        ? undefined
+        : (observed.conformance ?? conformanceReportOf([], { failures: [reason], requirements: [] })),
     isLate: true,
   };
 }

@@ -33,7 +33,9 @@ function classLead({ grading, grades }: ClassGrades, breaches: readonly ClassBre
   const warnings = [
     ...(question === undefined ? [] : [question]),
     ...(unbuilt === 0 ? [] : [`${unbuilt} did not build or start, and have no points. Their pages show why.`]),
-    ...(doubtful === 0 ? [] : [`Of ${doubtful} something could not be judged. It counts as kept until they are graded again.`]),
+    ...(doubtful === 0
+      ? []
+      : [`Of ${doubtful} something could not be judged. It counts as kept until they are graded again.`]),
   ];
   return `<p>${facts}</p>${warnings.map((warning) => `<p class="warning">${escapeMarkup(warning)}</p>`).join('')}`;
 }
@@ -126,24 +128,34 @@ function flawsSection({ flaws }: Grade): Section | undefined {
 }
 
 function flawMarkup({ title, details, expected, evidence, cost, command }: Flaw, isOpen: boolean): string {
-  const price = cost === undefined ? '' : ` <span class="quiet">${cost === 0 ? 'costs nothing' : `−${formatPoints(cost)}`}</span>`;
+  const price =
+    cost === undefined ? '' : ` <span class="quiet">${cost === 0 ? 'costs nothing' : `−${formatPoints(cost)}`}</span>`;
   const shown = [
     expected === undefined ? '' : `<p>Expected: ${escapeMarkup(expected)}</p>`,
     evidence.length === 0 ? '' : evidenceTable(evidence),
     details.length === 0 ? '' : `<pre>${escapeMarkup(details.join('\n'))}</pre>`,
   ].join('');
-  const proof = shown === '' ? '' : `<details${isOpen ? ' open' : ''}><summary>what was seen</summary>${shown}</details>`;
+  const proof =
+    shown === '' ? '' : `<details${isOpen ? ' open' : ''}><summary>what was seen</summary>${shown}</details>`;
   return `<h3>${escapeMarkup(title)}${price}</h3>${proof}<pre class="command">${escapeMarkup(command)}</pre>`;
 }
 
 function pointsSection({ parts }: Grade): Section {
-  const rows = parts.map(({ name, earned, points, why }) => [name, `${formatPoints(earned)} of ${formatPoints(points)}`, why]);
+  const rows = parts.map(({ name, earned, points, why }) => [
+    name,
+    `${formatPoints(earned)} of ${formatPoints(points)}`,
+    why,
+  ]);
   return { heading: 'Points', content: `<div class="words">${htmlTable(['part', 'points', 'why'], rows)}</div>` };
 }
 
 function stepsSection({ result: { steps, seconds } }: Grade): Section {
   const list = steps.map((step) => `<li>${escapeMarkup(step)}</li>`).join('');
-  return { heading: 'How it was built', caption: `Everything together took ${Math.round(seconds)} s.`, content: `<ol>${list}</ol>` };
+  return {
+    heading: 'How it was built',
+    caption: `Everything together took ${Math.round(seconds)} s.`,
+    content: `<ol>${list}</ol>`,
+  };
 }
 
 /** The network files, to be saved: the page needs no server. */

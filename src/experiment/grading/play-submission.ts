@@ -8,15 +8,28 @@ import { engineFor } from '../../scenario/programs/external-program.js';
 import type { Network } from '../network.js';
 import { runAll } from '../run-all.js';
 import type { NetworkResult, NetworkRun } from './grade-class.js';
-import { type GradingJob, isWithoutClient, NOTHING_OBSERVED, type Observed, readWorkerFile, writeWorkerFile } from './grading-queue.js';
+import {
+  type GradingJob,
+  isWithoutClient,
+  NOTHING_OBSERVED,
+  type Observed,
+  readWorkerFile,
+  writeWorkerFile,
+} from './grading-queue.js';
 
 /** Plays the submission whose job is in the folder of a worker, and writes there what it observes. */
 export async function runWorker(folder: string, signal: AbortSignal): Promise<void> {
-  await playSubmission(readWorkerFile(folder, 'job'), signal, (observed) => writeWorkerFile(folder, 'observed', observed));
+  await playSubmission(readWorkerFile(folder, 'job'), signal, (observed) =>
+    writeWorkerFile(folder, 'observed', observed),
+  );
 }
 
 /** Plays a built submission in each network, then checks its requirements. `onObserved`: called with everything so far after each of these. */
-async function playSubmission(job: GradingJob, signal: AbortSignal, onObserved: (observed: Observed) => void): Promise<void> {
+async function playSubmission(
+  job: GradingJob,
+  signal: AbortSignal,
+  onObserved: (observed: Observed) => void,
+): Promise<void> {
   let observed = NOTHING_OBSERVED;
   const add = (more: Partial<Observed>): void => onObserved((observed = { ...observed, ...more }));
   add({});
@@ -24,7 +37,8 @@ async function playSubmission(job: GradingJob, signal: AbortSignal, onObserved: 
     const played = isWithoutClient(job.program) ? withoutClient(network) : await playNetwork(network, signal);
     const { reason, isLate = false } = played;
     const networks = [...observed.networks, played.result];
-    if (reason !== undefined && networks.every(({ runs }) => runs.length === 0)) return add({ failure: reason, isLate });
+    if (reason !== undefined && networks.every(({ runs }) => runs.length === 0))
+      return add({ failure: reason, isLate });
     add({ networks, isLate: observed.isLate || isLate });
   }
   if (job.conform !== undefined) add({ conformance: await checkConformance(job, signal) });
@@ -44,7 +58,10 @@ interface PlayedNetwork {
   readonly isLate?: boolean;
 }
 
-async function playNetwork({ name, scenario, ...options }: GradingJob['networks'][number], signal: AbortSignal): Promise<PlayedNetwork> {
+async function playNetwork(
+  { name, scenario, ...options }: GradingJob['networks'][number],
+  signal: AbortSignal,
+): Promise<PlayedNetwork> {
   const runs: NetworkRun[] = [];
   const onRunEnd = (network: Network, run: ScenarioRun): void => void runs.push(keepForGrades(network, run));
   try {
@@ -58,7 +75,10 @@ async function playNetwork({ name, scenario, ...options }: GradingJob['networks'
 }
 
 /** Of a whole report only what grades are made of: a class has hundreds. */
-function keepForGrades({ arrivedShare }: Network, { seed, seconds, assertionResults, result, report }: ScenarioRun): NetworkRun {
+function keepForGrades(
+  { arrivedShare }: Network,
+  { seed, seconds, assertionResults, result, report }: ScenarioRun,
+): NetworkRun {
   return { seed, seconds, assertionResults, result, arrivedShare, deliveries: report.deliveries };
 }
 
@@ -67,7 +87,10 @@ const ATTEMPTS = 3;
 const NODES = 6;
 
 /** Checks a built submission as `peerster conform` does. */
-async function checkConformance({ program, conform, year }: GradingJob, signal: AbortSignal): Promise<ConformanceReport> {
+async function checkConformance(
+  { program, conform, year }: GradingJob,
+  signal: AbortSignal,
+): Promise<ConformanceReport> {
   const only = conform?.only === undefined ? undefined : new Set(conform.only.flatMap(requirementsNamed));
   const harnessOptions = harnessOptionsFor(program, profileOf(year ?? 2018), signal);
   const results = await runConformance(harnessOptions, { only, attempts: ATTEMPTS, jobs: NODES });

@@ -49,7 +49,10 @@ interface GradingConditions {
 }
 
 /** A hash of all that decides the result of a submission. Points are no part of it: they are given anew each time. */
-export async function fingerprintOf({ name: student, folder, problem }: Submission, conditions: GradingConditions): Promise<string> {
+export async function fingerprintOf(
+  { name: student, folder, problem }: Submission,
+  conditions: GradingConditions,
+): Promise<string> {
   const { grading, ...others } = conditions;
   const networks = grading.networks.map(({ name, files, seed, runs }) => ({ name, files, seed, runs }));
   const conform = grading.conform && { year: grading.year, only: grading.conform.only };

@@ -82,14 +82,18 @@ async function unpackZip(archive: string, folder: string, allowance: Allowance):
     const path = pathIn(folder, name);
     const mode = entry.externalFileAttributes >>> 16;
     const isLink = (mode & 0o170000) === 0o120000 && entry.uncompressedSize < 4_096; // bytes of the longest path
-    if (entry.isEncrypted()) throw new PeersterError('UNSUPPORTED', 'it has a password, so unpack it into a folder beside it');
+    if (entry.isEncrypted())
+      throw new PeersterError('UNSUPPORTED', 'it has a password, so unpack it into a folder beside it');
     if (!allowance.take(entry.uncompressedSize)) throw new Error(TOO_MUCH);
     if (name.endsWith('/')) ensureFolder(path);
     else if (isLink) links.set(path, resolve(dirname(path), await text(await zip.openReadStreamPromise(entry))));
     else {
       ensureFolder(dirname(path));
       const isProgram = (mode & 0o111) !== 0;
-      await pipeline(await zip.openReadStreamPromise(entry), createWriteStream(path, { mode: isProgram ? 0o755 : 0o644 }));
+      await pipeline(
+        await zip.openReadStreamPromise(entry),
+        createWriteStream(path, { mode: isProgram ? 0o755 : 0o644 }),
+      );
     }
   }
   return links;

@@ -25,9 +25,17 @@ const LONGEST_NAME = 52;
 export function renderKubernetes(scenario: Scenario, options: Pick<NodeSet, 'image' | 'access'>): RenderedNetwork {
   const network = new DnsLabels(LONGEST_NAME).make(scenario.name);
   const labels = { 'app.kubernetes.io/name': 'peerster', 'app.kubernetes.io/instance': network };
-  const sets = nodeSets(scenario, { ...options, service: network, labels, secret: `${network}-tls`, hasDisk: scenario.data !== undefined });
+  const sets = nodeSets(scenario, {
+    ...options,
+    service: network,
+    labels,
+    secret: `${network}-tls`,
+    hasDisk: scenario.data !== undefined,
+  });
   const { access } = options;
-  const script = access.kind === 'forwarded' && { 'forward.sh': formatPortForward(network, sets.flatMap(podNames), access.firstPort) };
+  const script = access.kind === 'forwarded' && {
+    'forward.sh': formatPortForward(network, sets.flatMap(podNames), access.firstPort),
+  };
   return {
     manifest: 'kubernetes.yaml',
     files: {
@@ -214,7 +222,10 @@ function renderStatefulSet(set: NodeSet): object {
 const DISKS = {
   persistentVolumeClaimRetentionPolicy: { whenDeleted: 'Delete', whenScaled: 'Delete' },
   volumeClaimTemplates: [
-    { metadata: { name: 'data' }, spec: { accessModes: ['ReadWriteOnce'], resources: { requests: { storage: '1Gi' } } } },
+    {
+      metadata: { name: 'data' },
+      spec: { accessModes: ['ReadWriteOnce'], resources: { requests: { storage: '1Gi' } } },
+    },
   ],
 };
 
@@ -257,7 +268,10 @@ function container({ group, image, access, hasDisk }: NodeSet): object {
 }
 
 /** The number of a pod in its set, which is that of its node. */
-const POD_NUMBER = { name: 'NUMBER', valueFrom: { fieldRef: { fieldPath: "metadata.labels['apps.kubernetes.io/pod-index']" } } };
+const POD_NUMBER = {
+  name: 'NUMBER',
+  valueFrom: { fieldRef: { fieldPath: "metadata.labels['apps.kubernetes.io/pod-index']" } },
+};
 
 const { apiPort, gossipPort, metricsPort, user } = NODE_IMAGE;
 

@@ -63,7 +63,8 @@ function findProblem(scenario: Scenario): string | undefined {
   if (hasExternalNodes(scenario))
     return 'programs: the image has no program but Peerster\'s own; take the engine "processes" for external ones';
   const rule = rulesOf(scenario).find((each) => !isRuleName(each));
-  if (rule !== undefined) return `spreading: the image has no compiler for the rule ${rule}; take mongering, tree or simple`;
+  if (rule !== undefined)
+    return `spreading: the image has no compiler for the rule ${rule}; take mongering, tree or simple`;
   if (data !== undefined && data !== RELIABLE_DISK)
     return 'data: disks of real nodes do not fail when they are told to; write "data: true", or take the engine "emulated"';
   if (churn.some(({ kind }) => kind === 'joins'))
@@ -115,7 +116,9 @@ const LAST_PORT = 65_535;
 export function localAddress(firstPort: number, at: number): string {
   const port = firstPort + at;
   if (port > LAST_PORT)
-    throw invalidRequest(`each node needs a port, and from ${firstPort} on there are only ${at}: take fewer nodes, or a lower --port`);
+    throw invalidRequest(
+      `each node needs a port, and from ${firstPort} on there are only ${at}: take fewer nodes, or a lower --port`,
+    );
   return `127.0.0.1:${port}`;
 }
 
@@ -140,7 +143,11 @@ export function formatNodeList(
   apiOf: (host: string, at: number) => string,
   tls: string | undefined,
 ): string {
-  const addresses = nodes.map(({ name, host }, at) => ({ name, api: apiOf(host, at), gossip: `${host}:${NODE_IMAGE.gossipPort}` }));
+  const addresses = nodes.map(({ name, host }, at) => ({
+    name,
+    api: apiOf(host, at),
+    gossip: `${host}:${NODE_IMAGE.gossipPort}`,
+  }));
   return formatManifest('peerster network run --attach', [{ ...(tls !== undefined && { tls }), nodes: addresses }]);
 }
 
@@ -180,7 +187,12 @@ export const RENDERED = '# Rendered by peerster';
 /** YAML of these documents, one after another. Where an object occurs again, `shareObjects` makes it an alias of the first place. */
 export function formatManifest(use: string, documents: readonly object[], { shareObjects = false } = {}): string {
   // Go and Python read YAML 1.1, where a plain `on` is true and `<<` takes over what an alias stands for.
-  const options = { compat: 'yaml-1.1', merge: shareObjects, aliasDuplicateObjects: shareObjects, anchorPrefix: 'node' } as const;
+  const options = {
+    compat: 'yaml-1.1',
+    merge: shareObjects,
+    aliasDuplicateObjects: shareObjects,
+    anchorPrefix: 'node',
+  } as const;
   const texts = documents.map((each) => formatDocument(new Document(each, options)));
   return `${RENDERED}, for ${use}.\n${texts.join('---\n')}`;
 }
@@ -192,7 +204,8 @@ const NEEDS_NO_QUOTES = /\n|^(?!=$)[\w ./:=$()-]*$/;
 function formatDocument(document: Document): string {
   visit(document, {
     Scalar: (place, scalar) => {
-      if (place !== 'key' && typeof scalar.value === 'string' && !NEEDS_NO_QUOTES.test(scalar.value)) scalar.type = 'QUOTE_DOUBLE';
+      if (place !== 'key' && typeof scalar.value === 'string' && !NEEDS_NO_QUOTES.test(scalar.value))
+        scalar.type = 'QUOTE_DOUBLE';
     },
     Seq: (_, list) => {
       list.flow = list.items.every(isScalar);

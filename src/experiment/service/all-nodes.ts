@@ -53,7 +53,8 @@ export function allNodesMethods(served: NodesOfNetwork): Method[] {
 export function checkAllNodesMethod(path: string): void {
   const names: readonly string[] = Object.values(SERVICE.methods).map(({ name }) => name);
   const name = path.slice(path.lastIndexOf('/') + 1);
-  if (!names.includes(name)) throw invalidRequest(`${name} is for one node: name it in place of *, which has only ${watchRumors.name}`);
+  if (!names.includes(name))
+    throw invalidRequest(`${name} is for one node: name it in place of *, which has only ${watchRumors.name}`);
 }
 
 /** For a reader that has nothing yet. */
@@ -122,8 +123,11 @@ const ONE_NEXT = /^([\w~]{17})?(@\d{1,15}(\.\d+)?)?$/;
 function readNexts(text: string, isKnown: (node: string) => boolean): Nexts {
   if (text === '') return new Nexts();
   try {
-    const entries = text.startsWith('*{') ? Object.entries(JSON.parse(text.slice(1)) as Record<string, string>) : undefined;
-    if (entries?.every(([, next]) => ONE_NEXT.test(next)) === true) return new Nexts(entries.filter(([name]) => isKnown(name)));
+    const entries = text.startsWith('*{')
+      ? Object.entries(JSON.parse(text.slice(1)) as Record<string, string>)
+      : undefined;
+    if (entries?.every(([, next]) => ONE_NEXT.test(next)) === true)
+      return new Nexts(entries.filter(([name]) => isKnown(name)));
   } catch {
     // refused below
   }
@@ -177,7 +181,9 @@ class AllNodesWatch {
     const stop = engine.observe({ onNodeChange: (_, node) => this.follow(node) });
     try {
       engine.names.forEach((_, node) => this.follow(node, true));
-      engine.names.forEach((_, node) => !this.followed.has(node) && engine.state(node) !== 'gone' && this.noteAbsent(node));
+      engine.names.forEach(
+        (_, node) => !this.followed.has(node) && engine.state(node) !== 'gone' && this.noteAbsent(node),
+      );
       await this.awaitStart();
       this.checkFailure(); // a wrong request
       this.isFromBeginning = true;
@@ -310,7 +316,8 @@ class AllNodesWatch {
     const next = this.nexts.get(name) ?? '';
     const start = { next, beginning: next === '' && this.isFromBeginning };
     if (!start.beginning && next === '') this.seenOf(name).before(this.statusOf(node));
-    const callNode: Parameters<typeof clientOf>[1] = (path, bytes) => nodeRoutes.to(node).call(path, bytes, { ...this.call, signal });
+    const callNode: Parameters<typeof clientOf>[1] = (path, bytes) =>
+      nodeRoutes.to(node).call(path, bytes, { ...this.call, signal });
     const client = clientOf(SERVICE, callNode) as api.NodeServiceClient;
     for await (const response of client.watchRumors({ ...this.request, ...start })) {
       const isLate = this.isFromBeginning && !start.beginning && this.nexts.get(name) === undefined;
@@ -350,7 +357,8 @@ async function awaitMessage(
   call: CallContext,
 ): Promise<api.ListMessagesResponse> {
   const { engine } = served;
-  if (request.wait === undefined) throw invalidRequest('the messages of all nodes are not listed: watch them from the beginning');
+  if (request.wait === undefined)
+    throw invalidRequest('the messages of all nodes are not listed: watch them from the beginning');
   const limit = toMilliseconds(request.wait, 'wait');
   const isThere = engine.time.isVirtual
     ? await engine.time.until(makeCheck(engine, request), limit, AbortSignal.any([call.signal, served.closing]))
@@ -376,7 +384,8 @@ function makeCheck(engine: Engine, { pageToken, filter }: api.ListMessagesReques
       const from = looked[node] ?? start.number;
       looked[node] = log.end;
       for (let position = Math.max(from, log.oldest); position < log.end; position++)
-        if (matchesFilter(log.at(position), wanted) && nexts.ageOf(name, engine.time.wall(log.at(position).at)) >= 0) return true;
+        if (matchesFilter(log.at(position), wanted) && nexts.ageOf(name, engine.time.wall(log.at(position).at)) >= 0)
+          return true;
       return false;
     });
   let isThere = false;

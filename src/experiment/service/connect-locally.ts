@@ -34,7 +34,10 @@ function openLocally(): ServerConnection {
 }
 
 /** Calls methods as gRPC does, with the same errors and signals. `headers`: metadata of every call. */
-function callTo(methods: ReadonlyMap<string, Method>, headers: Readonly<Record<string, string>> = {}): Parameters<typeof clientOf>[1] {
+function callTo(
+  methods: ReadonlyMap<string, Method>,
+  headers: Readonly<Record<string, string>> = {},
+): Parameters<typeof clientOf>[1] {
   return async function* call(path, requests, { signal }) {
     signal?.throwIfAborted();
     const left = new AbortController(); // the method ends with its reader

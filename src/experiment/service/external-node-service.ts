@@ -53,7 +53,9 @@ export function externalNodeService(
     listMessages: (request, call) => listMessages(context, request, call),
     watchRumors: (request, call) => watchRumors(context, request, call),
     addPeer: unsupported((say) => `no command of it adds a peer; ${say('AddLinks')} of the network makes it learn one`),
-    removePeer: unsupported((say) => `no command of it removes a peer; ${say('RemoveLinks')} of the network cuts the way to one`),
+    removePeer: unsupported(
+      (say) => `no command of it removes a peer; ${say('RemoveLinks')} of the network cuts the way to one`,
+    ),
     listPeers: (request, call) => listPeers(context, request, call),
     searchFiles: (request, call) => search(node, request, call),
     cancelSearch: unsupported(() => 'no command of it ends a search; it ends by itself'),
@@ -97,22 +99,33 @@ function describeNode({ record, startTime }: ExternalNode, context: ReadonlyServ
  * SendMessage of an external node, which calls its client. Throws INVALID_TEXT, TEXT_TOO_LONG, INVALID_REQUEST, REQUEST_ID_REUSED, PROGRAM_FAILED,
  * UNSUPPORTED.
  */
-function messageSender(node: ExternalNode, onPublish: OnPublish): (request: api.SendMessageRequest) => Promise<api.SendMessageResponse> {
+function messageSender(
+  node: ExternalNode,
+  onPublish: OnPublish,
+): (request: api.SendMessageRequest) => Promise<api.SendMessageResponse> {
   const answers = new IdempotencyCache<api.SendMessageResponse>();
   return async (request) => {
     const { text, destination, requestId, copies } = request;
     if (copies > 1)
-      throw apiError('UNSUPPORTED', (say) => `${node.name} is an external program: it waits for no copies; leave ${say('copies')} out`);
+      throw apiError(
+        'UNSUPPORTED',
+        (say) => `${node.name} is an external program: it waits for no copies; leave ${say('copies')} out`,
+      );
     if (requestId === '') return publish(node, request, onPublish);
     const content = destination === '' ? text : `${destination}\0${text}`;
     return answers.answer(requestId, content, () => publish(node, request, onPublish));
   };
 }
 
-async function publish(node: ExternalNode, request: api.SendMessageRequest, onPublish: OnPublish): Promise<api.SendMessageResponse> {
+async function publish(
+  node: ExternalNode,
+  request: api.SendMessageRequest,
+  onPublish: OnPublish,
+): Promise<api.SendMessageResponse> {
   const { text, destination } = request;
   checkText(text);
-  if (text.includes('\0')) throw new PeersterError('INVALID_TEXT', 'the text has a NUL, which no command can be given: leave it out');
+  if (text.includes('\0'))
+    throw new PeersterError('INVALID_TEXT', 'the text has a NUL, which no command can be given: leave it out');
   onPublish(request);
   let id = 0;
   if (destination === '') id = await node.publish(text);
@@ -188,11 +201,14 @@ class ExternalNodeFiles {
     const first = contentOf(await stream.next());
     checkPathScope(first, call);
     const shared = join(this.node.folder, '_SharedFiles');
-    if (first?.$case === 'name') await this.writeShared(join(shared, baseName(first.value)), dataOf(stream, call.signal));
-    else if (first?.$case !== 'path') throw invalidRequest('begin with the path of a file, or with the name of one whose data follow');
+    if (first?.$case === 'name')
+      await this.writeShared(join(shared, baseName(first.value)), dataOf(stream, call.signal));
+    else if (first?.$case !== 'path')
+      throw invalidRequest('begin with the path of a file, or with the name of one whose data follow');
     const name = first.$case === 'name' ? baseName(first.value) : first.value;
     const file = await this.indexFile(await resolveUnder(shared, name), name);
-    if (file === undefined) throw new PeersterError('UNKNOWN_FILE', `there is no file ${name} in ${shared}, or it is empty`);
+    if (file === undefined)
+      throw new PeersterError('UNKNOWN_FILE', `there is no file ${name} in ${shared}, or it is empty`);
     await this.node.callClient({ file: name });
     return { file };
   }
@@ -200,8 +216,10 @@ class ExternalNodeFiles {
   /** Throws UNKNOWN_FILE. */
   async *read(metahash: string): AsyncGenerator<api.ReadFileResponse> {
     const known = this.filesByMetahash.get(metahash.toLowerCase());
-    if (known === undefined) throw new PeersterError('UNKNOWN_FILE', 'no file of this metahash was shared or downloaded through this API');
-    for await (const data of createReadStream(known.path, { highWaterMark: READ_BYTES })) yield { data: data as Buffer };
+    if (known === undefined)
+      throw new PeersterError('UNKNOWN_FILE', 'no file of this metahash was shared or downloaded through this API');
+    for await (const data of createReadStream(known.path, { highWaterMark: READ_BYTES }))
+      yield { data: data as Buffer };
   }
 
   /** The file at a path, and its metahash; undefined where there is none or an empty one. */
@@ -305,7 +323,9 @@ function isOfDownload(line: ParsedLine, name: string): line is DownloadLine {
 /** `chunk`: the one that is being asked for, from 1; 0 is the metafile. */
 function progressTo(chunk: number): api.DownloadFileResponse {
   const chunksHeld = BigInt(Math.max(chunk - 1, 0));
-  return { event: { $case: 'progress', value: { chunksHeld, chunkCount: 0n, bytesHeld: 0n, bytesPerSecond: 0, sources: [] } } };
+  return {
+    event: { $case: 'progress', value: { chunksHeld, chunkCount: 0n, bytesHeld: 0n, bytesPerSecond: 0, sources: [] } },
+  };
 }
 
 function corruptFile(name: string, metahashOnDisk: string | undefined): PeersterError {
@@ -316,25 +336,38 @@ function corruptFile(name: string, metahashOnDisk: string | undefined): Peerster
 /** Programs of the course learn routes from rumors only. */
 function silentSources({ name: own, record }: ExternalNode, name: string, source: string | undefined): PeersterError {
   const hasRoute = source === undefined || record.routeList().some(({ destination }) => destination === source);
-  const hint = hasRoute ? '' : `: no rumor of ${source} has come to ${own}, so it may know no route; publish something there first`;
-  return new PeersterError('SOURCES_SILENT', `nothing was heard of the download of ${name} for ${DOWNLOAD_SILENCE / 1_000} s${hint}`);
+  const hint = hasRoute
+    ? ''
+    : `: no rumor of ${source} has come to ${own}, so it may know no route; publish something there first`;
+  return new PeersterError(
+    'SOURCES_SILENT',
+    `nothing was heard of the download of ${name} for ${DOWNLOAD_SILENCE / 1_000} s${hint}`,
+  );
 }
 
 function checkRequest(metahash: string, { sources }: api.DownloadFileRequest): void {
   if (fromHex(metahash) === undefined) throw invalidRequest('metahash must be 64 hex digits');
-  if (sources.length > 1) throw invalidRequest('a node of the course asks one source: name one, or none after a search found the file');
+  if (sources.length > 1)
+    throw invalidRequest('a node of the course asks one source: name one, or none after a search found the file');
 }
 
 /** ms without a match after which a search ends: a node doubles its budget up to 32 in 5 s. */
 const SEARCH_SILENCE = 8_000;
 
 /** The client of the node is called, and its lines are the matches. The number of a file's chunks is in the answers that the node got. Throws INVALID_REQUEST, UNKNOWN_SEARCH, UNSUPPORTED, PROGRAM_FAILED. */
-const search: NodeMethod<'searchFiles', ExternalNode> = async function* (node, { keywords, budget, searchId }, { signal }) {
-  if (searchId !== 0) throw new PeersterError('UNKNOWN_SEARCH', 'a search of an external node cannot be followed: begin one');
+const search: NodeMethod<'searchFiles', ExternalNode> = async function* (
+  node,
+  { keywords, budget, searchId },
+  { signal },
+) {
+  if (searchId !== 0)
+    throw new PeersterError('UNKNOWN_SEARCH', 'a search of an external node cannot be followed: begin one');
   if (keywords.length === 0) throw invalidRequest('a search needs a keyword');
   const lines = new PrintedLines(node);
   let [fullMatches, silentAt] = [0, performance.now() + SEARCH_SILENCE];
-  const end = (reason: api.SearchEndReason): api.SearchFilesResponse => ({ event: { $case: 'ended', value: { reason, fullMatches } } });
+  const end = (reason: api.SearchEndReason): api.SearchFilesResponse => ({
+    event: { $case: 'ended', value: { reason, fullMatches } },
+  });
   try {
     await node.callClient({ keywords: keywords.join(','), budget: budget === 0n ? undefined : String(budget) });
     yield { event: { $case: 'started', value: { searchId: 0 } } };

@@ -60,7 +60,10 @@ export class GrpcProxy {
   /** The node's error, or CLOSED if the node did not answer. */
   private toError({ code, details, metadata }: ServiceError, incoming: CallContext): Error {
     if (code === status.UNAVAILABLE && metadata?.get(DETAILS_KEY).length === 0) {
-      return new PeersterError('CLOSED', `${this.name} does not answer at ${this.address}: it has just stopped, or it is not up yet`);
+      return new PeersterError(
+        'CLOSED',
+        `${this.name} does not answer at ${this.address}: it has just stopped, or it is not up yet`,
+      );
     }
     copyMetadata(metadata, incoming.trailer);
     return new ServerError(Status[status[code] as keyof typeof Status], details);
@@ -108,7 +111,8 @@ function forwardedMetadata({ metadata }: CallContext): Metadata {
 
 function copyMetadata(from: Metadata | undefined, to: CallContext['trailer']): void {
   for (const name of Object.keys(from?.getMap() ?? {})) {
-    if (!CONNECTION_METADATA.test(name) || name === DETAILS_KEY) for (const value of from?.get(name) ?? []) to.append(name, value);
+    if (!CONNECTION_METADATA.test(name) || name === DETAILS_KEY)
+      for (const value of from?.get(name) ?? []) to.append(name, value);
   }
 }
 

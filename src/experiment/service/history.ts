@@ -110,13 +110,18 @@ export class History {
   }
 
   fault(at: number, id: string, inForce: boolean): void {
-    this.append({ kind: api.NetworkEventKind.NETWORK_EVENT_KIND_FAULT, at, what: () => ({ $case: 'fault', value: { id, inForce } }) });
+    this.append({
+      kind: api.NetworkEventKind.NETWORK_EVENT_KIND_FAULT,
+      at,
+      what: () => ({ $case: 'fault', value: { id, inForce } }),
+    });
   }
 
   /** Observes traces only if some are selected: engines build events only for observers that want them. */
   private createObserver(): NetworkObserver {
     const observer: NetworkObserver = {
-      onPacket: (at, node, other, kind, bytes, delay) => this.append(new SentPacket(this, at, node, other, kind, bytes, delay)),
+      onPacket: (at, node, other, kind, bytes, delay) =>
+        this.append(new SentPacket(this, at, node, other, kind, bytes, delay)),
       onAccepted: (at, node, origin, id, from) => {
         const what = () => ({ $case: 'accepted', value: { origin, id, sender: this.nameOf(from) } }) as const;
         this.append({ kind: api.NetworkEventKind.NETWORK_EVENT_KIND_ACCEPTED, at, node, origin, what });

@@ -44,15 +44,27 @@ export function saveNetwork(served: ServedNetwork): void {
   if (folder === undefined) return;
   const lasting = faults.list().filter(({ id }) => faults.remainingMs(id) !== 0); // one that is about to end would be refused later
   const ending = faults.list().filter(({ id }) => faults.remainingMs(id) === 0);
-  const inForce = lasting.map((fault) => api.Fault.toJSON(toFaultMessage(fault.id, fault, faults.remainingMs(fault.id))));
-  const states = engine.names.map((each, node) => ({ name: each, state: engine.state(node), links: linksOf(engine, node) }));
+  const inForce = lasting.map((fault) =>
+    api.Fault.toJSON(toFaultMessage(fault.id, fault, faults.remainingMs(fault.id))),
+  );
+  const states = engine.names.map((each, node) => ({
+    name: each,
+    state: engine.state(node),
+    links: linksOf(engine, node),
+  }));
   const present = states.flatMap((node) => (node.state === 'gone' ? [] : [node.name]));
   const groups = lasting.flatMap(({ on }) => (on.links === 'all' ? [] : on.groups));
   const orphaned = groups.flatMap((group) => unmatchedPatterns(group, present)); // a fault may be about nodes that have all been removed
-  const nodes = states.filter((node) => node.state !== 'gone' || orphaned.some((pattern) => isNamed([pattern], node.name)));
+  const nodes = states.filter(
+    (node) => node.state !== 'gone' || orphaned.some((pattern) => isNamed([pattern], node.name)),
+  );
   const isKept = new Set(nodes.map((node) => node.name));
   folder.write({
-    request: api.CreateNetworkRequest.toJSON({ ...(request as api.CreateNetworkRequest), name, seed: BigInt(engine.seed) }),
+    request: api.CreateNetworkRequest.toJSON({
+      ...(request as api.CreateNetworkRequest),
+      name,
+      seed: BigInt(engine.seed),
+    }),
     added: [...added.values()].filter((node) => isKept.has(node.name)).map((node) => api.NewNode.toJSON(node)),
     nodes,
     faults: inForce,
@@ -70,7 +82,10 @@ export function saveChange(served: ServedNetwork): void {
   try {
     saveNetwork(served);
   } catch (error) {
-    throw new PeersterError('DISK_FAILED', `what was changed is in force, and will be kept once that works: ${(error as Error).message}`);
+    throw new PeersterError(
+      'DISK_FAILED',
+      `what was changed is in force, and will be kept once that works: ${(error as Error).message}`,
+    );
   }
 }
 
@@ -97,7 +112,10 @@ export function returningFaults(scenario: Scenario, { nodes, faults }: SavedNetw
     return { on: on.links === 'all' ? on : { ...on, groups }, fault: readFaultKind(kind) };
   });
   const isolated = { on: { links: 'of', groups: [resting] }, fault: { kind: 'cut' } } as const;
-  return [...inForce, ...(resting.length === 0 ? [] : [isolated])].map((each, at) => ({ id: `${RETURNING}${at}`, ...each }));
+  return [...inForce, ...(resting.length === 0 ? [] : [isolated])].map((each, at) => ({
+    id: `${RETURNING}${at}`,
+    ...each,
+  }));
 }
 
 /** Prefix of the ids of these faults. No caller's fault has it. */
@@ -106,7 +124,15 @@ const RETURNING = `returning ${randomUUID()} `;
 /** Changes a network that was made again as it began into what it was when it was saved. What its file had planned is over. */
 export async function restoreNetwork(
   { name: network, engine, numberings, hasData, formerNames, network: { faults: inForce } }: ServedNetwork,
-  { added, nodes, faults: saved, numbering = 0, formerNames: former = [], endedFaults = [], savedAt = Date.now() }: SavedNetwork,
+  {
+    added,
+    nodes,
+    faults: saved,
+    numbering = 0,
+    formerNames: former = [],
+    endedFaults = [],
+    savedAt = Date.now(),
+  }: SavedNetwork,
   service: Handlers<typeof api.NetworkServiceDefinition>,
   call: CallContext,
 ): Promise<void> {
@@ -117,10 +143,16 @@ export async function restoreNetwork(
   const toAdd = missing.map(({ name }) => api.NewNode.fromPartial({ ...asAdded.get(name), name, neighbours: [] })); // its file may have added it
   if (toAdd.length > 0) await service.addNodes({ network, nodes: toAdd }, call);
   const had = new Set(nodes.flatMap(({ name, links }) => links.map((other) => formatLink(name, other))));
-  const has = new Set(engine.names.flatMap((name, node) => linksOf(engine, node).map((other) => formatLink(name, other))));
+  const has = new Set(
+    engine.names.flatMap((name, node) => linksOf(engine, node).map((other) => formatLink(name, other))),
+  );
   await service.removeLinks({ network, links: parseLinks([...has].filter((link) => !had.has(link))) }, call);
-  const faults = saved.map((fault) => api.Fault.fromJSON(fault)).flatMap((fault) => withoutTimePassed(fault, Date.now() - savedAt));
-  inForce.noteEnded(saved.map((fault) => api.Fault.fromJSON(fault).id).filter((id) => !faults.some((fault) => fault.id === id)));
+  const faults = saved
+    .map((fault) => api.Fault.fromJSON(fault))
+    .flatMap((fault) => withoutTimePassed(fault, Date.now() - savedAt));
+  inForce.noteEnded(
+    saved.map((fault) => api.Fault.fromJSON(fault).id).filter((id) => !faults.some((fault) => fault.id === id)),
+  );
   if (faults.length > 0) await service.addFaults({ network, faults }, call);
   const states = new Map(nodes.map(({ name, state }) => [name, state]));
   const select = (state: NodeState) => {

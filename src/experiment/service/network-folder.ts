@@ -37,7 +37,10 @@ export async function takeNetworkFolder(folder: string): Promise<() => void> {
   } catch (error) {
     throw new PeersterError('DISK_FAILED', `no networks can be kept in ${folder}: ${(error as Error).message}`);
   }
-  throw new PeersterError('DISK_FAILED', `${folder} keeps the networks of another running server: give each server its own`);
+  throw new PeersterError(
+    'DISK_FAILED',
+    `${folder} keeps the networks of another running server: give each server its own`,
+  );
 }
 
 /** It says that a folder is being made or removed. One that has no other file was so when its server was killed, and nobody needs what is in it. */
@@ -63,7 +66,10 @@ export class NetworkFolder {
     const path = join(folder, toFolderName(name));
     const created = new NetworkFolder(path);
     if (existsSync(path) && readdirSync(path).length > 0)
-      throw new PeersterError('NAME_TAKEN', `${path} is there already, and of no network: take another name, or remove it`);
+      throw new PeersterError(
+        'NAME_TAKEN',
+        `${path} is there already, and of no network: take another name, or remove it`,
+      );
     ensureFolder(path, 0o700);
     writeFileSync(created.mark, '');
     return created;
@@ -89,7 +95,10 @@ export class NetworkFolder {
       replaceFile(this.file, JSON.stringify(saved));
       rmSync(this.mark, { force: true });
     } catch (error) {
-      throw new PeersterError('DISK_FAILED', `the network as it stands cannot be kept in ${this.path}: ${(error as Error).message}`);
+      throw new PeersterError(
+        'DISK_FAILED',
+        `the network as it stands cannot be kept in ${this.path}: ${(error as Error).message}`,
+      );
     }
   }
 
@@ -97,7 +106,8 @@ export class NetworkFolder {
   read(): SavedNetwork {
     try {
       const saved = JSON.parse(readFileSync(this.file, 'utf8')) as Partial<SavedNetwork> | null;
-      if (saved?.request === undefined || saved.nodes === undefined) throw new Error('it is not what a server has written');
+      if (saved?.request === undefined || saved.nodes === undefined)
+        throw new Error('it is not what a server has written');
       return saved as SavedNetwork;
     } catch (error) {
       throw invalidRequest(`${this.file} cannot be read: ${(error as Error).message}`);

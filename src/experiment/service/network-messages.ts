@@ -6,7 +6,13 @@ import type { Random } from '../../core/protocol/random.js';
 import type { Duration } from '../../gen/google/protobuf/duration.js';
 import * as api from '../../gen/peerster/v1alpha/network.js';
 import { countNetwork, type Engine } from '../../network/engine/engine.js';
-import { readFaultKind, readLinkSelection, readMemory, readWholeMs, toFaultMessage } from '../../network/engine/fault-messages.js';
+import {
+  readFaultKind,
+  readLinkSelection,
+  readMemory,
+  readWholeMs,
+  toFaultMessage,
+} from '../../network/engine/fault-messages.js';
 import { apiError } from '../../node/grpc/api-error.js';
 import { toDuration, toMilliseconds, toTimestamp } from '../../node/grpc/messages/durations.js';
 import { toEnum } from '../../node/grpc/messages/enums.js';
@@ -60,12 +66,23 @@ export function toAttachedMessage({ name, api, gossip, tls = '', tokenFile = '' 
   return { name, apiAddress: api, gossipAddress: gossip, tls, tokenFile };
 }
 
-export function readAttachedMessage({ name, apiAddress, gossipAddress, tls, tokenFile }: api.AttachedNode): AttachedNode {
+export function readAttachedMessage({
+  name,
+  apiAddress,
+  gossipAddress,
+  tls,
+  tokenFile,
+}: api.AttachedNode): AttachedNode {
   return { name, api: apiAddress, gossip: gossipAddress, tls: tls || undefined, tokenFile: tokenFile || undefined };
 }
 
 /** The fault of a message, whose values are checked when it is added. Throws INVALID_REQUEST and UNKNOWN_NODE. */
-export function readFault(engine: Engine, message: api.Fault, random: Random, readNames = readNodePatterns): TimedFault {
+export function readFault(
+  engine: Engine,
+  message: api.Fault,
+  random: Random,
+  readNames = readNodePatterns,
+): TimedFault {
   const fault = readFaultKind(message.kind);
   const on = readLinkSelection(message.selection, (selection) => readNames(engine, selection, random));
   return {
@@ -91,7 +108,10 @@ function readLastingMs(duration: Duration): number {
 
 /** The timeline of a request. Names are checked when it is played. Throws INVALID_REQUEST with the number of the entry. */
 export function readTimeline(engine: Engine, entries: readonly api.TimelineEntry[], random: Random): TimelineEntry[] {
-  return readEach(entries, ({ at, command }) => ({ at: readWholeMs(at, 'at'), action: readAction(engine, command, random) }));
+  return readEach(entries, ({ at, command }) => ({
+    at: readWholeMs(at, 'at'),
+    action: readAction(engine, command, random),
+  }));
 }
 
 /** The same for the commands of a replay, whose times are exact. */
@@ -108,7 +128,10 @@ function readEach<Read>(entries: readonly api.TimelineEntry[], read: (entry: api
       return read(entry);
     } catch (error) {
       if (!(error instanceof PeersterError)) throw error;
-      throw new PeersterError(error.code, `entry ${index + 1} of the timeline: ${error.message}`, { ...error.facts, entry: String(index) });
+      throw new PeersterError(error.code, `entry ${index + 1} of the timeline: ${error.message}`, {
+        ...error.facts,
+        entry: String(index),
+      });
     }
   });
 }
@@ -123,7 +146,8 @@ function readAction(engine: Engine, command: api.TimelineEntry['command'], rando
   if (command.$case === 'add') checkNewNode(command.value);
   const { fields }: KindDefinition = ACTION_KINDS[command.$case];
   const entries = Object.entries(fields).map(([name, { unit }]) => {
-    const value = Object.keys(fields).length === 1 ? command.value : command.value[(name === 'from' ? 'node' : name) as never];
+    const value =
+      Object.keys(fields).length === 1 ? command.value : command.value[(name === 'from' ? 'node' : name) as never];
     return [name, unit in READERS ? READERS[unit]?.(value as never) : value];
   });
   return { do: command.$case, ...Object.fromEntries(entries) } as TimelineAction;
@@ -140,7 +164,10 @@ export function toCommand(action: TimelineAction): TimelineCommand {
     case 'add':
       return { $case: 'add', value: api.NewNode.fromPartial(action as never) };
     case 'restart':
-      return { $case: 'restart', value: { nodes: select(action.nodes), memory: toEnum(api.NodeMemory, action.memory) } };
+      return {
+        $case: 'restart',
+        value: { nodes: select(action.nodes), memory: toEnum(api.NodeMemory, action.memory) },
+      };
     case 'link':
     case 'unlink':
       return { $case: action.do, value: { a: action.ends[0], b: action.ends[1] } };
@@ -162,14 +189,19 @@ function readLaterPatterns(engine: Engine, selection: api.NodeSelection | undefi
     const isUnknown = error instanceof PeersterError && error.code === 'UNKNOWN_NODE';
     if (!isUnknown || selection?.count !== 0 || hasShares([selection.names])) throw error;
     const { names } = selection;
-    return names.length === 1 ? names : names.flatMap((name) => readLaterPatterns(engine, { ...selection, names: [name] }, random));
+    return names.length === 1
+      ? names
+      : names.flatMap((name) => readLaterPatterns(engine, { ...selection, names: [name] }, random));
   }
 }
 
 function checkNewNode({ name, program }: api.NewNode): void {
   if (name === '') throw invalidRequest('a node to be added by a timeline needs a name');
   if (program !== undefined)
-    throw apiError('UNSUPPORTED', (say) => `a node that a timeline adds is as the others; ${say('AddNodes')} takes a program`);
+    throw apiError(
+      'UNSUPPORTED',
+      (say) => `a node that a timeline adds is as the others; ${say('AddNodes')} takes a program`,
+    );
 }
 
 /** What stands otherwise in messages, by its unit. */
@@ -186,7 +218,9 @@ function readUnresolvedPatterns(selection: api.NodeSelection | readonly string[]
   if (selection === undefined) return [];
   if (!('names' in selection)) return selection;
   if (selection.count > 0 || hasShares([selection.names]))
-    throw invalidRequest('a timeline draws no nodes, so that its replay is the same run: name them, without count and shares');
+    throw invalidRequest(
+      'a timeline draws no nodes, so that its replay is the same run: name them, without count and shares',
+    );
   return selection.all ? ['*'] : selection.names;
 }
 
@@ -225,7 +259,9 @@ function toViolationMessage({ at, evidence, printed, ...violation }: Violation):
   return {
     ...violation,
     time: toDuration(at),
-    evidence: evidence.map(({ from: sender, to: receiver, ...datagram }) => withDuration({ ...datagram, sender, receiver })),
+    evidence: evidence.map(({ from: sender, to: receiver, ...datagram }) =>
+      withDuration({ ...datagram, sender, receiver }),
+    ),
     printed: printed.map(withDuration),
   };
 }

@@ -43,11 +43,16 @@ class NetworkMetrics {
       labelNames: ['engine', ...labelNames],
     });
     metrics.gauge(describe('networks', 'Networks of the server.'), () => this.sum(() => 1));
-    metrics.gauge(describe('network_nodes', 'Nodes of all networks that are not gone, by whether they are up.', 'state'), () => [
-      ...this.sum(({ engine }) => countNetwork(engine).up, { state: 'up' }),
-      ...this.sum(({ engine }) => countNetwork(engine).nodes - countNetwork(engine).up, { state: 'down' }),
-    ]);
-    metrics.gauge(describe('network_links', 'Links of all networks.'), () => this.sum(({ engine }) => countNetwork(engine).links));
+    metrics.gauge(
+      describe('network_nodes', 'Nodes of all networks that are not gone, by whether they are up.', 'state'),
+      () => [
+        ...this.sum(({ engine }) => countNetwork(engine).up, { state: 'up' }),
+        ...this.sum(({ engine }) => countNetwork(engine).nodes - countNetwork(engine).up, { state: 'down' }),
+      ],
+    );
+    metrics.gauge(describe('network_links', 'Links of all networks.'), () =>
+      this.sum(({ engine }) => countNetwork(engine).links),
+    );
     for (const [name, help, part] of COUNTERS) metrics.counter(describe(name, help), () => this.count(part));
   }
 
@@ -77,7 +82,8 @@ class NetworkMetrics {
   private read(network: ServedNetwork): void {
     const [before, now] = [this.networks.get(network) ?? NOTHING, progressOf(network)];
     const total = this.totals.get(network.engine.kind) ?? NOTHING;
-    const grow = (part: keyof Progress): number => total[part] + now[part] - (now[part] < before[part] ? 0 : before[part]);
+    const grow = (part: keyof Progress): number =>
+      total[part] + now[part] - (now[part] < before[part] ? 0 : before[part]);
     this.networks.set(network, now);
     this.totals.set(network.engine.kind, {
       seconds: grow('seconds'),

@@ -9,7 +9,14 @@ import { beforeDeadline, decodePercent } from '../../node/grpc/call-context.js';
 import { healthService } from '../../node/grpc/health-service.js';
 import { toDuration } from '../../node/grpc/messages/durations.js';
 import { pageOf } from '../../node/grpc/messages/pages.js';
-import { type AnswerOptions, answered, clientOf, type Handlers, type Method, methodsOf } from '../../node/grpc/method.js';
+import {
+  type AnswerOptions,
+  answered,
+  clientOf,
+  type Handlers,
+  type Method,
+  methodsOf,
+} from '../../node/grpc/method.js';
 import { describeSettings } from '../../node/grpc/methods/describe-node.js';
 import { LocalNodeRoute, NODE_METADATA, type NodeRoute, routedMethods } from '../../node/grpc/node-route.js';
 import type { ActiveFault } from '../../scenario/faults/active-faults.js';
@@ -40,7 +47,10 @@ type Methods = Handlers<typeof NetworkServiceDefinition>;
 
 function commandMethods(networks: Networks, find: FindNetwork) {
   /** A network that is kept beyond its server is saved before the command is answered. */
-  const change = async <T>(request: { readonly network: string }, act: (served: ServedNetwork) => T | Promise<T>): Promise<T> => {
+  const change = async <T>(
+    request: { readonly network: string },
+    act: (served: ServedNetwork) => T | Promise<T>,
+  ): Promise<T> => {
     const served = find(request);
     const response = await act(served);
     saveChange(served);
@@ -59,7 +69,8 @@ function commandMethods(networks: Networks, find: FindNetwork) {
       await networks.remove(request.network);
       return {};
     },
-    addNodes: (request, call) => change(request, (served) => addNodes(served, request.nodes, policyFor(call, served.programs))),
+    addNodes: (request, call) =>
+      change(request, (served) => addNodes(served, request.nodes, policyFor(call, served.programs))),
     removeNodes: (request) => change(request, (served) => commandNodes(served, 'remove', request.nodes)),
     crashNodes: (request) => change(request, (served) => commandNodes(served, 'crash', request.nodes)),
     restartNodes: (request) => change(request, (served) => restartNodes(served, request.nodes, request.memory)),
@@ -118,7 +129,8 @@ const addFaults: NetworkMethod<'addFaults'> = async ({ engine, random, faults, c
   const added = request.faults.map((fault) => readFault(engine, fault, random));
   for (const { fault } of added) engine.checkFault?.(fault);
   const ids = faults.add(added);
-  for (const [at, { fault }] of added.entries()) commands.add({ $case: 'fault', value: toFaultMessage(ids[at] as string, fault) });
+  for (const [at, { fault }] of added.entries())
+    commands.add({ $case: 'fault', value: toFaultMessage(ids[at] as string, fault) });
   await engine.settled?.();
   return { ids };
 };
@@ -141,7 +153,9 @@ function describeFault({ faults }: ServedNetwork, fault: ActiveFault): Fault {
 
 const playTimeline: NetworkMethod<'playTimeline'> = (served, { entries, checkWhenDue }) => {
   if (entries.length === 0 && !checkWhenDue) throw invalidRequest('the timeline has no entries'); // a replay may have none
-  const end = checkWhenDue ? playCommands(served, readReplay(served.engine, entries, served.random)) : playChecked(served, entries);
+  const end = checkWhenDue
+    ? playCommands(served, readReplay(served.engine, entries, served.random))
+    : playChecked(served, entries);
   for (const { command } of entries) if (command?.$case === 'add') served.added.set(command.value.name, command.value);
   return { end: toDuration(end) };
 };
@@ -181,7 +195,9 @@ const ALL_NODES = '*';
  */
 export function apiOf(networks: Networks, ending: AbortSignal): Method[] {
   const server = new LocalNodeRoute(ending, () => methodsOf(HealthDefinition, healthService(SERVICES, ending)));
-  const nodeMethods = routedMethods((path, call) => (isAboutServer(path, call) ? server : findRoute(networks, path, call)));
+  const nodeMethods = routedMethods((path, call) =>
+    isAboutServer(path, call) ? server : findRoute(networks, path, call),
+  );
   return [
     ...methodsOf(NetworkServiceDefinition, networkService(networks)),
     ...nodeMethods.map((method) => (method.path === SEND_MESSAGE ? withRoute(method, networks) : method)),
@@ -199,7 +215,8 @@ function withRoute(method: Method, networks: Networks): Method {
     ...method,
     async *call(requests, context) {
       const destination = destinationOf(requests as Uint8Array);
-      if (destination !== '' && !isForAllNodes(context)) await awaitRoute(findNode(networks, context), destination, context);
+      if (destination !== '' && !isForAllNodes(context))
+        await awaitRoute(findNode(networks, context), destination, context);
       yield* method.call(requests, context);
     },
   };
@@ -227,7 +244,9 @@ async function awaitRoute({ served, node }: FoundNode, destination: string, call
   const signal = AbortSignal.any([call.signal, deadline.signal, served.closing]);
   const own = { ...call, signal, header: Metadata(), trailer: Metadata() }; // what is answered is not for the caller
   const clientAt = (at: number): NodeServiceClient =>
-    clientOf(NodeServiceDefinition, (path, requests) => nodeRoutes.to(at).call(path, requests, own)) as NodeServiceClient;
+    clientOf(NodeServiceDefinition, (path, requests) =>
+      nodeRoutes.to(at).call(path, requests, own),
+    ) as NodeServiceClient;
   try {
     const { origins } = await clientAt(node).getStatus({});
     if (origins.some(({ origin }) => origin === destination)) return; // the engine may not have seen it yet: no log has route rumors
@@ -242,7 +261,9 @@ async function awaitRoute({ served, node }: FoundNode, destination: string, call
 
 /** The same API without a server, for callers in this process: its methods by their paths. */
 export function localApiOf(networks: Networks, options: AnswerOptions = {}): ReadonlyMap<string, Method> {
-  return new Map(apiOf(networks, new AbortController().signal).map((method) => [method.path, answered(method, options)]));
+  return new Map(
+    apiOf(networks, new AbortController().signal).map((method) => [method.path, answered(method, options)]),
+  );
 }
 
 function isAboutServer(path: string, { metadata }: CallContext): boolean {
@@ -277,9 +298,11 @@ function findNode(networks: Networks, call: CallContext): FoundNode {
   const served = findNetwork(networks, call);
   const { engine } = served;
   const name = call.metadata.get(NODE_METADATA);
-  if (name !== undefined) return { served, node: nodeNumber(engine, engine.find(name) === undefined ? decodePercent(name) : name) };
+  if (name !== undefined)
+    return { served, node: nodeNumber(engine, engine.find(name) === undefined ? decodePercent(name) : name) };
   throw apiError(
     'INVALID_REQUEST',
-    (say) => `say which node the call is for: ${say('add the metadata "peerster-node: NAME" to it')}; ${describeNames(engine)}`,
+    (say) =>
+      `say which node the call is for: ${say('add the metadata "peerster-node: NAME" to it')}; ${describeNames(engine)}`,
   );
 }

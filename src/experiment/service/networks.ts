@@ -50,7 +50,10 @@ export class Networks {
     const [first, second] = this.listed;
     if (name === '' && first !== undefined && second === undefined) return first;
     if (name === '' && first !== undefined)
-      throw apiError('INVALID_REQUEST', (say) => `there are several networks: ${say('say which')}, one of ${this.formatNames()}`);
+      throw apiError(
+        'INVALID_REQUEST',
+        (say) => `there are several networks: ${say('say which')}, one of ${this.formatNames()}`,
+      );
     const found = this.byName.get(name);
     if (found === undefined) throw this.unknownNetwork(name);
     found.calledAt = performance.now();
@@ -67,7 +70,10 @@ export class Networks {
    * Adds the network that `create` makes, under the requested name or a free one. `signal` is aborted when the network is deleted meanwhile.
    * Throws NAME_TAKEN, INVALID_NAME, and CLOSED for a deleted one.
    */
-  async add(requestedName: string, create: (name: string, signal: AbortSignal) => Promise<ServedNetwork>): Promise<ServedNetwork> {
+  async add(
+    requestedName: string,
+    create: (name: string, signal: AbortSignal) => Promise<ServedNetwork>,
+  ): Promise<ServedNetwork> {
     const ending = this.ending.get(requestedName);
     if (ending !== undefined) await ending.catch(() => {}); // who deletes it is told what went wrong
     if (this.isClosed) throw this.unknownNetwork(requestedName);
@@ -89,7 +95,10 @@ export class Networks {
   /** Throws UNSUPPORTED for an engine that cannot run here. */
   checkEngine(engine: EngineKind): void {
     if (this.engines.includes(engine)) return;
-    throw new PeersterError('UNSUPPORTED', `the engine "${engine}" needs a server: take "emulated" here, or start peerster network serve`);
+    throw new PeersterError(
+      'UNSUPPORTED',
+      `the engine "${engine}" needs a server: take "emulated" here, or start peerster network serve`,
+    );
   }
 
   /** Closes a network, or cancels its creation. Throws UNKNOWN_NETWORK and INVALID_REQUEST. */
@@ -101,7 +110,9 @@ export class Networks {
       this.ending.set(served.name, ended);
       return ended.finally(() => this.ending.delete(served.name));
     }
-    pendingNetwork.abortController.abort(new PeersterError('CLOSED', `the network ${name} was deleted while it was being set up`));
+    pendingNetwork.abortController.abort(
+      new PeersterError('CLOSED', `the network ${name} was deleted while it was being set up`),
+    );
     await pendingNetwork.settled;
   }
 
@@ -128,7 +139,10 @@ export class Networks {
   private checkNew(name: string): string {
     checkName(name, 'network'); // it is printed within lines, too
     if (this.isTaken(name))
-      throw new PeersterError('NAME_TAKEN', `there is a network "${name}" already; take another name or delete it first`);
+      throw new PeersterError(
+        'NAME_TAKEN',
+        `there is a network "${name}" already; take another name or delete it first`,
+      );
     const lost = this.describeLost(name);
     if (lost !== undefined) throw new PeersterError('NAME_TAKEN', `${lost}. Or take another name`); // a new one would hide it
     return name;
@@ -160,7 +174,8 @@ export class Networks {
       return apiError('WRONG_STATE', (say) => `the network ${name} is being set up: wait for ${say('CreateNetwork')}`);
     const lost = this.describeLost(name);
     if (lost !== undefined) return new PeersterError('UNKNOWN_NETWORK', lost);
-    if (this.listed.length === 0) return apiError('UNKNOWN_NETWORK', (say) => `there is no network yet; ${say('CreateNetwork')} makes one`);
+    if (this.listed.length === 0)
+      return apiError('UNKNOWN_NETWORK', (say) => `there is no network yet; ${say('CreateNetwork')} makes one`);
     const near = suggestSpelling(
       name,
       this.listed.map((served) => served.name),

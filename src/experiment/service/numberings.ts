@@ -1,5 +1,10 @@
 import type { CallContext } from 'nice-grpc-common';
-import { GetStatusResponse, ListMessagesResponse, type NodeMessage, WatchRumorsResponse } from '../../gen/peerster/v1/node.js';
+import {
+  GetStatusResponse,
+  ListMessagesResponse,
+  type NodeMessage,
+  WatchRumorsResponse,
+} from '../../gen/peerster/v1/node.js';
 import type { Engine } from '../../network/engine/engine.js';
 import type { NodeChange } from '../../network/engine/network-observer.js';
 import type { RequestBytes } from '../../node/grpc/method.js';
@@ -49,7 +54,8 @@ export class Numberings {
     this.first = engine.time.isVirtual ? 1 : (highest = Math.max(Math.floor(Date.now() / 1_000), highest + 1));
     engine.observe({
       // A SimpleMessage has no id.
-      onAccepted: (at, node, origin, id, from) => void (id > 0 && from < 0 && engine.names[node] === origin && this.note(at, origin, id)),
+      onAccepted: (at, node, origin, id, from) =>
+        void (id > 0 && from < 0 && engine.names[node] === origin && this.note(at, origin, id)),
       onNodeChange: (at, node, change) => this.onNodeChange(at, engine.names[node] as string, change),
     });
   }
@@ -69,7 +75,8 @@ export class Numberings {
 
   private note(at: number, name: string, id: number): void {
     const origin = this.originOf(name);
-    const isLater = this.hasData || !this.engine.time.isVirtual ? at > origin.latestAt + TOLERANCE : at >= origin.latestAt;
+    const isLater =
+      this.hasData || !this.engine.time.isVirtual ? at > origin.latestAt + TOLERANCE : at >= origin.latestAt;
     if (id <= origin.last && !isLater) return;
     if (id <= origin.last) this.later = Math.max(this.later, origin.starts.push(id) - 1);
     if (!this.engine.time.isVirtual) highest = Math.max(highest, this.last);
@@ -150,7 +157,8 @@ export class RemoteNodeRoute implements NodeRoute {
     const { engine } = this;
     const { isolated } = this.numberings;
     const node = engine.find(origin);
-    const knows = (last: number): boolean => node === undefined || engine.state(node) !== 'up' || engine.nextId(node, origin) > last;
+    const knows = (last: number): boolean =>
+      node === undefined || engine.state(node) !== 'up' || engine.nextId(node, origin) > last;
     if (knows(isolated.get(origin) ?? 0)) isolated.delete(origin);
     if (isolated.has(origin) || knows(id)) return;
     const isInTime = await engine.time.until(() => knows(id), PATIENCE, signal).catch(() => false);

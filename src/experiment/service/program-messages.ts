@@ -44,7 +44,10 @@ export function policyFor(call: CallContext, policy: ProgramPolicy): ProgramPoli
 }
 
 /** The program of a message. Throws UNSUPPORTED where the server allows none, MISSING_SCOPE, INVALID_SETTING, INVALID_REQUEST. */
-export function readProgram(message: api.ExternalProgram | undefined, policy: ProgramPolicy): ExternalProgram | undefined {
+export function readProgram(
+  message: api.ExternalProgram | undefined,
+  policy: ProgramPolicy,
+): ExternalProgram | undefined {
   if (message === undefined) return undefined;
   checkProgramsAllowed(policy);
   const { node, client, build, directory, shared: isShared, sandboxed: isSandboxed, ready, holds, limits } = message;
@@ -89,13 +92,17 @@ export async function checkWalls(programs: readonly (ExternalProgram | undefined
   const { findMissingWalls } = await import('../../network/processes/isolated-run.js');
   const reason = findMissingWalls();
   if (reason !== undefined)
-    throw new PeersterError('UNSUPPORTED', `${reason}. Without "sandboxed" the program runs with the rights of the server`);
+    throw new PeersterError(
+      'UNSUPPORTED',
+      `${reason}. Without "sandboxed" the program runs with the rights of the server`,
+    );
 }
 
 /** Throws INVALID_REQUEST, and UNSUPPORTED for nodes on sockets: they reach this server, and so whatever it reaches. */
 function checkSandbox(program: ExternalProgram): void {
   const { isShared, directory } = program;
-  if (directory === undefined) throw invalidRequest('a sandbox shows a program only its own folder: name that as "directory"');
+  if (directory === undefined)
+    throw invalidRequest('a sandbox shows a program only its own folder: name that as "directory"');
   if (isShared) throw invalidRequest('in a sandbox each node has a copy of the directory: leave out "shared"');
   if (!hasSockets(program)) return;
   const advice = 'take the interface LINES, or play a network file with peerster network run --sandbox';
@@ -107,7 +114,8 @@ function checkSandbox(program: ExternalProgram): void {
 
 function readInterface(requested: api.ProgramInterface): ProgramInterface {
   const found = toWord(api.ProgramInterface, requested);
-  if (found === '') throw invalidRequest(`interface ${requested} does not exist; use 1 (sockets), 2 (lines) or 3 (maelstrom)`);
+  if (found === '')
+    throw invalidRequest(`interface ${requested} does not exist; use 1 (sockets), 2 (lines) or 3 (maelstrom)`);
   return found === 'unspecified' ? 'sockets' : (found as ProgramInterface);
 }
 

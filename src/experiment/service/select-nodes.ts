@@ -33,8 +33,11 @@ export function selectNodes(engine: Engine, selection: NodeSelection | undefined
   if (selection === undefined || (selection.names.length === 0 && !selection.all))
     throw invalidRequest('no node is selected; give names, or all');
   const ranges = selection.names.filter((name) => isGlob(name) || name.includes('..')).length;
-  if (ranges > MOST_RANGES) throw invalidRequest(`${ranges} ranges and patterns are too many: name the nodes, or ask several times`);
-  const found = selection.all ? presentNodes(engine) : [...new Set(selection.names.flatMap((name) => resolveName(engine, name)))];
+  if (ranges > MOST_RANGES)
+    throw invalidRequest(`${ranges} ranges and patterns are too many: name the nodes, or ask several times`);
+  const found = selection.all
+    ? presentNodes(engine)
+    : [...new Set(selection.names.flatMap((name) => resolveName(engine, name)))];
   return drawNodes(found.sort(byNumber), selection.count, random);
 }
 
@@ -58,7 +61,9 @@ function resolveName(engine: Engine, text: string): number[] {
   const range = /^(.+)\.\.(.+)$/.exec(text);
   if (range !== null) return nodesInRange(engine, range[1] as string, range[2] as string);
   if (!isGlob(text)) return [nodeNumber(engine, text)];
-  const found = presentNodes(engine).filter((node) => matchesGlob(text.normalize(), (engine.names[node] as string).normalize()));
+  const found = presentNodes(engine).filter((node) =>
+    matchesGlob(text.normalize(), (engine.names[node] as string).normalize()),
+  );
   if (found.length === 0) throw new PeersterError('UNKNOWN_NODE', `no node fits the pattern "${text}"`);
   return found;
 }

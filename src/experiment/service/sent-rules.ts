@@ -41,7 +41,8 @@ function writeInto(folder: string, name: string, bytes: Uint8Array): void {
 function locate(reference: string, folder: string, files: SentFiles): string {
   const { path } = parseRuleReference(reference);
   if (isAbsolute(path)) return reference;
-  if (!Object.hasOwn(files, path)) throw invalidRequest(`the rule ${path} is missing: send its content in "files", under this name`);
+  if (!Object.hasOwn(files, path))
+    throw invalidRequest(`the rule ${path} is missing: send its content in "files", under this name`);
   return `${join(folder, path)}${reference.slice(path.length)}`;
 }
 

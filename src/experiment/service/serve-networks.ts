@@ -78,7 +78,8 @@ export async function serveNetworks(options: ServeNetworksOptions): Promise<Netw
   const open = async (): Promise<ListeningServer> => {
     if (dataFolder !== undefined) giveBack = await takeNetworkFolder(dataFolder);
     await restoreNetworks(networks, options, ending.signal);
-    if (network !== undefined) await networks.add(network[0], (name) => Promise.resolve(new ServedNetwork(name, network[1])));
+    if (network !== undefined)
+      await networks.add(network[0], (name) => Promise.resolve(new ServedNetwork(name, network[1])));
     return listen(listening, methods); // whoever finds the port open finds them, and the page
   };
   const server = await open().catch(async (error: unknown) => {
@@ -86,7 +87,9 @@ export async function serveNetworks(options: ServeNetworksOptions): Promise<Netw
     throw error;
   });
   const web =
-    options.page === undefined ? undefined : await serveWeb(server, { page: options.page, port: server.port, origins: options.origins });
+    options.page === undefined
+      ? undefined
+      : await serveWeb(server, { page: options.page, port: server.port, origins: options.origins });
   const close = async (): Promise<void> => {
     await Promise.all([networks.close(), server.close(), web?.close()]);
     await end();
@@ -95,7 +98,10 @@ export async function serveNetworks(options: ServeNetworksOptions): Promise<Netw
 }
 
 /** Its libraries are loaded only for who wants metrics. */
-async function serveMetrics(address: MetricsAddress | undefined, ending: AbortSignal): Promise<NetworkMetricsServer | undefined> {
+async function serveMetrics(
+  address: MetricsAddress | undefined,
+  ending: AbortSignal,
+): Promise<NetworkMetricsServer | undefined> {
   if (address === undefined) return undefined;
   const { serveNetworkMetrics } = await import('./network-metrics.js');
   return serveNetworkMetrics(address, ending);

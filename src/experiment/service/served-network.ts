@@ -5,7 +5,12 @@ import { PeersterError } from '../../core/protocol/errors.js';
 import { Random } from '../../core/protocol/random.js';
 import { type Settings, settings } from '../../core/protocol/settings.js';
 import type { SendMessageRequest, SendMessageResponse } from '../../gen/peerster/v1/node.js';
-import type { CreateNetworkRequest, NetworkServiceDefinition, NewNode, TimelineEntry } from '../../gen/peerster/v1alpha/network.js';
+import type {
+  CreateNetworkRequest,
+  NetworkServiceDefinition,
+  NewNode,
+  TimelineEntry,
+} from '../../gen/peerster/v1alpha/network.js';
 import type { Digest } from '../../network/engine/digest.js';
 import type { Engine } from '../../network/engine/engine.js';
 import type { Time } from '../../network/engine/time.js';
@@ -163,7 +168,8 @@ class NodeRoutes {
   ) {
     // The calls of a node end with it, as they do where it was a process.
     this.stopObserving = engine.observe({
-      onNodeChange: (_at, node, change) => (change === 'crashed' || change === 'removed' ? this.closeRoute(node) : undefined),
+      onNodeChange: (_at, node, change) =>
+        change === 'crashed' || change === 'removed' ? this.closeRoute(node) : undefined,
     });
   }
 
@@ -178,14 +184,18 @@ class NodeRoutes {
     if (state !== 'up')
       throw apiError(
         'CLOSED',
-        (say) => `${name} is down; ${say('RestartNodes')}${isKilled ? ` ${say('with memory lost')}` : ''} brings it back`,
+        (say) =>
+          `${name} is down; ${say('RestartNodes')}${isKilled ? ` ${say('with memory lost')}` : ''} brings it back`,
       );
     const location = external ?? engine.control(node) ?? engine.uiAddress(node);
     if (location === undefined) throw new PeersterError('CLOSED', `${name} is not reached yet; try again`);
     const existing = this.byNode.get(node);
     if (existing?.location === location) return existing.route;
     existing?.route.close();
-    const route = external === undefined ? this.createRoute(location as NodeControl | string, node) : this.createExternalRoute(external);
+    const route =
+      external === undefined
+        ? this.createRoute(location as NodeControl | string, node)
+        : this.createExternalRoute(external);
     this.byNode.set(node, { location, route });
     return route;
   }
@@ -278,7 +288,10 @@ class TimedFaults {
     const inForce = this.list().map(({ id }) => id);
     const unknown = requested.find((id) => !inForce.includes(id) && !this.faults.hasEnded(id));
     if (unknown !== undefined)
-      throw apiError('UNKNOWN_FAULT', (say) => `there is no fault "${unknown}"; ${say('ListFaults')} tells which are in force`);
+      throw apiError(
+        'UNKNOWN_FAULT',
+        (say) => `there is no fault "${unknown}"; ${say('ListFaults')} tells which are in force`,
+      );
     const ids = requested.length === 0 ? inForce : inForce.filter((id) => requested.includes(id));
     for (const id of ids) this.faults.remove(id);
     return ids;
@@ -358,11 +371,20 @@ class CommandHistory {
   read(): { readonly request: CreateNetworkRequest; readonly commands: readonly GivenCommand[] } {
     const { request, commands, time } = this;
     if (!time.isVirtual)
-      throw new PeersterError('UNSUPPORTED', 'a network on real sockets runs differently each time; only emulated ones have replays');
+      throw new PeersterError(
+        'UNSUPPORTED',
+        'a network on real sockets runs differently each time; only emulated ones have replays',
+      );
     if (request === undefined)
-      throw apiError('WRONG_STATE', (say) => `the command line made this network; those that ${say('CreateNetwork')} makes have replays`);
+      throw apiError(
+        'WRONG_STATE',
+        (say) => `the command line made this network; those that ${say('CreateNetwork')} makes have replays`,
+      );
     if (commands.length > MOST_COMMANDS)
-      throw new PeersterError('WRONG_STATE', `this network was given more than ${MOST_COMMANDS} commands, too many for a replay`);
+      throw new PeersterError(
+        'WRONG_STATE',
+        `this network was given more than ${MOST_COMMANDS} commands, too many for a replay`,
+      );
     return { request, commands: this.withSettling() };
   }
 
@@ -392,7 +414,11 @@ const OMITTED = [
 ] as const satisfies (keyof NodeService)[];
 
 /** The service of a node, with its commands noted for a replay. */
-function recordCommands(node: string, history: CommandHistory, createService: (onPublish: OnPublish) => NodeService): NodeService {
+function recordCommands(
+  node: string,
+  history: CommandHistory,
+  createService: (onPublish: OnPublish) => NodeService,
+): NodeService {
   const service = createService(({ text, destination, copies }) => {
     if (destination !== '') history.omit(`a private message from ${node}`);
     else if (copies <= 1) history.add({ $case: 'say', value: { node, text } });

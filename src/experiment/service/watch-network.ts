@@ -39,7 +39,10 @@ function readInterval({ aggregateInterval, next, beginning }: api.WatchNetworkRe
   const interval = Math.floor(toMilliseconds(aggregateInterval, 'aggregate_interval'));
   if (interval < 1) throw apiError('INVALID_REQUEST', (say) => `${say('aggregate_interval')} must be at least 1 ms`);
   if (next !== '' || beginning)
-    throw apiError('INVALID_REQUEST', (say) => `sums begin now: leave out ${say('next and beginning,')} or ${say('aggregate_interval')}`);
+    throw apiError(
+      'INVALID_REQUEST',
+      (say) => `sums begin now: leave out ${say('next and beginning,')} or ${say('aggregate_interval')}`,
+    );
   return interval;
 }
 
@@ -84,12 +87,19 @@ async function* streamEvents(
   }
 }
 
-function readStart({ history, incarnation }: ServedNetwork, { next, beginning }: api.WatchNetworkRequest): StartPosition {
+function readStart(
+  { history, incarnation }: ServedNetwork,
+  { next, beginning }: api.WatchNetworkRequest,
+): StartPosition {
   if (next !== '') return readNext(next, history, incarnation);
   return { number: beginning ? history.oldest : history.end, restarted: false };
 }
 
-function readEvents({ history }: ServedNetwork, start: number, filter: EventFilter): { events: api.NetworkEvent[]; position: number } {
+function readEvents(
+  { history }: ServedNetwork,
+  start: number,
+  filter: EventFilter,
+): { events: api.NetworkEvent[]; position: number } {
   const events: api.NetworkEvent[] = [];
   let position = start;
   for (
@@ -100,7 +110,12 @@ function readEvents({ history }: ServedNetwork, start: number, filter: EventFilt
     const entry = history.at(position);
     const { at, node } = entry;
     if (filter.matches(entry))
-      events.push({ number: BigInt(position + 1), time: toDuration(at), node: history.nameOf(node), what: entry.what() });
+      events.push({
+        number: BigInt(position + 1),
+        time: toDuration(at),
+        node: history.nameOf(node),
+        what: entry.what(),
+      });
   }
   return { events, position };
 }
@@ -115,7 +130,10 @@ async function* streamAggregates(
   const aggregator = new Aggregator(served.engine, filter.nodes, interval, () => waiter.wake());
   const next = writeNext(served.history, served.incarnation, served.history.end);
   try {
-    yield { item: { $case: 'subscribed', value: { restarted: false, virtualTime: served.engine.time.isVirtual } }, next };
+    yield {
+      item: { $case: 'subscribed', value: { restarted: false, virtualTime: served.engine.time.isVirtual } },
+      next,
+    };
     while (!signal.aborted) {
       served.checkOpen();
       const { sums: finished, missed } = aggregator.take();
@@ -231,7 +249,11 @@ class IntervalTotals {
   }
 
   toMessage(nodesUp: number): api.NetworkAggregate {
-    const packets = [...this.byKind].map(([kind, { packets, bytes }]) => ({ kind, packets: BigInt(packets), bytes: BigInt(bytes) }));
+    const packets = [...this.byKind].map(([kind, { packets, bytes }]) => ({
+      kind,
+      packets: BigInt(packets),
+      bytes: BigInt(bytes),
+    }));
     return {
       begin: toDuration(this.begin),
       end: toDuration(this.end),

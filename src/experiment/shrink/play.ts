@@ -99,18 +99,30 @@ function mannerOfLate(deadline: Deadline, run: RecordedRun, paths: OpenPaths): M
   const dueAt = ({ published }: Pair): number =>
     Math.min(published + (deadline.within ?? Number.POSITIVE_INFINITY), deadline.by ?? Number.POSITIVE_INFINITY);
   const end = paths.end - run.began;
-  const late = pairs.filter((pair) => pair.age === undefined || pair.published + pair.age > dueAt(pair)).slice(0, MOST_PAIRS);
+  const late = pairs
+    .filter((pair) => pair.age === undefined || pair.published + pair.age > dueAt(pair))
+    .slice(0, MOST_PAIRS);
   if (late.every((pair) => dueAt(pair) > end && Number.isFinite(dueAt(pair))))
     return { manner: 'over before the rumor was due', openTime: 0 };
   const longest = (ignored?: PathObstacle): number =>
-    late.reduce((most, pair) => Math.max(most, paths.openTime(pair.rumor, pair.node, run.began + dueAt(pair), ignored)), 0);
+    late.reduce(
+      (most, pair) => Math.max(most, paths.openTime(pair.rumor, pair.node, run.began + dueAt(pair), ignored)),
+      0,
+    );
   const openTime = longest();
   if (openTime > 0) return { manner: 'late', openTime };
   return { manner: `late because of ${PATH_OBSTACLES.find((each) => longest(each) > 0) ?? 'missing links'}`, openTime };
 }
 
 /** Settings with which a node of this program does no more than the course asks for. */
-export const PLAIN = { extensions: 0, settleTime: 0, statusAnswerEvery: 0, earlyStatus: 0, retransmitStart: 1_000, retransmitMin: 1_000 };
+export const PLAIN = {
+  extensions: 0,
+  settleTime: 0,
+  statusAnswerEvery: 0,
+  earlyStatus: 0,
+  retransmitStart: 1_000,
+  retransmitMin: 1_000,
+};
 
 export interface PlayOptions {
   readonly seed: number;
@@ -136,10 +148,27 @@ export interface PlayOptions {
  */
 export async function playScenario(
   scenario: Scenario,
-  { seed, invariants, signal, onOpen, programStarter, turns, observers, toFirstViolation = false, toEnd = false }: PlayOptions,
+  {
+    seed,
+    invariants,
+    signal,
+    onOpen,
+    programStarter,
+    turns,
+    observers,
+    toFirstViolation = false,
+    toEnd = false,
+  }: PlayOptions,
 ): Promise<Failure | undefined> {
   const audit = invariants || turns !== undefined ? { invariants, digest: undefined, turns } : undefined;
-  const network = await openNetwork(scenario, { engine: 'emulated', seed, audit, programStarter, observers, setUp: { signal } });
+  const network = await openNetwork(scenario, {
+    engine: 'emulated',
+    seed,
+    audit,
+    programStarter,
+    observers,
+    setUp: { signal },
+  });
   try {
     onOpen?.(network);
     network.keepsFormerHolders = true;
@@ -171,9 +200,12 @@ export async function playForLosses(scenario: Scenario, options: PlayOptions) {
   const onOpen = (opened: Network): void => {
     network = opened;
     const nameOf = (node: number): string => opened.engine.names[node] as string;
-    const add = (at: number, from: number, to: number): unknown => at >= 0 && losses.push({ at, from: nameOf(from), to: nameOf(to) });
+    const add = (at: number, from: number, to: number): unknown =>
+      at >= 0 && losses.push({ at, from: nameOf(from), to: nameOf(to) });
     const { warmUp } = scenario;
-    opened.engine.observe({ onPacket: (at, from, to, _kind, _bytes, delay) => void (delay === DROP && add(at - warmUp, from, to)) });
+    opened.engine.observe({
+      onPacket: (at, from, to, _kind, _bytes, delay) => void (delay === DROP && add(at - warmUp, from, to)),
+    });
   };
   await playScenario(scenario, { ...options, onOpen });
   return { losses, network: network as Network };
@@ -195,7 +227,8 @@ function brokenRequirements({ violations }: RecordedRun): readonly Assertion[] {
 /** An error of a node: a broken invariant, or what a user's spreading rule throws. Of that there is only the text: it is the same but for its numbers. */
 function failureOfError(error: Error): FailureOfRun {
   const { message } = error;
-  const manner = error instanceof BrokenInvariant ? `invariant ${error.invariant}` : `error: ${message.replaceAll(/\d+/g, '')}`;
+  const manner =
+    error instanceof BrokenInvariant ? `invariant ${error.invariant}` : `error: ${message.replaceAll(/\d+/g, '')}`;
   return { manner, openTime: 0, description: message };
 }
 
@@ -206,10 +239,14 @@ function makeDecisionCheck(network: Network): (ms: number) => boolean {
   const requirements = assertions.flatMap((each) => (each.kind === 'keeps' ? [each.requirement] : []));
   let decidedAt: number | undefined;
   return (ms) => {
-    if (requirements.length > 0 && network.violations.some(({ requirement }) => requirements.includes(requirement))) return true;
+    if (requirements.length > 0 && network.violations.some(({ requirement }) => requirements.includes(requirement)))
+      return true;
     if (isAboutOrder && network.recorder.order.report().count > 0) return true;
     if (!network.isPlanDone) return false;
-    decidedAt ??= assertions.length === 0 ? Number.POSITIVE_INFINITY : Math.max(...assertions.map((each) => decisionTime(each, network)));
+    decidedAt ??=
+      assertions.length === 0
+        ? Number.POSITIVE_INFINITY
+        : Math.max(...assertions.map((each) => decisionTime(each, network)));
     return ms > decidedAt;
   };
 }
@@ -284,7 +321,8 @@ class OpenPaths implements NetworkObserver {
     for (const period of this.periodsWithout(ignored)) {
       if (period.start >= until) break;
       let heldFrom = Number.POSITIVE_INFINITY;
-      for (const other of period.nodesThatReach(node)) heldFrom = Math.min(heldFrom, rumor.heldSince(other, period.end));
+      for (const other of period.nodesThatReach(node))
+        heldFrom = Math.min(heldFrom, rumor.heldSince(other, period.end));
       sum += Math.max(0, Math.min(period.end, until) - Math.max(period.start, heldFrom));
     }
     return sum;
@@ -361,7 +399,10 @@ class OpenLinks {
   /** `names`: of all nodes, also of those that join later. `links`: of the beginning. */
   constructor(names: readonly string[], links: Links) {
     this.neighbours = names.map(
-      (_, node) => new Set(Array.from({ length: node < links.nodes ? links.degree(node) : 0 }, (__, at) => links.neighbour(node, at))),
+      (_, node) =>
+        new Set(
+          Array.from({ length: node < links.nodes ? links.degree(node) : 0 }, (__, at) => links.neighbour(node, at)),
+        ),
     );
     this.isUp = names.map(() => true);
     this.cuts = new ActiveFaults(new Random(0), names);

@@ -92,7 +92,9 @@ export function withoutNodes(scenario: Scenario, gone: Names): Scenario | undefi
     programs: scenario.programs.flatMap((each) => withRemaining(each, gone)),
     links: scenario.links.flatMap((each) => faultWithout(each, gone)),
     workload: scenario.workload.flatMap((each) => (each.from === 'any' ? [each] : withSenders(each, each.from, gone))),
-    timeline: scenario.timeline.flatMap(({ at, action }) => actionWithout(action, gone).map((each) => ({ at, action: each }))),
+    timeline: scenario.timeline.flatMap(({ at, action }) =>
+      actionWithout(action, gone).map((each) => ({ at, action: each })),
+    ),
     assertions: assertions as readonly Assertion[],
   };
 }
@@ -134,7 +136,8 @@ function actionWithout(action: TimelineAction, gone: Names): TimelineAction[] {
   if (action.do === 'fault') return faultWithout(action.fault, gone).map((fault) => ({ ...action, fault }));
   if ('nodes' in action) return withRemaining(action, gone);
   if (action.do === 'heal') return [action];
-  if (action.do === 'add') return gone.has(action.name) ? [] : [{ ...action, neighbours: remaining(action.neighbours, gone) }];
+  if (action.do === 'add')
+    return gone.has(action.name) ? [] : [{ ...action, neighbours: remaining(action.neighbours, gone) }];
   const names = 'ends' in action ? action.ends : [action.from];
   return names.some((name) => gone.has(name)) ? [] : [action];
 }
@@ -218,7 +221,9 @@ async function withNamedLosses(search: ShrinkSearch): Promise<Scenario | undefin
 
 async function simplifyFaults(search: ShrinkSearch): Promise<void> {
   for (const [place, fault] of search.best.links.entries())
-    await first(simplerFaults(fault), (simpler) => search.accepts({ ...search.best, links: search.best.links.with(place, simpler) }));
+    await first(simplerFaults(fault), (simpler) =>
+      search.accepts({ ...search.best, links: search.best.links.with(place, simpler) }),
+    );
   for (const entry of search.best.timeline)
     await first(simplerActions(entry.action), (action) => {
       const timeline = search.best.timeline.map((each) => (each === entry ? { ...entry, action } : each));
@@ -286,7 +291,10 @@ function spaceEvenly(scenario: Scenario, gap: number): Scenario {
 function endAfter(scenario: Scenario, ms: number): Scenario | undefined {
   const end = (timesOf(scenario).at(-1) ?? 0) + ms;
   if (end >= latestEnd(scenario)) return undefined;
-  return { ...scenario, end: scenario.end.kind === 'at' ? { kind: 'at', ms: end } : { kind: 'converged', within: end } };
+  return {
+    ...scenario,
+    end: scenario.end.kind === 'at' ? { kind: 'at', ms: end } : { kind: 'converged', within: end },
+  };
 }
 
 /** Simpler actions that may do in place of one, the simplest first. */
@@ -294,7 +302,10 @@ function simplerActions(action: TimelineAction): readonly TimelineAction[] {
   if (action.do === 'restart') return action.memory === 'lost' ? [{ ...action, memory: 'kept' }] : [];
   if (action.do !== 'fault') return [];
   const { duration: _, ...lasting } = action;
-  return [...(action.duration === undefined ? [] : [lasting]), ...simplerFaults(action.fault).map((fault) => ({ ...action, fault }))];
+  return [
+    ...(action.duration === undefined ? [] : [lasting]),
+    ...simplerFaults(action.fault).map((fault) => ({ ...action, fault })),
+  ];
 }
 
 /** Simpler faults that may do in place of one. */
@@ -396,7 +407,12 @@ export class ShrinkSearch {
 
   /** Those of some seeds with which nodes of this program keep everything in a scenario. */
   private async keptSeeds(scenario: Scenario, seeds: readonly number[]): Promise<readonly number[]> {
-    const own = { ...scenario, programs: [], spreading: spreadingOf(scenario), settings: { ...scenario.settings, ...PLAIN } };
+    const own = {
+      ...scenario,
+      programs: [],
+      spreading: spreadingOf(scenario),
+      settings: { ...scenario.settings, ...PLAIN },
+    };
     const failures = await Promise.all(seeds.map((seed) => playScenario(own, { ...this.options, seed }).catch(String)));
     this.options.signal.throwIfAborted(); // what was not played to its end says nothing
     return seeds.filter((_, at) => failures[at] === undefined);
@@ -407,9 +423,16 @@ export class ShrinkSearch {
  * A smaller list that still passes a test, found by taking away halves, then quarters, and so on down to single items (delta debugging: Zeller
  * and Hildebrandt 2002). `isEnough`: whether these items are enough.
  */
-export async function shrinkList<T>(items: readonly T[], isEnough: (kept: readonly T[]) => Promise<boolean>): Promise<readonly T[]> {
+export async function shrinkList<T>(
+  items: readonly T[],
+  isEnough: (kept: readonly T[]) => Promise<boolean>,
+): Promise<readonly T[]> {
   let kept = items;
-  for (let size = Math.ceil(kept.length / 2); size >= 1 && kept.length > 0; size = size === 1 ? 0 : Math.ceil(size / 2)) {
+  for (
+    let size = Math.ceil(kept.length / 2);
+    size >= 1 && kept.length > 0;
+    size = size === 1 ? 0 : Math.ceil(size / 2)
+  ) {
     for (let start = 0; start < kept.length; ) {
       const fewer = [...kept.slice(0, start), ...kept.slice(start + size)];
       if (await isEnough(fewer)) kept = fewer;

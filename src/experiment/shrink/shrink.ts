@@ -20,8 +20,23 @@ import { dueTimes, type Workload } from '../../scenario/workload.js';
 import type { Network } from '../network.js';
 import { withProgramPool } from '../open-network.js';
 import { currentState } from '../timeline-player.js';
-import { type Failure, isLikeFailure, isSameFailure, type PlayOptions, playForLosses, playScenario, UNSHRINKABLE } from './play.js';
-import { type FailingScenario, removeAll, ShrinkSearch, type ShrinkSearchOptions, simplify, withPlayableTimeline } from './search.js';
+import {
+  type Failure,
+  isLikeFailure,
+  isSameFailure,
+  type PlayOptions,
+  playForLosses,
+  playScenario,
+  UNSHRINKABLE,
+} from './play.js';
+import {
+  type FailingScenario,
+  removeAll,
+  ShrinkSearch,
+  type ShrinkSearchOptions,
+  simplify,
+  withPlayableTimeline,
+} from './search.js';
 import { type Story, tellStory } from './story.js';
 
 interface ShrinkOptions extends ShrinkSearchOptions {
@@ -51,14 +66,21 @@ export async function shrink(scenario: Scenario, options: ShrinkOptions): Promis
   return withProgramPool([scenario], (programStarter) => shrinkWith(scenario, { ...options, programStarter }));
 }
 
-async function shrinkWith(scenario: Scenario, { within, ...options }: ShrinkOptions): Promise<ShrinkResult | undefined> {
+async function shrinkWith(
+  scenario: Scenario,
+  { within, ...options }: ShrinkOptions,
+): Promise<ShrinkResult | undefined> {
   const turns = new TurnLog();
   const failure = await playScenario(scenario, { ...options, turns, toFirstViolation: true });
   if (hasExternalNodes(scenario)) await checkRepeated(scenario, turns, options);
   if (failure === undefined) return undefined;
   const obstacle = UNSHRINKABLE[failure.manner];
-  if (obstacle !== undefined) throw new PeersterError('UNSUPPORTED', `${failure.description} cannot be shrunk: ${obstacle}`);
-  const original = await explicitOrSame({ scenario: onlyFor(failure, { ...scenario, seed: options.seed }), failure }, options);
+  if (obstacle !== undefined)
+    throw new PeersterError('UNSUPPORTED', `${failure.description} cannot be shrunk: ${obstacle}`);
+  const original = await explicitOrSame(
+    { scenario: onlyFor(failure, { ...scenario, seed: options.seed }), failure },
+    options,
+  );
   const signal = AbortSignal.any([options.signal, timeoutSignal(within)]);
   const search = new ShrinkSearch(original, { ...options, signal });
   for (let before: Scenario | undefined; before !== search.best; ) {
@@ -74,7 +96,8 @@ async function shrinkWith(scenario: Scenario, { within, ...options }: ShrinkOpti
   const smallest = { scenario: best, failure: shown ?? search.failure };
   const { programStarter } = options;
   const isComparable = courseOfAll(scenario.programs).isOurs; // the correct node beside it is one of this program
-  const tell = async () => (programStarter && isComparable ? tellStory(best, { ...afterwards, programStarter }) : undefined);
+  const tell = async () =>
+    programStarter && isComparable ? tellStory(best, { ...afterwards, programStarter }) : undefined;
   const story = await unlessAborted(afterwards.signal, tell);
   const moment = story === undefined ? await findMoment(smallest, afterwards) : undefined;
   return { original, smallest, played: search.played, isDone, moment, story };
@@ -94,7 +117,8 @@ async function unlessAborted<T>(signal: AbortSignal, act: () => Promise<T>): Pro
 /** The scenario with only the assertion that a run broke. What a node owes may be due when all texts are everywhere, so that run does not end with that. */
 function onlyFor({ assertion, endedAt }: Failure, scenario: Scenario): Scenario {
   const assertions = assertion === undefined ? [] : [assertion];
-  const end = assertion?.kind === 'keeps' ? ({ kind: 'at', ms: Math.max(0, Math.ceil(endedAt)) } as const) : scenario.end;
+  const end =
+    assertion?.kind === 'keeps' ? ({ kind: 'at', ms: Math.max(0, Math.ceil(endedAt)) } as const) : scenario.end;
   return { ...scenario, assertions, end };
 }
 
@@ -106,7 +130,10 @@ async function checkRepeated(scenario: Scenario, turns: TurnLog, options: PlayOp
 }
 
 /** When a scenario was lost. */
-function findMoment({ scenario, failure }: FailingScenario, options: ShrinkSearchOptions): Promise<LostMoment | undefined> {
+function findMoment(
+  { scenario, failure }: FailingScenario,
+  options: ShrinkSearchOptions,
+): Promise<LostMoment | undefined> {
   const fails = async (changed: Scenario): Promise<boolean> => {
     const found = await playScenario(changed, options);
     return found !== undefined && isLikeFailure(found, failure);
@@ -172,7 +199,8 @@ export async function findLostMoment(
   const isLostBy = (at: number): Promise<boolean> => fails(harmlessFrom(scenario, at));
   const isLostWithout = (at: number): Promise<boolean> => fails(silentFrom(harmlessFrom(scenario, 0), at));
   const needsHarm = !(await isLostBy(0));
-  if (!needsHarm && (await isLostWithout(0))) return { at: 0, reason: 'it fails without any message, and without a fault' };
+  if (!needsHarm && (await isLostWithout(0)))
+    return { at: 0, reason: 'it fails without any message, and without a fault' };
   const at = (await bisect(0, end, needsHarm ? isLostBy : isLostWithout)) - 1;
   return { at, reason: await describeMoment(scenario, options, at) };
 }
@@ -228,7 +256,10 @@ function isAbout(happened: string, node: string): boolean {
 function latestRumor({ recorder, engine }: Network): RumorRecord | undefined {
   const living = [...engine.names.keys()].filter((node) => engine.state(node) === 'up');
   const completion = (rumor: RumorRecord): number =>
-    living.reduce((latest, node) => Math.max(latest, rumor.holds(node) ? rumor.acceptedAt(node) : Number.POSITIVE_INFINITY), 0);
+    living.reduce(
+      (latest, node) => Math.max(latest, rumor.holds(node) ? rumor.acceptedAt(node) : Number.POSITIVE_INFINITY),
+      0,
+    );
   return recorder.deliveryTable.published.reduce<RumorRecord | undefined>(
     (latest, rumor) => (latest === undefined || completion(rumor) > completion(latest) ? rumor : latest),
     undefined,
@@ -279,7 +310,10 @@ function harmlessFrom(scenario: Scenario, at: number): Scenario {
   const timeline = scenario.timeline.toSorted((a, b) => a.at - b.at);
   const before = timeline.filter((entry) => entry.at < at);
   const memory = hasExternalNodes(scenario) ? 'lost' : 'kept'; // external nodes have no other
-  const repairs: TimelineAction[] = [...harmful.map(({ id }) => ({ do: 'heal' as const, ids: [id] })), ...repairsOf(before, memory)];
+  const repairs: TimelineAction[] = [
+    ...harmful.map(({ id }) => ({ do: 'heal' as const, ids: [id] })),
+    ...repairsOf(before, memory),
+  ];
   return withPlayableTimeline({
     ...scenario,
     links,
@@ -294,7 +328,9 @@ function harmlessFrom(scenario: Scenario, at: number): Scenario {
 /** What links do from the beginning on, each with the id that it would be given, and its draws as they are. */
 function identifyFaults({ nodes, links }: Scenario): readonly (LinkFault & { readonly id: string })[] {
   const names = nodes.map(({ name }) => name);
-  return new ActiveFaults(new Random(0), names, links).list().map(({ id, sequence, on, fault }) => ({ id, sequence, on, fault }));
+  return new ActiveFaults(new Random(0), names, links)
+    .list()
+    .map(({ id, sequence, on, fault }) => ({ id, sequence, on, fault }));
 }
 
 /** Steps that bring back nodes and links which others have taken away. */
@@ -304,7 +340,8 @@ function repairsOf(steps: readonly TimelineEntry[], memory: RestartMemory): Iter
   for (const { action } of steps) {
     if (action.do === 'unlink') repairs.set(pairKey(...action.ends), { ...action, do: 'link' });
     else if (action.do === 'link') repairs.delete(pairKey(...action.ends));
-    else if (action.do === 'crash') for (const name of action.nodes) repairs.set(name, { do: 'restart', nodes: [name], memory });
+    else if (action.do === 'crash')
+      for (const name of action.nodes) repairs.set(name, { do: 'restart', nodes: [name], memory });
     else if (action.do === 'pause') for (const name of action.nodes) repairs.set(name, { do: 'resume', nodes: [name] });
     else if ('nodes' in action) for (const name of action.nodes) repairs.delete(name);
   }
@@ -338,7 +375,8 @@ export async function makeExplicit(scenario: Scenario, options: PlayOptions): Pr
   let network: Network | undefined;
   /** A program may fail in answer to its very text. */
   const note = (name: string, event: ProgramEvent): unknown =>
-    event.event === 'send' && published.push({ at: event.now, node: network?.engine.find(name) as number, text: event.text });
+    event.event === 'send' &&
+    published.push({ at: event.now, node: network?.engine.find(name) as number, text: event.text });
   await playScenario(scenario, {
     ...options,
     turns: { add: note, fail: note },
@@ -347,24 +385,36 @@ export async function makeExplicit(scenario: Scenario, options: PlayOptions): Pr
       opened.engine.observe({
         wants: (kind) => kind === 'client',
         onEvent: (at, node, event) =>
-          event.kind === 'client' && opened.engine.externalNode?.(node) === undefined && published.push({ at, node, text: event.text }),
+          event.kind === 'client' &&
+          opened.engine.externalNode?.(node) === undefined &&
+          published.push({ at, node, text: event.text }),
       });
       explicit = describe(scenario, opened, options.seed);
     },
   });
   const { names, began } = (network as Network).recordedRun();
-  const messages = published.map(({ at, node, text }) => ({ at: Math.max(0, at - began), sender: names[node] as string, text }));
+  const messages = published.map(({ at, node, text }) => ({
+    at: Math.max(0, at - began),
+    sender: names[node] as string,
+    text,
+  }));
   const isThere = ({ sender }: Message): boolean => scenario.nodes.some(({ name }) => name === sender);
   return {
     ...explicit,
     workload: messages.filter(isThere).map(toWorkload),
     // A workload begins before others join.
-    timeline: [...explicit.timeline, ...messages.filter((message) => !isThere(message)).map(toStep)].toSorted((a, b) => a.at - b.at),
+    timeline: [...explicit.timeline, ...messages.filter((message) => !isThere(message)).map(toStep)].toSorted(
+      (a, b) => a.at - b.at,
+    ),
   };
 }
 
 /** Everything but the messages. */
-function describe(scenario: Scenario, { engine, faults, scenario: planned, initialLinks }: Network, seed: number): Scenario {
+function describe(
+  scenario: Scenario,
+  { engine, faults, scenario: planned, initialLinks }: Network,
+  seed: number,
+): Scenario {
   return {
     ...scenario,
     seed,
@@ -438,7 +488,9 @@ function toActions(
   if (action.do === 'say') return [];
   if (action.do === 'fault') {
     const { fault } = action;
-    const healedAt = later.find((entry) => entry.action.do === 'heal' && entry.action.ids.includes(fault.id as string))?.at;
+    const healedAt = later.find(
+      (entry) => entry.action.do === 'heal' && entry.action.ids.includes(fault.id as string),
+    )?.at;
     if (healedAt === at) return [];
     return [{ do: 'fault', fault: withOwnId(fault), ...(healedAt !== undefined && { duration: healedAt - at }) }];
   }

@@ -49,7 +49,11 @@ export interface Story {
 
 /** As an SVG. `about`: what is wrong, for those who do not see it. */
 export function drawStory({ nodes, steps, requirement }: Story, about: string): string {
-  const drawn = steps.map(({ kind, text, ...step }) => ({ ...step, text: kind === 'correct' ? `correct: ${text}` : text, look: kind }));
+  const drawn = steps.map(({ kind, text, ...step }) => ({
+    ...step,
+    text: kind === 'correct' ? `correct: ${text}` : text,
+    look: kind,
+  }));
   return sequencePicture({ about: `${about}. ${requirement}`, nodes, steps: drawn });
 }
 
@@ -103,11 +107,17 @@ export async function tellStory(
       else if (isInput(event)) instanceOf(name).inputs.push(event);
     },
     // A program that fails with its first event has no instance yet.
-    fail: (name, event, error) => void (end ??= [name, event.event === 'start' ? [] : instanceOf(name).inputs, event, error]),
+    fail: (name, event, error) =>
+      void (end ??= [name, event.event === 'start' ? [] : instanceOf(name).inputs, event, error]),
   };
   let network: Network | undefined;
   const observers = [observeLosses(lost)];
-  const failure = await playScenario(scenario, { ...options, turns, observers, onOpen: (opened) => (network = opened) });
+  const failure = await playScenario(scenario, {
+    ...options,
+    turns,
+    observers,
+    onOpen: (opened) => (network = opened),
+  });
   const { assertion } = failure ?? {};
   const { violations = [] } = network ?? {};
   const asserted = assertion?.kind === 'keeps' ? assertion.requirement : undefined;
@@ -170,7 +180,9 @@ class StoryTeller {
     const own = this.answers(instance, inputs, sent);
     const { peers, now } = instance.start;
     // To the correct one a peer says first that it has never heard its name: else it may publish texts again.
-    const first = peers.slice(0, 1).map((from): Input => ({ event: 'datagram', now, from, data: COURSE_2018.datagrams.greeting }));
+    const first = peers
+      .slice(0, 1)
+      .map((from): Input => ({ event: 'datagram', now, from, data: COURSE_2018.datagrams.greeting }));
     const correct = this.answers(instance, [...first, ...inputs], [], sent).slice(first.length);
     return inputs.map((input, place) => this.differenceOf(input, own[place] as Answer, correct[place] as Answer));
   }
@@ -186,13 +198,16 @@ class StoryTeller {
   /** Whether an answer that differs so is part of what is broken. Where that is not known, what is missing may still come, but for what a Status asks for. */
   private isMistake(input: Input, [wrong, missing]: Difference): boolean {
     const { violation } = this;
-    if (violation !== undefined) return wrong.length + missing.length > 0 && violation.evidence.some(({ at }) => at === input.now);
-    const isAsked = requirementOf(input, [wrong, missing]) === 'G10' && missing.some(({ bytes }) => datagramKind(bytes) === 'rumor');
+    if (violation !== undefined)
+      return wrong.length + missing.length > 0 && violation.evidence.some(({ at }) => at === input.now);
+    const isAsked =
+      requirementOf(input, [wrong, missing]) === 'G10' && missing.some(({ bytes }) => datagramKind(bytes) === 'rumor');
     return wrong.length > 0 || isAsked;
   }
 
   async tell({ instance, before, input }: Mistake, signal: AbortSignal | undefined): Promise<Story> {
-    const differenceAfter = (inputs: readonly Input[]) => this.differences(instance, [...inputs, input]).at(-1) as Difference;
+    const differenceAfter = (inputs: readonly Input[]) =>
+      this.differences(instance, [...inputs, input]).at(-1) as Difference;
     const shown = inShort(differenceAfter(before));
     const needed = await shrinkList(before, async (kept) => {
       await new Promise<void>((resolve) => EVENT_LOOP.soon(resolve)); // in which the signal may be aborted
@@ -220,7 +235,12 @@ class StoryTeller {
     const name = this.names[node] as string;
     const datagrams = evidence.slice(-MOST_EVIDENCE).map(({ at: sentAt, from, to, bytes }): StoryStep => {
       const ends = { from: this.names[from] as string, to: this.names[to] as string };
-      return { at: sentAt, ...ends, text: describePacket(bytes), kind: from === node && sentAt === at ? 'wrong' : 'given' };
+      return {
+        at: sentAt,
+        ...ends,
+        text: describePacket(bytes),
+        kind: from === node && sentAt === at ? 'wrong' : 'given',
+      };
     });
     return this.storyOf(inWords(requirement), [...datagrams, { at, from: name, text: description, kind: 'wrong' }]);
   }
@@ -237,7 +257,12 @@ class StoryTeller {
    * What a node sends in answer to each of these inputs, when nothing else comes to it. `sent`: gets all that it sends. `replaced`: what the external node sent
    * whose place a correct one takes, which issues route rumors when that one did.
    */
-  private answers(instance: Instance, inputs: readonly Input[], sent: Sent[], replaced?: readonly Sent[]): readonly Answer[] {
+  private answers(
+    instance: Instance,
+    inputs: readonly Input[],
+    sent: Sent[],
+    replaced?: readonly Sent[],
+  ): readonly Answer[] {
     const { start } = instance;
     const own = this.names.indexOf(start.name);
     const { now: startedAt, ...facts } = start; // the time of this network begins with the instance
@@ -268,16 +293,22 @@ class StoryTeller {
     const answers = inputs.map((input, place) => {
       runBeside(replaced ?? [], network, own, input.now - startedAt);
       if (replaced !== undefined && early === inputs.length && isEarly(input, network.node(own))) early = place;
-      const before = sent.filter(({ at, bytes }) => at > network.now - start.settings.ackTimeout && datagramKind(bytes) === 'rumor');
+      const before = sent.filter(
+        ({ at, bytes }) => at > network.now - start.settings.ackTimeout && datagramKind(bytes) === 'rumor',
+      );
       const { length } = sent;
-      if (input.event === 'datagram') network.deliver(own, addresses.nodeOf(input.from) as number, input.data, input.data.length);
+      if (input.event === 'datagram')
+        network.deliver(own, addresses.nodeOf(input.from) as number, input.data, input.data.length);
       else network.act(own, (node) => void (played === undefined ? node.publish(input.text) : played.send(input.text)));
       return { sent: sent.slice(length), before };
     });
     played?.end();
     if (early >= inputs.length - 1) return answers;
     // Nodes of this program keep a rumor that came before its turn, and others may forget it: what follows is answered as if it had never come.
-    return [...answers.slice(0, early + 1), ...this.answers(instance, inputs.toSpliced(early, 1), [], replaced).slice(early)];
+    return [
+      ...answers.slice(0, early + 1),
+      ...this.answers(instance, inputs.toSpliced(early, 1), [], replaced).slice(early),
+    ];
   }
 
   private storyOf(requirement: string, steps: readonly StoryStep[]): Story {
@@ -288,7 +319,8 @@ class StoryTeller {
   private describeInput(input: ProgramEvent, name: string): StoryStep {
     const at = input.now;
     if (input.event === 'send') return { at, from: name, text: `publishes “${input.text}”`, kind: 'given' };
-    if (input.event !== 'datagram') return { at, from: name, text: `gets ${shorten(toLine(input).trimEnd())}`, kind: 'given' };
+    if (input.event !== 'datagram')
+      return { at, from: name, text: `gets ${shorten(toLine(input).trimEnd())}`, kind: 'given' };
     const from = this.names[addresses.nodeOf(input.from) as number] as string;
     return { at, from, to: name, text: describePacket(input.data), kind: 'given' };
   }
@@ -297,7 +329,13 @@ class StoryTeller {
   private describeAnswer(at: number, from: string, [answer, other]: Difference, kind: StoryStep['kind']): StoryStep[] {
     const kinds = new Set(other.map(({ bytes }) => datagramKind(bytes)));
     if (answer.length === 0) return [{ at, from, text: `sends no ${[...kinds].join(' or ')}`, kind }];
-    return answer.map(({ to, bytes }) => ({ at, from, to: this.names[to] as string, text: describePacket(bytes), kind }));
+    return answer.map(({ to, bytes }) => ({
+      at,
+      from,
+      to: this.names[to] as string,
+      text: describePacket(bytes),
+      kind,
+    }));
   }
 }
 
@@ -329,7 +367,8 @@ type Difference = readonly [wrong: readonly Sent[], missing: readonly Sent[]];
 function differenceOf(input: Input, own: Answer, correct: Answer): Difference {
   const sender = input.event === 'datagram' ? addresses.nodeOf(input.from) : undefined;
   const isStatus = input.event === 'datagram' && datagramKind(input.data) === 'status';
-  const relevantOf = (sent: readonly Sent[]): readonly Sent[] => (isStatus ? sent.filter(({ to }) => to === sender).slice(0, 1) : sent);
+  const relevantOf = (sent: readonly Sent[]): readonly Sent[] =>
+    isStatus ? sent.filter(({ to }) => to === sender).slice(0, 1) : sent;
   const keyOf = ({ to, bytes }: Sent): string => `${to === sender} ${standardPartOf(bytes)}`;
   const without = (some: readonly Sent[], others: readonly Sent[]): readonly Sent[] => {
     const known = new Set(others.map(keyOf));
@@ -383,7 +422,8 @@ function inWords(requirement: TrafficRequirement): string {
 /** A datagram in a few words, as `rumor n1 2 “b”` or `status: n1 3 is next`. */
 function describePacket(bytes: Uint8Array): string {
   const packet = decode(bytes, 'course');
-  if (typeof packet === 'string' || (packet.kind !== 'rumor' && packet.kind !== 'status')) return describeDatagram(bytes);
+  if (typeof packet === 'string' || (packet.kind !== 'rumor' && packet.kind !== 'status'))
+    return describeDatagram(bytes);
   if (packet.kind === 'rumor') return `rumor ${packet.origin} ${packet.id} “${packet.text}”`;
   if (packet.want.length === 0) return 'status: I hold nothing';
   return `status: ${packet.want.map(({ identifier, nextId }) => `${identifier} ${nextId}`).join(', ')} is next`;

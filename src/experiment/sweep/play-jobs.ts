@@ -28,7 +28,11 @@ interface PlayJobsOptions {
 }
 
 /** Plays all jobs, each player one at a time. Returns early once the signal is aborted; throws the first error of `onRunEnd`. */
-export async function playJobs(jobs: readonly SweepJob[], players: readonly RunPlayer[], options: PlayJobsOptions): Promise<void> {
+export async function playJobs(
+  jobs: readonly SweepJob[],
+  players: readonly RunPlayer[],
+  options: PlayJobsOptions,
+): Promise<void> {
   const { isNeeded, onRunEnd, onError } = options;
   const failure = new AbortController();
   const signal = AbortSignal.any([options.signal, failure.signal]);

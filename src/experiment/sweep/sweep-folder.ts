@@ -163,7 +163,8 @@ export class SweepFolder {
   /** Begins a sweep in a folder, or goes on with it: the folder's sweep has as many runs as the last command says. Throws INVALID_REQUEST for the folder of another sweep, and DISK_FAILED where nothing can be written. */
   static begin(path: string, sweep: SweepProvenance): SweepFolder {
     const before = readProvenance(path);
-    const difference = before && CONDITIONS.find(([, valueOf]) => JSON.stringify(valueOf(before)) !== JSON.stringify(valueOf(sweep)));
+    const difference =
+      before && CONDITIONS.find(([, valueOf]) => JSON.stringify(valueOf(before)) !== JSON.stringify(valueOf(sweep)));
     if (difference !== undefined)
       throw invalidRequest(`${path} has the runs of another sweep, with another ${difference[0]}: take another folder`);
     const isNew = before?.runs !== sweep.runs || before.until !== sweep.until;
@@ -203,7 +204,9 @@ export class SweepFolder {
   /** In an order that does not depend on the file system. */
   private listParts(): readonly { readonly name: string; readonly parts: number }[] {
     const names = existsSync(this.partFolder) ? readdirSync(this.partFolder).sort() : [];
-    return names.filter((name) => PART_NAME.test(name)).map((name) => ({ name, parts: Number(PART_NAME.exec(name)?.[2]) }));
+    return names
+      .filter((name) => PART_NAME.test(name))
+      .map((name) => ({ name, parts: Number(PART_NAME.exec(name)?.[2]) }));
   }
 
   /** Throws DISK_FAILED unless so many bytes can be written. */
@@ -236,7 +239,9 @@ function readProvenance(path: string): SweepProvenance | undefined {
     if (!Array.isArray(sweep?.parameters)) throw new Error('it describes no sweep');
     return sweep;
   } catch (error) {
-    throw invalidRequest(`${file} cannot be read (${(error as Error).message}): remove it, and the command of the sweep makes it again`);
+    throw invalidRequest(
+      `${file} cannot be read (${(error as Error).message}): remove it, and the command of the sweep makes it again`,
+    );
   }
 }
 
@@ -295,7 +300,8 @@ function readPart(path: string, header: PartHeader, runs: FinishedRuns): void {
   if (version !== header.version)
     throw invalidRequest(`${path} was made by Peerster ${version}, the others by ${header.version}: ${remedy}`);
   if (sweep !== header.sweep) throw invalidRequest(`${path} is a part of another sweep: ${remedy}`);
-  for (const { run, ...rest } of lines as (SweepRun & { readonly run: number })[]) if (!runs.has(run)) runs.set(run, reviveRun(rest));
+  for (const { run, ...rest } of lines as (SweepRun & { readonly run: number })[])
+    if (!runs.has(run)) runs.set(run, reviveRun(rest));
 }
 
 function parseLines(path: string): [PartHeader, ...unknown[]] {
@@ -305,7 +311,9 @@ function parseLines(path: string): [PartHeader, ...unknown[]] {
     if (typeof (first as PartHeader | null)?.sweep !== 'string') throw new Error('its first line names no sweep');
     return [first as PartHeader, ...others];
   } catch (error) {
-    throw invalidRequest(`${path} cannot be read (${(error as Error).message}): remove it, and its runs are played again`);
+    throw invalidRequest(
+      `${path} cannot be read (${(error as Error).message}): remove it, and its runs are played again`,
+    );
   }
 }
 

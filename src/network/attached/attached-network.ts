@@ -6,7 +6,11 @@ import { setTimeout } from 'node:timers/promises';
 import { formatAddress } from '../../core/protocol/address.js';
 import type { Peer } from '../../core/protocol/context.js';
 import { invalidSetting, PeersterError } from '../../core/protocol/errors.js';
-import type { SentDatagram, UpdateAttachmentResponse, AttachedLinks as View } from '../../gen/peerster/v1alpha/attachment.js';
+import type {
+  SentDatagram,
+  UpdateAttachmentResponse,
+  AttachedLinks as View,
+} from '../../gen/peerster/v1alpha/attachment.js';
 import { fromTimestamp, toMilliseconds } from '../../node/grpc/messages/durations.js';
 import type { RouteCredentials } from '../../node/grpc/node-route.js';
 import { parseAddress } from '../../node/udp/addresses/address.js';
@@ -38,7 +42,9 @@ export class AttachedNetwork extends RealNetwork<AttachedLinks> {
     super(
       options,
       (context) =>
-        new AttachedLinks(context, options.playedLinks as NonNullable<EngineOptions['playedLinks']>, (name) => placeIn(places, name)),
+        new AttachedLinks(context, options.playedLinks as NonNullable<EngineOptions['playedLinks']>, (name) =>
+          placeIn(places, name),
+        ),
     );
     this.queue = new AttachmentQueue(options.nodes.map(({ name }) => placeIn(places, name)));
   }
@@ -273,7 +279,9 @@ export class AttachedLinks implements SocketLinks {
 
   /** Times of two nodes may differ by the errors of both their clocks, ms. */
   get clockError(): number {
-    const [worst = 0, second = 0] = [...this.attachments.values()].map(({ clock }) => clock.error).toSorted((a, b) => b - a);
+    const [worst = 0, second = 0] = [...this.attachments.values()]
+      .map(({ clock }) => clock.error)
+      .toSorted((a, b) => b - a);
     return worst + second;
   }
 
@@ -286,7 +294,11 @@ export class AttachedLinks implements SocketLinks {
     // A fault without a sequence of its own draws by its id: so nodes draw what every other engine would.
     const inForce = faults.list().map((each) => toFaultMessage(each.sequence, each));
     const own = described.filter(({ ends }) => ends.includes(this.nameOf(node))).flatMap(faultsOfLink);
-    return { names: [...this.context.names], neighbours, faults: [...inForce, ...own.map((each) => toFaultMessage(each.id, each))] };
+    return {
+      names: [...this.context.names],
+      neighbours,
+      faults: [...inForce, ...own.map((each) => toFaultMessage(each.id, each))],
+    };
   }
 
   /** Remembers at which addresses a node reaches its neighbours. */
@@ -329,7 +341,8 @@ export class AttachedLinks implements SocketLinks {
       );
     if (!isLastTry) return false;
     const senders = unknownSenders.join(', ');
-    const advice = senders === '' ? 'UDP must be open there' : `datagrams come from ${senders}: is one of them its address?`;
+    const advice =
+      senders === '' ? 'UDP must be open there' : `datagrams come from ${senders}: is one of them its address?`;
     throw new PeersterError('WRONG_STATE', `${name} hears nothing of ${wrong} at ${gossip} (${address}); ${advice}`);
   }
 
@@ -354,7 +367,15 @@ export class AttachedLinks implements SocketLinks {
     if (!networkObservers.wantsPackets) return;
     for (const { time: sent, to, kind, bytes, delay, rumors } of datagrams) {
       const at = time.fromWall(fromTimestamp(sent) - clock.ms);
-      networkObservers.onPacket(at, node, to, kind, bytes, delay === undefined ? DROP : toMilliseconds(delay, 'delay'), rumors);
+      networkObservers.onPacket(
+        at,
+        node,
+        to,
+        kind,
+        bytes,
+        delay === undefined ? DROP : toMilliseconds(delay, 'delay'),
+        rumors,
+      );
     }
   }
 }

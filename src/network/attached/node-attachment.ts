@@ -83,7 +83,10 @@ export class NodeAttachment {
         `the node at ${place.api} is ${name}, not ${place.name}: correct the list of nodes, or start it with -name=${place.name}`,
       );
     if (version !== VERSION && !IS_FROM_SOURCE)
-      throw new PeersterError('UNSUPPORTED', `${name} has version ${version} and this is ${VERSION}: let all nodes run the same one`);
+      throw new PeersterError(
+        'UNSUPPORTED',
+        `${name} has version ${version} and this is ${VERSION}: let all nodes run the same one`,
+      );
   }
 
   /** Waits until the node has begun anew in the run. */
@@ -129,7 +132,10 @@ export class NodeAttachment {
   watchDatagrams(onDatagrams: (datagrams: readonly SentDatagram[]) => void): Promise<void> {
     return new Promise((resolve, reject) => {
       const read = async (): Promise<void> => {
-        for await (const { datagrams } of this.service.client.watchDatagrams({ run: this.run }, { signal: this.ending.signal })) {
+        for await (const { datagrams } of this.service.client.watchDatagrams(
+          { run: this.run },
+          { signal: this.ending.signal },
+        )) {
           resolve();
           onDatagrams(datagrams);
         }
@@ -160,9 +166,16 @@ export class NodeAttachment {
   explain(error: unknown): PeersterError {
     const { name, api } = this.options.place;
     if (error instanceof CallError && isUnanswered(error))
-      return new PeersterError('WRONG_STATE', `no node answers at ${api}: start ${name} there, or correct "api" in the list of nodes`);
-    if (error instanceof CallError && error.facts['node'] === name) return new PeersterError('WRONG_STATE', error.details);
-    return new PeersterError('WRONG_STATE', `${name} at ${api}: ${error instanceof CallError ? error.details : (error as Error).message}`);
+      return new PeersterError(
+        'WRONG_STATE',
+        `no node answers at ${api}: start ${name} there, or correct "api" in the list of nodes`,
+      );
+    if (error instanceof CallError && error.facts['node'] === name)
+      return new PeersterError('WRONG_STATE', error.details);
+    return new PeersterError(
+      'WRONG_STATE',
+      `${name} at ${api}: ${error instanceof CallError ? error.details : (error as Error).message}`,
+    );
   }
 
   /** Calls a node until it answers with something. `mayPass`: whether that may follow an error. */
@@ -205,7 +218,10 @@ export class NodeAttachment {
 
   private async sendUpdate(links: AttachedLinks | undefined): Promise<void> {
     const asked = SYSTEM_CLOCK.toWall(SYSTEM_CLOCK.now());
-    this.state = await this.service.client.updateAttachment({ run: this.run, links }, { signal: AbortSignal.timeout(LEASE) });
+    this.state = await this.service.client.updateAttachment(
+      { run: this.run, links },
+      { signal: AbortSignal.timeout(LEASE) },
+    );
     this.clock.add(asked, SYSTEM_CLOCK.toWall(SYSTEM_CLOCK.now()), fromTimestamp(this.state.time));
     this.answeredAt = performance.now();
     if (links !== undefined) this.options.onUpdated(links, this.state);

@@ -11,7 +11,11 @@ interface Linking {
 }
 
 /** The connections of a node in a network, where the names of nodes are their addresses: links between real sockets have others at each end. */
-export function connectionsIn(network: Pick<Engine, 'names' | 'find' | 'nodeOf'>, node: number, { link, unlink }: Linking): Connections {
+export function connectionsIn(
+  network: Pick<Engine, 'names' | 'find' | 'nodeOf'>,
+  node: number,
+  { link, unlink }: Linking,
+): Connections {
   return {
     address: network.names[node] as string,
     addressOf: (peer) => network.names[network.nodeOf(peer) ?? -1] ?? formatAddress(peer),

@@ -24,7 +24,10 @@ export class ConvergenceTarget {
 
   /** To be created before anything is published. */
   constructor(private readonly engine: Engine) {
-    engine.observe({ onAccepted: (_at, node, origin, id) => this.record(node, origin, id), onNodeChange: () => void this.nodeChanges++ });
+    engine.observe({
+      onAccepted: (_at, node, origin, id) => this.record(node, origin, id),
+      onNodeChange: () => void this.nodeChanges++,
+    });
   }
 
   /** Whether a node lacks a text that a running one holds. */
@@ -66,7 +69,8 @@ export class ConvergenceTarget {
   private lastHeldOf(texts: OriginTexts): number {
     if (texts.checkedAt === this.nodeChanges) return texts.lastHeld;
     const { engine } = this;
-    if (!isRunning(engine, texts.holder) || engine.nextId(texts.holder, texts.origin) <= lastId(texts)) this.findHolder(texts);
+    if (!isRunning(engine, texts.holder) || engine.nextId(texts.holder, texts.origin) <= lastId(texts))
+      this.findHolder(texts);
     else texts.lastHeld = lastId(texts);
     texts.checkedAt = this.nodeChanges;
     return texts.lastHeld;
@@ -95,7 +99,11 @@ export function isRunning(engine: Engine, node: number): boolean {
 }
 
 /** Returns a check for convergence: whether all running nodes hold every text that any of them holds. `counts`: leaves out some of them. */
-export function makeConvergenceCheck(engine: Engine, target: ConvergenceTarget, counts: typeof isRunning = isRunning): () => boolean {
+export function makeConvergenceCheck(
+  engine: Engine,
+  target: ConvergenceTarget,
+  counts: typeof isRunning = isRunning,
+): () => boolean {
   return checkOfAll(
     () => engine.names.length,
     (node) => !counts(engine, node) || !target.isMissingAt(node),

@@ -1,6 +1,11 @@
 import { invalidRequest } from '../../core/protocol/errors.js';
 import type { Duration } from '../../gen/google/protobuf/duration.js';
-import { type LinkSelection, type Fault as Message, NodeMemory, type NodeSelection } from '../../gen/peerster/v1alpha/network.js';
+import {
+  type LinkSelection,
+  type Fault as Message,
+  NodeMemory,
+  type NodeSelection,
+} from '../../gen/peerster/v1alpha/network.js';
 import { toDuration, toMilliseconds } from '../../node/grpc/messages/durations.js';
 import { toWord } from '../../node/grpc/messages/enums.js';
 import {
@@ -61,8 +66,11 @@ export function readFaultKind(kind: Message['kind']): Fault {
   if (kind === undefined) throw invalidRequest(`a fault does nothing; give ${listed(FAULT_NAMES)}`);
   const { fields, distributions = {} } = definitionOf({ kind: kind.$case });
   if (fields !== undefined) return { kind: kind.$case, ...readNumbers(kind.$case, fields, kind.value) } as Fault;
-  const { distribution } = kind.value as { readonly distribution?: { readonly $case: string; readonly value: unknown } };
-  if (distribution === undefined) throw invalidRequest(`a ${kind.$case} is empty; give ${listed(Object.keys(distributions))}`);
+  const { distribution } = kind.value as {
+    readonly distribution?: { readonly $case: string; readonly value: unknown };
+  };
+  if (distribution === undefined)
+    throw invalidRequest(`a ${kind.$case} is empty; give ${listed(Object.keys(distributions))}`);
   const { $case: name, value } = distribution;
   return {
     kind: kind.$case,
@@ -73,7 +81,8 @@ export function readFaultKind(kind: Message['kind']): Fault {
 
 function readNumbers(path: string, fields: FaultFields, value: unknown): object {
   const entries = Object.entries(fields);
-  if (entries.length === 1) return Object.fromEntries(entries.map(([name, field]) => [name, readNumber(path, field, value)]));
+  if (entries.length === 1)
+    return Object.fromEntries(entries.map(([name, field]) => [name, readNumber(path, field, value)]));
   const values = value as Readonly<Record<string, unknown>>;
   return Object.fromEntries(entries.map(([name, field]) => [name, readNumber(`${path}.${name}`, field, values[name])]));
 }
@@ -105,7 +114,8 @@ export function readLinkSelection(
   if (groups.length > 0 && (from !== undefined || to !== undefined))
     throw invalidRequest('a selection has either senders and receivers, or groups');
   if (groups.length > 0) return { links: oneWay ? 'oneWayAcross' : 'across', groups: groups.map(readNames) };
-  if (from !== undefined && to !== undefined) return { links: oneWay ? 'oneWay' : 'between', groups: [readNames(from), readNames(to)] };
+  if (from !== undefined && to !== undefined)
+    return { links: oneWay ? 'oneWay' : 'between', groups: [readNames(from), readNames(to)] };
   if (from !== undefined) return { links: oneWay ? 'outOf' : 'of', groups: [readNames(from)] };
   if (to !== undefined) return { links: oneWay ? 'into' : 'of', groups: [readNames(to)] };
   if (oneWay) throw invalidRequest('one_way needs senders, receivers or groups');

@@ -98,7 +98,9 @@ export class NetworkObservers {
     this.observers = list;
     this.ofPackets = list.filter((each) => each.onPacket !== undefined);
     this.wantsAccepted = list.some((each) => each.onAccepted !== undefined);
-    this.kinds = new Set(EVENT_KINDS.filter((kind) => list.some((each) => each.onEvent !== undefined && each.wants?.(kind))));
+    this.kinds = new Set(
+      EVENT_KINDS.filter((kind) => list.some((each) => each.onEvent !== undefined && each.wants?.(kind))),
+    );
     this.onChanged();
   }
 }

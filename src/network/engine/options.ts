@@ -82,7 +82,8 @@ export function ruleOf(
 ): NamedSpreadingRule {
   if (spreading === undefined) return rule;
   const own = isRuleName(spreading) ? SPREADING_RULES[spreading] : rules?.get(spreading);
-  if (own === undefined) throw new PeersterError('UNSUPPORTED', `the rule ${spreading} is not one with which this network began`);
+  if (own === undefined)
+    throw new PeersterError('UNSUPPORTED', `the rule ${spreading} is not one with which this network began`);
   return own;
 }
 
@@ -108,5 +109,11 @@ export function resolveNode(
 ): ResolvedNode {
   const { name, program } = scenarioNode;
   const seed = forkForNode(new Random(network.seed).fork('nodes'), name, instance).next();
-  return { name, settings: settingsOf(scenarioNode, network.settings), rule: ruleOf(scenarioNode, network), program, seed };
+  return {
+    name,
+    settings: settingsOf(scenarioNode, network.settings),
+    rule: ruleOf(scenarioNode, network),
+    program,
+    seed,
+  };
 }

@@ -51,6 +51,7 @@ export interface EventLoop {
 export const EVENT_LOOP: EventLoop = {
   now: () => performance.now(),
   soon: (act) => void (typeof setImmediate === 'function' ? setImmediate(act) : setTimeout(act)),
-  afterPromises: (act) => (typeof process === 'object' ? queueMicrotask(() => process.nextTick(act)) : EVENT_LOOP.soon(act)),
+  afterPromises: (act) =>
+    typeof process === 'object' ? queueMicrotask(() => process.nextTick(act)) : EVENT_LOOP.soon(act),
   later: (ms, act) => void setTimeout(act, ms),
 };

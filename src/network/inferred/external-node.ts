@@ -5,7 +5,14 @@ import { toHex } from '../../core/hashing/hash.js';
 import type { Peer } from '../../core/protocol/context.js';
 import { PeersterError } from '../../core/protocol/errors.js';
 import type { NodeEvent } from '../../core/protocol/events.js';
-import { type Packet, type PrivateMessage, rumor, type SearchReply, type SimpleMessage, simple } from '../../core/protocol/packet.js';
+import {
+  type Packet,
+  type PrivateMessage,
+  rumor,
+  type SearchReply,
+  type SimpleMessage,
+  simple,
+} from '../../core/protocol/packet.js';
 import { checkText } from '../../core/protocol/validity.js';
 import { Log } from '../../core/rumors/log.js';
 import type { Route } from '../../core/unicast/routing-table.js';
@@ -228,7 +235,9 @@ export class ExternalNodeRecord {
   /** The node has printed which peers it has, or by which one it reaches another node. */
   addPrinted(printed: ParsedLine): void {
     if (printed.kind === 'peers')
-      this.printedPeers = printed.peers.flatMap((address) => parsePeer(address) ?? []).map((peer) => this.internPeer(peer));
+      this.printedPeers = printed.peers
+        .flatMap((address) => parsePeer(address) ?? [])
+        .map((peer) => this.internPeer(peer));
     const nextHop = printed.kind === 'route' ? parsePeer(printed.nextHop) : undefined;
     if (printed.kind === 'route' && nextHop !== undefined) this.setRoute(printed.origin, nextHop);
   }
@@ -244,7 +253,11 @@ export class ExternalNodeRecord {
     this.log.append({ kind: 'private', origin, id: 0, text, destination, receivedFrom: via, at });
   }
 
-  private acceptSimple({ originalName: origin, contents: text }: SimpleMessage, via: Peer | undefined, at: number): void {
+  private acceptSimple(
+    { originalName: origin, contents: text }: SimpleMessage,
+    via: Peer | undefined,
+    at: number,
+  ): void {
     this.log.append({ kind: 'simple', origin, id: 0, text, destination: undefined, receivedFrom: via, at });
   }
 

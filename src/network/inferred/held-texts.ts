@@ -85,7 +85,9 @@ export abstract class HeldTexts extends ExternalState {
   }
 
   vector(): readonly Want[] {
-    return this.holder.table.origins.map((origin) => want(origin, this.nextId(origin))).filter(({ nextId }) => nextId > 1);
+    return this.holder.table.origins
+      .map((origin) => want(origin, this.nextId(origin)))
+      .filter(({ nextId }) => nextId > 1);
   }
 
   /** The first id that it lacks: a set may have later ones. */

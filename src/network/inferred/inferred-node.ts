@@ -24,7 +24,9 @@ export abstract class ExternalState {
     return new Promise((resolve, reject) => {
       const waiter = { text, resolve };
       this.waiters.add(waiter);
-      signal.addEventListener('abort', () => this.waiters.delete(waiter) && reject(signal.reason as Error), { once: true });
+      signal.addEventListener('abort', () => this.waiters.delete(waiter) && reject(signal.reason as Error), {
+        once: true,
+      });
     });
   }
 
@@ -141,7 +143,8 @@ class InferredOrigin {
   addArrival(id: number, hasText: boolean, arrival: Arrival): void {
     if (id < this.nextToReport || this.reportedAhead.has(id)) return;
     const known = this.unreported.get(id);
-    if (known === undefined && this.unreported.size < MOST_UNREPORTED) this.unreported.set(id, { hasText, arrivals: [arrival] });
+    if (known === undefined && this.unreported.size < MOST_UNREPORTED)
+      this.unreported.set(id, { hasText, arrivals: [arrival] });
     else if (known !== undefined && known.arrivals.length < MOST_ARRIVALS) known.arrivals.push(arrival);
   }
 
@@ -173,7 +176,8 @@ class InferredOrigin {
   *takeAccepted(now: number, isOwn: boolean): Generator<[id: number, arrival: Arrival]> {
     // An own rumor that no datagram has shown yet will be sent later, which shows its time and whether it has a text.
     if (isOwn && this.isOverdue(now)) this.nextToReport = Math.min(this.nextId, ...this.unreported.keys());
-    while (this.nextToReport < this.nextId && this.unreported.has(this.nextToReport)) yield* this.take(this.nextToReport);
+    while (this.nextToReport < this.nextId && this.unreported.has(this.nextToReport))
+      yield* this.take(this.nextToReport);
     if (isOwn || this.unreported.size === 0 || this.nextToReport >= this.nextId) return;
     const claimed = [...this.unreported.keys()].filter((id) => id < this.nextId);
     for (const id of claimed.sort((a, b) => a - b)) yield* this.take(id);
@@ -195,7 +199,8 @@ class InferredOrigin {
   }
 
   private isOverdue(now: number): boolean {
-    for (const { arrivals } of this.unreported.values()) if (now - (arrivals[0] as Arrival).at > GAP_TIMEOUT) return true;
+    for (const { arrivals } of this.unreported.values())
+      if (now - (arrivals[0] as Arrival).at > GAP_TIMEOUT) return true;
     return false;
   }
 }

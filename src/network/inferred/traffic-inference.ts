@@ -2,12 +2,24 @@
 // their receiver: rumors, vectors, routes. Events are made of them as our own nodes would emit them.
 import { toHex } from '../../core/hashing/hash.js';
 import type { DropReason, Match, NodeEvent } from '../../core/protocol/events.js';
-import { type Dialect, isVector, type Packet, type Rumor, rumor, type SearchReply } from '../../core/protocol/packet.js';
+import {
+  type Dialect,
+  isVector,
+  type Packet,
+  type Rumor,
+  rumor,
+  type SearchReply,
+} from '../../core/protocol/packet.js';
 import { NO_PEER, type Peer } from '../../core/protocol/peer.js';
 import { type Bundle, decode, unbundle } from '../../wire/codec.js';
 import { countedKind } from '../../wire/packet-counters.js';
 import type { Engine } from '../engine/engine.js';
-import type { DatagramObserver, NetworkObservers, ObservedDatagram, PacketObserver } from '../engine/network-observer.js';
+import type {
+  DatagramObserver,
+  NetworkObservers,
+  ObservedDatagram,
+  PacketObserver,
+} from '../engine/network-observer.js';
 import type { UdpProxy } from '../proxy/udp-proxy.js';
 import type { ExternalNodeRecord } from './external-node.js';
 import { type HeldTexts, PrintedTexts, type TextHolder, TextTable } from './held-texts.js';
@@ -49,7 +61,8 @@ export class TrafficInference implements PacketObserver {
 
   /** Begins an instance of an external node. From now on observers get what its traffic or its lines show, and its record is kept. */
   inferState(node: number, record: ExternalNodeRecord, holds?: string): ExternalState {
-    if (holds !== undefined) return this.holdTexts(node, record, (holder) => new PrintedTexts(holder, new RegExp(holds)));
+    if (holds !== undefined)
+      return this.holdTexts(node, record, (holder) => new PrintedTexts(holder, new RegExp(holds)));
     if (this.senders.size === 0) this.observePackets(this);
     const state = new InferredNode(this.nameOf(node), (origin, id, arrival) =>
       this.accept(node, record, rumor(origin, id, this.texts.get(origin, id)), arrival),
@@ -59,7 +72,11 @@ export class TrafficInference implements PacketObserver {
   }
 
   /** The same for one that says in its own way what it holds. */
-  holdTexts<Held extends HeldTexts>(node: number, record: ExternalNodeRecord, create: (holder: TextHolder) => Held): Held {
+  holdTexts<Held extends HeldTexts>(
+    node: number,
+    record: ExternalNodeRecord,
+    create: (holder: TextHolder) => Held,
+  ): Held {
     const onAccepted: TextHolder['onAccepted'] = (...accepted) => this.accept(node, record, ...accepted);
     const state = create({ table: this.table, node, name: this.nameOf(node), onAccepted });
     if (this.holders.size === 0) this.links.observe?.({ arrived: (...datagram) => this.onDatagram(...datagram) });
@@ -104,7 +121,14 @@ export class TrafficInference implements PacketObserver {
   }
 
   /** For the nodes that say what they hold. */
-  private onDatagram(at: number, from: number, to: number, bytes: Uint8Array, _sent: Uint8Array, isAltered: boolean): void {
+  private onDatagram(
+    at: number,
+    from: number,
+    to: number,
+    bytes: Uint8Array,
+    _sent: Uint8Array,
+    isAltered: boolean,
+  ): void {
     const holder = this.holders.get(to);
     const via = this.links.addressOf(from, to);
     if (holder === undefined || via === undefined || isAltered) return; // a damaged one brings nothing
@@ -209,7 +233,8 @@ export class TrafficDecoder implements DatagramObserver {
   private read(from: number, bytes: Uint8Array): Decoded {
     if (bytes === this.lastBytes) return this.lastDecoded;
     const decoded = this.decode(from, bytes);
-    if (typeof decoded === 'object' && decoded.kind === 'status' && decoded.route !== undefined) this.references.add(from);
+    if (typeof decoded === 'object' && decoded.kind === 'status' && decoded.route !== undefined)
+      this.references.add(from);
     this.lastBytes = bytes;
     this.lastDecoded = decoded;
     return decoded;
@@ -229,7 +254,8 @@ const EMPTY: readonly NodeEvent[] = [];
 
 /** The events at a node that sent a packet to `to`. `isFirst`: it is a new rumor of its own. */
 function inferSenderEvents(packet: Packet, name: string, to: Peer, isFirst: boolean): readonly NodeEvent[] {
-  if (packet.kind === 'private' && packet.origin === name) return [{ kind: 'client', text: packet.text, destination: packet.destination }];
+  if (packet.kind === 'private' && packet.origin === name)
+    return [{ kind: 'client', text: packet.text, destination: packet.destination }];
   if (packet.kind !== 'rumor') return EMPTY;
   const mongering: NodeEvent = { kind: 'mongering', rumor: packet, to };
   if (!isFirst || packet.text === '') return [mongering];
@@ -242,7 +268,8 @@ function inferReceiverEvents(packet: Packet, name: string, from: Peer, isNew: bo
   if (packet.kind === 'status') return [{ kind: 'status', status: packet, from }];
   if (packet.kind === 'simple') return [{ kind: 'simple', message: packet, from }];
   if (packet.kind === 'private' && packet.destination === name) return [{ kind: 'private', message: packet, from }];
-  if (packet.kind === 'searchReply' && packet.destination === name) return matchesOf(packet).map((match) => ({ kind: 'found', match }));
+  if (packet.kind === 'searchReply' && packet.destination === name)
+    return matchesOf(packet).map((match) => ({ kind: 'found', match }));
   return EMPTY;
 }
 

@@ -78,7 +78,8 @@ export class LineProcess implements ProgramProcess {
     const actions: ProgramAction[] = [];
     for (let action = this.readAction(lines, limit); action !== 'done'; action = this.readAction(lines, limit)) {
       if (action.kind === 'reusable') this.isReusable = true;
-      else if (actions.push(action) > MOST_ACTIONS) throw new Error(`answered one event with more than ${MOST_ACTIONS} actions`);
+      else if (actions.push(action) > MOST_ACTIONS)
+        throw new Error(`answered one event with more than ${MOST_ACTIONS} actions`);
     }
     const { unread } = this.pipes;
     if (unread === '' || unread.trimStart().startsWith(ENDED)) return { lines, actions };
@@ -93,7 +94,8 @@ export class LineProcess implements ProgramProcess {
       throw new Error(
         `did not end its turn within ${limit / 1_000} s: it is to write {"done":true} after its actions, and to flush its output`,
       );
-    if (line === undefined) throw programFailed(`${this.name} has ended`, { why: 'its supervisor was ended', lines: [] });
+    if (line === undefined)
+      throw programFailed(`${this.name} has ended`, { why: 'its supervisor was ended', lines: [] });
     if (line.startsWith(ENDED)) throw this.endedBy(line);
     lines.push(line);
     try {
@@ -131,7 +133,8 @@ export function readAction(line: string): ProgramAction | 'done' {
   const fields = parseObject(line);
   if (fields['done'] === true) return 'done';
   const { send, to, timer, after, print, error } = fields;
-  if (typeof send === 'string' && typeof to === 'string' && isBase64(send)) return { kind: 'send', data: Buffer.from(send, 'base64'), to };
+  if (typeof send === 'string' && typeof to === 'string' && isBase64(send))
+    return { kind: 'send', data: Buffer.from(send, 'base64'), to };
   if (typeof timer === 'string' && after === null) return { kind: 'timer', timer, after: undefined };
   if (typeof timer === 'string' && Number.isSafeInteger(after)) return { kind: 'timer', timer, after: after as number };
   if (typeof print === 'string') return { kind: 'print', text: print };

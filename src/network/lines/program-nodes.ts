@@ -18,7 +18,10 @@ import type { TurnObserver } from './turn-log.js';
 
 /** What lets external programs be nodes of an emulated network. */
 export interface OpenedPrograms {
-  readonly createProgramNodes: (network: ProgramNetwork, packetObservers: readonly PacketObserver[]) => EmulatedPrograms;
+  readonly createProgramNodes: (
+    network: ProgramNetwork,
+    packetObservers: readonly PacketObserver[],
+  ) => EmulatedPrograms;
   /** Builds a program for a node that is to be added, if that is not done yet. Throws PROGRAM_FAILED, INVALID_REQUEST. */
   readonly prepareProgram: (program: ExternalProgram) => Promise<void>;
   /** Ends the programs that belong to this network alone. */
@@ -37,7 +40,8 @@ export async function openPrograms(options: EngineOptions): Promise<OpenedProgra
   try {
     for (const program of all) await starter.prepare(program, chosen.filter((each) => each === program).length);
     return {
-      createProgramNodes: (network, packetObservers) => new ProgramNodes(network, starter, packetObservers, options.audit?.turns),
+      createProgramNodes: (network, packetObservers) =>
+        new ProgramNodes(network, starter, packetObservers, options.audit?.turns),
       prepareProgram: (program) => starter.prepare(program, 1),
       closePrograms,
     };
@@ -157,7 +161,12 @@ export class ProgramNodes {
     for (const instance of this.instances.values()) instance.end();
   }
 
-  private createInstance(index: number, program: ExternalProgram, node: ProgramNode, options: NodeOptions): ProgramInstance {
+  private createInstance(
+    index: number,
+    program: ExternalProgram,
+    node: ProgramNode,
+    options: NodeOptions,
+  ): ProgramInstance {
     const { network, starter } = this;
     const { addresses } = network;
     const { name, simple, peers, now } = options;

@@ -84,7 +84,11 @@ export class ProgramPool {
     const pidFile = join(this.pipesFolder, `${number}.pid`);
     const pipes = new LinePipes(paths);
     open.add(pipes);
-    const handle = this.programs.supervisor.launch({ argv, ...surroundings, pipes: { ...paths, reportsEnd: true, pidFile } });
+    const handle = this.programs.supervisor.launch({
+      argv,
+      ...surroundings,
+      pipes: { ...paths, reportsEnd: true, pidFile },
+    });
     const process = new LineProcess(pipes, watchdog, number, limits, (isReusable) => {
       if (isReusable) return void this.idle.get(program)?.push(process);
       if (open.delete(pipes)) pipes.close();
@@ -95,7 +99,10 @@ export class ProgramPool {
 
   /** The pipes of a process. Throws UNSUPPORTED where the system has none. */
   private pathsOf(number: number): ProcessPipePaths {
-    const pathsAt = (at: number) => ({ input: join(this.pipesFolder, `${at}.in`), output: join(this.pipesFolder, `${at}.out`) });
+    const pathsAt = (at: number) => ({
+      input: join(this.pipesFolder, `${at}.in`),
+      output: join(this.pipesFolder, `${at}.out`),
+    });
     if (number % PIPES_AT_ONCE === 0)
       makePipesAtOnce(Array.from({ length: PIPES_AT_ONCE }, (_, more) => Object.values(pathsAt(number + more))).flat());
     return pathsAt(number);

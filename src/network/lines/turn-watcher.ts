@@ -129,7 +129,10 @@ export class TurnWatcher {
   private release(process: number): void {
     const { openSync, readSync, writeSync, closeSync, constants } = this.fs;
     const flags = constants.O_RDWR | constants.O_NONBLOCK;
-    const [input, output] = [openSync(`${this.folder}/${process}.in`, flags), openSync(`${this.folder}/${process}.out`, flags)];
+    const [input, output] = [
+      openSync(`${this.folder}/${process}.in`, flags),
+      openSync(`${this.folder}/${process}.out`, flags),
+    ];
     try {
       writeSync(output, '\n');
       readSync(input, Buffer.alloc(65_536));

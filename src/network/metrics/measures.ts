@@ -61,9 +61,13 @@ export class RecordedMeasures {
   }
 
   report(): Readonly<Record<string, MeasureReport>> {
-    const valuesOf = (name: string, nodes: MeasureSample['values']) => [...nodes.values()].flatMap((of) => of[name] ?? []);
-    const curveOf = (name: string) => this.samples().map(({ ms, values }) => ({ ms, ...distribution(valuesOf(name, values)) }));
-    return Object.fromEntries([...this.names].map((name) => [name, { values: valuesOf(name, this.latest), curve: curveOf(name) }]));
+    const valuesOf = (name: string, nodes: MeasureSample['values']) =>
+      [...nodes.values()].flatMap((of) => of[name] ?? []);
+    const curveOf = (name: string) =>
+      this.samples().map(({ ms, values }) => ({ ms, ...distribution(valuesOf(name, values)) }));
+    return Object.fromEntries(
+      [...this.names].map((name) => [name, { values: valuesOf(name, this.latest), curve: curveOf(name) }]),
+    );
   }
 
   /** Takes those that are due: the values have held until now. `ms`: so long after now counts as passed. */
@@ -72,7 +76,8 @@ export class RecordedMeasures {
     const most = Math.min(MOST_SAMPLES, MOST_ENTRIES / this.latest.size);
     let values: MeasureSample['values'] | undefined;
     while (this.taken.length * this.step < passed)
-      if (this.taken.length <= most) this.taken.push({ ms: this.taken.length * this.step, values: (values ??= new Map(this.latest)) });
+      if (this.taken.length <= most)
+        this.taken.push({ ms: this.taken.length * this.step, values: (values ??= new Map(this.latest)) });
       else {
         this.step *= String(this.step).startsWith('1') ? 2 : 5; // 1, 2, 10, 20, 100
         this.taken = this.taken.filter((sample) => sample.ms % this.step === 0);

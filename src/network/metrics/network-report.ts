@@ -138,7 +138,10 @@ export function reportOf(recorder: Recorder, context: ReportContext): NetworkRep
 type DeliveryTimes = Pick<NetworkReport, 'spread' | 'completion' | 'lastDelivery' | 'meanDelay'>;
 
 /** What is known of all rumors at these nodes. `ages`: the ms from publication, or from a node's later start, to each acceptance, ascending. */
-export function deliveryTimes(recorder: Recorder, upNodes: readonly number[]): DeliveryTimes & { readonly ages: Float64Array } {
+export function deliveryTimes(
+  recorder: Recorder,
+  upNodes: readonly number[],
+): DeliveryTimes & { readonly ages: Float64Array } {
   const { published } = recorder.deliveryTable;
   const [ages, spread]: [number[], number[]] = [[], []];
   const first = published.reduce((least, { publishedAt }) => Math.min(least, publishedAt), Number.POSITIVE_INFINITY);
@@ -187,7 +190,11 @@ export function coverageOver(ages: ArrayLike<number>, expected: number): Network
   const shares: number[] = [];
   let reached = 0;
   for (let at = 1; at <= CURVE_STEPS; at++) {
-    while (reached < ages.length && (ages[reached] as number) <= (at === CURVE_STEPS ? Number.POSITIVE_INFINITY : at * step)) reached++;
+    while (
+      reached < ages.length &&
+      (ages[reached] as number) <= (at === CURVE_STEPS ? Number.POSITIVE_INFINITY : at * step)
+    )
+      reached++;
     shares.push(reached / expected);
   }
   return { step, shares };
@@ -219,7 +226,10 @@ function lastHop(rumor: RumorRecord): number {
 }
 
 /** The lower bounds of hops and time: of one rumor of each source. */
-function farthest(recorder: Recorder, { upNodes, linkHistory, leastDelay }: ReportContext): Pick<LowerBounds, 'hops' | 'ms'> {
+function farthest(
+  recorder: Recorder,
+  { upNodes, linkHistory, leastDelay }: ReportContext,
+): Pick<LowerBounds, 'hops' | 'ms'> {
   const bySource = new Map(recorder.deliveryTable.published.map((rumor) => [rumor.source, rumor]));
   const sources = Math.max(1, Math.min(MOST_SOURCES, Math.floor(MOST_STEPS / linkHistory.size)));
   const most = { hops: 0, ms: 0 };

@@ -208,7 +208,9 @@ class OrderChecker {
 
   /** How often it was broken, and the first examples. */
   report(): { readonly count: number; readonly examples: readonly Disorder[] } {
-    const broken = [...this.surprises.values()].filter(({ first }) => first.id < first.expected || this.skipsText(first));
+    const broken = [...this.surprises.values()].filter(
+      ({ first }) => first.id < first.expected || this.skipsText(first),
+    );
     const examples = broken.map(({ first }) => first).sort((a, b) => a.at - b.at);
     return { count: broken.reduce((sum, { count }) => sum + count, 0), examples: examples.slice(0, MOST_KEPT) };
   }
@@ -260,7 +262,8 @@ export class RumorRecord {
   }
 
   forget(node: number, at: number | undefined): void {
-    if (at !== undefined && this.holds(node)) this.formerHolders.push({ node, since: this.acceptedAt(node), until: at });
+    if (at !== undefined && this.holds(node))
+      this.formerHolders.push({ node, since: this.acceptedAt(node), until: at });
     this.acceptedTimes[node] = NEVER;
   }
 

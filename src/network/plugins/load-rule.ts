@@ -62,12 +62,20 @@ async function openModule(path: string): Promise<RuleModule> {
 
 function runModule(path: string, code: string): Record<string, unknown> {
   const module = { exports: {} as Record<string, unknown> };
-  compileFunction(code, ['module', 'exports', 'require'], { filename: `${path}.compiled` })(module, module.exports, createRequire(path));
+  compileFunction(code, ['module', 'exports', 'require'], { filename: `${path}.compiled` })(
+    module,
+    module.exports,
+    createRequire(path),
+  );
   return module.exports;
 }
 
 /** Runs calls of the rule: an error of the user's code must not look like one of the node. */
-function guardCalls(path: string, compiled: CompiledModule, onFailure: (failure: Error) => void): (act: () => void) => void {
+function guardCalls(
+  path: string,
+  compiled: CompiledModule,
+  onFailure: (failure: Error) => void,
+): (act: () => void) => void {
   let hasFailed = false;
   return (act) => {
     if (hasFailed) return;
@@ -104,7 +112,9 @@ function attempt<T>(act: () => T, path: string, compiled: CompiledModule): T {
 /** Whether the rule takes rumors in any order: what its module exports as `order`. */
 function readOrder(module: string, exported: unknown): boolean {
   if (exported === undefined || exported === 'any') return exported === 'any';
-  throw invalidRequest(`${module}: "order" can only be 'any'; without it the rule gets the rumors of an origin in the order of their ids`);
+  throw invalidRequest(
+    `${module}: "order" can only be 'any'; without it the rule gets the rumors of an origin in the order of their ids`,
+  );
 }
 
 type ParameterValue = RuleParameters[string];
@@ -113,10 +123,17 @@ type ParameterValue = RuleParameters[string];
  * The parameters of a rule: those that its module exports, replaced by what the user has chosen, of the same types. Any are taken where it exports none.
  * Throws INVALID_REQUEST.
  */
-export function chooseParameters(module: string, exported: unknown, chosen: Readonly<Record<string, string>>): RuleParameters {
-  if (exported === undefined) return Object.fromEntries(Object.entries(chosen).map(([name, text]) => [name, guessValue(text)]));
+export function chooseParameters(
+  module: string,
+  exported: unknown,
+  chosen: Readonly<Record<string, string>>,
+): RuleParameters {
+  if (exported === undefined)
+    return Object.fromEntries(Object.entries(chosen).map(([name, text]) => [name, guessValue(text)]));
   if (typeof exported !== 'object' || exported === null || !Object.values(exported).every(isValue))
-    throw invalidRequest(`${module}: "parameters" must be an object of numbers, texts, true and false, as { fanOut: 3 }`);
+    throw invalidRequest(
+      `${module}: "parameters" must be an object of numbers, texts, true and false, as { fanOut: 3 }`,
+    );
   const defaults = exported as RuleParameters;
   const values = Object.entries(chosen).map(([name, text]) => {
     if (!Object.hasOwn(defaults, name)) throw invalidRequest(describeUnknown(module, name, Object.keys(defaults)));
@@ -191,7 +208,11 @@ const LONGEST_CALL = 3_000;
 function watchCalls(require: NodeJS.Require): void {
   const { Session } = require('node:inspector') as typeof inspector;
   const { workerData } = require('node:worker_threads') as typeof threads;
-  const { calls: counter, limit, event } = workerData as { readonly calls: Int32Array; readonly limit: number; readonly event: string };
+  const {
+    calls: counter,
+    limit,
+    event,
+  } = workerData as { readonly calls: Int32Array; readonly limit: number; readonly event: string };
   let [lastCall, since] = [0, 0];
   setInterval(() => {
     const call = Atomics.load(counter, 0);
@@ -216,7 +237,9 @@ function endProcess(): never {
   const { stack = '' } = new Error(STUCK);
   const all = [...watched];
   const inside = all.find(([path]) => stack.includes(`${path}.compiled:`));
-  const places = (inside === undefined ? all : [inside]).map(([path, compiled]) => placeOf(stack, path, compiled)).join(', ');
+  const places = (inside === undefined ? all : [inside])
+    .map(([path, compiled]) => placeOf(stack, path, compiled))
+    .join(', ');
   writeSync(2, `peerster: ${places}: a call of the rule does not return: it has taken ${LONGEST_CALL / 1_000} s\n`);
   closeSync(2); // Node would add that it waits for a debugger
   process.exit(1);

@@ -55,7 +55,11 @@ export class HttpInstance extends SupervisedInstance {
       const { time } = this.init;
       const name = `file-${this.texts.table.size + 1}.txt`;
       const { given, id } = this.texts.publish(content, time.now, `${this.name}/${name}`); // it waits for no other one
-      const metahash = await this.call('/datasharing/upload', { method: 'POST', body: withLateEnd(given), duplex: 'half' });
+      const metahash = await this.call('/datasharing/upload', {
+        method: 'POST',
+        body: withLateEnd(given),
+        duplex: 'half',
+      });
       await this.post('/datasharing/naming', [name, metahash]);
       this.texts.addHeld(given, time.now);
       this.texts.table.addFile(given, name);
@@ -116,7 +120,8 @@ export class HttpInstance extends SupervisedInstance {
   private async download(content: TextKey, name: string): Promise<void> {
     if (this.texts.holds(content)) return;
     const search = { Pattern: `^${name}$`, Budget: MOST_ASKED, Timeout: `${SEARCH_TIME}ms` };
-    while (!(await this.post('/datasharing/searchAll', search, DOWNLOAD_TIME)).includes(name)) this.ending.throwIfAborted();
+    while (!(await this.post('/datasharing/searchAll', search, DOWNLOAD_TIME)).includes(name))
+      this.ending.throwIfAborted();
     const metahash = await this.call(`/datasharing/naming?name=${name}`, {}, DOWNLOAD_TIME);
     const downloaded = await this.call(`/datasharing/download?key=${metahash}`, {}, DOWNLOAD_TIME);
     if (downloaded === content) this.texts.addHeld(content, this.init.time.now);
@@ -209,7 +214,8 @@ class ProcessedTexts extends HeldTexts {
       const isNext = Sequence === (this.lastIds.get(Origin) ?? 0) + 1; // nodes drop what is early, and get it again
       if (isNext) this.lastIds.set(Origin, Sequence);
       const known = this.arrivals.get(text as string);
-      if (typeof text === 'string' && (known === undefined || (isNext && known.from >= 0))) this.arrivals.set(text, { from, at });
+      if (typeof text === 'string' && (known === undefined || (isNext && known.from >= 0)))
+        this.arrivals.set(text, { from, at });
     }
   }
 

@@ -26,8 +26,29 @@ const WITH_ADDRESS = `(
  * outlives it, nor the process that has started it.
  */
 export function isolatedCommand(argv: readonly string[]): readonly string[] {
-  const namespaces = ['--unshare-net', '--unshare-pid', '--unshare-ipc', '--die-with-parent', '--cap-add', 'CAP_NET_ADMIN'];
-  return [findBubblewrap(), ...namespaces, '--dev-bind', '/', '/', '--proc', '/proc', '--', '/bin/sh', '-c', WITH_ADDRESS, 'sh', ...argv];
+  const namespaces = [
+    '--unshare-net',
+    '--unshare-pid',
+    '--unshare-ipc',
+    '--die-with-parent',
+    '--cap-add',
+    'CAP_NET_ADMIN',
+  ];
+  return [
+    findBubblewrap(),
+    ...namespaces,
+    '--dev-bind',
+    '/',
+    '/',
+    '--proc',
+    '/proc',
+    '--',
+    '/bin/sh',
+    '-c',
+    WITH_ADDRESS,
+    'sh',
+    ...argv,
+  ];
 }
 
 interface IsolatedRunOptions {
@@ -39,7 +60,10 @@ interface IsolatedRunOptions {
 }
 
 /** Runs a command of this program as `isolatedCommand`, with the output of this process. Returns its exit status. Its temporary files are removed. */
-export async function runIsolated(argv: readonly string[], { env, input, signal }: IsolatedRunOptions): Promise<number> {
+export async function runIsolated(
+  argv: readonly string[],
+  { env, input, signal }: IsolatedRunOptions,
+): Promise<number> {
   const supervisor = SupervisorClient.open(findBuiltProgram());
   const folder = await mkdtemp(join(tmpdir(), 'peerster-isolated-'));
   supervisor.removeAtExit(folder); // also after a SIGKILL of this process
@@ -85,6 +109,7 @@ function explain({ status, error, stderr }: SpawnSyncReturns<string>): string | 
 
 function advise(): string {
   const restricts = readProcFile('/proc/sys/kernel/apparmor_restrict_unprivileged_userns').trim() === '1';
-  if (restricts) return 'its AppArmor gives them to root only: start this with sudo, or see docs/external-nodes.md#in-a-sandbox';
+  if (restricts)
+    return 'its AppArmor gives them to root only: start this with sudo, or see docs/external-nodes.md#in-a-sandbox';
   return 'in a container they need its option --privileged: docs/external-nodes.md#in-a-sandbox';
 }

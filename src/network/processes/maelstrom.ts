@@ -81,7 +81,10 @@ const CLIENT = 'c1';
  * show what the node holds. Its messages to others are carried by a socket, a datagram each, so the links of the network apply to them.
  */
 export class MaelstromInstance extends SupervisedInstance {
-  private readonly pending = new Map<unknown, { readonly type: string; readonly onAnswer: (answer: MessageBody) => void }>();
+  private readonly pending = new Map<
+    unknown,
+    { readonly type: string; readonly onAnswer: (answer: MessageBody) => void }
+  >();
   private lastId = 0;
   /** Names of all nodes that were ever linked with it: it may not know yet that one no longer is. */
   private readonly linked: Set<string>;
@@ -113,9 +116,13 @@ export class MaelstromInstance extends SupervisedInstance {
   override async publish(text: string): Promise<number> {
     checkText(text);
     const late = timeoutSignal(this.clientTimeout);
-    const isLate = new Promise<undefined>((resolve) => late.addEventListener('abort', () => resolve(undefined), { once: true }));
+    const isLate = new Promise<undefined>((resolve) =>
+      late.addEventListener('abort', () => resolve(undefined), { once: true }),
+    );
     const { number, id } = this.texts.publish(text, this.now);
-    const isTaken = this.request({ type: 'broadcast', message: number }, () => this.texts.addAcknowledged(number, this.now));
+    const isTaken = this.request({ type: 'broadcast', message: number }, () =>
+      this.texts.addAcknowledged(number, this.now),
+    );
     if ((await Promise.race([isTaken.then(() => id), this.ended, isLate])) !== undefined) return id;
     const why = `it has not acknowledged a "broadcast" within ${this.clientTimeout / 1_000} s`;
     throw programFailed(this.name, { why, lines: await this.printed(), isLate: true });
@@ -126,7 +133,10 @@ export class MaelstromInstance extends SupervisedInstance {
   }
 
   async callClient(): Promise<void> {
-    throw new PeersterError('UNSUPPORTED', `${this.name} speaks Maelstrom's protocol, which has only texts for all nodes`);
+    throw new PeersterError(
+      'UNSUPPORTED',
+      `${this.name} speaks Maelstrom's protocol, which has only texts for all nodes`,
+    );
   }
 
   async addPeer(): Promise<void> {
@@ -202,7 +212,10 @@ export class MaelstromInstance extends SupervisedInstance {
   }
 
   /** Resolves once the answer has come. `onAnswer`: called with it; may throw MessageError. */
-  private request(body: MessageBody & { readonly type: string }, onAnswer: (answer: MessageBody) => void = () => {}): Promise<void> {
+  private request(
+    body: MessageBody & { readonly type: string },
+    onAnswer: (answer: MessageBody) => void = () => {},
+  ): Promise<void> {
     const id = ++this.lastId;
     return new Promise((resolve) => {
       this.pending.set(id, { type: body.type, onAnswer: (answer) => resolve(onAnswer(answer)) });
@@ -214,7 +227,9 @@ export class MaelstromInstance extends SupervisedInstance {
     const { type, in_reply_to: id } = body;
     const request = this.pending.get(id);
     if (request === undefined)
-      throw new MessageError('an answer to no request: "in_reply_to" is the "msg_id" of one that it has not answered yet');
+      throw new MessageError(
+        'an answer to no request: "in_reply_to" is the "msg_id" of one that it has not answered yet',
+      );
     if (type === 'error') throw new MessageError(`an error in answer to "${request.type}"`);
     if (type !== `${request.type}_ok`)
       throw new MessageError(`an answer to "${request.type}" that is not of the type "${request.type}_ok"`);
@@ -247,7 +262,8 @@ function parseMessage(line: string): MaelstromMessage {
   const message = parseJson(line);
   if (!isObject(message)) throw new MessageError('a line that is no JSON object');
   const { src, dest, body } = message;
-  if (typeof src !== 'string' || typeof dest !== 'string') throw new MessageError('a message without the names "src" and "dest"');
+  if (typeof src !== 'string' || typeof dest !== 'string')
+    throw new MessageError('a message without the names "src" and "dest"');
   if (!isObject(body)) throw new MessageError('a message whose "body" is no object');
   return { src, dest, body };
 }
@@ -289,7 +305,8 @@ export class BroadcastSet extends HeldTexts {
   override addDatagram(message: Uint8Array, from: number, at: number): void {
     super.addDatagram(message, from, at);
     for (const number of findBroadcastNumbers(message))
-      if (!this.arrivals.has(number) && this.holder.table.find(number) !== undefined) this.arrivals.set(number, { from, at });
+      if (!this.arrivals.has(number) && this.holder.table.find(number) !== undefined)
+        this.arrivals.set(number, { from, at });
   }
 
   /** The node has acknowledged a text that it was given. */

@@ -60,7 +60,12 @@ export class ProcessNetwork extends RealNetwork {
       const programs = (this.externalPrograms ??= new ExternalPrograms(undefined, this.supervisor));
       return this.startSemaphore.run(() => launchExternalNode(init, program, programs));
     }
-    const argv = [process.execPath, this.program, 'node', ...nodeFlags(init, this.folders.keyOf(init), this.nodeToken?.file)];
+    const argv = [
+      process.execPath,
+      this.program,
+      'node',
+      ...nodeFlags(init, this.folders.keyOf(init), this.nodeToken?.file),
+    ];
     return this.startSemaphore.run(async () => {
       const { process: started, line } = await this.supervisor.start(argv, READY);
       return new ProcessInstance(started, JSON.parse(line) as ReadyMessage, this.nodeToken, init);

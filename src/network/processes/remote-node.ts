@@ -4,11 +4,23 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import type { Connection } from '../../../clients/typescript/src/connect.js';
 import { watch } from '../../../clients/typescript/src/watch.js';
 import { PeersterError } from '../../core/protocol/errors.js';
-import { type DropReason, EVENT_KINDS, type EventKind, type Match, type NodeEvent } from '../../core/protocol/events.js';
+import {
+  type DropReason,
+  EVENT_KINDS,
+  type EventKind,
+  type Match,
+  type NodeEvent,
+} from '../../core/protocol/events.js';
 import { privateMessage, rumor, simple, status, type Want, want } from '../../core/protocol/packet.js';
 import { NO_PEER, type Peer } from '../../core/protocol/peer.js';
 import { checkText } from '../../core/protocol/validity.js';
-import { type EventKind as ApiKind, MessageKind, type NodeMessage, SearchMatch, type TraceEvent } from '../../gen/peerster/v1/node.js';
+import {
+  type EventKind as ApiKind,
+  MessageKind,
+  type NodeMessage,
+  SearchMatch,
+  type TraceEvent,
+} from '../../gen/peerster/v1/node.js';
 import { fromTimestamp } from '../../node/grpc/messages/durations.js';
 import { API_KINDS, toVerdict } from '../../node/grpc/messages/event-messages.js';
 import { parseAddress } from '../../node/udp/addresses/address.js';
@@ -93,9 +105,16 @@ export abstract class RemoteInstance implements NodeInstance {
     clearTimeout(timer);
   }
 
-  private async watchEvents(kinds: ReadonlySet<EventKind>, signal: AbortSignal, onSubscribed: () => void): Promise<void> {
+  private async watchEvents(
+    kinds: ReadonlySet<EventKind>,
+    signal: AbortSignal,
+    onSubscribed: () => void,
+  ): Promise<void> {
     try {
-      for await (const { item } of this.connection.node.watchEvents({ kinds: [...kinds].map((kind) => API_KINDS[kind]) }, { signal })) {
+      for await (const { item } of this.connection.node.watchEvents(
+        { kinds: [...kinds].map((kind) => API_KINDS[kind]) },
+        { signal },
+      )) {
         if (item?.$case === 'subscribed') onSubscribed();
         const event = item?.$case === 'event' ? fromApiEvent(item.value) : undefined;
         if (event !== undefined && !signal.aborted) this.init.onEvent(event);
@@ -121,20 +140,35 @@ const SUBSCRIBE_TIMEOUT = 2_000;
 
 const BY_API_KIND = new Map<ApiKind, EventKind>(EVENT_KINDS.map((kind) => [API_KINDS[kind], kind]));
 
-const VERDICTS = new Map((['found', 'exhausted', 'cancelled'] as const).map((verdict) => [toVerdict(verdict), verdict]));
+const VERDICTS = new Map(
+  (['found', 'exhausted', 'cancelled'] as const).map((verdict) => [toVerdict(verdict), verdict]),
+);
 
 const matchOf = ({ chunkCount, ...match }: SearchMatch): Match => ({ ...match, chunkCount: Number(chunkCount) });
 
 const rumorOf = ({ origin, id, text }: TraceEvent) => rumor(origin, id, text);
 
 const CONVERT: { readonly [K in EventKind]: (event: TraceEvent, peer: Peer) => Extract<NodeEvent, { kind: K }> } = {
-  client: ({ text, destination }) => ({ kind: 'client', text, destination: destination === '' ? undefined : destination }),
+  client: ({ text, destination }) => ({
+    kind: 'client',
+    text,
+    destination: destination === '' ? undefined : destination,
+  }),
   simple: ({ origin, text }, from) => ({ kind: 'simple', message: simple(origin, '', text), from }),
   rumor: (event, from) => ({ kind: 'rumor', rumor: rumorOf(event), from, isNew: event.accepted }),
   released: (event, from) => ({ kind: 'released', rumor: rumorOf(event), from }),
-  status: (event, from) => ({ kind: 'status', status: status(event.status.map(({ origin, lastId }) => want(origin, lastId + 1))), from }),
+  status: (event, from) => ({
+    kind: 'status',
+    status: status(event.status.map(({ origin, lastId }) => want(origin, lastId + 1))),
+    from,
+  }),
   mongering: (event, to) => ({ kind: 'mongering', rumor: rumorOf(event), to }),
-  coin: (event, to) => ({ kind: 'coin', heads: event.heads, rumor: rumorOf(event), to: event.peer === '' ? undefined : to }),
+  coin: (event, to) => ({
+    kind: 'coin',
+    heads: event.heads,
+    rumor: rumorOf(event),
+    to: event.peer === '' ? undefined : to,
+  }),
   'in-sync': (_event, peer) => ({ kind: 'in-sync', with: peer }),
   route: (event, nextHop) => ({ kind: 'route', rumor: rumorOf(event), nextHop }),
   private: ({ origin, text, destination, hopLimit }, from) => ({
@@ -150,7 +184,13 @@ const CONVERT: { readonly [K in EventKind]: (event: TraceEvent, peer: Peer) => E
     from: origin,
   }),
   reconstructed: ({ fileName: file, metahash }) => ({ kind: 'reconstructed', file, metahash }),
-  'download-failed': ({ fileName: file, metahash, reason, text }) => ({ kind: 'download-failed', file, metahash, code: reason, why: text }),
+  'download-failed': ({ fileName: file, metahash, reason, text }) => ({
+    kind: 'download-failed',
+    file,
+    metahash,
+    code: reason,
+    why: text,
+  }),
   found: ({ found }) => ({ kind: 'found', match: matchOf(found ?? SearchMatch.fromPartial({})) }),
   'search-finished': ({ searchId }) => ({ kind: 'search-finished', search: searchId }),
   'search-over': ({ searchId, searchEndReason: verdict }) => ({

@@ -51,7 +51,12 @@ export function environmentInWalls({ env }: Walls): NodeJS.ProcessEnv {
 }
 
 /** The command that runs a program inside walls. Once the program ends, all that it has started is killed. */
-export function commandInWalls(argv: readonly string[], folder: string, walls: Walls, limits: Partial<ProgramLimits>): readonly string[] {
+export function commandInWalls(
+  argv: readonly string[],
+  folder: string,
+  walls: Walls,
+  limits: Partial<ProgramLimits>,
+): readonly string[] {
   const { network, home, readable } = walls;
   const systemFiles = readdirSync('/etc').filter((name) => SYSTEM_FILES.test(name));
   const visible = [...SYSTEM_FOLDERS, ...systemFiles.map((name) => `/etc/${name}`), ...readable];
@@ -74,7 +79,9 @@ function foldersAround(paths: readonly string[]): readonly string[] {
     const names = path.split('/').slice(1, -1);
     return names.map((_, at) => `/${names.slice(0, at + 1).join('/')}`);
   });
-  return [...new Set(around)].filter((path) => !SYSTEM_FOLDERS.some((folder) => path === folder || path.startsWith(`${folder}/`)));
+  return [...new Set(around)].filter(
+    (path) => !SYSTEM_FOLDERS.some((folder) => path === folder || path.startsWith(`${folder}/`)),
+  );
 }
 
 /** Whether this process is the system's root, and not only that of a user namespace. */
@@ -89,7 +96,10 @@ function withoutPrivileges(uid: number): readonly string[] {
 }
 
 /** The limit of processes is the one at which a program is killed: the two processes that hold the walls are counted, too, so that it is exceeded. */
-function withLimits(argv: readonly string[], { files = DEFAULT_FILES, disk, processes }: Partial<ProgramLimits>): readonly string[] {
+function withLimits(
+  argv: readonly string[],
+  { files = DEFAULT_FILES, disk, processes }: Partial<ProgramLimits>,
+): readonly string[] {
   const blocks = disk === undefined ? 'unlimited' : Math.ceil(disk / 512);
   const most = processes === undefined || !isCountedHere() ? 'unlimited' : processes;
   return ['/bin/sh', '-c', WITH_LIMITS, 'sh', `${files}`, `${blocks}`, `${most}`, ...argv];

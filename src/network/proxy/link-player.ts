@@ -39,7 +39,8 @@ export class LinkPlayer<Link> {
     const delay = behaviour.transitTime(from, to, bytes.length, now);
     onSent(now, link, bytes, delay);
     this.forward(from, to, bytes, link, now, delay);
-    for (; more > 0; more--) this.forward(from, to, bytes, link, now, behaviour.transitTime(from, to, bytes.length, now));
+    for (; more > 0; more--)
+      this.forward(from, to, bytes, link, now, behaviour.transitTime(from, to, bytes.length, now));
   }
 
   /** What is on its way is lost. */

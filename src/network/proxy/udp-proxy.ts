@@ -174,6 +174,7 @@ export class UdpProxy {
     const arriving = egress === undefined ? bytes : this.readdress(bytes, ingress, egress.address);
     if (!isLinked || egress?.send(arriving) !== true || this.observers.length === 0) return;
     const now = this.options.clock();
-    for (const observer of this.observers) observer.arrived?.(now, ingress.seenBy, ingress.node, arriving, sent, bytes !== sent);
+    for (const observer of this.observers)
+      observer.arrived?.(now, ingress.seenBy, ingress.node, arriving, sent, bytes !== sent);
   }
 }

@@ -65,7 +65,10 @@ export class MemoryDisk implements FileHost {
     this.defer((files) => {
       const bytes = this.bytesOf(metahash);
       if (bytes !== undefined) this.results.set(name, bytes);
-      files.onAssembled(id, bytes?.length ?? new PeersterError('DISK_FAILED', `${name} cannot be put together: blocks are missing`));
+      files.onAssembled(
+        id,
+        bytes?.length ?? new PeersterError('DISK_FAILED', `${name} cannot be put together: blocks are missing`),
+      );
     });
   }
 

@@ -12,7 +12,13 @@ import { type Incremental, runToCompletion } from '../../scenario/topology/incre
 import { PacketCounters } from '../../wire/packet-counters.js';
 import { connectionsIn } from '../engine/connections.js';
 import { type Engine, lostMemory, type Neighbours, type NetworkCounts } from '../engine/engine.js';
-import type { DatagramObserver, NetworkObserver, NodeChange, ObservedNodes, PacketObserver } from '../engine/network-observer.js';
+import type {
+  DatagramObserver,
+  NetworkObserver,
+  NodeChange,
+  ObservedNodes,
+  PacketObserver,
+} from '../engine/network-observer.js';
 import { forkForNode, ruleOf } from '../engine/options.js';
 import { EVENT_LOOP } from '../engine/time-slicing.js';
 import type { ExternalNode } from '../inferred/external-node.js';
@@ -52,7 +58,8 @@ export class EmulatedNetwork extends Simulator implements Engine, VirtualNodeHos
   /** Throws NAME_TAKEN, INVALID_NAME, INVALID_SETTING. */
   static *openIncrementally(options: EmulatedOptions): Incremental<EmulatedNetwork> {
     const network = new EmulatedNetwork(options);
-    for (const node of options.nodes) if (network.nodes.add(node, 0) % NODES_PER_PIECE === 0) yield { made: 'nodes', count: 0 };
+    for (const node of options.nodes)
+      if (network.nodes.add(node, 0) % NODES_PER_PIECE === 0) yield { made: 'nodes', count: 0 };
     for (let index = 0; index < options.nodes.length; index++) {
       yield* network.create(index);
       network.programs?.finishStart();
@@ -185,7 +192,8 @@ export class EmulatedNetwork extends Simulator implements Engine, VirtualNodeHos
       connections: rule.isMadeAtStart === true ? this.connectionsOf(index) : undefined,
     };
     this.current = index;
-    if (this.options.hasCallers !== false && this.options.nodes.length <= MOST_COUNTED) node.counters ??= new PacketCounters();
+    if (this.options.hasCallers !== false && this.options.nodes.length <= MOST_COUNTED)
+      node.counters ??= new PacketCounters();
     this.invariants?.allowHops(settings.hopLimit);
     node.program = this.programs?.create(index, options);
     node.core = (node.program as Node | undefined) ?? new Node(options);
@@ -237,7 +245,10 @@ export class EmulatedNetwork extends Simulator implements Engine, VirtualNodeHos
   private checkLink(a: number, b: number, isLinked: boolean): void {
     for (const node of [a, b]) this.nodes.check(node, ['up', 'paused', 'down']);
     if (a !== b && this.areLinked(a, b) === isLinked) return;
-    throw new PeersterError('WRONG_STATE', `${this.names[a]} and ${this.names[b]} are ${isLinked ? 'not linked' : 'linked already'}`);
+    throw new PeersterError(
+      'WRONG_STATE',
+      `${this.names[a]} and ${this.names[b]} are ${isLinked ? 'not linked' : 'linked already'}`,
+    );
   }
 
   private disconnect(a: number, b: number): void {
@@ -401,7 +412,10 @@ export class EmulatedNetwork extends Simulator implements Engine, VirtualNodeHos
   resolve(address: string): Peer {
     const peer = this.nodes.peers[this.find(address) ?? Number(/^virtual:(\d+)$/.exec(address)?.[1] ?? -1)];
     if (peer !== undefined) return peer;
-    throw new PeersterError('INVALID_ADDRESS', `"${address}" is no node of this network; write a node's name or virtual:NUMBER`);
+    throw new PeersterError(
+      'INVALID_ADDRESS',
+      `"${address}" is no node of this network; write a node's name or virtual:NUMBER`,
+    );
   }
 
   programOf(index: number): ExternalProgram | undefined {

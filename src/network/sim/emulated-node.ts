@@ -133,7 +133,10 @@ export class EmulatedNodes {
     const { state } = node;
     if (allowed.includes(state)) return node;
     const name = this.names[index] as string;
-    throw new PeersterError('WRONG_STATE', `${name} is ${state}, not ${allowed.join(' or ')}; ${ADVICE[state]}`, { node: name, state });
+    throw new PeersterError('WRONG_STATE', `${name} is ${state}, not ${allowed.join(' or ')}; ${ADVICE[state]}`, {
+      node: name,
+      state,
+    });
   }
 
   /** Changes the state of a node. Throws as `check` does. */

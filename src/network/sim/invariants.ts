@@ -70,7 +70,8 @@ export class Invariants {
     const packet = datagram instanceof Uint8Array ? decode(datagram, 'course') : datagram;
     if (typeof packet === 'string' || !('hopLimit' in packet)) return;
     const { kind, hopLimit } = packet;
-    if (!(hopLimit >= 0 && hopLimit < this.mostHops)) fail(6, node, `sent a packet (${kind}) with ${hopLimit} hops left`, now);
+    if (!(hopLimit >= 0 && hopLimit < this.mostHops))
+      fail(6, node, `sent a packet (${kind}) with ${hopLimit} hops left`, now);
   }
 
   /** Throws an error for the first broken invariant. */
@@ -100,14 +101,17 @@ export class Invariants {
     if (kind !== 'rumor') return;
     const ids = setOf(accepted, origin);
     if (ids.has(id)) fail(1, node, `accepted ${origin}:${id} twice`, now);
-    if (this.published.get(origin)?.has(text) !== true) fail(2, node, `holds ${origin}:${id} "${text}", which nobody published`, now);
+    if (this.published.get(origin)?.has(text) !== true)
+      fail(2, node, `holds ${origin}:${id} "${text}", which nobody published`, now);
     ids.add(id);
     if (origin === node.name) setOf(this.issued, origin).add(id);
-    for (let earlier = nextIds.get(origin) ?? 1; earlier < id; earlier++) this.checkHeld(node, origin, earlier, ids, now);
+    for (let earlier = nextIds.get(origin) ?? 1; earlier < id; earlier++)
+      this.checkHeld(node, origin, earlier, ids, now);
   }
 
   private checkPrivate(node: Node, origin: string, destination: string, text: string, now: number): void {
-    if (origin !== node.name && destination !== node.name) fail(5, node, `keeps a message from ${origin} to ${destination}`, now);
+    if (origin !== node.name && destination !== node.name)
+      fail(5, node, `keeps a message from ${origin} to ${destination}`, now);
     if (this.privateTexts.get(`${origin} to ${destination}`)?.has(text) === true) return;
     fail(5, node, `holds "${text}" from ${origin} to ${destination}, which nobody sent`, now);
   }

@@ -194,7 +194,11 @@ export class VirtualLogDisk implements LogDisk {
     this.pending.add(write);
     this.after(0, () => {
       this.pending.delete(write);
-      onDone(this.perform(write) ? null : Object.assign(new Error('ENOSPC: no space left on device, write'), { code: 'ENOSPC' }));
+      onDone(
+        this.perform(write)
+          ? null
+          : Object.assign(new Error('ENOSPC: no space left on device, write'), { code: 'ENOSPC' }),
+      );
     });
   }
 
@@ -213,7 +217,8 @@ export class VirtualLogDisk implements LogDisk {
   /** What the next start of the node finds, which has crashed: alone or with its machine. */
   recover(): void {
     const { random, behaviour } = this;
-    for (const { file, at, bytes } of this.pending) this.perform({ file, at, bytes: bytes.subarray(0, random.below(bytes.length + 1)) });
+    for (const { file, at, bytes } of this.pending)
+      this.perform({ file, at, bytes: bytes.subarray(0, random.below(bytes.length + 1)) });
     this.pending.clear();
     this.makeRoom();
     for (const [name, { isKept }] of this.files) if (!isKept) this.files.delete(name);
@@ -233,7 +238,8 @@ export class VirtualLogDisk implements LogDisk {
       else file.losePower(random);
     }
     const newest = [...files.keys()].sort().at(-1);
-    if (newest !== undefined && behaviour.bitFlips > 0 && random.chance(behaviour.bitFlips)) files.get(newest)?.flipBit(random);
+    if (newest !== undefined && behaviour.bitFlips > 0 && random.chance(behaviour.bitFlips))
+      files.get(newest)?.flipBit(random);
   }
 
   /** False where the disk is full: then only the beginning was written. */

@@ -8,7 +8,10 @@ export class NodeAddresses {
 
   /** Always the same object for the same node. */
   of(node: number): Peer {
-    return (this.peers[node] ??= { host: `10.${((node + 1) >> 16) & 255}.${((node + 1) >> 8) & 255}.${(node + 1) & 255}`, port: PORT });
+    return (this.peers[node] ??= {
+      host: `10.${((node + 1) >> 16) & 255}.${((node + 1) >> 8) & 255}.${(node + 1) & 255}`,
+      port: PORT,
+    });
   }
 
   /** As text. */

@@ -143,7 +143,8 @@ export abstract class Simulator implements Outbox {
   protected arrive(arrival: DatagramInTransit): void {
     const { to, from, datagram, sent, bytes } = arrival;
     const node = this.nodes.at(to);
-    if (node.state === 'paused' && node.datagrams.length < MOST_WAITING) node.datagrams = withAnother(node.datagrams, arrival);
+    if (node.state === 'paused' && node.datagrams.length < MOST_WAITING)
+      node.datagrams = withAnother(node.datagrams, arrival);
     if (node.state === 'up') this.deliver(to, from, datagram, bytes, sent);
   }
 
@@ -267,7 +268,8 @@ export abstract class Simulator implements Outbox {
     for (const observer of this.datagramObservers) observer.sent?.(now, from, to, datagram as Uint8Array);
     countPacket(counters, 'countOut', datagram, bytes);
     this.invariants?.checkPacket(core, datagram, now);
-    for (let copies = 1 + this.behaviour.extraCopies(from, to, now); copies > 0; copies--) this.sendCopy(datagram, to, bytes);
+    for (let copies = 1 + this.behaviour.extraCopies(from, to, now); copies > 0; copies--)
+      this.sendCopy(datagram, to, bytes);
   }
 
   private sendCopy(datagram: Datagram, to: number, bytes: number): void {
@@ -278,12 +280,27 @@ export abstract class Simulator implements Outbox {
     if (observers.wantsPackets) {
       const isBytes = datagram instanceof Uint8Array;
       const kind = isBytes ? this.format.kindOf(datagram) : countedKind(datagram);
-      observers.onPacket(now, from, to, kind, bytes, delay, isBytes ? this.format.rumorsIn(datagram) : countRumors(datagram));
+      observers.onPacket(
+        now,
+        from,
+        to,
+        kind,
+        bytes,
+        delay,
+        isBytes ? this.format.rumorsIn(datagram) : countRumors(datagram),
+      );
     }
     if (delay === DROP) return;
     const change = behaviour.changeOf(from, to, now);
     const arriving = change === undefined ? datagram : change(encodeDatagram(datagram));
-    this.queue.put(exactMs(now + delay), { to, from, datagram: arriving, sent: datagram, bytes, cuts: links.cutsOf(from, to) });
+    this.queue.put(exactMs(now + delay), {
+      to,
+      from,
+      datagram: arriving,
+      sent: datagram,
+      bytes,
+      cuts: links.cutsOf(from, to),
+    });
   }
 
   /** Notes something that belongs to the run in its digest. */
@@ -293,7 +310,9 @@ export abstract class Simulator implements Outbox {
 
   wants(kind: EventKind): boolean {
     if (this.digest !== undefined || kind === 'peer-learnt' || this.observers.wants(kind)) return true;
-    return (kind === 'client' && this.invariants !== undefined) || this.nodes.at(this.current).control?.wants(kind) === true;
+    return (
+      (kind === 'client' && this.invariants !== undefined) || this.nodes.at(this.current).control?.wants(kind) === true
+    );
   }
 
   /** Of the node whose turn it is. */
@@ -303,7 +322,8 @@ export abstract class Simulator implements Outbox {
     this.digest?.event(now, current, event);
     if (event.kind === 'dropped') counters?.countDrop(event.reason);
     if (event.kind === 'peer-learnt') this.onPeerLearnt(current, event.peer);
-    if (event.kind === 'client') this.invariants?.onPublish(this.nodes.names[current] as string, event.text, event.destination);
+    if (event.kind === 'client')
+      this.invariants?.onPublish(this.nodes.names[current] as string, event.text, event.destination);
     if (observers.wants(event.kind)) observers.onEvent(now, current, event);
     control?.emit(event);
   }
@@ -312,7 +332,11 @@ export abstract class Simulator implements Outbox {
   protected reportAccepted(index: number): void {
     const node = this.nodes.at(index);
     const { log } = node.core;
-    for (let position = Math.max(node.reported, log.oldest); this.observers.wantsAccepted && position < log.next; position++) {
+    for (
+      let position = Math.max(node.reported, log.oldest);
+      this.observers.wantsAccepted && position < log.next;
+      position++
+    ) {
       const { kind, origin, id, receivedFrom, at } = log.at(position);
       if (kind === 'rumor') this.observers.onAccepted(at, index, origin, id, receivedFrom?.port ?? -1);
     }
@@ -328,7 +352,10 @@ const STATUS_PLACES = 16;
  * origin spreads, vectors with and without it take turns: so the place of a Status depends on its length. All other packets share the last place.
  */
 class RecentSizes {
-  private readonly places = Array.from({ length: STATUS_PLACES + 1 }, () => ({ packet: undefined as object | undefined, bytes: 0 }));
+  private readonly places = Array.from({ length: STATUS_PLACES + 1 }, () => ({
+    packet: undefined as object | undefined,
+    bytes: 0,
+  }));
 
   of(packet: Packet | Bundle): number {
     const place = this.places[packet.kind === 'status' ? packet.want.length % STATUS_PLACES : STATUS_PLACES]!;
@@ -338,7 +365,12 @@ class RecentSizes {
   }
 }
 
-function countPacket(counters: PacketCounters | undefined, way: 'countIn' | 'countOut', datagram: Datagram, bytes: number): void {
+function countPacket(
+  counters: PacketCounters | undefined,
+  way: 'countIn' | 'countOut',
+  datagram: Datagram,
+  bytes: number,
+): void {
   if (counters === undefined) return;
   const kind = datagram instanceof Uint8Array ? datagramKind(datagram) : countedKind(datagram);
   if (kind !== 'unknown') counters[way](kind, bytes); // what no node would understand

@@ -157,7 +157,8 @@ class VirtualFiles implements FileControl {
 
   content(metahash: string): AsyncIterable<Uint8Array> {
     const file = this.act(({ files }) => files.find(metahash));
-    if (file === undefined) throw new PeersterError('UNKNOWN_FILE', 'the node has no file of this metahash: download it first');
+    if (file === undefined)
+      throw new PeersterError('UNKNOWN_FILE', 'the node has no file of this metahash: download it first');
     const bytes = file.isComplete ? this.disk()?.bytesOf(metahash) : undefined;
     if (bytes === undefined)
       throw new PeersterError('WRONG_STATE', `${file.chunkCount - file.chunksHeld} chunks of ${file.name} are missing`);

@@ -78,7 +78,10 @@ export class VirtualTime implements Time {
 
   setSpeed(speed: number): void {
     if (!(speed >= 0 && speed <= FASTEST)) {
-      throw new PeersterError('INVALID_SETTING', `the speed is ${speed}; it must be 0 or times real time, up to ${FASTEST}`);
+      throw new PeersterError(
+        'INVALID_SETTING',
+        `the speed is ${speed}; it must be 0 or times real time, up to ${FASTEST}`,
+      );
     }
     this.pace = speed === 0 ? undefined : { speed, since: this.loop.now(), from: this.now };
     this.go();
@@ -93,7 +96,11 @@ export class VirtualTime implements Time {
 
   at(at: number, act: () => void, exactly?: 'before commands' | 'as command'): () => void {
     if (at === Number.POSITIVE_INFINITY) return () => {};
-    const callOff = this.actions.add(exactly === undefined ? Math.ceil(at) : exactMs(at), act, exactly === 'as command');
+    const callOff = this.actions.add(
+      exactly === undefined ? Math.ceil(at) : exactMs(at),
+      act,
+      exactly === 'as command',
+    );
     this.go(); // a wait that nothing else could end may wait for this
     return callOff;
   }
@@ -143,7 +150,10 @@ export class VirtualTime implements Time {
   }
 
   private get hasReason(): boolean {
-    return this.end === undefined && (this.conditions.size > 0 || this.waiters > 0 || this.holdsActions || this.pace !== undefined);
+    return (
+      this.end === undefined &&
+      (this.conditions.size > 0 || this.waiters > 0 || this.holdsActions || this.pace !== undefined)
+    );
   }
 
   private readonly runSlice = (): void => {

@@ -18,7 +18,8 @@ const USUAL_PORTS = '32768 60999';
 
 export function readSystemLimits(): SystemLimits {
   const [, limit] = /^Max open files +(\d+)/m.exec(readProcFile('/proc/self/limits')) ?? [];
-  const [, first, last] = /^(\d+)\s+(\d+)/.exec(readProcFile('/proc/sys/net/ipv4/ip_local_port_range') || USUAL_PORTS) ?? [];
+  const [, first, last] =
+    /^(\d+)\s+(\d+)/.exec(readProcFile('/proc/sys/net/ipv4/ip_local_port_range') || USUAL_PORTS) ?? [];
   return {
     descriptors: limit === undefined ? Number.POSITIVE_INFINITY : Number(limit),
     ports: Number(last) - Number(first) + 1,

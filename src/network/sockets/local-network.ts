@@ -55,7 +55,8 @@ export class LocalNetwork extends RealNetwork {
     const { uiPort = 0, hasPrivateNodes = false } = this.options;
     if (hasPrivateNodes) return undefined;
     if (uiPort === 0) return 0;
-    if (uiPort + node > 65_535) throw new PeersterError('INVALID_ADDRESS', `UIPorts from ${uiPort} on: ports end at 65535`);
+    if (uiPort + node > 65_535)
+      throw new PeersterError('INVALID_ADDRESS', `UIPorts from ${uiPort} on: ports end at 65535`);
     return uiPort + node;
   }
 }

@@ -17,12 +17,24 @@ import { courseOfAll } from '../../scenario/programs/external-program.js';
 import type { EngineKind, NodeState, RestartMemory, ScenarioNode } from '../../scenario/scenario-node.js';
 import { toTopology } from '../../scenario/topology/links.js';
 import { type Engine, lostMemory, type Neighbours } from '../engine/engine.js';
-import { type NetworkObserver, NetworkObservers, type NodeChange, type ObservedNodes } from '../engine/network-observer.js';
+import {
+  type NetworkObserver,
+  NetworkObservers,
+  type NodeChange,
+  type ObservedNodes,
+} from '../engine/network-observer.js';
 import { type EngineOptions, resolveNode, ruleOf, settingsOf } from '../engine/options.js';
 import type { ExternalNode } from '../inferred/external-node.js';
 import { TrafficInference } from '../inferred/traffic-inference.js';
 import { UdpProxy, type UdpProxyOptions } from '../proxy/udp-proxy.js';
-import { closeOnFailure, NodeCommandQueue, type NodeInit, type NodeInstance, NodeSlot, waitForAll } from './node-instance.js';
+import {
+  closeOnFailure,
+  NodeCommandQueue,
+  type NodeInit,
+  type NodeInstance,
+  NodeSlot,
+  waitForAll,
+} from './node-instance.js';
 import { RealTime } from './real-time.js';
 
 /** The links between real nodes: what carries their datagrams and applies the faults. What is left out is needed by no node, or no datagram comes here. */
@@ -76,7 +88,14 @@ export abstract class RealNetwork<Links extends SocketLinks = SocketLinks> imple
     const time = new RealTime(networkObservers);
     this.time = time;
     const format = courseOfAll(options.programs).datagrams;
-    const links = createLinks({ behaviour: options.behaviour, clock: () => time.now, networkObservers, time, names, format });
+    const links = createLinks({
+      behaviour: options.behaviour,
+      clock: () => time.now,
+      networkObservers,
+      time,
+      names,
+      format,
+    });
     this.socketLinks = links;
     this.traffic = new TrafficInference(this, links, networkObservers);
     const { packetObservers = [], datagramObservers = [] } = options.createObservers?.(this.observedNodes()) ?? {};
@@ -201,7 +220,10 @@ export abstract class RealNetwork<Links extends SocketLinks = SocketLinks> imple
   async publishFile(node: number, content: string): Promise<number> {
     const instance = this.slotOf(node).requireUp();
     if (instance.publishFile === undefined)
-      throw new PeersterError('UNSUPPORTED', `${this.names[node]} has no files here: they are for nodes of the course since 2021`);
+      throw new PeersterError(
+        'UNSUPPORTED',
+        `${this.names[node]} has no files here: they are for nodes of the course since 2021`,
+      );
     return instance.publishFile(content);
   }
 
@@ -276,7 +298,8 @@ export abstract class RealNetwork<Links extends SocketLinks = SocketLinks> imple
   private addSlot(scenarioNode: ScenarioNode): number {
     resolveNode(this.options, scenarioNode, 0);
     const name = checkNameInNetwork(scenarioNode.name);
-    if (this.numbers.has(name)) throw new PeersterError('NAME_TAKEN', `a node is or was called "${name}": choose another name`);
+    if (this.numbers.has(name))
+      throw new PeersterError('NAME_TAKEN', `a node is or was called "${name}": choose another name`);
     const node = this.names.push(name) - 1;
     this.slots.push(new NodeSlot(scenarioNode));
     this.numbers.set(name, node);
@@ -286,7 +309,8 @@ export abstract class RealNetwork<Links extends SocketLinks = SocketLinks> imple
   /** Throws UNKNOWN_NODE. */
   private slotOf(node: number): NodeSlot {
     const slot = this.slots[node];
-    if (slot === undefined) throw new PeersterError('UNKNOWN_NODE', `there is no node number ${node}; there are ${this.slots.length}`);
+    if (slot === undefined)
+      throw new PeersterError('UNKNOWN_NODE', `there is no node number ${node}; there are ${this.slots.length}`);
     return slot;
   }
 
@@ -336,7 +360,8 @@ export abstract class RealNetwork<Links extends SocketLinks = SocketLinks> imple
         const address = socketLinks.addressOf(this.find(name) ?? -1, node);
         return address && formatAddress(address);
       },
-      onAccepted: (origin, id, via, at) => observers.onAccepted(at, node, origin, id, (via && socketLinks.nodeOf(via)) ?? -1),
+      onAccepted: (origin, id, via, at) =>
+        observers.onAccepted(at, node, origin, id, (via && socketLinks.nodeOf(via)) ?? -1),
       onEvent: (event) => observers.onEvent(time.now, node, event),
       traffic,
       mayHaveRouteRumors: () => this.mayHaveRouteRumors,
@@ -395,7 +420,10 @@ export abstract class RealNetwork<Links extends SocketLinks = SocketLinks> imple
     slotA.neighbours.delete(b);
     slotB.neighbours.delete(a);
     this.observers.onLinkChange(this.time.now, a, b, false);
-    await Promise.all([slotA.runWhenUp((instance) => instance.removePeer(ofB)), slotB.runWhenUp((instance) => instance.removePeer(ofA))]);
+    await Promise.all([
+      slotA.runWhenUp((instance) => instance.removePeer(ofB)),
+      slotB.runWhenUp((instance) => instance.removePeer(ofA)),
+    ]);
   }
 
   private refusal(a: number, b: number, why: string): PeersterError {
@@ -417,7 +445,9 @@ export abstract class RealNetwork<Links extends SocketLinks = SocketLinks> imple
     const kinds = this.observers.wantedKinds();
     if (kinds.size === this.subscribedKinds.size && [...kinds].every((kind) => this.subscribedKinds.has(kind))) return; // a new stream has a gap before it
     this.subscribedKinds = kinds;
-    const running = this.slots.flatMap(({ state, instance }) => (state === 'up' && instance !== undefined ? [instance] : []));
+    const running = this.slots.flatMap(({ state, instance }) =>
+      state === 'up' && instance !== undefined ? [instance] : [],
+    );
     this.subscribed = Promise.all(running.map((instance) => instance.subscribe(kinds)));
   }
 

@@ -40,7 +40,12 @@ export class RealTime implements Time {
     const sleeper = new Waiter();
     const wake = (): void => sleeper.wake();
     const end = this.now + limit;
-    const stops = [this.observers.afterEach(wake), this.at(end, wake), listen(this.closing.signal, wake), listen(signal, wake)];
+    const stops = [
+      this.observers.afterEach(wake),
+      this.at(end, wake),
+      listen(this.closing.signal, wake),
+      listen(signal, wake),
+    ];
     const poll = setInterval(wake, 1_000); // an action that a program refuses is no event
     try {
       for (;;) {

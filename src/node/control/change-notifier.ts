@@ -101,7 +101,9 @@ export async function awaitVector(
   };
   if (!(await awaitChange(control, notifier, isHeld, wait)))
     throw missingError(
-      control.query((node) => missing.map(([origin, nextId]) => ({ origin, first: node.nextId(origin), last: nextId - 1 }))),
+      control.query((node) =>
+        missing.map(([origin, nextId]) => ({ origin, first: node.nextId(origin), last: nextId - 1 })),
+      ),
     );
   await savedForReaders(control);
 }
@@ -149,10 +151,14 @@ function missingError(missing: readonly MissingRange[]): PeersterError {
   const ranges = missing.map((range) => JSON.stringify(range));
   const list = joinWithin(ranges, ',', LIMITS.list);
   const rest = missing.length - words.count;
-  return new PeersterError('TIMED_OUT', `still missing: ${words.text}${rest > 0 ? ` and of ${rest} more origins` : ''}`, {
-    missing: `[${list.text}]`,
-    missingOrigins: String(missing.length),
-  });
+  return new PeersterError(
+    'TIMED_OUT',
+    `still missing: ${words.text}${rest > 0 ? ` and of ${rest} more origins` : ''}`,
+    {
+      missing: `[${list.text}]`,
+      missingOrigins: String(missing.length),
+    },
+  );
 }
 
 function formatRange({ origin, first, last }: MissingRange): string {

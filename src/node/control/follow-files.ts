@@ -110,7 +110,11 @@ class ProgressMeter {
       chunkCount: download.chunkCount ?? 0,
       bytesHeld: download.bytesHeld,
       rate,
-      sources: download.scheduler.sources.map(({ name, blocksReceived, isSilent }) => ({ name, blocks: blocksReceived, silent: isSilent })),
+      sources: download.scheduler.sources.map(({ name, blocksReceived, isSilent }) => ({
+        name,
+        blocks: blocksReceived,
+        silent: isSilent,
+      })),
     };
   }
 }

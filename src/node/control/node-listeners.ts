@@ -28,7 +28,9 @@ export abstract class ListenedNode {
     if (this.node.isSettled) return;
     signal?.throwIfAborted();
     let end = (_reason?: Error): void => {};
-    const settled = new Promise<void>((resolve, reject) => (end = (reason) => (reason === undefined ? resolve() : reject(reason))));
+    const settled = new Promise<void>(
+      (resolve, reject) => (end = (reason) => (reason === undefined ? resolve() : reject(reason))),
+    );
     const onAbort = (): void => end(signal?.reason as Error);
     this.waiting.add(end);
     signal?.addEventListener('abort', onAbort);
@@ -50,7 +52,8 @@ export abstract class ListenedNode {
     const registered = (event: NodeEvent): void => listener(event);
     for (const kind of kinds) this.byKind.set(kind, (this.byKind.get(kind) ?? new Set()).add(registered));
     return () => {
-      for (const [kind, listeners] of this.byKind) if (listeners.delete(registered) && listeners.size === 0) this.byKind.delete(kind);
+      for (const [kind, listeners] of this.byKind)
+        if (listeners.delete(registered) && listeners.size === 0) this.byKind.delete(kind);
     };
   }
 

@@ -19,10 +19,16 @@ interface Path {
 }
 
 /** A POST that takes a JSON value as `example`, which must have all fields of that but those in `optional`. */
-function takes<const T extends object>(example: T, act: (node: JsonNode, body: T) => unknown, optional: readonly string[] = []): Path {
+function takes<const T extends object>(
+  example: T,
+  act: (node: JsonNode, body: T) => unknown,
+  optional: readonly string[] = [],
+): Path {
   const post: Method = (node, _query, bytes) => {
     const body = parseJson(bytes.toString()) as T;
-    const missing = Object.keys(example).find((field) => body[field as keyof T] === undefined && !optional.includes(field));
+    const missing = Object.keys(example).find(
+      (field) => body[field as keyof T] === undefined && !optional.includes(field),
+    );
     if (missing !== undefined) throw invalidRequest(`${missing} is missing: the body is as ${JSON.stringify(example)}`);
     return act(node, body);
   };
@@ -34,8 +40,11 @@ const CHAT: JsonMessage = { Type: 'chat', Payload: { Message: 'hi' } };
 const PATHS: Readonly<Record<string, Path>> = {
   '/messaging/peers': takes(['127.0.0.1:4002'], (node, peers) => node.addPeers(peers), ['0']),
   '/messaging/routing': {
-    ...takes({ Origin: '127.0.0.1:4003', RelayAddr: '127.0.0.1:4002' }, (node, { Origin, RelayAddr }) => node.setRoute(Origin, RelayAddr)),
-    GET: ({ routes, address }, query) => (query.get('graphviz') === 'on' ? toDot(routes, address) : Object.fromEntries(routes)),
+    ...takes({ Origin: '127.0.0.1:4003', RelayAddr: '127.0.0.1:4002' }, (node, { Origin, RelayAddr }) =>
+      node.setRoute(Origin, RelayAddr),
+    ),
+    GET: ({ routes, address }, query) =>
+      query.get('graphviz') === 'on' ? toDot(routes, address) : Object.fromEntries(routes),
   },
   '/messaging/unicast': takes({ Dest: '127.0.0.1:4003', Msg: CHAT }, (node, { Dest, Msg }) => node.unicast(Dest, Msg)),
   '/messaging/broadcast': takes(CHAT, (node, message) => node.broadcast(message), ['Type', 'Payload']),
@@ -54,10 +63,13 @@ const PATHS: Readonly<Record<string, Path>> = {
   '/datasharing/catalog': {
     ...takes(['9f86...', '127.0.0.1:4002'], ({ files }, [key, node]) => files.note(key, node)),
     GET: ({ files }) =>
-      Object.fromEntries([...files.catalog].map(([key, nodes]) => [key, Object.fromEntries([...nodes].map((node) => [node, {}]))])),
+      Object.fromEntries(
+        [...files.catalog].map(([key, nodes]) => [key, Object.fromEntries([...nodes].map((node) => [node, {}]))]),
+      ),
   },
-  '/datasharing/searchAll': takes({ Pattern: '^n', Budget: 3, Timeout: '2s' }, ({ files }, { Pattern, Budget, Timeout }) =>
-    files.searchAll(Pattern, Budget, parseGoDuration(Timeout)),
+  '/datasharing/searchAll': takes(
+    { Pattern: '^n', Budget: 3, Timeout: '2s' },
+    ({ files }, { Pattern, Budget, Timeout }) => files.searchAll(Pattern, Budget, parseGoDuration(Timeout)),
   ),
   '/datasharing/searchFirst': takes(
     { Pattern: '^n', Initial: 1, Factor: 2, Retry: 4, Timeout: '2s' },
@@ -78,7 +90,8 @@ async function answer(node: JsonNode, request: IncomingMessage, response: Server
   const methods = PATHS[pathname];
   const method = methods?.[request.method as 'GET' | 'POST'];
   if (pathname === '/registry/pktnotify' && request.method === 'GET') return watch(node, request, response);
-  if (method === undefined) return void response.writeHead(request.method === 'OPTIONS' ? 200 : methods === undefined ? 502 : 405).end();
+  if (method === undefined)
+    return void response.writeHead(request.method === 'OPTIONS' ? 200 : methods === undefined ? 502 : 405).end();
   const body = await buffer(request);
   try {
     const result = await method(node, searchParams, body);
@@ -86,7 +99,10 @@ async function answer(node: JsonNode, request: IncomingMessage, response: Server
     else response.setHeader('Content-Type', 'application/json').end(formatJson(result));
   } catch (error) {
     if (error instanceof PeersterError) response.writeHead(400).end(error.message);
-    else response.writeHead(500).end(methods?.example === undefined ? String(error) : `${pathname} takes a body as ${methods.example}`);
+    else
+      response
+        .writeHead(500)
+        .end(methods?.example === undefined ? String(error) : `${pathname} takes a body as ${methods.example}`);
   }
 }
 
@@ -98,14 +114,23 @@ function watch({ watchers }: JsonNode, request: IncomingMessage, response: Serve
   request.on('close', () => watchers.delete(write));
 }
 
-const UNITS: Readonly<Record<string, number>> = { h: 3_600_000, m: 60_000, s: 1_000, ms: 1, us: 1e-3, µs: 1e-3, ns: 1e-6 };
+const UNITS: Readonly<Record<string, number>> = {
+  h: 3_600_000,
+  m: 60_000,
+  s: 1_000,
+  ms: 1,
+  us: 1e-3,
+  µs: 1e-3,
+  ns: 1e-6,
+};
 
 /** Ms of a duration as Go writes it, `1m30s` or ns, at most what a timer can wait: some 24 days. Throws INVALID_REQUEST. */
 export function parseGoDuration(text: string | number): number {
   if (typeof text === 'number') return Math.min(text / 1e6, LONGEST_TIMER);
   const parts = [...text.matchAll(/(\d+\.?\d*|\.\d+)(h|ms|m|s|[u\u00b5]s|ns)/g)];
   const isRead = text === '0' || (parts.length > 0 && parts.map(([part]) => part).join('') === text);
-  if (!isRead) throw new PeersterError('INVALID_REQUEST', `"${text}" is no duration as Go writes it: 10s, 3m20s, 500ms`);
+  if (!isRead)
+    throw new PeersterError('INVALID_REQUEST', `"${text}" is no duration as Go writes it: 10s, 3m20s, 500ms`);
   const ms = parts.reduce((sum, [, count, unit]) => sum + Number(count) * (UNITS[unit as string] as number), 0);
   return Math.min(ms, LONGEST_TIMER);
 }

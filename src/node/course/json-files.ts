@@ -126,14 +126,16 @@ export class JsonFiles {
     const own = this.ownFiles(pattern).find(isWhole);
     if (own !== undefined) return own.Name;
     for (let round = 0; round < Retry; round++)
-      for await (const file of this.search(pattern, Initial * Factor ** round, timeout)) if (isWhole(file)) return file.Name;
+      for await (const file of this.search(pattern, Initial * Factor ** round, timeout))
+        if (isWhole(file)) return file.Name;
     return '';
   }
 
   process({ Header, Msg }: JsonPacket): void {
     const payload = Msg.Payload as unknown as Payload;
     if (Msg.Type === 'datarequest') this.answer(payload, Header.Source);
-    if (Msg.Type === 'datareply') this.answers.emit(`${payload.Key} ${Header.Source}`, Buffer.from(payload.Value ?? '', 'base64'));
+    if (Msg.Type === 'datareply')
+      this.answers.emit(`${payload.Key} ${Header.Source}`, Buffer.from(payload.Value ?? '', 'base64'));
     if (Msg.Type === 'searchrequest') this.answerSearch(payload, Header);
     if (Msg.Type === 'searchreply') this.learn(payload, Header.Source);
   }
@@ -149,7 +151,8 @@ export class JsonFiles {
     if (held !== undefined) return held;
     const sources = [...(this.catalog.get(key) ?? [])];
     const source = sources[Math.floor(Math.random() * sources.length)];
-    if (source === undefined) throw new PeersterError('UNKNOWN_FILE', `no node is known to have ${key}: search for the file first`);
+    if (source === undefined)
+      throw new PeersterError('UNKNOWN_FILE', `no node is known to have ${key}: search for the file first`);
     const block = await this.request(key, source).catch(() => undefined); // there is no route to it
     // The metahash of 2021 and 2022 is that of the hashes themselves, joined.
     if (block !== undefined && (keyOf(block) === key || keyOf(Buffer.from(keysIn(block).join(''), 'hex')) === key)) {
@@ -157,7 +160,10 @@ export class JsonFiles {
       return block;
     }
     this.catalog.get(key)?.delete(source);
-    throw new PeersterError('UNKNOWN_FILE', `${source} ${block === undefined ? 'does not answer' : 'does not have'} ${key}`);
+    throw new PeersterError(
+      'UNKNOWN_FILE',
+      `${source} ${block === undefined ? 'does not answer' : 'does not have'} ${key}`,
+    );
   }
 
   /** Undefined: no answer came. Each repetition has an id of its own: many nodes answer an id only once. */
@@ -165,7 +171,9 @@ export class JsonFiles {
     const { backoffinitial, backofffactor, backoffretry } = this.options;
     for (let attempt = 0; attempt <= backoffretry; attempt++) {
       this.host.unicast(source, { Type: 'datarequest', Payload: { RequestID: randomUUID(), Key } });
-      const answer = once(this.answers, `${Key} ${source}`, { signal: timeoutSignal(backoffinitial * backofffactor ** attempt) });
+      const answer = once(this.answers, `${Key} ${source}`, {
+        signal: timeoutSignal(backoffinitial * backofffactor ** attempt),
+      });
       const [block] = (await answer.catch(() => [])) as Buffer[]; // the time is over
       if (block !== undefined) return block;
     }
@@ -202,7 +210,10 @@ export class JsonFiles {
   }
 
   /** Splits the budget of a request as evenly as possible; what is left over goes to random neighbours. */
-  private forward(request: Pick<Payload, 'RequestID' | 'Origin' | 'Pattern' | 'Budget'>, neighbours: readonly string[]): void {
+  private forward(
+    request: Pick<Payload, 'RequestID' | 'Origin' | 'Pattern' | 'Budget'>,
+    neighbours: readonly string[],
+  ): void {
     const shuffled = neighbours.map((node) => [Math.random(), node] as const).toSorted(([a], [b]) => a - b);
     const { length } = shuffled;
     for (const [at, [, node]] of shuffled.entries()) {
@@ -238,7 +249,11 @@ export class JsonFiles {
       const Metahash = this.resolve(Name);
       const metafile = expression.matcher(Name).find() ? this.blobs.get(Metahash) : undefined;
       if (metafile === undefined) return [];
-      return { Name, Metahash, Chunks: keysIn(metafile).map((key) => (this.blobs.has(key) ? Buffer.from(key).toString('base64') : null)) };
+      return {
+        Name,
+        Metahash,
+        Chunks: keysIn(metafile).map((key) => (this.blobs.has(key) ? Buffer.from(key).toString('base64') : null)),
+      };
     });
   }
 }
@@ -305,5 +320,7 @@ class Store extends Map<string, Buffer> {
 
 /** What no system takes in a name is %XX there. A name may come from another node: it must not lead out of the folder. */
 function fileNameOf(key: string): string {
-  return key.replace(/^\.+$|[/\\:?"<>|\0]|%(?=[0-7][\dA-F])/g, (found) => encodeURIComponent(found).replaceAll('.', '%2E'));
+  return key.replace(/^\.+$|[/\\:?"<>|\0]|%(?=[0-7][\dA-F])/g, (found) =>
+    encodeURIComponent(found).replaceAll('.', '%2E'),
+  );
 }

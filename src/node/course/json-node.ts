@@ -46,10 +46,12 @@ export class JsonNode {
     this.address = socket.address;
     this.routes.set(this.address, this.address);
     this.files = new JsonFiles(this, options);
-    socket.onPacket = (packet) => (packet.Header.Destination === this.address ? this.process(packet) : this.relay(packet));
+    socket.onPacket = (packet) =>
+      packet.Header.Destination === this.address ? this.process(packet) : this.relay(packet);
     core.onEvent(new Set(['client', 'rumor', 'released']), (event) => {
       if (event.kind === 'client' && event.destination === undefined) this.processText(event.text, this.address);
-      if (event.kind === 'released' || (event.kind === 'rumor' && event.isNew)) this.accept(event.rumor, formatAddress(event.from));
+      if (event.kind === 'released' || (event.kind === 'rumor' && event.isNew))
+        this.accept(event.rumor, formatAddress(event.from));
     });
     if (options.heartbeat === 0) return;
     this.announce();
@@ -96,7 +98,10 @@ export class JsonNode {
   unicast(destination: string, message: JsonMessage, nextHop = this.routes.get(destination)): void {
     this.core.closing.throwIfAborted();
     if (nextHop === undefined)
-      throw new PeersterError('NO_ROUTE', `there is no route to ${destination}: it is no peer, and no rumor of it came yet`);
+      throw new PeersterError(
+        'NO_ROUTE',
+        `there is no route to ${destination}: it is no peer, and no rumor of it came yet`,
+      );
     this.socket.sendMessage(message, destination, nextHop);
   }
 
@@ -105,7 +110,9 @@ export class JsonNode {
     const { Recipients, Msg } = (message.Payload ?? {}) as Partial<PrivatePayload>;
     const isWhole = message.Type !== 'private' || (typeof Recipients === 'object' && typeof Msg?.Type === 'string');
     if (typeof message.Type !== 'string' || !isWhole)
-      throw invalidRequest('a message is as {"Type":"chat","Payload":{"Message":"hi"}}; a private one has Recipients and Msg');
+      throw invalidRequest(
+        'a message is as {"Type":"chat","Payload":{"Message":"hi"}}; a private one has Recipients and Msg',
+      );
     if (message.Type === 'empty') return this.announce();
     this.core.command((node) => node.publish(textOf(message)));
   }

@@ -14,7 +14,14 @@ import { LosslessNumber, parse, stringify } from 'lossless-json';
 import { formatAddress } from '../../core/protocol/address.js';
 import { type Packet, privateMessage, rumor, status, want } from '../../core/protocol/packet.js';
 import { decode, encode } from '../../wire/codec.js';
-import { type JsonHeader, type JsonMessage, type JsonPacket, openPrivate, parseJsonPacket, rumorsOf } from '../../wire/json-packets.js';
+import {
+  type JsonHeader,
+  type JsonMessage,
+  type JsonPacket,
+  openPrivate,
+  parseJsonPacket,
+  rumorsOf,
+} from '../../wire/json-packets.js';
 import { parseAddress } from '../udp/addresses/address.js';
 import { peerAt, type UdpPeer } from '../udp/addresses/address-book.js';
 import type { DatagramPath, OnDatagram, UdpSocket } from '../udp/udp-socket.js';
@@ -68,7 +75,8 @@ export class JsonSocket implements DatagramPath {
     const Status = Object.fromEntries(packet.want.map(({ identifier, nextId }) => [identifier, nextId - 1]));
     const headers = this.unacknowledged.get(address) ?? [];
     this.unacknowledged.delete(address);
-    for (const { PacketID, Source } of headers) this.sendMessage({ Type: 'ack', Payload: { AckedPacketID: PacketID, Status } }, Source);
+    for (const { PacketID, Source } of headers)
+      this.sendMessage({ Type: 'ack', Payload: { AckedPacketID: PacketID, Status } }, Source);
     if (headers.length === 0) this.sendMessage({ Type: 'status', Payload: Status }, address);
   }
 
@@ -77,7 +85,10 @@ export class JsonSocket implements DatagramPath {
     const Timestamp = BigInt(Date.now()) * 1_000_000n;
     const { address } = this;
     this.sendPacket(
-      { Header: { PacketID: randomUUID(), Timestamp, Source: address, RelayedBy: address, Destination, TTL: MOST_HOPS }, Msg },
+      {
+        Header: { PacketID: randomUUID(), Timestamp, Source: address, RelayedBy: address, Destination, TTL: MOST_HOPS },
+        Msg,
+      },
       nextHop,
     );
   }
@@ -103,7 +114,8 @@ export class JsonSocket implements DatagramPath {
       if (message?.Type === 'chat') hand(privateMessage(origin, id, textOf(message), this.address, 1), RelayedBy);
     };
     handPrivate(Source, 0, Msg);
-    if (Msg.Type === 'rumor') this.unacknowledged.set(RelayedBy, [...(this.unacknowledged.get(RelayedBy) ?? []), Header]);
+    if (Msg.Type === 'rumor')
+      this.unacknowledged.set(RelayedBy, [...(this.unacknowledged.get(RelayedBy) ?? []), Header]);
     for (const { Origin, Sequence, Msg: message } of rumorsOf({ Msg })) {
       hand(rumor(Origin, Sequence, textOf(message)), RelayedBy);
       handPrivate(Origin, Sequence, openPrivate(message, this.address));
@@ -118,7 +130,9 @@ function isWhole({ PacketID, Source, RelayedBy, Destination }: JsonHeader): bool
 }
 
 function statusOf(lastIds: unknown): Packet {
-  return status(Object.entries((lastIds ?? {}) as Record<string, number>).map(([origin, lastId]) => want(origin, lastId + 1)));
+  return status(
+    Object.entries((lastIds ?? {}) as Record<string, number>).map(([origin, lastId]) => want(origin, lastId + 1)),
+  );
 }
 
 /** The message that a text of a rumor stands for. */
@@ -142,7 +156,9 @@ export function textOf({ Type, Payload }: JsonMessage): string {
 
 /** Throws SyntaxError. */
 export function parseJson(text: string): unknown {
-  return parse(text, null, (digits) => (String(Number(digits)) === digits ? Number(digits) : new LosslessNumber(digits)));
+  return parse(text, null, (digits) =>
+    String(Number(digits)) === digits ? Number(digits) : new LosslessNumber(digits),
+  );
 }
 
 export function formatJson(value: unknown): string {

@@ -185,7 +185,8 @@ export class BlockStore {
 
   /** Resolves once the file has all slots before this one. Rejects with DISK_FAILED. */
   private async saveSlots(end: number): Promise<void> {
-    while (this.savedSlots < end && !this.isClosed) await (this.writing ??= this.writePage().finally(() => (this.writing = undefined)));
+    while (this.savedSlots < end && !this.isClosed)
+      await (this.writing ??= this.writePage().finally(() => (this.writing = undefined)));
     if (this.isClosed) throwUnwritable(CLOSED);
   }
 
@@ -210,7 +211,10 @@ export class BlockStore {
 
   private unsavedBytes(slot: number): Buffer {
     const { bytes } = this.pages.get(pageOf(slot)) as Page;
-    return bytes.subarray((slot % PAGE_SLOTS) * CHUNK_BYTES, (this.endOfWrite(slot) - pageOf(slot) * PAGE_SLOTS) * CHUNK_BYTES);
+    return bytes.subarray(
+      (slot % PAGE_SLOTS) * CHUNK_BYTES,
+      (this.endOfWrite(slot) - pageOf(slot) * PAGE_SLOTS) * CHUNK_BYTES,
+    );
   }
 
   /** The block if it is in memory. Files are mostly read in order, and the disk takes longer than its reader: the next page is read ahead. */

@@ -82,8 +82,10 @@ export class Disk implements FileHost, FileControl {
 
   content(metahash: string): AsyncIterable<Uint8Array> {
     const file = this.command((files) => files.find(metahash));
-    if (file === undefined) throw new PeersterError('UNKNOWN_FILE', 'the node has no file of this metahash: download it first');
-    if (!file.isComplete) throw new PeersterError('WRONG_STATE', `${file.chunkCount - file.chunksHeld} chunks of ${file.name} are missing`);
+    if (file === undefined)
+      throw new PeersterError('UNKNOWN_FILE', 'the node has no file of this metahash: download it first');
+    if (!file.isComplete)
+      throw new PeersterError('WRONG_STATE', `${file.chunkCount - file.chunksHeld} chunks of ${file.name} are missing`);
     return readStoredFile(this.store, metahash);
   }
 
@@ -110,7 +112,8 @@ export class Disk implements FileHost, FileControl {
 
   private openStore(volume: Volume): BlockStore {
     const onRoom = (): void => this.notifyFiles((files) => files.onRoom());
-    const onFailure = ({ message }: Error): void => this.notifyFiles((files) => files.onFailure(`the store of chunks fails: ${message}`));
+    const onFailure = ({ message }: Error): void =>
+      this.notifyFiles((files) => files.onFailure(`the store of chunks fails: ${message}`));
     return new BlockStore({ onRoom, onFailure }, volume);
   }
 
@@ -229,16 +232,21 @@ export interface Folders {
 
 export function resolveFolders(folders: Partial<Folders>): Folders {
   const { shared = '_SharedFiles', downloads = '_Downloads', data } = folders;
-  return { shared: resolve(shared), downloads: resolve(downloads), data: data === undefined ? undefined : resolve(data) };
+  return {
+    shared: resolve(shared),
+    downloads: resolve(downloads),
+    data: data === undefined ? undefined : resolve(data),
+  };
 }
 
 /** The file of this path under the folder, also where its name is spelled otherwise there (`findSpelling`). Throws INVALID_FILE for one that leads out of it, also by a link. */
 export async function resolveUnder(folder: string, path: string): Promise<string> {
   const file = resolve(folder, path);
   if (path !== '' && !path.includes('\0') && !isAbsolute(path) && isUnder(folder, file)) {
-    const [realFolder, realFile] = await Promise.all([realpath(folder), realpath(file).catch(() => findFile(file))]).catch(
-      () => [folder, file] as const,
-    ); // nothing to be read
+    const [realFolder, realFile] = await Promise.all([
+      realpath(folder),
+      realpath(file).catch(() => findFile(file)),
+    ]).catch(() => [folder, file] as const); // nothing to be read
     if (isUnder(realFolder, realFile)) return realFile;
   }
   throw new PeersterError(

@@ -46,7 +46,9 @@ export class OpenFile {
 }
 
 function call(start: (done: (error: Error | null, count?: number) => void) => void): Promise<number> {
-  return new Promise((resolve, reject) => start((error, count = 0) => (error === null ? resolve(count) : reject(error))));
+  return new Promise((resolve, reject) =>
+    start((error, count = 0) => (error === null ? resolve(count) : reject(error))),
+  );
 }
 
 /** Writes at once. Throws what the system throws. */

@@ -31,12 +31,13 @@ export async function openLocked(path: string): Promise<number | undefined> {
 /** Locks an open file by the program flock: the lock belongs to the open file, not to who asked for it. Returns false where another has it. */
 async function lock(fd: number): Promise<boolean> {
   const program = spawn('flock', ['-n', '3'], { stdio: ['ignore', 'ignore', 'pipe', fd] });
-  const [[status], complaint] = await Promise.all([once(program, 'close'), text(program.stderr as NodeJS.ReadableStream)]).catch(
-    ({ code, message }: NodeJS.ErrnoException) => {
-      if (code !== 'ENOENT') throw new Error(`the program flock, which locks it, cannot be run: ${message}`);
-      throw new Error('the program flock is missing, which locks it (Linux has it in the package util-linux)');
-    },
-  );
+  const [[status], complaint] = await Promise.all([
+    once(program, 'close'),
+    text(program.stderr as NodeJS.ReadableStream),
+  ]).catch(({ code, message }: NodeJS.ErrnoException) => {
+    if (code !== 'ENOENT') throw new Error(`the program flock, which locks it, cannot be run: ${message}`);
+    throw new Error('the program flock is missing, which locks it (Linux has it in the package util-linux)');
+  });
   if (status !== 0 && (status !== 1 || complaint !== '')) throw new Error(`it cannot be locked: ${complaint.trim()}`);
   return status === 0;
 }

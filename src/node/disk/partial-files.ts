@@ -1,6 +1,16 @@
 // Files that appear whole or not at all: written beside their place, and renamed. What a killed node left behind is removed by the next one.
 import { createHash, randomUUID } from 'node:crypto';
-import { existsSync, linkSync, mkdtempSync, readdirSync, readlinkSync, renameSync, rmSync, statSync, writeFileSync } from 'node:fs';
+import {
+  existsSync,
+  linkSync,
+  mkdtempSync,
+  readdirSync,
+  readlinkSync,
+  renameSync,
+  rmSync,
+  statSync,
+  writeFileSync,
+} from 'node:fs';
 import { hostname, tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { fingerprint } from '../../core/hashing/fingerprint.js';
@@ -64,7 +74,9 @@ function removeOrphans(folder: string): void {
 
 /** A name as that of a folder: as it is, or with a checksum where it has characters that a path cannot have everywhere. */
 export function toFolderName(name: string): string {
-  return /^\w[\w.-]{0,99}$/.test(name) ? name : `${name.replaceAll(/\W/g, '_').slice(0, 50)}-${fingerprint(name).toString(36)}`;
+  return /^\w[\w.-]{0,99}$/.test(name)
+    ? name
+    : `${name.replaceAll(/\W/g, '_').slice(0, 50)}-${fingerprint(name).toString(36)}`;
 }
 
 /** Whether a process of this host is running. */

@@ -93,7 +93,11 @@ export async function indexFile(store: BlockStore, file: string, path: string): 
 }
 
 /** Copies bytes into the store, with their metafile. A data folder has them then, whatever ends the node or the machine. Throws INVALID_FILE, DISK_FAILED. */
-export async function indexBytes(store: BlockStore, name: string, pieces: AsyncIterable<Uint8Array>): Promise<SharedFile> {
+export async function indexBytes(
+  store: BlockStore,
+  name: string,
+  pieces: AsyncIterable<Uint8Array>,
+): Promise<SharedFile> {
   const base = baseName(name);
   const indexer = new Indexer(sha256, (hash, block) => store.keep(toHex(hash), block));
   let size = 0;
@@ -114,7 +118,10 @@ export async function indexBytes(store: BlockStore, name: string, pieces: AsyncI
 function checkSize(name: string, size: number): void {
   if (size === 0) throw new PeersterError('INVALID_FILE', `${name} is empty: there is nothing to share`);
   if (size > BOUNDS.fileBytes)
-    throw new PeersterError('INVALID_FILE', `${name} has more than ${BOUNDS.fileBytes} bytes, the most that a shared file may have`);
+    throw new PeersterError(
+      'INVALID_FILE',
+      `${name} has more than ${BOUNDS.fileBytes} bytes, the most that a shared file may have`,
+    );
 }
 
 /**

@@ -164,7 +164,10 @@ export async function openDataFolder(folder: string): Promise<Volume> {
     ensureFolder(folder);
     const fd = await openLocked(join(folder, 'chunks'));
     if (fd === undefined)
-      throw new PeersterError('DISK_FAILED', `${folder} is the data folder of another running node: give each node its own`);
+      throw new PeersterError(
+        'DISK_FAILED',
+        `${folder} is the data folder of another running node: give each node its own`,
+      );
     return await openVolume(folder, fd);
   } catch (error) {
     if (error instanceof PeersterError) throw error;
@@ -209,8 +212,10 @@ async function verifyBlocks(fd: number, journal: Buffer, size: number): Promise<
     const hash = journal.toString('hex', record + 6, record + RECORD_BYTES);
     const at = slot * CHUNK_BYTES;
     if (bytes > CHUNK_BYTES || at + bytes > size || blocks.get(hash) !== undefined) continue;
-    if (number !== Math.floor(at / PAGE_BYTES)) await file.read(page, (number = Math.floor(at / PAGE_BYTES)) * PAGE_BYTES);
-    if (toHex(sha256(page.subarray(at % PAGE_BYTES, (at % PAGE_BYTES) + bytes))) === hash) blocks.set(hash, { slot, bytes });
+    if (number !== Math.floor(at / PAGE_BYTES))
+      await file.read(page, (number = Math.floor(at / PAGE_BYTES)) * PAGE_BYTES);
+    if (toHex(sha256(page.subarray(at % PAGE_BYTES, (at % PAGE_BYTES) + bytes))) === hash)
+      blocks.set(hash, { slot, bytes });
   }
   return blocks;
 }

@@ -22,7 +22,11 @@ const COMMANDS = {
 export type ApiSentence = (say: (part: keyof typeof COMMANDS) => string) => string;
 
 /** An error that names parts of the API. Its fact `commandLine` is the sentence for somebody who typed a command and knows neither methods nor fields. */
-export function apiError(code: ErrorCode, sentence: ApiSentence, facts: Readonly<Record<string, string>> = {}): PeersterError {
+export function apiError(
+  code: ErrorCode,
+  sentence: ApiSentence,
+  facts: Readonly<Record<string, string>> = {},
+): PeersterError {
   const message = sentence((part) => part);
   return new PeersterError(code, message, { ...facts, commandLine: sentence((part) => COMMANDS[part]) });
 }

@@ -1,5 +1,8 @@
 import { ServerError, Status } from 'nice-grpc-common';
-import { type HealthDefinition, HealthCheckResponse_ServingStatus as ServingStatus } from '../../gen/grpc/health/v1/health.js';
+import {
+  type HealthDefinition,
+  HealthCheckResponse_ServingStatus as ServingStatus,
+} from '../../gen/grpc/health/v1/health.js';
 import type { NodeControl } from '../control/node-control.js';
 import { whenAborted } from '../when-aborted.js';
 import type { Handlers } from './method.js';

@@ -107,7 +107,10 @@ function decodeRequest(type: MessageType, bytes: Uint8Array): unknown {
   }
 }
 
-export async function* mapStream<In, Out>(items: AsyncIterable<In>, convert: (item: In) => Out): AsyncGenerator<Out, void> {
+export async function* mapStream<In, Out>(
+  items: AsyncIterable<In>,
+  convert: (item: In) => Out,
+): AsyncGenerator<Out, void> {
   for await (const item of items) yield convert(item);
 }
 
@@ -120,8 +123,12 @@ export function clientOf(
     const [requestType, responseType] = [definition.requestType, definition.responseType] as [MessageType, MessageType];
     const encode = (request: unknown): Uint8Array => requestType.encode(requestType.fromPartial(request)).finish();
     const start = (request: unknown, options: CallOptions = {}): AsyncGenerator<unknown, void> => {
-      const requests = definition.requestStream ? mapStream(request as AsyncIterable<unknown>, encode) : encode(request);
-      return mapStream(call(`/${fullName}/${definition.name}`, requests, options), (bytes) => responseType.decode(bytes));
+      const requests = definition.requestStream
+        ? mapStream(request as AsyncIterable<unknown>, encode)
+        : encode(request);
+      return mapStream(call(`/${fullName}/${definition.name}`, requests, options), (bytes) =>
+        responseType.decode(bytes),
+      );
     };
     return [key, definition.responseStream ? start : (...given: Parameters<typeof start>) => single(start(...given))];
   });

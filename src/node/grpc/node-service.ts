@@ -1,7 +1,12 @@
 import type { CallContext } from 'nice-grpc-common';
 import { fingerprint } from '../../core/hashing/fingerprint.js';
 import type { Node, Published } from '../../core/node.js';
-import type { NodeServiceDefinition, SendMessageRequest, SendMessageResponse, ShutdownResponse } from '../../gen/peerster/v1/node.js';
+import type {
+  NodeServiceDefinition,
+  SendMessageRequest,
+  SendMessageResponse,
+  ShutdownResponse,
+} from '../../gen/peerster/v1/node.js';
 import { awaitChange, type Wait } from '../control/change-notifier.js';
 import { cancelDownload } from '../control/follow-files.js';
 import type { MessageRequest, NodeControl } from '../control/node-control.js';
@@ -21,7 +26,10 @@ export type OnPublish = (request: SendMessageRequest) => void;
 /**
  * NodeService of one node: a line for each method. SendMessage stands below; the others have their files in `methods`.
  */
-export function nodeService(context: ServiceContext, onPublish: OnPublish = () => {}): Handlers<typeof NodeServiceDefinition> {
+export function nodeService(
+  context: ServiceContext,
+  onPublish: OnPublish = () => {},
+): Handlers<typeof NodeServiceDefinition> {
   const sender = new MessageSender(context, onPublish);
   return {
     getNode: () => ({ node: describeNode(context.control, context.version) }),
@@ -70,7 +78,9 @@ class MessageSender {
     const origin = context.control.info.name;
     for (const { requestId, fingerprint: request, id, position } of context.control.storage?.answers() ?? []) {
       // Read where it is asked for: there may be thousands, on a disk.
-      this.answers.restore(requestId, request, () => Promise.resolve({ origin, id, next: nextAfter(context, id, position) }));
+      this.answers.restore(requestId, request, () =>
+        Promise.resolve({ origin, id, next: nextAfter(context, id, position) }),
+      );
     }
   }
 
@@ -116,13 +126,18 @@ class MessageSender {
   }
 
   /** `request`: kept together with the message, where a disk keeps them. */
-  private async publish(message: SendMessageRequest, signal: AbortSignal, request?: MessageRequest): Promise<SendMessageResponse> {
+  private async publish(
+    message: SendMessageRequest,
+    signal: AbortSignal,
+    request?: MessageRequest,
+  ): Promise<SendMessageResponse> {
     const { text, destination } = message;
     const { control, nextOf } = this.context;
     const { storage } = control;
     await control.ready(signal);
     const { entry, position } = control.command((node) => {
-      const publish = (): Published => (destination === '' ? node.publish(text) : node.services.sendPrivate(text, destination));
+      const publish = (): Published =>
+        destination === '' ? node.publish(text) : node.services.sendPrivate(text, destination);
       return storage === undefined || request === undefined ? publish() : storage.withRequest(request, publish);
     });
     this.onPublish(message);
@@ -141,7 +156,10 @@ class MessageSender {
 function checkCopies(control: NodeControl, { copies, destination }: SendMessageRequest): void {
   const { simple, neighbours } = control.query((node) => node);
   if (simple || destination !== '')
-    throw apiError('INVALID_REQUEST', (say) => `no neighbour keeps a ${simple ? 'simple' : 'private'} message: leave ${say('copies')} out`);
+    throw apiError(
+      'INVALID_REQUEST',
+      (say) => `no neighbour keeps a ${simple ? 'simple' : 'private'} message: leave ${say('copies')} out`,
+    );
   const peers = neighbours.length;
   if (copies <= peers + 1) return;
   const sentence: ApiSentence = (say) =>

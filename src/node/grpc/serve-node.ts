@@ -30,7 +30,9 @@ export function serveNode(control: NodeControl, options: ServeOptions): Promise<
   control.closing.addEventListener('abort', () => ending.abort(closedError()), { once: true });
   const service = nodeService(new ServiceContext(control, options.version, ending.signal));
   const methods = [
-    ...nodeMethods(service, ending.signal, control).map((method) => forNode(control.info.name, method, options.noFiles)),
+    ...nodeMethods(service, ending.signal, control).map((method) =>
+      forNode(control.info.name, method, options.noFiles),
+    ),
     ...refusedAttachments(),
     ...reflectionMethods([NodeServiceDefinition.fullName]),
   ];
@@ -40,10 +42,14 @@ export function serveNode(control: NodeControl, options: ServeOptions): Promise<
 /** A method that refuses calls for another node: they are meant for a server of networks, and what a wrong one publishes cannot be taken back. */
 function forNode(name: string, method: Method, noFiles?: string): Method {
   const check = ({ metadata }: CallContext): void => {
-    if (noFiles !== undefined && /(Share|Search|Download)File/.test(method.path)) throw new PeersterError('UNSUPPORTED', noFiles);
+    if (noFiles !== undefined && /(Share|Search|Download)File/.test(method.path))
+      throw new PeersterError('UNSUPPORTED', noFiles);
     const wanted = metadata.get(NODE_METADATA);
     if (wanted === undefined || wanted === name || decodePercent(wanted) === name) return;
-    throw new PeersterError('UNKNOWN_NODE', `there is a single node here, called ${name}, and the call is for ${decodePercent(wanted)}`);
+    throw new PeersterError(
+      'UNKNOWN_NODE',
+      `there is a single node here, called ${name}, and the call is for ${decodePercent(wanted)}`,
+    );
   };
   const call: Method['call'] = (requests, context) => {
     check(context);
@@ -57,5 +63,10 @@ function refusedAttachments(): Method[] {
   const call = (): never => {
     throw new PeersterError('UNSUPPORTED', 'this node takes no part in runs of others: start it with -faults');
   };
-  return methodPaths('peerster.v1alpha.AttachmentService').map((path) => ({ path, requestStream: false, responseStream: false, call }));
+  return methodPaths('peerster.v1alpha.AttachmentService').map((path) => ({
+    path,
+    requestStream: false,
+    responseStream: false,
+    call,
+  }));
 }

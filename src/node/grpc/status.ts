@@ -64,7 +64,11 @@ export function emitWarning(message: string, error: unknown): void {
 }
 
 /** The error to throw for what a method has thrown, its details already in the trailer. What another server has answered stays as it is. */
-export function answerError(error: unknown, { signal, trailer }: CallContext, onInternalError: OnInternalError): ServerError {
+export function answerError(
+  error: unknown,
+  { signal, trailer }: CallContext,
+  onInternalError: OnInternalError,
+): ServerError {
   if (error instanceof ServerError) return error;
   const status = error instanceof PeersterError ? toStatus(error) : signal.aborted ? cancelled() : internal();
   if (status.error.code === Status.INTERNAL) onInternalError('a call of the control API failed', error);
@@ -88,8 +92,15 @@ function cancelled(): DetailedStatus {
 /** Characters of a status message and of one fact. They travel in HTTP/2 trailers, of which clients accept about 8 KiB. */
 const LONGEST = { message: 600, fact: 1_000 };
 
-function detailed(code: Status, reason: string, text: string, facts: Readonly<Record<string, string>> = {}): DetailedStatus {
-  const metadata = Object.fromEntries(Object.entries(facts).map(([name, value]) => [name, truncate(value, LONGEST.fact)]));
+function detailed(
+  code: Status,
+  reason: string,
+  text: string,
+  facts: Readonly<Record<string, string>> = {},
+): DetailedStatus {
+  const metadata = Object.fromEntries(
+    Object.entries(facts).map(([name, value]) => [name, truncate(value, LONGEST.fact)]),
+  );
   const message = truncate(text, LONGEST.message);
   const info = ErrorInfo.encode({ $type: ErrorInfo.$type, reason, domain: 'peerster', metadata }).finish();
   return { error: new ServerError(code, message), details: encodeStatus(code, message, info) };

@@ -37,7 +37,9 @@ export function writeBackup(dataFolder: string, backup: string): void {
 
 /** The log comes last, its newest file first. */
 function listParts(dataFolder: string): string[] {
-  const certificates = existsSync(join(dataFolder, 'tls')) ? readdirSync(join(dataFolder, 'tls'), { withFileTypes: true }) : [];
+  const certificates = existsSync(join(dataFolder, 'tls'))
+    ? readdirSync(join(dataFolder, 'tls'), { withFileTypes: true })
+    : [];
   const keys = [...certificates.filter((entry) => entry.isFile()).map(({ name }) => `tls/${name}`), 'sign-key.pem'];
   const segments = listSegments(new FolderDisk(logFolder(dataFolder), { isReadOnly: true })).reverse();
   return [
@@ -66,13 +68,15 @@ export function verifyBackup(backup: string): string[] {
   const lines = readFileSync(join(backup, SUMS), 'utf8').trimEnd().split('\n');
   const names = lines.map((line) => {
     const [sum, name = ''] = line.split('  ');
-    if (!PARTS.test(name)) throw new Error(`${join(backup, SUMS)} has a line that is not of a backup: ${JSON.stringify(line)}`);
+    if (!PARTS.test(name))
+      throw new Error(`${join(backup, SUMS)} has a line that is not of a backup: ${JSON.stringify(line)}`);
     if (!existsSync(join(backup, name)) || toHex(sha256(readFileSync(join(backup, name)))) !== sum)
       throw new Error(`${join(backup, name)} is not as it was written: take another backup`);
     return name;
   });
   const unknown = listParts(backup).find((name) => !names.includes(name));
-  if (unknown !== undefined) throw new Error(`${join(backup, SUMS)} has lost the line of ${unknown}: take another backup`);
+  if (unknown !== undefined)
+    throw new Error(`${join(backup, SUMS)} has lost the line of ${unknown}: take another backup`);
   return names;
 }
 

@@ -74,7 +74,9 @@ class LogCopy implements LogReader {
       if (nextId > (written.get(origin) ?? 0)) store.append({ ...ROUTE_RUMOR, origin, id: nextId - 1, at: this.time });
     for (const [key, value] of facts) if (key !== RUN_KEY) store.setFact(key, value);
     store.flush();
-    await new Promise<void>((resolve, reject) => store.close((error) => (error === undefined ? resolve() : reject(error)), doubt));
+    await new Promise<void>((resolve, reject) =>
+      store.close((error) => (error === undefined ? resolve() : reject(error)), doubt),
+    );
   }
 
   private openStore(): LogStore {
@@ -92,4 +94,10 @@ class LogCopy implements LogReader {
   }
 }
 
-const ROUTE_RUMOR = { kind: 'rumor', text: '', destination: undefined, receivedFrom: undefined, raw: undefined } as const;
+const ROUTE_RUMOR = {
+  kind: 'rumor',
+  text: '',
+  destination: undefined,
+  receivedFrom: undefined,
+  raw: undefined,
+} as const;

@@ -1,4 +1,15 @@
-import { closeSync, constants, existsSync, fstatSync, fsyncSync, openSync, readdirSync, readSync, renameSync, rmSync } from 'node:fs';
+import {
+  closeSync,
+  constants,
+  existsSync,
+  fstatSync,
+  fsyncSync,
+  openSync,
+  readdirSync,
+  readSync,
+  renameSync,
+  rmSync,
+} from 'node:fs';
 import { open, readdir, rename, rm, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { ensureFolder } from '../disk/ensure-folder.js';
@@ -19,7 +30,8 @@ const NEW = '.new';
 /** The disk of the log in a data folder that is this process's own. A compaction that was interrupted is finished, or removed, as a new file is. */
 export function openLogFolder(dataFolder: string): FolderDisk {
   if (!existsSync(logFolder(dataFolder)) && existsSync(logFolder(dataFolder, 'written'))) finishReplacing(dataFolder);
-  for (const which of ['written', 'old'] as const) rmSync(logFolder(dataFolder, which), { recursive: true, force: true });
+  for (const which of ['written', 'old'] as const)
+    rmSync(logFolder(dataFolder, which), { recursive: true, force: true });
   const disk = new FolderDisk(logFolder(dataFolder));
   for (const name of disk.list()) if (name.endsWith(NEW)) rmSync(join(logFolder(dataFolder), name));
   return disk;
@@ -125,9 +137,14 @@ function listFolder(path: string): readonly string[] {
 const PROGRESS = 'log.progress';
 
 function readProgress(names: readonly string[]): Progress | undefined {
-  const found = names.flatMap((name) => (/^\d{1,15}\.\d{1,10}$/.test(name) ? [name.split('.').map(Number) as [number, number]] : []));
+  const found = names.flatMap((name) =>
+    /^\d{1,15}\.\d{1,10}$/.test(name) ? [name.split('.').map(Number) as [number, number]] : [],
+  );
   if (found.length === 0) return undefined;
-  return { end: Math.max(...found.map(([end]) => end)), nextOwnId: Math.max(...found.map(([, nextOwnId]) => nextOwnId)) };
+  return {
+    end: Math.max(...found.map(([end]) => end)),
+    nextOwnId: Math.max(...found.map(([, nextOwnId]) => nextOwnId)),
+  };
 }
 
 /** Gives the file its new name, and removes what else is there. */

@@ -1,6 +1,15 @@
 import { isFullDisk, PeersterError } from '../../core/protocol/errors.js';
 import type { LogDisk, LogFile, SyncMode } from './log-disk.js';
-import { CLOSED, DOUBT, type LogContents, type LogReader, type LogState, RUN_KEY, readLog, type SegmentFacts } from './read-log.js';
+import {
+  CLOSED,
+  DOUBT,
+  type LogContents,
+  type LogReader,
+  type LogState,
+  RUN_KEY,
+  readLog,
+  type SegmentFacts,
+} from './read-log.js';
 import {
   type Fact,
   FRAME_BYTES,
@@ -142,7 +151,8 @@ export class LogStore {
    */
   whenSaved(onSaved: OnSaved, isPatient = true): void {
     const error = this.failure ?? (isPatient ? undefined : this.full);
-    const waiters = this.openGroup === undefined ? this.earlyWaiters : this.groups.findLast(({ size }) => size > 0)?.waiters;
+    const waiters =
+      this.openGroup === undefined ? this.earlyWaiters : this.groups.findLast(({ size }) => size > 0)?.waiters;
     if (waiters === undefined && this.failure === undefined) onSaved(undefined);
     else if (error !== undefined) onSaved(error);
     else waiters?.push({ onSaved, isPatient });
@@ -177,7 +187,11 @@ export class LogStore {
     const wasClosed = cutBytes === 0 && state.facts.get(RUN_KEY) === CLOSED;
     // Written again: after a failed sync the system may show what the disk does not have, and would never write it by itself.
     const unsynced = wasClosed ? at : syncedEnd;
-    const group = new Group({ number, file: this.disk.open(segmentName(number)), salt }, unsynced, bytes.slice(unsynced, at));
+    const group = new Group(
+      { number, file: this.disk.open(segmentName(number)), salt },
+      unsynced,
+      bytes.slice(unsynced, at),
+    );
     this.open(group);
     group.endPosition = state.position;
     if (cutBytes > 0 || doubt !== undefined || !last.isGroupWhole) this.openGroup = undefined;
@@ -187,7 +201,8 @@ export class LogStore {
   /** The group that takes the next record, in a new file where that is due; undefined once the disk has failed. */
   private nextGroup(): Group | undefined {
     const { openGroup, segments } = this;
-    if (openGroup === undefined || segments.isFull(openGroup.end, this.snapshotBytes, this.options.now)) this.beginSegment();
+    if (openGroup === undefined || segments.isFull(openGroup.end, this.snapshotBytes, this.options.now))
+      this.beginSegment();
     return this.failure === undefined ? this.openGroup : undefined;
   }
 
@@ -208,7 +223,12 @@ export class LogStore {
       const file = this.disk.create(segmentName(number));
       const group = new Group({ number, file, salt }, 0, header);
       const { identity } = file;
-      writeSnapshot(group, this.state, { previous: last?.segment.number ?? 0, previousEnd: last?.end ?? 0, at, identity });
+      writeSnapshot(group, this.state, {
+        previous: last?.segment.number ?? 0,
+        previousEnd: last?.end ?? 0,
+        at,
+        identity,
+      });
       group.waiters.push(...this.earlyWaiters.splice(0));
       this.segments.add({ number, position: this.state.position, at }, last?.end ?? 0);
       this.snapshotBytes = group.size;
@@ -226,7 +246,8 @@ export class LogStore {
 
   private syncGroup(group: Group): void {
     this.isSyncWanted = false;
-    const onSynced = (error: Error | null): void => (error === null ? this.onSaved(group, true) : this.onRefused(error, this.isSynced));
+    const onSynced = (error: Error | null): void =>
+      error === null ? this.onSaved(group, true) : this.onRefused(error, this.isSynced);
     group.segment.file.sync((error) => {
       if (error === null && group.at === 0) this.disk.keep(segmentName(group.segment.number), onSynced);
       else onSynced(error);
@@ -254,7 +275,10 @@ export class LogStore {
   private onRefused(error: Error, canRepeat: boolean): void {
     if (!isFullDisk(error) || !canRepeat || this.isClosing) return this.fail(error);
     this.isWriting = false;
-    this.full = new PeersterError('DISK_FAILED', `the disk is full, and the log cannot be saved (${error.message}): make room on it`);
+    this.full = new PeersterError(
+      'DISK_FAILED',
+      `the disk is full, and the log cannot be saved (${error.message}): make room on it`,
+    );
     this.full.cause = error;
     for (const { waiters } of this.groups) {
       const all = waiters.splice(0);
@@ -454,7 +478,8 @@ class SegmentList {
     if (name === undefined || this.isRemoving) return;
     this.isRemoving = true;
     if (this.areGoneForGood) this.disk.remove(name, (error) => this.onAnswer(error, () => this.removable.shift()));
-    else this.disk.keep(segmentName(this.lastNumber), (error) => this.onAnswer(error, () => (this.areGoneForGood = true)));
+    else
+      this.disk.keep(segmentName(this.lastNumber), (error) => this.onAnswer(error, () => (this.areGoneForGood = true)));
   }
 
   private onAnswer(error: Error | null, act: () => void): void {

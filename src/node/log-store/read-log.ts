@@ -2,7 +2,15 @@
 // be saved.
 import { PeersterError } from '../../core/protocol/errors.js';
 import type { LogDisk } from './log-disk.js';
-import { type Fact, MessageRecord, RecordKind, readFact, readNextId, type SegmentStart, type StoredMessage } from './records.js';
+import {
+  type Fact,
+  MessageRecord,
+  RecordKind,
+  readFact,
+  readNextId,
+  type SegmentStart,
+  type StoredMessage,
+} from './records.js';
 import { listSegments, Segment, segmentName, WAYS_OUT } from './segment.js';
 
 /** What reads a log as it is opened. */
@@ -154,7 +162,8 @@ class LogReading {
     if (segment.at >= segment.bytes.length) return;
     const bootId = this.state.facts.get(RUN_KEY)?.split(' ')[1] ?? '';
     const isLost = segment.hasEmptySector && bootId !== '' && bootId === this.disk.bootId;
-    if (segment.findBehind(RecordKind.groupAfterSync) >= 0 || (isLost && !segment.isCutShort)) throw segment.damageError();
+    if (segment.findBehind(RecordKind.groupAfterSync) >= 0 || (isLost && !segment.isCutShort))
+      throw segment.damageError();
     this.cutBytes = segment.bytes.length - segment.at;
     if (!segment.isCutShort) this.doubt = `the end of the log was damaged, and ${this.cutBytes} bytes are lost`;
   }
@@ -188,7 +197,9 @@ function throwDamaged(segment: Segment): never {
 }
 
 function wrongOrder(number: number): PeersterError {
-  return diskFailed(`${segmentName(number)} does not continue the segment before it, as where files of two backups are mixed`);
+  return diskFailed(
+    `${segmentName(number)} does not continue the segment before it, as where files of two backups are mixed`,
+  );
 }
 
 function diskFailed(message: string): PeersterError {
@@ -253,7 +264,11 @@ export class LogState {
  * Reads what is readable of a damaged log, also where segments are missing, with a pause after each segment. `onDamage` is called for each part
  * that is left out. Returns what the log says beside its messages.
  */
-export function* salvageLog(disk: LogDisk, reader: LogReader, onDamage: (description: string) => void): Generator<void, LogState> {
+export function* salvageLog(
+  disk: LogDisk,
+  reader: LogReader,
+  onDamage: (description: string) => void,
+): Generator<void, LogState> {
   const state = new LogState();
   const numbers = listSegments(disk);
   const ends = findEnds(disk, numbers);
@@ -261,7 +276,8 @@ export function* salvageLog(disk: LogDisk, reader: LogReader, onDamage: (descrip
   for (const number of numbers) {
     const segment = Segment.load(disk, number);
     const end = ends.get(number) ?? segment.bytes.length;
-    for (const record of readWhole(segment, end, onDamage)) if (record.kind !== RecordKind.start) state.read(record, reader);
+    for (const record of readWhole(segment, end, onDamage))
+      if (record.kind !== RecordKind.start) state.read(record, reader);
     yield;
   }
   return state;
@@ -282,7 +298,9 @@ export function* readOrSalvage(
 
 /** Up to which byte segments count, as those say that continue them: what stands behind was cut off earlier. */
 function findEnds(disk: LogDisk, numbers: readonly number[]): ReadonlyMap<number, number> {
-  const starts = numbers.map((number) => Segment.loadHead(disk, number).readStart()).filter((start) => start !== undefined);
+  const starts = numbers
+    .map((number) => Segment.loadHead(disk, number).readStart())
+    .filter((start) => start !== undefined);
   return new Map(starts.map(({ previous, previousEnd }) => [previous, previousEnd]));
 }
 

@@ -1,6 +1,14 @@
 // The records of a log on disk: messages and facts, each with its length and its checksum, so that an end that was cut off is found.
 import type { Entry, EntryKind } from '../../core/rumors/log.js';
-import { closeField, openField, ProtobufReader, WireType, writeBytesField, writeTextField, writeUintField } from '../../wire/protobuf.js';
+import {
+  closeField,
+  openField,
+  ProtobufReader,
+  WireType,
+  writeBytesField,
+  writeTextField,
+  writeUintField,
+} from '../../wire/protobuf.js';
 
 /**
  * An accepted message as it is in the log on disk. One without a text is a route rumor: it has no position, and is recorded only where its id must not be
@@ -141,7 +149,14 @@ export function readNextId(reader: ProtobufReader): readonly [origin: string, ne
   return [origin, nextId];
 }
 
-export function startBody({ position, previous, previousEnd, at, identity, snapshotRecords }: SegmentStart): Uint8Array {
+export function startBody({
+  position,
+  previous,
+  previousEnd,
+  at,
+  identity,
+  snapshotRecords,
+}: SegmentStart): Uint8Array {
   return bodyOf((target) => writeFields(target, 0, [position, previous, previousEnd, at, identity, snapshotRecords]));
 }
 
@@ -296,7 +311,11 @@ export function crc32(bytes: Uint8Array, at: number, end: number, seed = 0): num
   let crc = ~seed;
   let i = at;
   for (const last = end - 7; i < last; i += 8) {
-    crc ^= (bytes[i] as number) | ((bytes[i + 1] as number) << 8) | ((bytes[i + 2] as number) << 16) | ((bytes[i + 3] as number) << 24);
+    crc ^=
+      (bytes[i] as number) |
+      ((bytes[i + 1] as number) << 8) |
+      ((bytes[i + 2] as number) << 16) |
+      ((bytes[i + 3] as number) << 24);
     crc =
       (TABLES[1792 | (crc & 0xff)] as number) ^
       (TABLES[1536 | ((crc >>> 8) & 0xff)] as number) ^

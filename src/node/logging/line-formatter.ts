@@ -50,20 +50,27 @@ export class LineFormatter {
 const UNPRINTABLE = /[^\P{Cc}\t]|[\u2028\u2029]/u;
 const EVERY_UNPRINTABLE = new RegExp(UNPRINTABLE, 'gu');
 
-const FORMATS: { readonly [K in EventKind]?: (event: Extract<NodeEvent, { kind: K }>, lines: LineFormatter) => string } = {
+const FORMATS: {
+  readonly [K in EventKind]?: (event: Extract<NodeEvent, { kind: K }>, lines: LineFormatter) => string;
+} = {
   client: ({ text, destination }, lines) =>
     destination === undefined
       ? formatLine('CLIENT MESSAGE', text) + lines.peerList()
       : formatLine(`CLIENT MESSAGE ${text} dest ${shownName(destination)}`),
   simple: ({ from, message: { originalName, contents } }, lines) =>
-    formatLine(`SIMPLE MESSAGE origin ${shownName(originalName)} from ${lines.address(from)} contents`, contents) + lines.peerList(),
+    formatLine(`SIMPLE MESSAGE origin ${shownName(originalName)} from ${lines.address(from)} contents`, contents) +
+    lines.peerList(),
   rumor: ({ from, rumor: { origin, id, text } }, lines) =>
-    formatLine(`RUMOR origin ${shownName(origin)} from ${lines.address(from)} ID ${id} contents`, text) + lines.peerList(),
-  status: ({ from, status }, lines) => formatLine(`STATUS from ${lines.address(from)}${formatVector(status)}`) + lines.peerList(),
+    formatLine(`RUMOR origin ${shownName(origin)} from ${lines.address(from)} ID ${id} contents`, text) +
+    lines.peerList(),
+  status: ({ from, status }, lines) =>
+    formatLine(`STATUS from ${lines.address(from)}${formatVector(status)}`) + lines.peerList(),
   mongering: ({ to }, lines) => `MONGERING with ${lines.address(to)}\n`,
-  coin: ({ heads, to }, lines) => (heads && to !== undefined ? `FLIPPED COIN sending rumor to ${lines.address(to)}\n` : ''),
+  coin: ({ heads, to }, lines) =>
+    heads && to !== undefined ? `FLIPPED COIN sending rumor to ${lines.address(to)}\n` : '',
   'in-sync': (event, lines) => `IN SYNC WITH ${lines.address(event.with)}\n`,
-  route: ({ rumor, nextHop }, lines) => (rumor.text === '' ? '' : formatLine(`DSDV ${shownName(rumor.origin)} ${lines.address(nextHop)}`)),
+  route: ({ rumor, nextHop }, lines) =>
+    rumor.text === '' ? '' : formatLine(`DSDV ${shownName(rumor.origin)} ${lines.address(nextHop)}`),
   private: ({ message: { origin, hopLimit, text } }) =>
     formatLine(`PRIVATE origin ${shownName(origin)} hop-limit ${hopLimit} contents`, text),
   downloading: ({ file, chunk, from }) =>
@@ -72,7 +79,9 @@ const FORMATS: { readonly [K in EventKind]?: (event: Extract<NodeEvent, { kind: 
     ),
   reconstructed: ({ file }) => formatLine(`RECONSTRUCTED file ${shownName(file)}`),
   found: ({ match: { fileName, node, metahash, chunks } }) =>
-    formatLine(`FOUND match ${shownName(fileName)} at ${shownName(node)} metafile=${metahash} chunks=${chunks.join(',')}`),
+    formatLine(
+      `FOUND match ${shownName(fileName)} at ${shownName(node)} metafile=${metahash} chunks=${chunks.join(',')}`,
+    ),
   'search-finished': () => 'SEARCH FINISHED\n',
 };
 

@@ -17,25 +17,41 @@ const PATTERNS: readonly LinePattern[] = [
   })),
   linePattern('FLIPPED COIN sending rumor to', ` +${ADDRESS}`, ([to = '']) => ({ kind: 'coin', to })),
   linePattern('IN SYNC WITH', ` +${ADDRESS}`, ([peer = '']) => ({ kind: 'in-sync', with: peer })),
-  linePattern('DSDV', ` (.*) ${ADDRESS} *$`, ([origin = '', nextHop = '']) => ({ kind: 'route', origin: origin.trim(), nextHop })),
+  linePattern('DSDV', ` (.*) ${ADDRESS} *$`, ([origin = '', nextHop = '']) => ({
+    kind: 'route',
+    origin: origin.trim(),
+    nextHop,
+  })),
   linePattern('DOWNLOADING metafile of', ' (.*) from +(.*)$', ([file = '', from = '']) => downloading(file, 0, from)),
   linePattern('DOWNLOADING', String.raw` (.*) chunk +(\d+) +from +(.*)$`, ([file = '', chunk, from = '']) =>
     downloading(file, Number(chunk), from),
   ),
   linePattern('RECONSTRUCTED file', ' (.*)$', ([file = '']) => ({ kind: 'reconstructed', file: file.trim() })),
-  linePattern('FOUND match', String.raw` (.*) metafile=([0-9a-fA-F]{64}) +chunks=([\d,]*)`, ([where = '', metahash = '', chunks = '']) =>
-    foundOf(where, metahash, chunks),
+  linePattern(
+    'FOUND match',
+    String.raw` (.*) metafile=([0-9a-fA-F]{64}) +chunks=([\d,]*)`,
+    ([where = '', metahash = '', chunks = '']) => foundOf(where, metahash, chunks),
   ),
   linePattern('SEARCH FINISHED', ' *$', () => ({ kind: 'search-finished' })),
 ];
 
 /** How the other lines begin. Their texts may look like a line. */
-const OTHERS = ['CLIENT MESSAGE', 'SIMPLE MESSAGE origin', 'RUMOR origin', 'PRIVATE origin', 'STATUS from', 'MONGERING with'];
+const OTHERS = [
+  'CLIENT MESSAGE',
+  'SIMPLE MESSAGE origin',
+  'RUMOR origin',
+  'PRIVATE origin',
+  'STATUS from',
+  'MONGERING with',
+];
 
 const EACH_ADDRESS = new RegExp(ADDRESS, 'g');
 
 /** A form may begin after whatever a logger puts before it, but not within a word. */
-const STARTS = new RegExp(`(?<![A-Za-z0-9_])(?:${[...OTHERS, ...PATTERNS.map(({ start }) => start)].join('|')})(?![A-Za-z0-9_])`, 'g');
+const STARTS = new RegExp(
+  `(?<![A-Za-z0-9_])(?:${[...OTHERS, ...PATTERNS.map(({ start }) => start)].join('|')})(?![A-Za-z0-9_])`,
+  'g',
+);
 
 /** Beginnings that are tried in one line; more are none of a logger's. */
 const MOST_TRIED = 4;

@@ -15,7 +15,11 @@ export interface LoggerOptions {
 }
 
 /** Reports something to people: one line and its facts. */
-export type DiagnosticReporter = (level: 'info' | 'warn', message: string, facts?: Readonly<Record<string, string | number>>) => void;
+export type DiagnosticReporter = (
+  level: 'info' | 'warn',
+  message: string,
+  facts?: Readonly<Record<string, string | number>>,
+) => void;
 
 /** Writes one line of the log. */
 export type LogSink = (level: LogLevel, message: string, facts: LogFacts) => void;

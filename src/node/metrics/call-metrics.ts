@@ -15,9 +15,15 @@ export class CallMetrics implements CallObserver {
   private readonly noteDuration;
 
   constructor(metrics: MetricRegistry) {
-    const describe = (name: string, help: string, labelNames: readonly string[]) => ({ name: `grpc_server_${name}`, help, labelNames });
+    const describe = (name: string, help: string, labelNames: readonly string[]) => ({
+      name: `grpc_server_${name}`,
+      help,
+      labelNames,
+    });
     this.countStarted = metrics.events(describe('started_total', 'Calls of the API that have begun.', METHOD_LABELS));
-    this.countHandled = metrics.events(describe('handled_total', 'Calls of the API that have ended, by their status.', CODE_LABELS));
+    this.countHandled = metrics.events(
+      describe('handled_total', 'Calls of the API that have ended, by their status.', CODE_LABELS),
+    );
     const duration = describe(
       'handling_seconds',
       'Duration of calls of the API; a stream lasts as long as its caller reads it.',
@@ -46,6 +52,12 @@ export class CallMetrics implements CallObserver {
 
 function labelsOf({ path, requestStream, responseStream }: MethodShape): NonNullable<Sample['labels']> {
   const [, service = '', method = ''] = path.split('/');
-  const type = requestStream ? (responseStream ? 'bidi_stream' : 'client_stream') : responseStream ? 'server_stream' : 'unary';
+  const type = requestStream
+    ? responseStream
+      ? 'bidi_stream'
+      : 'client_stream'
+    : responseStream
+      ? 'server_stream'
+      : 'unary';
   return { grpc_type: type, grpc_service: service, grpc_method: method };
 }

@@ -64,6 +64,7 @@ function collectorOf(read: Read): (this: Counter | Gauge) => void {
   return function () {
     const samples = read();
     this.reset();
-    for (const { labels = {}, value } of typeof samples === 'number' ? [{ value: samples }] : samples) this.inc(labels, value);
+    for (const { labels = {}, value } of typeof samples === 'number' ? [{ value: samples }] : samples)
+      this.inc(labels, value);
   };
 }

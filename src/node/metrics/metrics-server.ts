@@ -31,14 +31,24 @@ const MOST_CONNECTIONS = 64;
  * Serves `/metrics`, `/livez` and `/readyz` over HTTP. Nothing there has a text or changes anything, so there is neither encryption nor a password.
  * Throws INVALID_ADDRESS where it cannot bind.
  */
-export async function serveMetrics({ host, port, flag }: MetricsAddress, metrics: MetricRegistry, health: Health): Promise<MetricsServer> {
+export async function serveMetrics(
+  { host, port, flag }: MetricsAddress,
+  metrics: MetricRegistry,
+  health: Health,
+): Promise<MetricsServer> {
   const answer = createMetricsHandler(metrics, health);
-  const server = createServer((request, response) => void Promise.resolve(answer(request, response)).catch(() => response.destroy()));
+  const server = createServer(
+    (request, response) => void Promise.resolve(answer(request, response)).catch(() => response.destroy()),
+  );
   new ConnectionLimit(MOST_CONNECTIONS).watchHttp(server);
   const bound = await openPort(server, host, port).catch((error: unknown) => {
-    throw new PeersterError('INVALID_ADDRESS', `cannot serve metrics on ${formatAddress({ host, port })}: ${reasonOf(error, flag)}`, {
-      system: String((error as NodeJS.ErrnoException).code),
-    });
+    throw new PeersterError(
+      'INVALID_ADDRESS',
+      `cannot serve metrics on ${formatAddress({ host, port })}: ${reasonOf(error, flag)}`,
+      {
+        system: String((error as NodeJS.ErrnoException).code),
+      },
+    );
   });
   const close = async (): Promise<void> => {
     const closed = once(server, 'close');
@@ -52,8 +62,11 @@ export async function serveMetrics({ host, port, flag }: MetricsAddress, metrics
 function createMetricsHandler(metrics: MetricRegistry, health: Health): HttpHandler {
   return async ({ method, url = '' }, response) => {
     const answer = (status: number, text: string, type = 'text/plain; charset=utf-8'): void =>
-      void response.writeHead(status, { 'content-type': type, 'cache-control': 'no-store' }).end(method === 'HEAD' ? '' : text);
-    const answerProbe = (problem: string | undefined): void => answer(problem === undefined ? 200 : 503, `${problem ?? 'ok'}\n`);
+      void response
+        .writeHead(status, { 'content-type': type, 'cache-control': 'no-store' })
+        .end(method === 'HEAD' ? '' : text);
+    const answerProbe = (problem: string | undefined): void =>
+      answer(problem === undefined ? 200 : 503, `${problem ?? 'ok'}\n`);
     const [path = ''] = url.split('?', 1);
     if (method !== 'GET' && method !== 'HEAD') return answer(405, 'only GET is answered here\n');
     switch (path) {

@@ -74,7 +74,10 @@ function addTraffic(metrics: MetricRegistry, control: NodeControl): void {
     labelNames: ['reason'],
   };
   metrics.counter(drops, () => DROP_REASONS.map((reason) => ({ labels: { reason }, value: counters.drops[reason] })));
-  metrics.counter({ name: 'peerster_send_errors_total', help: 'Datagrams that the system refused to send.' }, () => control.sendErrors);
+  metrics.counter(
+    { name: 'peerster_send_errors_total', help: 'Datagrams that the system refused to send.' },
+    () => control.sendErrors,
+  );
   metrics.counter(
     {
       name: 'peerster_machine_receive_buffer_errors_total',
@@ -82,8 +85,9 @@ function addTraffic(metrics: MetricRegistry, control: NodeControl): void {
     },
     () => control.receiveBufferErrors() ?? [],
   );
-  metrics.counter({ name: 'peerster_retransmissions_total', help: 'Rumors sent to a peer again before it had acknowledged them.' }, () =>
-    control.query(({ retransmissionCount }) => retransmissionCount),
+  metrics.counter(
+    { name: 'peerster_retransmissions_total', help: 'Rumors sent to a peer again before it had acknowledged them.' },
+    () => control.query(({ retransmissionCount }) => retransmissionCount),
   );
 }
 
@@ -125,11 +129,16 @@ function addNeighbourhood(metrics: MetricRegistry, control: NodeControl): void {
     () => countPeers(control),
   );
   metrics.gauge(
-    { name: 'peerster_last_heard_timestamp_seconds', help: 'When the last datagram of any peer came, in seconds since 1970; 0: none has.' },
+    {
+      name: 'peerster_last_heard_timestamp_seconds',
+      help: 'When the last datagram of any peer came, in seconds since 1970; 0: none has.',
+    },
     () =>
       Math.max(
         0,
-        ...control.query((node) => node.listPeers()).map(({ heardAt }) => (heardAt === undefined ? 0 : control.wallTime(heardAt))),
+        ...control
+          .query((node) => node.listPeers())
+          .map(({ heardAt }) => (heardAt === undefined ? 0 : control.wallTime(heardAt))),
       ) / 1_000,
   );
   metrics.gauge({ name: 'peerster_routes', help: 'Nodes that this one knows the way to.' }, () =>
@@ -174,9 +183,18 @@ function addLog(metrics: MetricRegistry, control: NodeControl): void {
     },
     () => control.query((node) => node.vector().reduce((sum, { nextId }) => sum + nextId - 1, 0)),
   );
-  metrics.gauge({ name: 'peerster_log_next_number', help: 'Number that the next message will have in the log.' }, () => log.end + 1);
-  metrics.gauge({ name: 'peerster_log_oldest_number', help: 'Number of the oldest message that can still be read.' }, () => log.oldest + 1);
-  metrics.gauge({ name: 'peerster_log_memory_bytes', help: 'Size of the texts of the log in memory.' }, () => log.bytes);
+  metrics.gauge(
+    { name: 'peerster_log_next_number', help: 'Number that the next message will have in the log.' },
+    () => log.end + 1,
+  );
+  metrics.gauge(
+    { name: 'peerster_log_oldest_number', help: 'Number of the oldest message that can still be read.' },
+    () => log.oldest + 1,
+  );
+  metrics.gauge(
+    { name: 'peerster_log_memory_bytes', help: 'Size of the texts of the log in memory.' },
+    () => log.bytes,
+  );
   const { storage, logDisk } = control;
   if (storage === undefined || logDisk === undefined) return;
   metrics.gauge({ name: 'peerster_log_disk_bytes', help: 'Size of the log on disk.' }, () => storage.bytes);
@@ -212,7 +230,9 @@ export function healthOfNode(control: NodeControl, standsStill = (): boolean => 
     readinessProblem() {
       if (control.closing.aborted) return 'the node is closing';
       const isReady = control.query(({ isSettled }) => isSettled);
-      return isReady ? undefined : 'the node may not issue ids yet: it waits for a peer to say which ones it has used before';
+      return isReady
+        ? undefined
+        : 'the node may not issue ids yet: it waits for a peer to say which ones it has used before';
     },
   };
 }
@@ -224,6 +244,10 @@ const MISNAMED = ['nodejs_active_handles_total', 'nodejs_active_requests_total',
 export function addProcessMetrics(metrics: MetricRegistry): void {
   collectDefaultMetrics({ register: metrics.registry });
   for (const name of MISNAMED) metrics.registry.removeSingleMetric(name);
-  const description = { name: 'peerster_build_info', help: 'Always 1; the label has the version of the program.', labelNames: ['version'] };
+  const description = {
+    name: 'peerster_build_info',
+    help: 'Always 1; the label has the version of the program.',
+    labelNames: ['version'],
+  };
   metrics.gauge(description, () => [{ labels: { version: VERSION }, value: 1 }]);
 }

@@ -78,7 +78,8 @@ export class Neighbourhood {
       const address = formatAddress(peer);
       const name = configured ? nameOf(peer) : address;
       if (configured && !this.given.has(name)) known.set(name, 'configured');
-      else if (!node.isStranger(peer) && (heardAt !== undefined || this.peers.has(address))) known.set(address, 'learnt');
+      else if (!node.isStranger(peer) && (heardAt !== undefined || this.peers.has(address)))
+        known.set(address, 'learnt');
     }
     return known;
   }

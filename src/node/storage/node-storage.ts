@@ -296,7 +296,10 @@ export class NodeStorage implements DurableLog, StorageControl {
   /** Tries again until there is room. */
   private awaitRoom(): void {
     if (this.full === undefined) {
-      this.full = new PeersterError('DISK_FAILED', `${this.store.full?.message}; until then the node can be read, and publishes nothing`);
+      this.full = new PeersterError(
+        'DISK_FAILED',
+        `${this.store.full?.message}; until then the node can be read, and publishes nothing`,
+      );
       this.options.onFull(this.full);
       this.store.whenSaved(() => {
         this.full = undefined;

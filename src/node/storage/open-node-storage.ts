@@ -1,6 +1,12 @@
 import type { Peer } from '../../core/protocol/context.js';
 import { PeersterError } from '../../core/protocol/errors.js';
-import { type IdRange, type Losses, RestoredEntries, type RestoredEntry, type RestoredOrigin } from '../../core/rumors/log.js';
+import {
+  type IdRange,
+  type Losses,
+  RestoredEntries,
+  type RestoredEntry,
+  type RestoredOrigin,
+} from '../../core/rumors/log.js';
 import type { LogDisk } from '../log-store/log-disk.js';
 import { type LogStore, openLogStore } from '../log-store/log-store.js';
 import { LEFT_OUT, type LogReader } from '../log-store/read-log.js';
@@ -32,7 +38,12 @@ export function openNodeStorage(disk: LogDisk, options: NodeStorageOptions): Nod
   for (const [origin, nextId] of restorer.routeIds) origins.push({ name: origin, nextId, nextHop: undefined });
   for (const [key, value] of store.facts)
     if (key.startsWith(VOUCHED))
-      origins.push({ name: key.slice(VOUCHED.length), nextId: 1, nextHop: undefined, vouched: JSON.parse(value) as IdRange });
+      origins.push({
+        name: key.slice(VOUCHED.length),
+        nextId: 1,
+        nextHop: undefined,
+        vouched: JSON.parse(value) as IdRange,
+      });
   const storage = new NodeStorage(name, disk, store, neighbourhood, options, {
     nextIds,
     entries,
@@ -52,7 +63,9 @@ function openStore(disk: LogDisk, options: NodeStorageOptions, reader: LogReader
   try {
     return openLogStore(disk, { ...options, now: () => clock.toWall(clock.now()) }, reader, messages);
   } catch (error) {
-    throw error instanceof PeersterError ? new PeersterError(error.code, `the log in ${folder}: ${error.message}`, error.facts) : error;
+    throw error instanceof PeersterError
+      ? new PeersterError(error.code, `the log in ${folder}: ${error.message}`, error.facts)
+      : error;
   }
 }
 

@@ -5,7 +5,13 @@ import { createFile, replaceFile } from '../disk/partial-files.js';
 import { fileVersion } from '../disk/stored-file.js';
 
 /** The files of a folder of certificates. Clients need three of them: `ca.pem`, `client.pem` and `client-key.pem`. */
-export type CertificateFile = 'ca.pem' | 'ca-key.pem' | 'server.pem' | 'server-key.pem' | 'client.pem' | 'client-key.pem';
+export type CertificateFile =
+  | 'ca.pem'
+  | 'ca-key.pem'
+  | 'server.pem'
+  | 'server-key.pem'
+  | 'client.pem'
+  | 'client-key.pem';
 
 /** What a server with TLS shows, and the authority whose clients it lets in, as PEM. */
 interface ServerCertificates {

@@ -37,11 +37,18 @@ export async function completeFolder(folder: CertificateFolder): Promise<boolean
 }
 
 /** Signs the server's certificate anew, for all names and addresses that it had, those of this machine and `hosts`. Throws as `signerOf` does. */
-export async function renewServer(folder: CertificateFolder, days = VALID_DAYS.server, hosts: readonly string[] = []): Promise<void> {
+export async function renewServer(
+  folder: CertificateFolder,
+  days = VALID_DAYS.server,
+  hosts: readonly string[] = [],
+): Promise<void> {
   const { signServer } = await import('./sign-certificate.js');
   const known = folder.has('server.pem') ? hostsOf(new X509Certificate(folder.read('server.pem'))) : [];
   const names = [...new Set([...ownHosts(), ...hosts, ...known])];
-  folder.replace('server.pem', await signServer(signerOf(folder), ensureKey(folder, 'server-key.pem'), names, { days }));
+  folder.replace(
+    'server.pem',
+    await signServer(signerOf(folder), ensureKey(folder, 'server-key.pem'), names, { days }),
+  );
 }
 
 /** The authority of a folder, which signs. Throws INVALID_SETTING where its key is elsewhere, or another's: nobody would trust what that signs. */
@@ -97,7 +104,10 @@ function lacksOne(folder: CertificateFolder, ...files: readonly CertificateFile[
 function isOutdated(folder: CertificateFolder): boolean {
   const certificate = new X509Certificate(folder.read('server.pem'));
   if (!certificate.checkIssued(new X509Certificate(folder.read('ca.pem')))) return false;
-  return Date.parse(certificate.validTo) - Date.now() < RENEW_BEFORE || ownHosts().some((host) => !isForHost(certificate, host));
+  return (
+    Date.parse(certificate.validTo) - Date.now() < RENEW_BEFORE ||
+    ownHosts().some((host) => !isForHost(certificate, host))
+  );
 }
 
 /** In every server's certificate: our clients look for this name, so that a server is known at any address. */
@@ -139,7 +149,11 @@ export interface ClientIdentity {
  * Makes the folder that a client is given, with its three files, or renews the certificate there. Throws INVALID_SETTING for a folder of somebody else, and
  * where the authority has no key here.
  */
-export async function issueClient(server: CertificateFolder, copy: CertificateFolder, identity: ClientIdentity): Promise<X509Certificate> {
+export async function issueClient(
+  server: CertificateFolder,
+  copy: CertificateFolder,
+  identity: ClientIdentity,
+): Promise<X509Certificate> {
   const authority = signerOf(server);
   checkOwner(server, copy, identity.name);
   const { signClient } = await import('./sign-certificate.js');

@@ -13,13 +13,18 @@ const CHECK_INTERVAL = 10_000;
  * that is encrypted. It asks clients for a certificate and lets them in with any or none, so that their calls can be answered with a reason. `speaksHttp`: whether HTTP/1.1 is answered, too.
  * Throws INVALID_SETTING for certificates that cannot be used.
  */
-export function createSecureServer(folder: CertificateFolder, speaksHttp: () => boolean, handshakeTimeout = HANDSHAKE_LIMIT): Server {
+export function createSecureServer(
+  folder: CertificateFolder,
+  speaksHttp: () => boolean,
+  handshakeTimeout = HANDSHAKE_LIMIT,
+): Server {
   const server = createServer({
     requestCert: true,
     rejectUnauthorized: false,
     handshakeTimeout,
     // Who speaks both is a browser or curl, which sends JSON; a gRPC client offers HTTP/2 alone.
-    ALPNCallback: ({ protocols: offered }) => (speaksHttp() ? ['http/1.1', 'h2'] : ['h2']).find((protocol) => offered.includes(protocol)),
+    ALPNCallback: ({ protocols: offered }) =>
+      (speaksHttp() ? ['http/1.1', 'h2'] : ['h2']).find((protocol) => offered.includes(protocol)),
   });
   server.on('tlsClientError', (_, socket) => void socket.destroy()); // Node.js leaves one open that has taken too long
   const loader = new CertificateLoader(server, folder);

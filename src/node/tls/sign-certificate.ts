@@ -40,7 +40,12 @@ export async function signAuthority(key: string, name: string, { days }: Validit
 }
 
 /** A certificate for a server that is reached by these names and addresses. */
-export function signServer(authority: Signer, key: string, hosts: readonly string[], { days }: Validity): Promise<string> {
+export function signServer(
+  authority: Signer,
+  key: string,
+  hosts: readonly string[],
+  { days }: Validity,
+): Promise<string> {
   const names = hosts.map((value): x509.JsonGeneralName => ({ type: isIP(value) === 0 ? 'dns' : 'ip', value }));
   return signLeaf(authority, key, [{ CN: ['peerster'] }], days, [
     new x509.ExtendedKeyUsageExtension([ExtendedKeyUsage.serverAuth], false),
@@ -84,11 +89,25 @@ async function signLeaf(
   });
 }
 
-async function sign(key: KeyObject, content: Omit<x509.X509CertificateCreateWithKeyParams, 'signingKey'>): Promise<string> {
+async function sign(
+  key: KeyObject,
+  content: Omit<x509.X509CertificateCreateWithKeyParams, 'signingKey'>,
+): Promise<string> {
   const algorithm = algorithmOf(key);
-  const signingKey = await webcrypto.subtle.importKey('pkcs8', key.export({ type: 'pkcs8', format: 'der' }), algorithm, false, ['sign']);
+  const signingKey = await webcrypto.subtle.importKey(
+    'pkcs8',
+    key.export({ type: 'pkcs8', format: 'der' }),
+    algorithm,
+    false,
+    ['sign'],
+  );
   const serialNumber = `01${randomBytes(15).toString('hex')}`; // positive
-  const certificate = await x509.X509CertificateGenerator.create({ ...content, serialNumber, signingKey, signingAlgorithm: algorithm });
+  const certificate = await x509.X509CertificateGenerator.create({
+    ...content,
+    serialNumber,
+    signingKey,
+    signingAlgorithm: algorithm,
+  });
   return `${certificate.toString('pem')}\n`;
 }
 

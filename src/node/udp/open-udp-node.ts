@@ -26,7 +26,13 @@ import { processMemory } from '../process-memory.js';
 import type { NodeStorage } from '../storage/node-storage.js';
 import { type Address, parseAddress, parsePeerList } from './addresses/address.js';
 import { AddressBook, type UdpPeer } from './addresses/address-book.js';
-import { OwnAddresses, parseNumericAddress, resolveAdvertised, resolveBound, tryResolveHost } from './addresses/hosts.js';
+import {
+  OwnAddresses,
+  parseNumericAddress,
+  resolveAdvertised,
+  resolveBound,
+  tryResolveHost,
+} from './addresses/hosts.js';
 import { SYSTEM_CLOCK } from './system-clock.js';
 import { UdpNode } from './udp-node.js';
 import { type DatagramPath, UdpSocket } from './udp-socket.js';
@@ -80,8 +86,21 @@ type CheckedOptions = ReturnType<typeof checkOptions>;
 
 /** Throws INVALID_NAME, INVALID_ADDRESS, INVALID_SETTING or INVALID_REQUEST. */
 function checkOptions(options: UdpNodeOptions) {
-  const { name, defaultName, settings: changes = {}, peers, advertise, spreading, seed, memory, report, folders, signing } = options;
-  if (spreading === undefined) checkSettingsOfRule(changes, DEFAULT_RULE, (needed) => `unless told otherwise: add spreading: '${needed}'`);
+  const {
+    name,
+    defaultName,
+    settings: changes = {},
+    peers,
+    advertise,
+    spreading,
+    seed,
+    memory,
+    report,
+    folders,
+    signing,
+  } = options;
+  if (spreading === undefined)
+    checkSettingsOfRule(changes, DEFAULT_RULE, (needed) => `unless told otherwise: add spreading: '${needed}'`);
   const rule = typeof spreading === 'object' ? spreading : ruleOf(spreading ?? DEFAULT_RULE);
   return {
     name: name === undefined ? undefined : checkName(name),
@@ -131,15 +150,20 @@ async function startNode(options: CheckedOptions, socket: UdpSocket): Promise<Ud
   const peersOfLog = new Map<string, UdpPeer>();
   let pinned: () => Iterable<UdpPeer> = () => peersOfLog.values();
   const book = makeAddressBook(socket.address, advertised, () => pinned());
-  const { volume, storage, logDisk } = folders.data === undefined ? {} : await openData(folders.data, options, book, peersOfLog);
+  const { volume, storage, logDisk } =
+    folders.data === undefined ? {} : await openData(folders.data, options, book, peersOfLog);
   try {
     const configured = [...options.configured, ...(storage?.configuredPeers ?? []).flatMap(parsePeerList)];
     const hosts = await Promise.all(configured.map((address) => tryResolveHost(address, socket.address, report)));
-    const resolved = configured.map(({ port }, index) => (hosts[index] === undefined ? undefined : book.intern(hosts[index], port)));
+    const resolved = configured.map(({ port }, index) =>
+      hosts[index] === undefined ? undefined : book.intern(hosts[index], port),
+    );
     const peers = resolved.filter((peer) => peer !== undefined);
     pinned = () => [...peers, ...peersOfLog.values()];
     const info = {
-      name: options.isNamedByAddress ? formatAddress(advertised) : (storage?.name ?? options.name ?? options.defaultName),
+      name: options.isNamedByAddress
+        ? formatAddress(advertised)
+        : (storage?.name ?? options.name ?? options.defaultName),
       incarnation: storage?.incarnation ?? randomUUID(),
       gossipAddress: formatAddress(advertised),
       uiAddress: '',
@@ -207,9 +231,14 @@ async function openData(folder: string, options: CheckedOptions, book: AddressBo
         peers.set(address, peer);
         return peer;
       },
-      onDoubt: (doubt) => report('warn', `messages of the log in ${folder} may be missing: ${doubt}; positions begin anew`, { folder }),
+      onDoubt: (doubt) =>
+        report('warn', `messages of the log in ${folder} may be missing: ${doubt}; positions begin anew`, { folder }),
       onFull: (error) =>
-        report(error === undefined ? 'info' : 'warn', error?.message ?? 'there is room on the disk again, and all is saved', { folder }),
+        report(
+          error === undefined ? 'info' : 'warn',
+          error?.message ?? 'there is room on the disk again, and all is saved',
+          { folder },
+        ),
     });
     await storage.opened();
     return { volume, storage, logDisk };

@@ -67,7 +67,10 @@ export class SystemClock implements NodeClock {
   after(ms: number, act: () => void): () => void {
     let timer: NodeJS.Timeout;
     const wait = (left: number): void => {
-      timer = setTimeout(() => (left > LONGEST_TIMER ? wait(left - LONGEST_TIMER) : act()), Math.min(left, LONGEST_TIMER));
+      timer = setTimeout(
+        () => (left > LONGEST_TIMER ? wait(left - LONGEST_TIMER) : act()),
+        Math.min(left, LONGEST_TIMER),
+      );
     };
     wait(ms);
     return () => clearTimeout(timer);

@@ -19,7 +19,13 @@ import { type Address, parseAddress } from './addresses/address.js';
 import type { AddressBook, UdpPeer } from './addresses/address-book.js';
 import { HostnameResolver, resolveHost } from './addresses/hosts.js';
 import { LONGEST_TIMER, SYSTEM_CLOCK } from './system-clock.js';
-import { type DatagramPath, RECEIVE_BUFFER, type ReceivedDatagram, receiveBufferErrors, type UdpSocket } from './udp-socket.js';
+import {
+  type DatagramPath,
+  RECEIVE_BUFFER,
+  type ReceivedDatagram,
+  receiveBufferErrors,
+  type UdpSocket,
+} from './udp-socket.js';
 
 /**
  * A node on a UDP socket: the endpoint, its socket and its timer. Made by `openUdpNode`.
@@ -102,7 +108,8 @@ export class UdpNode extends ListenedNode implements NodeControl {
 
   command<T>(act: (node: Node) => T): T {
     this.closing.throwIfAborted();
-    if (this.backlog !== undefined) throw new PeersterError('WRONG_STATE', 'the node stands still: it was paused, or has crashed');
+    if (this.backlog !== undefined)
+      throw new PeersterError('WRONG_STATE', 'the node stands still: it was paused, or has crashed');
     this.flushScheduler.requestFlush();
     return this.endpoint.act(this.clock.now(), act);
   }
@@ -205,7 +212,9 @@ export class UdpNode extends ListenedNode implements NodeControl {
     if (log.oldest === this.oldestAtStart) return;
     this.hasReportedFullLog = true;
     const messages = log.end - log.oldest;
-    this.parts.report('warn', `the log is full with ${messages} messages: from now on the oldest are forgotten`, { messages });
+    this.parts.report('warn', `the log is full with ${messages} messages: from now on the oldest are forgotten`, {
+      messages,
+    });
   }
 
   /** Says once that a peer does not get all origins. */
@@ -215,8 +224,12 @@ export class UdpNode extends ListenedNode implements NodeControl {
     this.hasReportedWithheld = true;
     const { origin } = withheld;
     const peer = formatAddress(withheld.peer);
-    const reason = 'there is a long gap between the ids of its messages, which only its signature explains, and that node checks none';
-    this.parts.report('warn', `messages of "${origin}" are not sent to ${peer}: ${reason}; start it with -sign`, { origin, peer });
+    const reason =
+      'there is a long gap between the ids of its messages, which only its signature explains, and that node checks none';
+    this.parts.report('warn', `messages of "${origin}" are not sent to ${peer}: ${reason}; start it with -sign`, {
+      origin,
+      peer,
+    });
   }
 
   private async lookUp(address: Address): Promise<UdpPeer> {

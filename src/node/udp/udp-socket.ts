@@ -100,9 +100,13 @@ export class UdpSocket {
     // Linux reports twice what it grants: it counts its own bookkeeping.
     const granted = this.socket.getRecvBufferSize() / (process.platform === 'linux' ? 2 : 1);
     if (granted >= RECEIVE_BUFFER) return;
-    this.report('info', `the system grants a receive buffer of ${granted} bytes instead of ${RECEIVE_BUFFER}; see net.core.rmem_max`, {
-      granted,
-    });
+    this.report(
+      'info',
+      `the system grants a receive buffer of ${granted} bytes instead of ${RECEIVE_BUFFER}; see net.core.rmem_max`,
+      {
+        granted,
+      },
+    );
   }
 }
 
@@ -153,12 +157,19 @@ const REASONS: Readonly<Record<string, string>> = {
 };
 
 /** Why a socket cannot listen at an address: INVALID_ADDRESS with the system's code as the fact `system`. */
-function bindError(error: Error & { readonly code?: string }, at: { readonly host: string; readonly port: number }): PeersterError {
+function bindError(
+  error: Error & { readonly code?: string },
+  at: { readonly host: string; readonly port: number },
+): PeersterError {
   const code = error.code ?? 'UNKNOWN';
-  return new PeersterError('INVALID_ADDRESS', `cannot listen on ${formatAddress(at)}: ${REASONS[code] ?? error.message}`, {
-    address: formatAddress(at),
-    system: code,
-  });
+  return new PeersterError(
+    'INVALID_ADDRESS',
+    `cannot listen on ${formatAddress(at)}: ${REASONS[code] ?? error.message}`,
+    {
+      address: formatAddress(at),
+      system: code,
+    },
+  );
 }
 
 /**

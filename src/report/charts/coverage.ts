@@ -28,14 +28,17 @@ export interface Mark {
 /** A chart of the share of deliveries over time. `lowerBound`: the earliest ms by which all could be made. */
 export function coverageChart(curve: CoverageCurve, lowerBound: number, marks: readonly Mark[] = []): string {
   const ground = coveragePlot(curve);
-  const content = ground.axes + band(ground, curve) + boundLine(ground, lowerBound) + mean(ground, curve) + flags(ground, marks);
+  const content =
+    ground.axes + band(ground, curve) + boundLine(ground, lowerBound) + mean(ground, curve) + flags(ground, marks);
   return svgPicture(WIDTH, HEIGHT, 'Share of the deliveries over time', content);
 }
 
 /** The same for several curves with the same times, each in the colour of its `ruleClass`. */
 export function coverageComparison(curves: readonly [CoverageCurve, ...CoverageCurve[]], lowerBound: number): string {
   const ground = coveragePlot(curves[0]);
-  const drawn = curves.map((curve, place) => `<g class="${ruleClass(place)}">${band(ground, curve)}${mean(ground, curve)}</g>`);
+  const drawn = curves.map(
+    (curve, place) => `<g class="${ruleClass(place)}">${band(ground, curve)}${mean(ground, curve)}</g>`,
+  );
   return svgPicture(
     WIDTH,
     HEIGHT,
@@ -54,7 +57,10 @@ export function measureChart(name: string, curve: CoverageCurve, isPower = false
 }
 
 function coveragePlot({ times }: CoverageCurve): Plot {
-  return createPlot({ name: 'ms since publication', most: times.at(-1) ?? 0 }, { name: 'delivered', most: 1, format: formatShare });
+  return createPlot(
+    { name: 'ms since publication', most: times.at(-1) ?? 0 },
+    { name: 'delivered', most: 1, format: formatShare },
+  );
 }
 
 function band({ x, y }: Plot, { times, low, high }: CoverageCurve): string {
@@ -70,7 +76,9 @@ function mean(ground: Plot, { times, mean: shares }: CoverageCurve): string {
 /** The path of shares that each hold until the next time. */
 export function stepPath({ x, y }: Pick<Plot, 'x' | 'y'>, times: readonly number[], shares: readonly number[]): string {
   const corners = times.map((time, index) => `H${coordinate(x(time))}V${coordinate(y(shares[index] ?? 0))}`);
-  return times.length === 0 ? '' : `M${coordinate(x(times[0] as number))},${coordinate(y(shares[0] ?? 0))}${corners.slice(1).join('')}`;
+  return times.length === 0
+    ? ''
+    : `M${coordinate(x(times[0] as number))},${coordinate(y(shares[0] ?? 0))}${corners.slice(1).join('')}`;
 }
 
 function boundLine({ x, y }: Plot, lowerBound: number): string {
@@ -136,7 +144,12 @@ export function histogramChart(about: string, axis: string, values: readonly num
   const columns = inColumns(values);
   const end = columns.at(-1);
   const most = columns.reduce((top, { count }) => Math.max(top, count), 0);
-  const across = { name: axis, most: end === undefined ? 1 : end.from + end.width, isWhole: true, shift: end?.width === 1 ? 0.5 : 0 };
+  const across = {
+    name: axis,
+    most: end === undefined ? 1 : end.from + end.width,
+    isWhole: true,
+    shift: end?.width === 1 ? 0.5 : 0,
+  };
   const ground = createPlot(across, { name: 'how many', most, isWhole: true });
   const drawn = columns.map(({ from, width, count }) => {
     const [left, right] = [ground.x(from), ground.x(from + width)];

@@ -1,5 +1,12 @@
 // Pictures of nodes and links: the tree along which a rumor spread, and the map of a network.
-import { forceCenter, forceLink, forceManyBody, forceSimulation, type SimulationLinkDatum, type SimulationNodeDatum } from 'd3-force';
+import {
+  forceCenter,
+  forceLink,
+  forceManyBody,
+  forceSimulation,
+  type SimulationLinkDatum,
+  type SimulationNodeDatum,
+} from 'd3-force';
 import { type HierarchyPointLink, type HierarchyPointNode, stratify, tree } from 'd3-hierarchy';
 import { coordinate, escapeMarkup, formatNumber, svgPicture } from '../format.js';
 import { LabelPlacer, placesAround } from './plot.js';
@@ -37,7 +44,12 @@ export function infectionTree(infections: readonly Infection[]): string {
   const placed = placeInfections(infections, radius);
   const last = infections.reduce((latest, { at: time }) => Math.max(latest, time), 1);
   const dots = placed.descendants().map((node) => toDot(node, last));
-  return picture('The tree along which the rumor spread', rings(placed.height, radius), linkPaths(placed.links()).join(''), dots);
+  return picture(
+    'The tree along which the rumor spread',
+    rings(placed.height, radius),
+    linkPaths(placed.links()).join(''),
+    dots,
+  );
 }
 
 /** A node in a picture, in pixels from its middle. */
@@ -65,7 +77,10 @@ function picture(about: string, ground: string, links: string, dots: readonly Do
 }
 
 function rings(hops: number, radius: number): string {
-  return Array.from({ length: hops }, (_, hop) => `<circle class="ring" r="${coordinate((radius * (hop + 1)) / hops)}"/>`).join('');
+  return Array.from(
+    { length: hops },
+    (_, hop) => `<circle class="ring" r="${coordinate((radius * (hop + 1)) / hops)}"/>`,
+  ).join('');
 }
 
 /** For each delivery the path that draws it: it leaves one ring and comes to the next at right angles. */
@@ -113,7 +128,10 @@ export function networkMap(nodes: readonly MapNode[], links: readonly (readonly 
   const lines = links.map(([a, b]) => `M${place(a)}L${place(b)}`).join('');
   const dots = placed.map(({ name, reached, x = 0, y = 0 }): Dot => {
     const words = reached === undefined ? `${name}: not reached` : `${name}: after ${formatNumber(reached)} ms`;
-    const look = reached === undefined ? 'class="missed"' : `class="node" style="--age:${coordinate((1 - reached / last) * 100)}%"`;
+    const look =
+      reached === undefined
+        ? 'class="missed"'
+        : `class="node" style="--age:${coordinate((1 - reached / last) * 100)}%"`;
     return { name, x, y, radius: 5, look, words };
   });
   return picture('The network, each node by when it was reached', '', lines, dots);
@@ -123,7 +141,9 @@ export function networkMap(nodes: readonly MapNode[], links: readonly (readonly 
 function layOut(nodes: readonly MapNode[], links: readonly (readonly [number, number])[]): Placed[] {
   const placed: Placed[] = nodes.map((node) => ({ ...node }));
   const ties: SimulationLinkDatum<Placed>[] = links.map(([source, target]) => ({ source, target }));
-  const simulation = forceSimulation(placed).force('charge', forceManyBody().strength(-60)).force('links', forceLink(ties).distance(30));
+  const simulation = forceSimulation(placed)
+    .force('charge', forceManyBody().strength(-60))
+    .force('links', forceLink(ties).distance(30));
   simulation.force('centre', forceCenter(0, 0)).stop().tick(STEPS);
   const reach = placed.reduce((most, { x = 0, y = 0 }) => Math.max(most, Math.abs(x), Math.abs(y)), 1);
   const scale = (SIDE / 2 - EDGE) / reach;

@@ -43,7 +43,11 @@ interface Frame extends PlotSize {
   readonly foot: number;
 }
 
-export function createPlot(across: Axis | MarkedAxis, up: Axis, size: PlotSize = { width: WIDTH, height: HEIGHT }): Plot {
+export function createPlot(
+  across: Axis | MarkedAxis,
+  up: Axis,
+  size: PlotSize = { width: WIDTH, height: HEIGHT },
+): Plot {
   const rows = 'marks' in across && isCrowded(across, size) ? 2 : 1;
   const frame = { ...size, foot: size.height - EDGE.bottom - (rows - 1) * TICK_ROW };
   const x = createScale('marks' in across ? 1 : across.most, EDGE.left, size.width - EDGE.right);
@@ -60,7 +64,10 @@ function baseLine(name: string, { width, height, foot }: Frame): string {
 function roundTicks(x: Scale, { most, format = formatNumber, isWhole, shift = 0 }: Axis, { foot }: Frame): string {
   const inside = marks(x, 8, isWhole).filter((tick) => tick + shift <= (most || 1));
   return inside
-    .map((tick) => `<text class="tick" text-anchor="middle" x="${coordinate(x(tick + shift))}" y="${foot + 16}">${format(tick)}</text>`)
+    .map(
+      (tick) =>
+        `<text class="tick" text-anchor="middle" x="${coordinate(x(tick + shift))}" y="${foot + 16}">${format(tick)}</text>`,
+    )
     .join('');
 }
 
@@ -186,7 +193,9 @@ function boxOf(label: string, { x, y, anchor }: LabelPlace): Box {
 }
 
 function contains(outer: Box, inner: Box): boolean {
-  return inner.left >= outer.left && inner.right <= outer.right && inner.top >= outer.top && inner.bottom <= outer.bottom;
+  return (
+    inner.left >= outer.left && inner.right <= outer.right && inner.top >= outer.top && inner.bottom <= outer.bottom
+  );
 }
 
 function touches(a: Box, b: Box): boolean {

@@ -87,7 +87,12 @@ function note(x: number, y: number, text: string): string {
 }
 
 /** `between`: pixels from one node to the next. */
-function arrow([from, to]: readonly [number, number], between: number, y: number, { text, look }: SequenceStep): string {
+function arrow(
+  [from, to]: readonly [number, number],
+  between: number,
+  y: number,
+  { text, look }: SequenceStep,
+): string {
   const isLost = look === 'lost';
   const way = Math.sign(to - from);
   const end = isLost ? from + (to - from) * 0.75 : to - way * 8;

@@ -47,7 +47,8 @@ function failureLines(failure: string): readonly Line[] {
 
 function violationLines({ requirement, about, evidence }: RequirementResult, isVerbose: boolean): readonly Line[] {
   const head: Line = [span('BROKEN  ', 'cut'), span(`${requirement}  ${about || sectionLink(requirement)}`, 'bold')];
-  const lines = evidence === undefined ? [] : evidenceLines(requirement, evidence, isVerbose ? Number.POSITIVE_INFINITY : SHOWN);
+  const lines =
+    evidence === undefined ? [] : evidenceLines(requirement, evidence, isVerbose ? Number.POSITIVE_INFINITY : SHOWN);
   return [head, ...lines.map((line): Line => [span(`  ${printable(line)}`)]), [span('')]];
 }
 
@@ -73,7 +74,12 @@ function adviceLine(results: readonly RequirementResult[]): readonly Line[] {
   const names = results.flatMap(({ requirement, state }) => (state === 'advice' ? requirement : [])).join(' ');
   return names === ''
     ? []
-    : [[span('advice      ', 'bold'), span(`${names}: the node does otherwise, which decides nothing; --strict shows how`)]];
+    : [
+        [
+          span('advice      ', 'bold'),
+          span(`${names}: the node does otherwise, which decides nothing; --strict shows how`),
+        ],
+      ];
 }
 
 /** How many should have been judged, with what stood in the way of the first one, and how many decide nothing. */
@@ -82,10 +88,14 @@ function notJudgedLine(results: readonly RequirementResult[]): readonly Line[] {
   const others = countStates(results)['not-judged'] - missed.length;
   const [first] = missed;
   const parts = [
-    ...(first === undefined ? [] : [`${missed.length} that the course asks for, ${first.requirement} first: ${printable(first.note)}`]),
+    ...(first === undefined
+      ? []
+      : [`${missed.length} that the course asks for, ${first.requirement} first: ${printable(first.note)}`]),
     ...(others === 0 ? [] : [`${others} that ${others === 1 ? 'decides' : 'decide'} nothing`]),
   ];
-  return parts.length === 0 ? [] : [[span('not judged  ', 'bold'), span(`${parts.join('; ')} (--verbose shows each reason)`, 'lack')]];
+  return parts.length === 0
+    ? []
+    : [[span('not judged  ', 'bold'), span(`${parts.join('; ')} (--verbose shows each reason)`, 'lack')]];
 }
 
 /** How each state is called, and looks. */
@@ -98,7 +108,9 @@ const STATES: Readonly<Record<RequirementState, readonly [name: string, style: S
 
 /** A line for each requirement. Adjacent ones that are not judged for the same reason share a line. */
 function requirementTable(results: readonly RequirementResult[]): readonly Line[] {
-  return inRuns(results, isAlike).map((run) => row(run[0] as RequirementResult, formatRun(run.map(({ requirement }) => requirement))));
+  return inRuns(results, isAlike).map((run) =>
+    row(run[0] as RequirementResult, formatRun(run.map(({ requirement }) => requirement))),
+  );
 }
 
 /** Splits a list where two neighbours do not belong together. */
@@ -118,7 +130,11 @@ function isAlike(one: RequirementResult, other: RequirementResult): boolean {
 function row({ state, about, note }: RequirementResult, name: string): Line {
   const text = state === 'not-judged' ? note : note === '' ? about : `${about} (${note})`;
   const [word, style] = STATES[state];
-  return [span(name.padEnd(9), 'bold'), span(word.padEnd(12), style), span(printable(text), style === 'lack' ? 'lack' : 'plain')];
+  return [
+    span(name.padEnd(9), 'bold'),
+    span(word.padEnd(12), style),
+    span(printable(text), style === 'lack' ? 'lack' : 'plain'),
+  ];
 }
 
 const WIDTH = Math.max(...Object.values(SECTIONS).map((title) => title.length)) + 2;
@@ -164,7 +180,8 @@ function countStates(results: readonly RequirementResult[]): Readonly<Record<Req
 
 /** What the author of a node does best after these results. */
 export function nextStep({ failures, requirements: results }: ConformanceResult): string {
-  if (failures.length > 0) return 'find out from its last lines, above, why the program failed: that hides what else is wrong';
+  if (failures.length > 0)
+    return 'find out from its last lines, above, why the program failed: that hides what else is wrong';
   const [broken] = brokenResults(results);
   if (broken !== undefined)
     return `mend ${broken.requirement} first: ${pagesOf(broken.requirement)}${results.length === 1 ? '' : `; --only ${broken.requirement} judges it alone`}`;
@@ -172,8 +189,11 @@ export function nextStep({ failures, requirements: results }: ConformanceResult)
   if (judged.size === 0) return 'docs/conform.md shows how a node and its client are started';
   const [missed] = missedResults(results);
   if (missed !== undefined) return `${missed.requirement} is not judged yet: the line above says what that needs`;
-  if (results.length === REQUIREMENTS.length) return 'run several of these nodes in a network with faults: docs/external-nodes.md';
-  const last = CHAPTERS.findLastIndex(({ requirements }) => requirements.every((requirement) => judged.has(requirement)));
+  if (results.length === REQUIREMENTS.length)
+    return 'run several of these nodes in a network with faults: docs/external-nodes.md';
+  const last = CHAPTERS.findLastIndex(({ requirements }) =>
+    requirements.every((requirement) => judged.has(requirement)),
+  );
   const next = last < 0 ? undefined : CHAPTERS[last + 1];
   if (next === undefined) return 'judge the whole node: the same command without --only';
   return `chapter ${last + 2} of the guide, docs/guide/${next.name}.md; --only ${next.name} judges it`;
@@ -186,7 +206,9 @@ function brokenResults(results: readonly RequirementResult[]): readonly Requirem
 
 /** The requirements that decide, and were not judged because something stood in the way. */
 function missedResults(results: readonly RequirementResult[]): readonly RequirementResult[] {
-  return inOrderOfGuide(results.filter(({ requirement, state }) => state === 'not-judged' && COURSE_2018.asked.has(requirement)));
+  return inOrderOfGuide(
+    results.filter(({ requirement, state }) => state === 'not-judged' && COURSE_2018.asked.has(requirement)),
+  );
 }
 
 /** What others build upon comes first. */
@@ -202,7 +224,9 @@ function chapterOf(requirement: Requirement): number {
 
 function pagesOf(requirement: Requirement): string {
   const chapter = CHAPTERS[chapterOf(requirement)];
-  return chapter === undefined ? sectionLink(requirement) : `${sectionLink(requirement)} and docs/guide/${chapter.name}.md`;
+  return chapter === undefined
+    ? sectionLink(requirement)
+    : `${sectionLink(requirement)} and docs/guide/${chapter.name}.md`;
 }
 
 /** Most entries shown of a transcript. */
@@ -214,7 +238,11 @@ const HEX_BYTES = 48;
  * The entries of a transcript that decide, in their order: what peers sent, and what came of the expected kind, which its first byte tells. Other datagrams come
  * after these, then what the node printed, unless the requirement is about that; and the last ones before the first ones.
  */
-export function decidingEntries(requirement: Requirement, { hex, entries }: CheckEvidence, most = SHOWN): readonly EvidenceEntry[] {
+export function decidingEntries(
+  requirement: Requirement,
+  { hex, entries }: CheckEvidence,
+  most = SHOWN,
+): readonly EvidenceEntry[] {
   const rank = (entry: EvidenceEntry): number => {
     if (entry.kind === 'line') return requirement.startsWith('O') ? 0 : 2;
     return entry.kind === 'got' && hex !== undefined && entry.hex?.slice(0, 2) !== hex.slice(0, 2) ? 1 : 0;
@@ -257,7 +285,10 @@ export interface ConformanceReport {
 }
 
 /** The results with their evidence. */
-export function conformanceReportOf(command: readonly string[], { failures, requirements }: ConformanceResult): ConformanceReport {
+export function conformanceReportOf(
+  command: readonly string[],
+  { failures, requirements }: ConformanceResult,
+): ConformanceReport {
   return { version: VERSION, command, failures, counts: countStates(requirements), requirements };
 }
 
@@ -268,7 +299,9 @@ export function conformanceToJson(command: readonly string[], results: Conforman
 /** The results as JUnit XML: a test case for each requirement, after one for programs that failed. What was not checked, and advice, is skipped. */
 export function conformanceToJunit(command: readonly string[], { failures, requirements }: ConformanceResult): string {
   const failed =
-    failures.length === 0 ? [] : [{ name: 'the node and its client do not fail', broken: brokenBy(failures.join('\n').split('\n')) }];
+    failures.length === 0
+      ? []
+      : [{ name: 'the node and its client do not fail', broken: brokenBy(failures.join('\n').split('\n')) }];
   const cases = [...failed, ...requirements.map(toCase)];
   return formatJunit('peerster conform', [{ name: command.join(' '), className: 'docs/protocol.md', cases }]);
 }

@@ -49,7 +49,9 @@ function measuresSection(rules: Rules): Section {
   const heads = rules.map((rule, place) => `<th scope="col">${keyMarkup(rule, place)}</th>`).join('');
   const rows = compareRules(rules).map(measureMarkup).join('');
   const several =
-    rules[0].runs.length > 1 ? ' Medians of the runs, and below them the range without the lowest and the highest tenth.' : '';
+    rules[0].runs.length > 1
+      ? ' Medians of the runs, and below them the range without the lowest and the highest tenth.'
+      : '';
   return {
     heading: 'Time and cost',
     caption: `✓ marks the better value; less is better everywhere.${several}`,
@@ -69,7 +71,9 @@ function measureMarkup({ measure, values, bound }: ComparisonRow): string {
   const most = Math.max(...values.map(({ over: { median } }) => (Number.isFinite(median) ? median : 0)));
   const cells = values.map(({ over, text, isBest }, place) => {
     const range =
-      over.p10 === over.p90 ? '' : `<span class="quiet">${formatMeasure(measure, over.p10)} to ${formatMeasure(measure, over.p90)}</span>`;
+      over.p10 === over.p90
+        ? ''
+        : `<span class="quiet">${formatMeasure(measure, over.p10)} to ${formatMeasure(measure, over.p90)}</span>`;
     const share = Number.isFinite(over.median) ? over.median / (most || 1) : 1;
     const bar = `<span class="${ruleClass(place)} amount" style="width:${(LONGEST_BAR * share).toFixed(2)}rem"></span>`;
     return `<td><span${isBest ? ' class="best"' : ''}>${text}</span>${bar}${range}</td>`;
@@ -95,10 +99,13 @@ function coverageSection(rules: Rules): Section {
 function infectionSection(rules: Rules): Section | undefined {
   const trees = rules.flatMap((rule, place) => {
     const infection = rule.chartData?.infection;
-    return infection === undefined ? [] : [`<figure>${keyMarkup(rule, place)}${infectionTree(infection.tree)}</figure>`];
+    return infection === undefined
+      ? []
+      : [`<figure>${keyMarkup(rule, place)}${infectionTree(infection.tree)}</figure>`];
   });
   if (trees.length === 0) return undefined;
-  const caption = 'Who got the first rumor from whom in the first run: its source in the middle, a ring for each hop, the later the paler.';
+  const caption =
+    'Who got the first rumor from whom in the first run: its source in the middle, a ring for each hop, the later the paler.';
   return { heading: 'Infection trees', caption, content: `<div class="beside">${trees.join('')}</div>` };
 }
 

@@ -34,7 +34,11 @@ export function provenanceMarkup(provenance: string): string {
 }
 
 /** A table of texts, which are escaped. `bounds`: a last row with lower bounds. */
-export function htmlTable(heads: readonly string[], rows: readonly (readonly string[])[], bounds?: readonly string[]): string {
+export function htmlTable(
+  heads: readonly string[],
+  rows: readonly (readonly string[])[],
+  bounds?: readonly string[],
+): string {
   const cells = (texts: readonly string[]): string => texts.map((text) => `<td>${escapeMarkup(text)}</td>`).join('');
   const head = `<tr>${heads.map((text) => `<th scope="col">${escapeMarkup(text)}</th>`).join('')}</tr>`;
   const last = bounds === undefined ? '' : `<tr class="bound">${cells(bounds)}</tr>`;
@@ -115,7 +119,9 @@ interface Column {
 
 /** A table with a field that filters its rows. A click on the name of a column sorts by it, another one the other way round. */
 export function sortableTable(columns: readonly Column[], rows: readonly SortableRow[]): string {
-  const head = columns.map(({ name, isText }) => `<th scope="col"${look(isText)}><button>${escapeMarkup(name)}</button></th>`).join('');
+  const head = columns
+    .map(({ name, isText }) => `<th scope="col"${look(isText)}><button>${escapeMarkup(name)}</button></th>`)
+    .join('');
   const body = rows.map(({ cells, keywords }) => {
     const markup = cells.map(({ text, value, markup: own = escapeMarkup(text) }, at) => {
       const sortedBy = value === undefined ? '' : ` data-value="${value}"`;

@@ -5,7 +5,14 @@ import { percentile } from '../../network/metrics/statistics.js';
 import { notesOf } from '../../scenario/spreading.js';
 import type { Measure } from '../../scenario/topology/measures.js';
 import { TRAFFIC_REQUIREMENTS, type TrafficRequirement } from '../../scenario/traffic-requirements.js';
-import { barChart, type CoverageCurve, coverageChart, histogramChart, type Mark, measureChart } from '../charts/coverage.js';
+import {
+  barChart,
+  type CoverageCurve,
+  coverageChart,
+  histogramChart,
+  type Mark,
+  measureChart,
+} from '../charts/coverage.js';
 import { infectionTree, networkMap } from '../charts/graphs.js';
 import type { RuleRuns } from '../comparison.js';
 import { escapeMarkup, formatCount, formatNumber, formatValue } from '../format.js';
@@ -64,7 +71,8 @@ function outcomeMarkup({ runs, rate }: RuleRuns): string {
   } as const;
   const outcome = outcomeOf(rate);
   const reasons = runs.flatMap((run) => run.result.reasons).slice(0, MOST_REASONS);
-  const list = reasons.length === 0 ? '' : `<ul>${reasons.map((reason) => `<li>${escapeMarkup(reason)}</li>`).join('')}</ul>`;
+  const list =
+    reasons.length === 0 ? '' : `<ul>${reasons.map((reason) => `<li>${escapeMarkup(reason)}</li>`).join('')}</ul>`;
   const remark = result.remark === undefined ? '' : ` Judged ${escapeMarkup(result.remark)}.`;
   return `<p class="outcome ${outcome === 'PASS' ? 'kept' : 'broken'}">${words[outcome]}${remark}</p>${list}`;
 }
@@ -76,7 +84,10 @@ export function assertionsSection({ runs }: RuleRuns): Section | undefined {
     const kept = runs.filter(({ assertionResults }) => assertionResults[at]?.isKept === true).length;
     return [assertion, kept === runs.length ? 'kept' : 'broken', `${kept} of ${runs.length}`, measured];
   });
-  return { heading: 'Assertions', content: htmlTable(['assertion', 'result', 'runs', 'measured in the first run'], rows) };
+  return {
+    heading: 'Assertions',
+    content: htmlTable(['assertion', 'result', 'runs', 'measured in the first run'], rows),
+  };
 }
 
 /** The requirements that were checked, and the nodes that broke them. */
@@ -87,12 +98,22 @@ export function requirementsSection({ runs }: RuleRuns): Section | undefined {
   const rows = ids.map((id) => {
     const times = results.reduce((sum, { checked }) => sum + (checked[id] ?? 0), 0);
     const violators = [
-      ...new Set(results.flatMap(({ violations }) => violations.filter(({ requirement }) => requirement === id).map(({ node }) => node))),
+      ...new Set(
+        results.flatMap(({ violations }) =>
+          violations.filter(({ requirement }) => requirement === id).map(({ node }) => node),
+        ),
+      ),
     ];
-    return [id, TRAFFIC_REQUIREMENTS[id], formatNumber(times), violators.length === 0 ? 'nobody' : violators.join(', ')];
+    return [
+      id,
+      TRAFFIC_REQUIREMENTS[id],
+      formatNumber(times),
+      violators.length === 0 ? 'nobody' : violators.join(', '),
+    ];
   });
   const violations = results.flatMap((result) => result.violations).slice(0, MOST_SHOWN);
-  const content = htmlTable(['requirement', 'claim', 'times kept', 'broken by'], rows) + violations.map(violationMarkup).join('');
+  const content =
+    htmlTable(['requirement', 'claim', 'times kept', 'broken by'], rows) + violations.map(violationMarkup).join('');
   return { heading: 'Requirements of the protocol', content, caption: 'As the traffic of all runs shows them.' };
 }
 
@@ -106,7 +127,10 @@ export function machineSection({ runs }: RuleRuns): Section | undefined {
     ['stood still for at most', `${formatNumber(report.late.most)} ms`],
     ['work took, of its best, in nine of ten measurements', `${report.slowdown.p90.toFixed(1)} times as long`],
     ['a process waited for a processor', report.pressure === undefined ? 'not known' : formatShare(report.pressure)],
-    ['other programs kept a processor from nodes, in nine of ten measurements at most', `${formatShare(report.starved)} of the time`],
+    [
+      'other programs kept a processor from nodes, in nine of ten measurements at most',
+      `${formatShare(report.starved)} of the time`,
+    ],
     ['taken by other machines', report.stolen === undefined ? 'not known' : formatShare(report.stolen)],
     ['datagrams lost in full buffers', formatNumber(lost)],
   ];
@@ -189,7 +213,11 @@ function loadSection({ chartData }: RuleRuns): Section | undefined {
 
 function hopsSection({ chartData }: RuleRuns): Section | undefined {
   if (chartData === undefined || chartData.hops.length === 0) return undefined;
-  const chart = histogramChart('How many deliveries were so many links from the source', 'links from the source', chartData.hops);
+  const chart = histogramChart(
+    'How many deliveries were so many links from the source',
+    'links from the source',
+    chartData.hops,
+  );
   return { heading: 'Delivery hops', caption: 'Of the first run.', content: `<figure>${chart}</figure>` };
 }
 
@@ -202,15 +230,24 @@ function infectionSection({ chartData }: RuleRuns): Section | undefined {
 
 function mapSection({ chartData }: RuleRuns): Section | undefined {
   if (chartData?.map === undefined) return undefined;
-  const caption = 'At the end of the first run; the later a node had everything the paler, a red ring where something is missing.';
-  return { heading: 'Network', caption, content: `<figure>${networkMap(chartData.map.nodes, chartData.map.links)}</figure>` };
+  const caption =
+    'At the end of the first run; the later a node had everything the paler, a red ring where something is missing.';
+  return {
+    heading: 'Network',
+    caption,
+    content: `<figure>${networkMap(chartData.map.nodes, chartData.map.links)}</figure>`,
+  };
 }
 
 export function graphSection({ runs: [run] }: RuleRuns): Section {
-  const { nodes, links, degree, components, largestComponent, diameter, radius, meanDistance, clustering } = run.report.graph;
+  const { nodes, links, degree, components, largestComponent, diameter, radius, meanDistance, clustering } =
+    run.report.graph;
   const rows = [
     ['nodes, links', `${formatNumber(nodes)}, ${formatNumber(links)}`],
-    ['degree (least, mean, most)', `${formatNumber(degree.min)}, ${formatNumber(degree.mean)}, ${formatNumber(degree.max)}`],
+    [
+      'degree (least, mean, most)',
+      `${formatNumber(degree.min)}, ${formatNumber(degree.mean)}, ${formatNumber(degree.max)}`,
+    ],
     ['components (nodes of the largest)', `${formatNumber(components)} (${formatNumber(largestComponent)})`],
     ['diameter', formatMeasure(diameter, 'at least ')],
     ['radius', formatMeasure(radius, 'at most ')],
@@ -255,7 +292,9 @@ export function filesSection({ scenario }: RuleRuns, { files }: Provenance): Sec
 
 function fileMarkup({ path, bytes, sha256, text }: SourceFile): string {
   const title = `${escapeMarkup(path)}, ${formatNumber(bytes)} bytes, SHA-256 <code>${sha256}</code>`;
-  return text === undefined ? `<p>${title}</p>` : `<details><summary>${title}</summary><pre>${escapeMarkup(text)}</pre></details>`;
+  return text === undefined
+    ? `<p>${title}</p>`
+    : `<details><summary>${title}</summary><pre>${escapeMarkup(text)}</pre></details>`;
 }
 
 /** Datagrams and printed lines, in order of time. */

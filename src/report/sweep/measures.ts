@@ -19,12 +19,24 @@ export const SWEEP_MEASURES = [
   { column: 'time_to_95_ms', title: 'time until messages are at 95 % of the nodes', number: 'timeTo95' },
   { column: 'time_to_100_ms', title: 'time to all deliveries', number: 'timeTo100' },
   { column: 'mean_delay_ms', title: 'mean time of a delivery', number: 'meanDelay' },
-  { column: 'last_delivery_ms', title: 'time to the last delivery, also where others are missing', number: 'lastDelivery' },
+  {
+    column: 'last_delivery_ms',
+    title: 'time to the last delivery, also where others are missing',
+    number: 'lastDelivery',
+  },
   { column: 'residue', title: 'share of pairs of a message and a node that is missing at the end', number: 'residue' },
   { column: 'rumors_per_delivery', title: 'rumors sent per delivery', number: 'rumorsPerDelivery' },
   { column: 'datagrams_per_delivery', title: 'datagrams sent per delivery', number: 'packetsPerDelivery' },
-  { column: 'bytes_with_headers_per_delivery', title: 'bytes sent per delivery, with headers', number: 'bytesWithHeadersPerDelivery' },
-  { column: 'rule_datagrams_per_delivery', title: 'datagrams of the rule per delivery', number: 'rulePacketsPerDelivery' },
+  {
+    column: 'bytes_with_headers_per_delivery',
+    title: 'bytes sent per delivery, with headers',
+    number: 'bytesWithHeadersPerDelivery',
+  },
+  {
+    column: 'rule_datagrams_per_delivery',
+    title: 'datagrams of the rule per delivery',
+    number: 'rulePacketsPerDelivery',
+  },
   {
     column: 'rule_bytes_with_headers_per_delivery',
     title: 'bytes of the rule per delivery, with headers',
@@ -62,7 +74,8 @@ const SHARE_PASSED: ShownMeasure = {
 /** The share of runs that passed is among them only where one did not, the residue where there is any, and what is of deliveries where there are some. */
 export function shownMeasures({ combinations, recorded }: SweepMedians): readonly ShownMeasure[] {
   const hasResidue = combinations.some(({ medians: { residue } }) => residue.value > 0);
-  const hasDeliveries = recorded.length === 0 || combinations.some(({ medians }) => medians.time_to_50_ms.value < Number.POSITIVE_INFINITY);
+  const hasDeliveries =
+    recorded.length === 0 || combinations.some(({ medians }) => medians.time_to_50_ms.value < Number.POSITIVE_INFINITY);
   const measures = SWEEP_MEASURES.filter(({ column }) => hasDeliveries && (column !== 'residue' || hasResidue));
   const medians = [...recorded, ...measures].map((measure) => ({
     ...measure,
@@ -80,7 +93,9 @@ function estimateShare({ share, low, high }: PassRate): Estimate {
 
 /** As `410 to 430`, without the unit; empty where there are too few runs for an interval. */
 export function formatInterval({ interval }: Estimate): string {
-  return interval === undefined ? '' : [...new Set([formatValue(interval.low), formatValue(interval.high)])].join(' to ');
+  return interval === undefined
+    ? ''
+    : [...new Set([formatValue(interval.low), formatValue(interval.high)])].join(' to ');
 }
 
 /** The measure by which a sweep decides whether it has runs enough. */
@@ -97,10 +112,13 @@ const DECISIONS = 2;
  * of them so far, in the order of their seeds.
  */
 export function isPreciseEnough(runs: readonly SweepRun[], share: number): boolean {
-  if (runs.length < LEAST_RUNS || runs.length % (2 ** Math.floor(Math.log2(runs.length)) / DECISIONS) !== 0) return false;
+  if (runs.length < LEAST_RUNS || runs.length % (2 ** Math.floor(Math.log2(runs.length)) / DECISIONS) !== 0)
+    return false;
   const { value, interval } = estimateMedian(runs.map(({ measures }) => measures[MAIN_MEASURE]));
   // Also where all of them are Infinity: never is an answer, too.
-  return interval !== undefined && (interval.low === interval.high || (interval.high - interval.low) / 2 <= share * value);
+  return (
+    interval !== undefined && (interval.low === interval.high || (interval.high - interval.low) / 2 <= share * value)
+  );
 }
 
 /** A value that was estimated from runs, with its 95 % confidence interval; undefined: there are too few runs for one. */
@@ -125,7 +143,9 @@ export function estimateMedian(values: readonly number[]): EstimatedMedian {
   const ascending = Float64Array.from(values).sort();
   const beyond = countBeyond(ascending.length);
   const interval =
-    beyond === 0 ? undefined : { low: ascending[beyond - 1] as number, high: ascending[ascending.length - beyond] as number };
+    beyond === 0
+      ? undefined
+      : { low: ascending[beyond - 1] as number, high: ascending[ascending.length - beyond] as number };
   return { value: percentile(ascending, 0.5), mean: mean(values), interval };
 }
 
@@ -160,11 +180,18 @@ export interface SweepMedians extends Omit<SweepResults, 'combinations'> {
 export function mediansOf({ combinations, ...sweep }: SweepResults): SweepMedians {
   const played = combinations.filter(({ runs }) => runs.length > 0);
   const recorded = recordedMeasures(played);
-  return { ...sweep, combinations: played.map((each) => combinationMedians(each, [...SWEEP_MEASURES, ...recorded])), recorded };
+  return {
+    ...sweep,
+    combinations: played.map((each) => combinationMedians(each, [...SWEEP_MEASURES, ...recorded])),
+    recorded,
+  };
 }
 
 function combinationMedians({ values, runs }: SweepCombination, columns: readonly MeasureNames[]): CombinationMedians {
-  const medians = columns.map(({ column }) => [column, estimateMedian(runs.flatMap(({ measures }) => measures[column] ?? []))]);
+  const medians = columns.map(({ column }) => [
+    column,
+    estimateMedian(runs.flatMap(({ measures }) => measures[column] ?? [])),
+  ]);
   return {
     values,
     runs: runs.length,

@@ -30,7 +30,8 @@ export function sweepPage(sweep: SweepMedians): string {
 function leadMarkup({ combinations, provenance }: SweepMedians): string {
   const runs = combinations.reduce((sum, each) => sum + each.runs, 0);
   const failed = combinations.reduce((sum, { rate }) => sum + rate.failed, 0);
-  const outcome = failed === 0 ? '' : ` <span class="broken">${formatCount(failed, 'run')} failed (runs.csv names them).</span>`;
+  const outcome =
+    failed === 0 ? '' : ` <span class="broken">${formatCount(failed, 'run')} failed (runs.csv names them).</span>`;
   const facts = `${formatCount(runs, 'run')} of ${formatCount(combinations.length, 'combination')} of parameters.${outcome}`;
   const how = 'Points are medians, bars are their 95 % confidence intervals.';
   return `<p>${facts} ${how}</p>${provenanceMarkup(provenance)}`;
@@ -55,9 +56,16 @@ function rowOf(combination: CombinationMedians, measures: readonly ShownMeasure[
     const estimate = measure.estimateOf(combination);
     const text = formatValue(estimate.value, measure.unit);
     const lines = `${text}<span class="quiet">${formatInterval(estimate)}</span>`;
-    return { text, value: Math.min(estimate.value, Number.MAX_VALUE), markup: lines.replaceAll(' to ', '&nbsp;to&nbsp;') };
+    return {
+      text,
+      value: Math.min(estimate.value, Number.MAX_VALUE),
+      markup: lines.replaceAll(' to ', '&nbsp;to&nbsp;'),
+    };
   });
-  return { cells: [...combination.values.map((text) => ({ text })), { text: String(combination.runs) }, ...cells], keywords: '' };
+  return {
+    cells: [...combination.values.map((text) => ({ text })), { text: String(combination.runs) }, ...cells],
+    keywords: '',
+  };
 }
 
 /** All runs of a sweep as CSV: a row for each, by combination and seed. */
@@ -81,15 +89,26 @@ export function mediansCsv({ parameters, combinations, recorded }: SweepMedians)
     ...['passed_share', 'passed_share_low', 'passed_share_high'],
     ...columns.flatMap((column) => [column, `${column}_low`, `${column}_high`, `${column}_mean`]),
   ];
-  return formatCsv([heads, ...combinations.map((each) => [...parameterCells(parameters, each), ...medianCells(each, columns)])]);
+  return formatCsv([
+    heads,
+    ...combinations.map((each) => [...parameterCells(parameters, each), ...medianCells(each, columns)]),
+  ]);
 }
 
-function parameterCells(parameters: readonly SweepParameter[], { values }: Pick<SweepCombination, 'values'>): readonly string[] {
+function parameterCells(
+  parameters: readonly SweepParameter[],
+  { values }: Pick<SweepCombination, 'values'>,
+): readonly string[] {
   return parameters.map(({ values: all, cells }, place) => cells[all.indexOf(values[place] as string)] as string);
 }
 
 function runCells({ seed, outcome, broken, measures }: SweepRun, columns: readonly string[]): readonly string[] {
-  return [String(seed), outcome, broken.join('; '), ...columns.map((column) => formatCsvNumber(measures[column] ?? Number.NaN))];
+  return [
+    String(seed),
+    outcome,
+    broken.join('; '),
+    ...columns.map((column) => formatCsvNumber(measures[column] ?? Number.NaN)),
+  ];
 }
 
 function medianCells({ runs, rate, medians }: CombinationMedians, columns: readonly string[]): readonly string[] {
@@ -110,7 +129,9 @@ function measureSection(sweep: SweepMedians, layout: ChartLayout, measure: Shown
     const caption = title === '' ? '' : `<figcaption>${escapeMarkup(title)}</figcaption>`;
     return `<figure>${caption}${charts.draw(title, inside)}</figure>`;
   });
-  const isReached = combinations.every((combination) => measure.estimateOf(combination).value !== Number.POSITIVE_INFINITY);
+  const isReached = combinations.every(
+    (combination) => measure.estimateOf(combination).value !== Number.POSITIVE_INFINITY,
+  );
   return {
     heading: capitalise(measure.title),
     ...(!isReached && { caption: 'Hollow marks at the upper edge: half of the runs or more never got there.' }),
@@ -123,7 +144,10 @@ function capitalise(text: string): string {
 }
 
 /** The combinations of each picture, by its title. */
-function panelsOf({ parameters, combinations }: SweepMedians, { panels }: ChartLayout): Map<string, CombinationMedians[]> {
+function panelsOf(
+  { parameters, combinations }: SweepMedians,
+  { panels }: ChartLayout,
+): Map<string, CombinationMedians[]> {
   const all = new Map<string, CombinationMedians[]>();
   for (const combination of combinations) {
     const title = describeValues(parameters, combination.values, panels);
@@ -133,7 +157,11 @@ function panelsOf({ parameters, combinations }: SweepMedians, { panels }: ChartL
 }
 
 /** As `coin 0.5, loss 5%`. */
-function describeValues(parameters: readonly SweepParameter[], values: readonly string[], places: readonly number[]): string {
+function describeValues(
+  parameters: readonly SweepParameter[],
+  values: readonly string[],
+  places: readonly number[],
+): string {
   return places.map((place) => `${parameters[place]?.name} ${values[place]}`).join(', ');
 }
 
@@ -174,7 +202,11 @@ class MeasureCharts {
     this.most = Math.max(0, ...heights) || 1;
     this.places = new Map(marks.map(({ at, label }) => [label, at]));
     this.isContinuous = numbersOf(cells) !== undefined;
-    this.plot = createPlot({ name, marks }, { name: measure.unit.trim(), least: Math.min(0, ...heights), most: this.most }, size);
+    this.plot = createPlot(
+      { name, marks },
+      { name: measure.unit.trim(), least: Math.min(0, ...heights), most: this.most },
+      size,
+    );
   }
 
   draw(title: string, combinations: readonly CombinationMedians[]): string {
@@ -196,7 +228,9 @@ class MeasureCharts {
     const { parameters } = this.sweep;
     const estimate = this.measure.estimateOf(combination);
     const { value, interval } = estimate;
-    const words = [formatValue(value, this.measure.unit), formatInterval(estimate)].filter(Boolean).join(', 95 % interval ');
+    const words = [formatValue(value, this.measure.unit), formatInterval(estimate)]
+      .filter(Boolean)
+      .join(', 95 % interval ');
     const toPixel = (height: number): number => this.plot.y(Math.min(height, this.most));
     return {
       x: this.plot.x(this.places.get(values[this.layout.across] as string) as number) + shift,
@@ -273,7 +307,11 @@ const MOST_LINES = 6;
 /** The parameter with most values goes across, the next one that has few enough becomes lines. undefined: nothing is varied. */
 export function layOutCharts(parameters: readonly SweepParameter[]): ChartLayout | undefined {
   const varied = parameters
-    .map(({ values, cells }, place) => ({ place, count: values.length, rank: values.length + (numbersOf(cells) === undefined ? 0 : 0.5) }))
+    .map(({ values, cells }, place) => ({
+      place,
+      count: values.length,
+      rank: values.length + (numbersOf(cells) === undefined ? 0 : 0.5),
+    }))
     .filter(({ count }) => count > 1)
     .sort((one, other) => other.rank - one.rank);
   const [across, ...rest] = varied;
@@ -298,8 +336,11 @@ export function placeValues(cells: readonly string[]): readonly number[] {
   const toScale = numbers.map((value) => (value - least) / (most - least));
   const ascending = toScale.toSorted((one, other) => one - other);
   const isReadable =
-    numbers.length > 1 && ascending.every((at, place) => place === 0 || at - (ascending[place - 1] as number) >= LEAST_DISTANCE);
-  const shares = isReadable ? toScale : cells.map((_, place) => (cells.length === 1 ? 0.5 : place / (cells.length - 1)));
+    numbers.length > 1 &&
+    ascending.every((at, place) => place === 0 || at - (ascending[place - 1] as number) >= LEAST_DISTANCE);
+  const shares = isReadable
+    ? toScale
+    : cells.map((_, place) => (cells.length === 1 ? 0.5 : place / (cells.length - 1)));
   return shares.map((share) => MARGIN + (1 - 2 * MARGIN) * share);
 }
 

@@ -74,7 +74,11 @@ export interface ScreenSize {
 /** Draws a board at `now` (ms since it began), newest rumor last. The oldest rumors are left out if there is no room. */
 export function drawBoard(board: Board, captions: BoardCaptions, now: number, size: ScreenSize): Frame {
   const columns = layOutColumns(board.names, size.columns);
-  const above = [titleLine(captions.title, now, size.columns), ...explanationLines(captions.explanation, size.columns), []];
+  const above = [
+    titleLine(captions.title, now, size.columns),
+    ...explanationLines(captions.explanation, size.columns),
+    [],
+  ];
   const footer = captions.footer.map((text): Line => [span(text, 'plain')]);
   const below: Line[] = [countsLine(board, captions.sides, columns), ...(footer.length === 0 ? [] : [[], ...footer])];
   const room = Math.max(1, size.rows - above.length - 1 - below.length);
@@ -96,7 +100,10 @@ function explanationLines(text: string, columns: number): Line[] {
 
 function rumorLine(row: RumorRow, board: Board, captions: BoardCaptions, now: number, columns: Columns): Line {
   const total = board.names.length;
-  const label = span(` ${fit(`${row.origin}:${row.id} ${row.text}`, columns.label)} `, row.fullAt === undefined ? 'plain' : 'dim');
+  const label = span(
+    ` ${fit(`${row.origin}:${row.id} ${row.text}`, columns.label)} `,
+    row.fullAt === undefined ? 'plain' : 'dim',
+  );
   const reach = span(` ${`${row.reach}/${total}`.padStart(7)}`, row.fullAt === undefined ? 'partial' : 'full');
   const full = span(row.fullAt === undefined ? '' : formatSeconds(row.fullAt - row.firstAt, 2).padStart(9), 'full');
   return [label, ...cells(row, board, captions.sides, now, columns), reach, full];
@@ -135,11 +142,19 @@ function namesLine(board: Board, sides: readonly number[] | undefined, columns: 
   if (columns.perNode <= 1) return [label, span(fit(`${board.names.length} nodes`, columns.nodes), 'dim'), rest];
   // Names without a gap between them alternate in style.
   const touch = board.names.filter((name) => name.length >= columns.perNode).length > 1;
-  const names = board.names.flatMap((name, node) => cell(name, touch && node % 2 === 1 ? 'dim' : 'bold', node, sides, columns));
+  const names = board.names.flatMap((name, node) =>
+    cell(name, touch && node % 2 === 1 ? 'dim' : 'bold', node, sides, columns),
+  );
   return [label, ...names, rest];
 }
 
-function cells(row: RumorRow, board: Board, sides: readonly number[] | undefined, now: number, columns: Columns): Span[] {
+function cells(
+  row: RumorRow,
+  board: Board,
+  sides: readonly number[] | undefined,
+  now: number,
+  columns: Columns,
+): Span[] {
   if (columns.perNode === 0) return bar(row, columns);
   return row.heldAt.flatMap((at, node) => {
     if (at === undefined) return cell('·', 'lack', node, sides, columns);
@@ -152,12 +167,19 @@ function cells(row: RumorRow, board: Board, sides: readonly number[] | undefined
 function countsLine(board: Board, sides: readonly number[] | undefined, columns: Columns): Line {
   const label = span(` ${fit('each node has', columns.label)} `, 'dim');
   const counts = board.names.map((_, node) => board.countOf(node));
-  if (columns.perNode > 1) return [label, ...counts.flatMap((count, node) => cell(String(count), 'bold', node, sides, columns))];
+  if (columns.perNode > 1)
+    return [label, ...counts.flatMap((count, node) => cell(String(count), 'bold', node, sides, columns))];
   return [label, span(`${Math.min(...counts)} to ${Math.max(...counts)} rumors`, 'bold')];
 }
 
 /** The cell of a node: its mark and, where there is room, the cut to the next node. */
-function cell(mark: string, style: Span['style'], node: number, sides: readonly number[] | undefined, columns: Columns): Span[] {
+function cell(
+  mark: string,
+  style: Span['style'],
+  node: number,
+  sides: readonly number[] | undefined,
+  columns: Columns,
+): Span[] {
   const gap = columns.perNode - mark.length;
   if (gap <= 0) return [span(fit(mark, columns.perNode), style)];
   const next = sides?.[node + 1];
@@ -171,7 +193,19 @@ function bar(row: RumorRow, columns: Columns): Span[] {
 }
 
 /** The style of a piece of text. Each screen has its own colours for it. */
-export type Style = 'plain' | 'dim' | 'bold' | 'title' | 'explain' | 'origin' | 'fresh' | 'held' | 'lack' | 'full' | 'partial' | 'cut';
+export type Style =
+  | 'plain'
+  | 'dim'
+  | 'bold'
+  | 'title'
+  | 'explain'
+  | 'origin'
+  | 'fresh'
+  | 'held'
+  | 'lack'
+  | 'full'
+  | 'partial'
+  | 'cut';
 
 interface Span {
   readonly text: string;

@@ -1,6 +1,15 @@
 // Shows a network as it runs: drawn again and again in a terminal, or as lines where the output is none.
 import { formatSeconds } from '../../checker/format.js';
-import { type Board, type BoardCaptions, drawBoard, type Frame, type Line, type RumorRow, type ScreenSize, type Style } from './board.js';
+import {
+  type Board,
+  type BoardCaptions,
+  drawBoard,
+  type Frame,
+  type Line,
+  type RumorRow,
+  type ScreenSize,
+  type Style,
+} from './board.js';
 
 /** Shows the demo as it runs. Every call returns at once. */
 export interface Display {
@@ -144,5 +153,7 @@ export function repaint(before: Frame, after: Frame): string {
 
 /** One line with its colours. */
 export function paint(line: Line): string {
-  return line.map(({ text, style }) => (SGR[style] === '' ? text : `${ESCAPE}${SGR[style]}m${text}${ESCAPE}0m`)).join('');
+  return line
+    .map(({ text, style }) => (SGR[style] === '' ? text : `${ESCAPE}${SGR[style]}m${text}${ESCAPE}0m`))
+    .join('');
 }

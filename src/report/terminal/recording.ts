@@ -28,7 +28,9 @@ export function timedTexts(frames: readonly TimedFrame[], end: number): TimedTex
   const open = new Map<string, TimedText>();
   const closed: TimedText[] = [];
   for (const { at, frame } of frames) {
-    const present = new Map(placedTexts(frame).map((run) => [`${run.row} ${run.column} ${run.style} ${run.text}`, run]));
+    const present = new Map(
+      placedTexts(frame).map((run) => [`${run.row} ${run.column} ${run.style} ${run.text}`, run]),
+    );
     for (const [key, piece] of open) {
       if (present.has(key)) continue;
       open.delete(key);

@@ -35,7 +35,11 @@ const MOST_CHECKED_NODES = 20_000;
  * All problems of a scenario, so that they can be corrected at once. An empty list: it can be opened and played; then notes say what has no effect.
  * `isRuleReplaced`: options choose the spreading rule, or bring programs or attached nodes, so settings need not fit that of the scenario.
  */
-export function* checkScenario(scenario: Scenario, addNote: AddNote = () => {}, isRuleReplaced = false): Incremental<ScenarioProblem[]> {
+export function* checkScenario(
+  scenario: Scenario,
+  addNote: AddNote = () => {},
+  isRuleReplaced = false,
+): Incremental<ScenarioProblem[]> {
   const sizeError = sizeProblem(scenario.engine, scenario.nodes.length) ?? effortProblem(scenario);
   if (sizeError !== undefined) return [{ where: scenario.nodes, message: sizeError }];
   const { links, problem } = yield* tryResolveLinks(scenario);
@@ -59,13 +63,20 @@ export function* checkScenario(scenario: Scenario, addNote: AddNote = () => {}, 
   return problems;
 }
 
-function* tryResolveLinks(scenario: Scenario): Incremental<{ readonly links?: Links; readonly problem?: ScenarioProblem }> {
+function* tryResolveLinks(
+  scenario: Scenario,
+): Incremental<{ readonly links?: Links; readonly problem?: ScenarioProblem }> {
   if (scenario.nodes.length === 0)
     return {
-      problem: { where: scenario, message: 'there are no nodes: say nodes, as 20 or [ann, bob], or topology: { file: graph.txt }' },
+      problem: {
+        where: scenario,
+        message: 'there are no nodes: say nodes, as 20 or [ann, bob], or topology: { file: graph.txt }',
+      },
     };
   if (isUnlinked(scenario))
-    return { problem: { where: scenario, message: 'nobody is linked with anybody: say topology, as ring, or mobility' } };
+    return {
+      problem: { where: scenario, message: 'nobody is linked with anybody: say topology, as ring, or mobility' },
+    };
   if (scenario.nodes.length > MOST_CHECKED_NODES) return {};
   const { topology, nodes, seed } = scenario;
   try {
@@ -77,11 +88,21 @@ function* tryResolveLinks(scenario: Scenario): Incremental<{ readonly links?: Li
 }
 
 function isUnlinked({ nodes, topology, mobility, timeline }: Scenario): boolean {
-  return nodes.length > 1 && topology.length === 0 && mobility === undefined && !timeline.some(({ action }) => action.do === 'link');
+  return (
+    nodes.length > 1 &&
+    topology.length === 0 &&
+    mobility === undefined &&
+    !timeline.some(({ action }) => action.do === 'link')
+  );
 }
 
 /** Nodes that an engine holds at the most. A real one takes two sockets a link and more, and its machine is one. Attached ones take a few connections each. */
-const MOST_NODES: Readonly<Record<EngineKind, number>> = { emulated: 10_000_000, local: 300, processes: 100, attached: 1_000 };
+const MOST_NODES: Readonly<Record<EngineKind, number>> = {
+  emulated: 10_000_000,
+  local: 300,
+  processes: 100,
+  attached: 1_000,
+};
 
 /** Why an engine cannot hold so many nodes; undefined where it can. */
 export function sizeProblem(engine: EngineKind, nodes: number): string | undefined {
@@ -94,8 +115,17 @@ export function sizeProblem(engine: EngineKind, nodes: number): string | undefin
 /** Comparisons of a node with what selects nodes: about a second. */
 const MOST_COMPARISONS = 20_000_000;
 
-function effortProblem({ nodes, overrides, programs, links, workload, assertions, churn }: Scenario): string | undefined {
-  const selections = overrides.length + programs.length + links.length + workload.length + assertions.length + churn.length ** 2;
+function effortProblem({
+  nodes,
+  overrides,
+  programs,
+  links,
+  workload,
+  assertions,
+  churn,
+}: Scenario): string | undefined {
+  const selections =
+    overrides.length + programs.length + links.length + workload.length + assertions.length + churn.length ** 2;
   if (selections * nodes.length <= MOST_COMPARISONS) return undefined;
   return `${selections} settings, links, workloads and the like are too many for ${nodes.length} nodes: put those that are alike into one`;
 }
@@ -108,7 +138,8 @@ function linkProblems({ links, nodes }: Scenario): readonly ScenarioProblem[] {
 }
 
 function* idleSettingProblems(scenario: Scenario): Generator<ScenarioProblem> {
-  for (const each of settingsWithoutRule(scenario)) yield* problemOf(each, () => checkSettingsOfNodes(each, spreadingOf(scenario)));
+  for (const each of settingsWithoutRule(scenario))
+    yield* problemOf(each, () => checkSettingsOfNodes(each, spreadingOf(scenario)));
 }
 
 /** Problems of the nodes: invalid or repeated names, invalid settings, overrides of unknown nodes. */
@@ -117,7 +148,8 @@ function* nodeProblems(scenario: Scenario): Generator<ScenarioProblem> {
   const seen = new Set<string>();
   for (const node of nodes) {
     yield* problemOf(node, () => checkNameInNetwork(node.name));
-    if (seen.has(node.name)) yield { where: nodes, message: `two nodes are called "${node.name}": give each its own name` };
+    if (seen.has(node.name))
+      yield { where: nodes, message: `two nodes are called "${node.name}": give each its own name` };
     seen.add(node.name);
   }
   yield* problemOf(scenario.settings, () => settings(scenario.settings));
@@ -135,7 +167,10 @@ function* timelineProblems(scenario: Scenario, links: Links | undefined): Genera
   const end = latestEnd(scenario);
   for (const entry of scenario.timeline)
     if (entry.at > end)
-      yield { where: entry, message: `at ${entry.at} ms the run is over, for it ends at ${end} ms: do it earlier, or end later` };
+      yield {
+        where: entry,
+        message: `at ${entry.at} ms the run is over, for it ends at ${end} ms: do it earlier, or end later`,
+      };
   yield* contradictions(scenario, links);
 }
 
@@ -177,11 +212,14 @@ function* assertionProblems(scenario: Scenario): Generator<ScenarioProblem> {
   const requirements = courseOfAll(scenario.programs).isOurs ? Object.keys(TRAFFIC_REQUIREMENTS) : [];
   const publishesByItself = scenario.programs.some(({ program }) => program.holds !== undefined);
   const isNothingPublished =
-    !publishesByItself && scenario.workload.length === 0 && !scenario.timeline.some(({ action }) => action.do === 'say');
+    !publishesByItself &&
+    scenario.workload.length === 0 &&
+    !scenario.timeline.some(({ action }) => action.do === 'say');
   if (isNothingPublished && scenario.assertions.some(({ kind }) => kind !== 'keeps'))
     yield { where: scenario, message: 'nothing is ever published: add a workload, or leave assert out' };
   for (const where of scenario.assertions)
-    for (const message of problemsOfAssertion(where, names, requirements, latestEnd(scenario))) yield { where, message };
+    for (const message of problemsOfAssertion(where, names, requirements, latestEnd(scenario)))
+      yield { where, message };
 }
 
 /** Those that join later too. */
@@ -205,7 +243,8 @@ function* problemsOfAssertion(
   const unknown = 'to' in assertion ? unmatchedPatterns(assertion.to, names) : [];
   if (unknown.length > 0) yield `no node is called ${unknown.join(', ')}: name those that it is about`;
   for (const [, time] of timesOfAssertion(assertion))
-    if (time > end) yield `at ${time} ms the run is over, for it ends at ${end} ms: ask for an earlier time, or end later`;
+    if (time > end)
+      yield `at ${time} ms the run is over, for it ends at ${end} ms: ask for an earlier time, or end later`;
   if (!isBounded(assertion)) return;
   const { atLeast, atMost } = assertion;
   if (atLeast === undefined && atMost === undefined) yield 'it has no bound: say atLeast or atMost';
@@ -215,7 +254,8 @@ function* problemsOfAssertion(
 
 /** Problems of the workload: unknown senders, invalid texts, impossible times, and no end. */
 function* workloadProblems(scenario: Scenario): Generator<ScenarioProblem> {
-  for (const where of scenario.workload) for (const message of problemsOfWorkload(where, scenario)) yield { where, message };
+  for (const where of scenario.workload)
+    for (const message of problemsOfWorkload(where, scenario)) yield { where, message };
 }
 
 function* problemsOfWorkload(workload: Workload, scenario: Scenario): Generator<string> {
@@ -241,9 +281,14 @@ function* churnProblems({ churn: churns, nodes }: Scenario): Incremental<Scenari
   for (const churn of churns) problems.push(...(yield* problemOfWork(churn, planChurn(churn, names, new Random(1)))));
   const restarting = churns.filter(({ kind }) => kind !== 'joins');
   for (const [at, churn] of restarting.entries()) {
-    const other = restarting.slice(0, at).find((each) => names.some((name) => isNamed(churn.nodes, name) && isNamed(each.nodes, name)));
+    const other = restarting
+      .slice(0, at)
+      .find((each) => names.some((name) => isNamed(churn.nodes, name) && isNamed(each.nodes, name)));
     if (other !== undefined)
-      problems.push({ where: churn, message: 'some of these nodes come and go by another churn already: give each node one' });
+      problems.push({
+        where: churn,
+        message: 'some of these nodes come and go by another churn already: give each node one',
+      });
   }
   return problems;
 }
@@ -251,7 +296,8 @@ function* churnProblems({ churn: churns, nodes }: Scenario): Incremental<Scenari
 function* mobilityProblems({ mobility, nodes, topology }: Scenario): Incremental<ScenarioProblem[]> {
   if (mobility === undefined) return [];
   if (typeof topology === 'string') {
-    const message = 'moving nodes are linked by their range: leave the topology out, or name links of nodes that do not move';
+    const message =
+      'moving nodes are linked by their range: leave the topology out, or name links of nodes that do not move';
     return [{ where: mobility, message }];
   }
   const names = nodes.map(({ name }) => name);
@@ -300,7 +346,8 @@ function* programProblems(scenario: Scenario): Generator<ScenarioProblem> {
 export function checkProtocols(scenario: Scenario): void {
   const known = scenario.programs.filter(({ program }) => !needsRecipe(program) || program.interface !== 'sockets'); // the files of others will show it
   const courses = [...new Set(known.map(({ program }) => courseOf(program)))];
-  if (courses.length > 1 || (hasOwnNodes(scenario) && courses.some(({ isOurs }) => !isOurs))) throw invalidSetting(ONE_PROTOCOL);
+  if (courses.length > 1 || (hasOwnNodes(scenario) && courses.some(({ isOurs }) => !isOurs)))
+    throw invalidSetting(ONE_PROTOCOL);
 }
 
 /** Whether some node is not an external program. */
@@ -315,7 +362,10 @@ export function hasOwnNodes({ programs, nodes }: Scenario): boolean {
 function* notePartsWithoutEffect(scenario: Scenario, links: Links | undefined, addNote: AddNote): Incremental<void> {
   for (const note of [...lateMovement(scenario), ...lateChurn(scenario)]) addNote(note);
   if (links === undefined || changesLinks(scenario)) return;
-  const faults = [...scenario.links, ...scenario.timeline.flatMap(({ action }) => (action.do === 'fault' ? [action.fault] : []))];
+  const faults = [
+    ...scenario.links,
+    ...scenario.timeline.flatMap(({ action }) => (action.do === 'fault' ? [action.fault] : [])),
+  ];
   for (const [at, fault] of faults.entries()) {
     if (!isOnSomeLink(fault, scenario, links))
       addNote(`the ${describeFault(fault.fault)} has no effect, for no link leads ${describeLinks(fault.on)}`);
@@ -328,7 +378,9 @@ function* lateMovement({ mobility }: Scenario): Generator<string> {
   if (mobility === undefined) return;
   const { movements, until } = mobility;
   const paths = movements.flatMap((each) => (each.kind === 'scripted' ? each.paths : []));
-  const places = paths.flatMap(({ waypoints }) => waypoints.map(({ at }, index) => ({ at, since: waypoints[index - 1]?.at ?? at })));
+  const places = paths.flatMap(({ waypoints }) =>
+    waypoints.map(({ at }, index) => ({ at, since: waypoints[index - 1]?.at ?? at })),
+  );
   const lines = places.map(({ at, since }) => ({ at: since >= until ? at : Math.min(at, until) }));
   yield* lateLines('places of moving nodes', lines, until, 'movement ends');
 }
@@ -341,7 +393,12 @@ function* lateChurn(scenario: Scenario): Generator<string> {
   }
 }
 
-function* lateLines(what: string, all: readonly { readonly at: number }[], end: number, ending: string): Generator<string> {
+function* lateLines(
+  what: string,
+  all: readonly { readonly at: number }[],
+  end: number,
+  ending: string,
+): Generator<string> {
   const late = all.filter(({ at }) => at > end);
   if (late.length > 0)
     yield `${late.length} of ${all.length} ${what} have no effect: ${ending} at ${end} ms, and the first of them is at ${late[0]?.at} ms`;
@@ -378,7 +435,8 @@ export function checkAttached({ attached, nodes, timeline, links, programs }: Sc
     throw invalidSetting(
       'the engine "attached" needs a list of nodes: give it by --attach FILE, or make the file that "attach" names in the network file',
     );
-  if (programs.length > 0) throw new PeersterError('UNSUPPORTED', 'attached nodes run Peerster already: leave out the external programs');
+  if (programs.length > 0)
+    throw new PeersterError('UNSUPPORTED', 'attached nodes run Peerster already: leave out the external programs');
   const listed = new Set(attached.map(({ name }) => name));
   const missing = [...nodes, ...addedNodes({ timeline })].map(({ name }) => name).filter((name) => !listed.has(name));
   if (missing.length > 0)

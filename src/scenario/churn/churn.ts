@@ -20,7 +20,10 @@ const EVERY = { unit: 'duration', about: 'so long apart on average: a Poisson pr
 export const CHURN_KINDS = {
   sessions: {
     about: 'each node for itself is up and down',
-    fields: { session: { unit: 'length', about: 'how long a node is up' }, absence: { unit: 'length', about: 'how long it is down' } },
+    fields: {
+      session: { unit: 'length', about: 'how long a node is up' },
+      absence: { unit: 'length', about: 'how long it is down' },
+    },
   },
   crashes: {
     about: 'now and then one of those that are up goes down',
@@ -31,7 +34,12 @@ export const CHURN_KINDS = {
     fields: {
       every: EVERY,
       session: { unit: 'length', about: 'after which it leaves for good' },
-      links: { unit: 'count', about: 'to random ones of the nodes, and of those that joined before', default: 2, least: 1 },
+      links: {
+        unit: 'count',
+        about: 'to random ones of the nodes, and of those that joined before',
+        default: 2,
+        least: 1,
+      },
       prefix: { unit: 'text', about: 'of the names', default: 'guest' },
     },
   },
@@ -98,10 +106,12 @@ export function* planChurn(churn: Churn, names: readonly string[], random: Rando
   const [unknown] = churn.kind === 'trace' ? unmatchedPatterns(churn.nodes, names) : [];
   if (unknown !== undefined) throw invalidRequest(`the trace names "${unknown}", which no node is called`);
   const nodes = names.filter((name) => isNamed(churn.nodes, name));
-  if (nodes.length === 0) throw invalidRequest(`churn among nobody: no node is called like ${churn.nodes.join(', ') || 'an empty list'}`);
+  if (nodes.length === 0)
+    throw invalidRequest(`churn among nobody: no node is called like ${churn.nodes.join(', ') || 'an empty list'}`);
   const entries: TimelineEntry[] = [];
   for (const entry of entriesOf(churn, nodes, random)) {
-    if (entries.push(entry) > MOST_ENTRIES) throw invalidRequest(`churn with more than ${MOST_ENTRIES} commands; make it rarer or shorter`);
+    if (entries.push(entry) > MOST_ENTRIES)
+      throw invalidRequest(`churn with more than ${MOST_ENTRIES} commands; make it rarer or shorter`);
     if (entries.length % ENTRIES_PER_STEP === 0) yield { made: 'commands', count: entries.length };
   }
   return entries;
@@ -143,7 +153,8 @@ function* planTrace({ from, until, entries, memory }: ChurnOf<'trace'>): Iterabl
 
 /** Beyond what each field is checked for where it is read. */
 function check(churn: Churn): void {
-  if (churn.until <= churn.from) throw invalidRequest(`churn until ${churn.until} ms; it must be a whole number above ${churn.from}`);
+  if (churn.until <= churn.from)
+    throw invalidRequest(`churn until ${churn.until} ms; it must be a whole number above ${churn.from}`);
   if (churn.kind === 'trace') return;
   if (churn.kind !== 'sessions') checkPositive('gap between events of churn', churn.every, 'ms');
   if (churn.kind !== 'crashes') checkDurations('a session', churn.session);

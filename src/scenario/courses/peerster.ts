@@ -14,8 +14,32 @@ import type { Course, DatagramFormat } from './course.js';
  */
 export const SOURCES: Readonly<Record<string, readonly string[]>> = {
   scripts: ['W8', 'P1', 'S1', 'S2', 'G1', 'G2', 'G4', 'C2', 'C4', 'O3', 'O5', 'O6', 'O7', 'O8', 'O9', 'O10', 'O11'],
-  tests: ['M1', 'M2', 'M3', 'F1', 'F2', 'F3', 'F6', 'F10', 'Q1', 'Q2', 'Q3', 'Q4', 'O4', 'O13', 'O14', 'O15', 'O16', 'O17', 'B1', 'B4'],
-  submissions: [...['P6', 'G3', 'G5', 'G7', 'G10', 'G11', 'G12', 'G13', 'G14', 'G16', 'A1', 'A2', 'A3'], ...['R2', 'R3', 'M6', 'F4', 'Q6']],
+  tests: [
+    'M1',
+    'M2',
+    'M3',
+    'F1',
+    'F2',
+    'F3',
+    'F6',
+    'F10',
+    'Q1',
+    'Q2',
+    'Q3',
+    'Q4',
+    'O4',
+    'O13',
+    'O14',
+    'O15',
+    'O16',
+    'O17',
+    'B1',
+    'B4',
+  ],
+  submissions: [
+    ...['P6', 'G3', 'G5', 'G7', 'G10', 'G11', 'G12', 'G13', 'G14', 'G16', 'A1', 'A2', 'A3'],
+    ...['R2', 'R3', 'M6', 'F4', 'Q6'],
+  ],
   codec: ['W1', 'W2', 'W5', 'W7'],
 };
 

@@ -96,8 +96,12 @@ export class ActiveFaults {
       isSender: on.links === 'into' ? () => false : isNamed,
       isReceiver: on.links === 'outOf' ? () => false : isNamed,
     });
-    for (let node = 0; matcher !== undefined && node < this.names.length; node++) matcher.addNode(node, this.names[node] as string);
-    this.faults = [...this.faults, { active: { id, sequence, on, fault, isBase }, rank: FAULT_NAMES.indexOf(fault.kind), matcher, effect }];
+    for (let node = 0; matcher !== undefined && node < this.names.length; node++)
+      matcher.addNode(node, this.names[node] as string);
+    this.faults = [
+      ...this.faults,
+      { active: { id, sequence, on, fault, isBase }, rank: FAULT_NAMES.indexOf(fault.kind), matcher, effect },
+    ];
     this.compile();
     this.notify(id, true);
     return id;
@@ -111,7 +115,8 @@ export class ActiveFaults {
 
   /** Throws UNKNOWN_FAULT. */
   checkInForce(id: string): void {
-    if (!this.isInForce(id)) throw new PeersterError('UNKNOWN_FAULT', `no fault is called "${id}"; ${this.describeActive()}`);
+    if (!this.isInForce(id))
+      throw new PeersterError('UNKNOWN_FAULT', `no fault is called "${id}"; ${this.describeActive()}`);
   }
 
   isInForce(id: string): boolean {

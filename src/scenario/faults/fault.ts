@@ -63,7 +63,9 @@ export interface FaultDefinition<V = object> extends Behaviour<V> {
   readonly distributions?: Distributions;
 }
 
-function withNumbers<const F extends FaultFields>(definition: { fields: F } & Behaviour<Numbers<F>>): FaultDefinition<Numbers<F>> {
+function withNumbers<const F extends FaultFields>(
+  definition: { fields: F } & Behaviour<Numbers<F>>,
+): FaultDefinition<Numbers<F>> {
   return definition;
 }
 
@@ -86,7 +88,10 @@ const DELAYS = {
   },
   exponential: {
     about: 'exponentially distributed beyond a least delay, as { least: 20 ms, more: 10 ms }',
-    fields: { least: { unit: 'ms', about: 'what every datagram takes' }, more: { unit: 'ms', about: 'on top of it, on average' } },
+    fields: {
+      least: { unit: 'ms', about: 'what every datagram takes' },
+      more: { unit: 'ms', about: 'on top of it, on average' },
+    },
   },
 } as const satisfies Distributions;
 
@@ -120,7 +125,8 @@ export const FAULT_KINDS = {
       lossWhenGood: { unit: 'share', about: 'the loss of a good link', default: 0 },
       lossWhenBad: { unit: 'share', about: 'of a bad one', default: 1 },
     },
-    about: 'loss in bursts (Gilbert 1960, Elliott 1963): each direction of a link is good or bad, and changes with its datagrams',
+    about:
+      'loss in bursts (Gilbert 1960, Elliott 1963): each direction of a link is good or bad, and changes with its datagrams',
     effect: ({ worsens, recovers, lossWhenGood, lossWhenBad }, random) => {
       const isBad = badLinks(worsens, recovers, random.fork('changes'));
       const losses = random.fork('losses');
@@ -137,20 +143,29 @@ export const FAULT_KINDS = {
     fields: {
       delay: { unit: 'ms', about: 'more on each way in and out', default: 0 },
       packetsPerSecond: { unit: 'packets', about: 'that a node handles of those it receives; 0 for all', default: 0 },
-      queuePackets: { unit: 'packets', about: 'that may wait for that; beyond it the newest is lost', default: 1_000, least: 1 },
+      queuePackets: {
+        unit: 'packets',
+        about: 'that may wait for that; beyond it the newest is lost',
+        default: 1_000,
+        least: 1,
+      },
     },
     about: 'slow nodes: what is selected are the links of nodes',
     effect: ({ delay, packetsPerSecond, queuePackets }, _random, { isSender, isReceiver }) => {
-      const added = (from: number, to: number): number => (isSender(from) ? delay : PASS) + (isReceiver(to) ? delay : PASS);
+      const added = (from: number, to: number): number =>
+        (isSender(from) ? delay : PASS) + (isReceiver(to) ? delay : PASS);
       if (packetsPerSecond === 0) return { rule: added };
       const queue = new RateLimitedQueue(packetsPerSecond, queuePackets);
-      return { rule: (from, to, _bytes, now) => added(from, to) + (isReceiver(to) ? queue.enqueue(to, to, 1, now) : PASS) };
+      return {
+        rule: (from, to, _bytes, now) => added(from, to) + (isReceiver(to) ? queue.enqueue(to, to, 1, now) : PASS),
+      };
     },
     inWords: ({ delay, packetsPerSecond }) =>
       `slowness${delay === 0 ? '' : ` of ${writeDuration(delay)}`}${packetsPerSecond === 0 ? '' : `, ${packetsPerSecond} packets per second`}`,
     problem: ({ packetsPerSecond }, on) => {
       if (on.links === 'all') return undefined;
-      if (on.groups.length > 1) return `a slow node is selected by the links of nodes ("of") or "all", not by "${on.links}"`;
+      if (on.groups.length > 1)
+        return `a slow node is selected by the links of nodes ("of") or "all", not by "${on.links}"`;
       if (on.links !== 'outOf' || packetsPerSecond === 0) return undefined;
       return 'a slow node handles what it receives: take "into" or "of" with packets per second';
     },
@@ -172,7 +187,9 @@ export const FAULT_KINDS = {
     effect: (delay, random) => ({ rule: delayRule(delay, random) }),
     inWords: (delay) => `delay of ${delayInWords(delay)}`,
     simpler: (delay) =>
-      delay.distribution === 'constant' ? [] : [10, minimumOf(delay)].map((ms) => ({ distribution: 'constant', ms }) as const),
+      delay.distribution === 'constant'
+        ? []
+        : [10, minimumOf(delay)].map((ms) => ({ distribution: 'constant', ms }) as const),
     problem: (delay) =>
       delay.distribution === 'uniform' && delay.min > delay.max
         ? `a delay of ${delay.min} to ${delay.max} ms: write the shorter first, ${delay.max}-${delay.min} ms`
@@ -262,7 +279,10 @@ export function lossShareOf(fault: Fault): number {
 
 /** The ms that a datagram takes at least, as far as that holds for all links. */
 export function minimumDelay(links: readonly LinkFault[]): number {
-  return links.reduce((sum, { on, fault }) => sum + (on.links === 'all' && fault.kind === 'delay' ? minimumOf(fault) : 0), 0);
+  return links.reduce(
+    (sum, { on, fault }) => sum + (on.links === 'all' && fault.kind === 'delay' ? minimumOf(fault) : 0),
+    0,
+  );
 }
 
 /** Loses each datagram with the same probability, independently. */
@@ -303,7 +323,12 @@ function badLinks(worsens: number, recovers: number, changes: RandomSource): (fr
   return (from, to) => {
     const at = states.offsetOf(from, to);
     const before = states.values[at];
-    const isBad = before === UNKNOWN ? changes.chance(badShare) : before === BAD ? !changes.chance(recovers) : changes.chance(worsens);
+    const isBad =
+      before === UNKNOWN
+        ? changes.chance(badShare)
+        : before === BAD
+          ? !changes.chance(recovers)
+          : changes.chance(worsens);
     states.values[at] = isBad ? BAD : GOOD;
     return isBad;
   };
@@ -317,8 +342,13 @@ function delayRule(delay: DelayDistribution, random: RandomSource): LinkRule {
   if (delay.distribution === 'constant') return () => delay.ms;
   if (delay.distribution === 'uniform') return uniformDelay(delay, random);
   if (delay.distribution === 'normal')
-    return drawnIn([delay.mean, delay.jitter], () => Math.max(0, delay.mean + (delay.jitter * quantileAt(NORMAL, random.next())) / 1_000));
-  return drawnIn([delay.least, delay.more], () => delay.least + (delay.more * quantileAt(EXPONENTIAL, random.next())) / 1_000);
+    return drawnIn([delay.mean, delay.jitter], () =>
+      Math.max(0, delay.mean + (delay.jitter * quantileAt(NORMAL, random.next())) / 1_000),
+    );
+  return drawnIn(
+    [delay.least, delay.more],
+    () => delay.least + (delay.more * quantileAt(EXPONENTIAL, random.next())) / 1_000,
+  );
 }
 
 /** Whole ms where its numbers are such: so most datagrams of a large network share their times with others. */
@@ -350,7 +380,8 @@ function minimumOf(delay: DelayDistribution): number {
 function delayInWords(delay: DelayDistribution): string {
   if (delay.distribution === 'constant') return timeInWords(delay.ms);
   if (delay.distribution === 'uniform') return writeDurationRange(delay) || '0 ms';
-  if (delay.distribution === 'normal') return `${timeInWords(delay.mean)} on average, deviation ${timeInWords(delay.jitter)}`;
+  if (delay.distribution === 'normal')
+    return `${timeInWords(delay.mean)} on average, deviation ${timeInWords(delay.jitter)}`;
   return `${timeInWords(delay.least)} and ${timeInWords(delay.more)} more on average`;
 }
 

@@ -140,7 +140,9 @@ function bothMarks([first = [], second = []]: readonly NodePatterns[]): (name: s
 
 /** Gives the number of the first list that names a node, from 1; 0: none does. */
 function groupNumbers(groups: readonly NodePatterns[]): (name: string) => number {
-  const numbers = new Map(groups.flatMap((patterns, at) => patterns.map((name) => [name, at + 1] as const)).toReversed());
+  const numbers = new Map(
+    groups.flatMap((patterns, at) => patterns.map((name) => [name, at + 1] as const)).toReversed(),
+  );
   const withGlobs = [...groups.entries()].filter(([, patterns]) => patterns.some(isGlob));
   return (name) => {
     const number = numbers.get(name) ?? 0;
@@ -180,10 +182,13 @@ function checkPatterns(patterns: NodePatterns, names: readonly string[]): void {
 
 function checkGroups(groups: readonly NodePatterns[]): void {
   if (groups.length < 2)
-    throw invalidRequest(`a partition has ${groups.length} group; it needs at least two, and "*" as the last is everyone else`);
+    throw invalidRequest(
+      `a partition has ${groups.length} group; it needs at least two, and "*" as the last is everyone else`,
+    );
   const seen = new Set<string>();
   for (const pattern of groups.flat()) {
-    if (seen.has(pattern)) throw invalidRequest(`"${pattern}" is in a partition twice; a node can be in one group only`);
+    if (seen.has(pattern))
+      throw invalidRequest(`"${pattern}" is in a partition twice; a node can be in one group only`);
     seen.add(pattern);
   }
 }

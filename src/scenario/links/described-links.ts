@@ -25,7 +25,8 @@ export class DescribedLinks implements LinkBehaviour {
     this.rules = links.map(ruleOf);
     for (const [at, { ends }] of links.entries()) {
       const [a, b] = ends.map((name) => numbers.get(name) as number) as [number, number];
-      for (const offset of [this.places.offsetOf(a, b), this.places.offsetOf(b, a)]) this.places.values[offset] = at + 1;
+      for (const offset of [this.places.offsetOf(a, b), this.places.offsetOf(b, a)])
+        this.places.values[offset] = at + 1;
     }
   }
 
@@ -46,11 +47,16 @@ export class DescribedLinks implements LinkBehaviour {
 }
 
 /** The same as faults, for nodes that play them on links of their own. */
-export function faultsOfLink({ ends: [a, b], delay, bytesPerSecond }: DescribedLink): readonly (LinkFault & { readonly id: string })[] {
+export function faultsOfLink({
+  ends: [a, b],
+  delay,
+  bytesPerSecond,
+}: DescribedLink): readonly (LinkFault & { readonly id: string })[] {
   const on: LinkFault['on'] = { links: 'between', groups: [[a], [b]] };
   const faults: Fault[] = [];
   if (delay !== undefined) faults.push({ kind: 'delay', distribution: 'constant', ms: delay });
-  if (bytesPerSecond !== undefined) faults.push({ kind: 'bandwidth', bytesPerSecond, queueBytes: queueOf(bytesPerSecond) });
+  if (bytesPerSecond !== undefined)
+    faults.push({ kind: 'bandwidth', bytesPerSecond, queueBytes: queueOf(bytesPerSecond) });
   return faults.map((fault) => ({ id: `${fault.kind} of the link ${a} ${b}`, on, fault }));
 }
 
@@ -66,5 +72,7 @@ function ruleOf({ delay = 0, bytesPerSecond }: DescribedLink): LinkRule {
 
 /** The ms that a datagram takes at least over any of so many links. */
 export function minimumOwnDelay(described: readonly DescribedLink[], links: number): number {
-  return described.length < links ? 0 : described.reduce((least, { delay = 0 }) => Math.min(least, delay), Number.POSITIVE_INFINITY);
+  return described.length < links
+    ? 0
+    : described.reduce((least, { delay = 0 }) => Math.min(least, delay), Number.POSITIVE_INFINITY);
 }

@@ -31,7 +31,8 @@ export class PairTable {
   private find(from: number, to: number): number {
     const { cells } = this;
     let at = CELL * (Math.imul(Math.imul(from, FROM_MULTIPLIER) ^ to, GOLDEN) >>> (32 - this.bits));
-    while (cells[at + 2] !== 0 && (cells[at] !== from || cells[at + 1] !== to)) at = at + CELL < cells.length ? at + CELL : 0;
+    while (cells[at + 2] !== 0 && (cells[at] !== from || cells[at + 1] !== to))
+      at = at + CELL < cells.length ? at + CELL : 0;
     return at;
   }
 

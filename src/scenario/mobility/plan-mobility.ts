@@ -30,7 +30,11 @@ export function* planMobility(mobility: Mobility, names: readonly string[], rand
   return { paths, ...(yield* planLinks(mobility, paths)) };
 }
 
-function* planPaths(mobility: Mobility, names: readonly string[], random: Random): Incremental<readonly MovementPath[]> {
+function* planPaths(
+  mobility: Mobility,
+  names: readonly string[],
+  random: Random,
+): Incremental<readonly MovementPath[]> {
   const paths: MovementPath[] = [];
   let waypoints = 0;
   for (const movement of mobility.movements) {
@@ -86,13 +90,17 @@ function* linkChanges(
 }
 
 function namesOf(pair: number, paths: readonly MovementPath[]): [string, string] {
-  return [(paths[Math.floor(pair / paths.length)] as MovementPath).node, (paths[pair % paths.length] as MovementPath).node];
+  return [
+    (paths[Math.floor(pair / paths.length)] as MovementPath).node,
+    (paths[pair % paths.length] as MovementPath).node,
+  ];
 }
 
 function* pathsOf(movement: Movement, names: readonly string[], until: number, random: Random): Iterable<MovementPath> {
   if (movement.kind === 'scripted') return yield* movement.paths;
   const movers = names.filter((name) => isNamed(movement.nodes, name));
-  if (movers.length === 0) throw invalidRequest(`nobody moves: no node is called like ${movement.nodes.join(', ') || 'an empty list'}`);
+  if (movers.length === 0)
+    throw invalidRequest(`nobody moves: no node is called like ${movement.nodes.join(', ') || 'an empty list'}`);
   for (const node of movers) yield planRandomWaypoint(movement, node, until, random.fork(node));
 }
 
@@ -107,7 +115,9 @@ function planRandomWaypoint(movement: RandomWaypoint, node: string, until: numbe
   const waypoints = [here];
   while (here.at < until) {
     if (waypoints.length > MOST_PLACES_OF_A_NODE)
-      throw invalidRequest(`${node} goes to more than ${MOST_PLACES_OF_A_NODE} places; make it slower, or the time shorter`);
+      throw invalidRequest(
+        `${node} goes to more than ${MOST_PLACES_OF_A_NODE} places; make it slower, or the time shorter`,
+      );
     if (pause > 0) waypoints.push((here = { ...here, at: here.at + pause }));
     const there = place(0);
     const perSecond = speed.min + (speed.max - speed.min) * random.fraction();
@@ -187,7 +197,8 @@ function checkPaths({ step, until }: Mobility, paths: readonly MovementPath[], n
   const known = new Set(names);
   const moving = new Set<string>();
   for (const { node, waypoints } of paths) {
-    if (!known.has(node)) throw new PeersterError('UNKNOWN_NODE', `a path is that of "${node}", which no node is called`);
+    if (!known.has(node))
+      throw new PeersterError('UNKNOWN_NODE', `a path is that of "${node}", which no node is called`);
     if (moving.has(node)) throw invalidRequest(`${node} has two paths; leave one out`);
     moving.add(node);
     checkWaypoints(node, waypoints);
@@ -199,7 +210,9 @@ function checkWaypoints(node: string, waypoints: readonly Waypoint[]): void {
   let previous = -1;
   for (const { at } of waypoints) {
     if (at <= previous)
-      throw invalidRequest(`${node} has a waypoint at ${at} ms after one at ${previous} ms; sort them by time, each later than the last`);
+      throw invalidRequest(
+        `${node} has a waypoint at ${at} ms after one at ${previous} ms; sort them by time, each later than the last`,
+      );
     previous = at;
   }
 }

@@ -16,7 +16,8 @@ export function splitShellWords(text: string): readonly string[] {
   for (const match of text.matchAll(PIECE)) {
     const [all, blank, single, double, escaped, plain] = match;
     at += all.length;
-    if (blank === undefined) word = (word ?? '') + (single ?? double?.replace(/\\(.)/gs, '$1') ?? escaped ?? plain ?? '');
+    if (blank === undefined)
+      word = (word ?? '') + (single ?? double?.replace(/\\(.)/gs, '$1') ?? escaped ?? plain ?? '');
     else if (word !== undefined) {
       words.push(word);
       word = undefined;
@@ -95,7 +96,8 @@ export class CommandTemplate {
     const filled: string[] = [];
     for (const word of this.words) {
       const isEmpty = [...word.matchAll(PLACEHOLDER)].some(([, placeholder = '']) => values[placeholder] === undefined);
-      if (!isEmpty) filled.push(word.replace(PLACEHOLDER, (_all, placeholder: string) => values[placeholder] as string));
+      if (!isEmpty)
+        filled.push(word.replace(PLACEHOLDER, (_all, placeholder: string) => values[placeholder] as string));
       else if (/^\{\w+\}$/.test(word) && /^--?[^=]+$/.test(filled.at(-1) ?? '')) filled.pop();
     }
     return filled;
@@ -105,7 +107,8 @@ export class CommandTemplate {
 function checkPlaceholder(placeholder: string, placeholders: readonly string[]): void {
   if (placeholders.includes(placeholder)) return;
   const near = suggestSpelling(placeholder, placeholders);
-  const hint = near === undefined ? `there are ${placeholders.map((each) => `{${each}}`).join(', ')}` : `did you mean {${near}}?`;
+  const hint =
+    near === undefined ? `there are ${placeholders.map((each) => `{${each}}`).join(', ')}` : `did you mean {${near}}?`;
   throw invalidSetting(`a command line has no hole {${placeholder}}; ${hint}`);
 }
 
@@ -152,9 +155,14 @@ export type ClientPlaceholder = keyof typeof CLIENT_PLACEHOLDERS;
 export type ClientCall = { readonly [placeholder in Exclude<ClientPlaceholder, 'ui' | 'name'>]?: string | undefined };
 
 /** The command of a node; with the course's flags where it has no placeholder at all. Throws INVALID_SETTING. */
-export function parseNodeWords(text: string | readonly string[], { nodeFlags }: ProgramForm = COURSE_2018.programs): CommandTemplate {
+export function parseNodeWords(
+  text: string | readonly string[],
+  { nodeFlags }: ProgramForm = COURSE_2018.programs,
+): CommandTemplate {
   const command = CommandTemplate.parse(text, Object.keys(NODE_PLACEHOLDERS));
-  return command.hasAny(Object.keys(nodeFlags)) ? command : command.append(...Object.values(nodeFlags).flatMap((flag) => flag.split(' ')));
+  return command.hasAny(Object.keys(nodeFlags))
+    ? command
+    : command.append(...Object.values(nodeFlags).flatMap((flag) => flag.split(' ')));
 }
 
 /** The command of a client; with the course's flags where it does not say which node it calls, or what for. Throws INVALID_SETTING. */
@@ -210,8 +218,14 @@ type ProgramCommands = Pick<ExternalProgram, 'directory' | 'build' | 'client'> &
 };
 
 /** The program with the course's commands where it is only said how it is built. Without that, too, a recipe for its directory has them all. */
-export function withCourseCommands({ directory, build, node, client }: ProgramCommands): Pick<ExternalProgram, keyof ProgramCommands> {
-  if (node !== undefined || directory === undefined || build.length === 0) return { directory, build, node: node ?? '', client };
+export function withCourseCommands({
+  directory,
+  build,
+  node,
+  client,
+}: ProgramCommands): Pick<ExternalProgram, keyof ProgramCommands> {
+  if (node !== undefined || directory === undefined || build.length === 0)
+    return { directory, build, node: node ?? '', client };
   const { nodeFlags, clientFlags } = COURSE_2018.programs;
   return {
     directory,

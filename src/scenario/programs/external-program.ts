@@ -31,7 +31,12 @@ export const DEFAULT_PROGRAM_LIMITS = defaultsOf(LIMIT_FIELDS) as ProgramLimits;
  * The engine that runs the programs of each interface. `sockets`: they gossip over UDP. `lines`: they answer events in virtual time, by lines of
  * JSON. `maelstrom`: they speak Maelstrom's protocol, in real time. `http`: they gossip over UDP and are controlled over HTTP, as in the course since 2021.
  */
-export const ENGINE_FOR = { sockets: 'processes', lines: 'emulated', maelstrom: 'processes', http: 'processes' } as const;
+export const ENGINE_FOR = {
+  sockets: 'processes',
+  lines: 'emulated',
+  maelstrom: 'processes',
+  http: 'processes',
+} as const;
 
 /** How a node of a program is connected with the network. */
 export type ProgramInterface = keyof typeof ENGINE_FOR;
@@ -101,7 +106,8 @@ export function courseOf({ interface: connection, holds }: ExternalProgram): Cou
 }
 
 /** Why a node has no requirements that could be checked. */
-export const OTHER_COURSE = 'this is a node of the course since 2021, and peerster conform knows those of 2018 and 2019';
+export const OTHER_COURSE =
+  'this is a node of the course since 2021, and peerster conform knows those of 2018 and 2019';
 
 /** The course of a network with these programs: all of its nodes speak the same protocol. */
 export function courseOfAll([first]: readonly ProgramAssignment[] = []): Course {

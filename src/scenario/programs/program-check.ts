@@ -15,12 +15,14 @@ import {
 /** Whether a command names its program by a path relative to its working directory. */
 const RELATIVE = /^\.{0,2}[^/\s]*\//;
 
-const NO_COMMAND = 'say which command starts a node: node; or only the directory, if its files say how it is built and started';
+const NO_COMMAND =
+  'say which command starts a node: node; or only the directory, if its files say how it is built and started';
 
 const MESSAGES_ONLY =
   "a node by Maelstrom's protocol is driven by messages: say node, the command that starts it, and neither client, ready nor holds";
 
-const HTTP_ONLY = 'a node of the course since 2021 is controlled over HTTP: say how it starts, node, and neither client nor holds';
+const HTTP_ONLY =
+  'a node of the course since 2021 is controlled over HTTP: say how it starts, node, and neither client nor holds';
 
 const PARSE_NODE: Readonly<Record<ProgramInterface, (text: string) => unknown>> = {
   sockets: parseNodeCommand,
@@ -60,7 +62,9 @@ function checkFolder({ node, client = '', build, directory }: ExternalProgram): 
   const relative = [node, client].find((command) => RELATIVE.test(command) && !command.startsWith('/'));
   if (build.length === 0 && relative === undefined) return;
   const reason =
-    relative === undefined ? 'something is to be built' : `"${relative.split(/\s/, 1)[0]}" is looked for in the folder of the program`;
+    relative === undefined
+      ? 'something is to be built'
+      : `"${relative.split(/\s/, 1)[0]}" is looked for in the folder of the program`;
   refuse(`${reason}, so say which folder that is: directory`);
 }
 
@@ -77,7 +81,9 @@ export function checkEngine({ interface: connection }: ExternalProgram, engine: 
   const right = ENGINE_FOR[connection];
   if (engine === right) return;
   const reason =
-    connection === 'lines' ? 'programs that answer by lines of JSON run in virtual time' : 'external programs run as processes';
+    connection === 'lines'
+      ? 'programs that answer by lines of JSON run in virtual time'
+      : 'external programs run as processes';
   throw new PeersterError('UNSUPPORTED', `${reason}: take the engine ${right}, not ${engine}`);
 }
 

@@ -63,7 +63,9 @@ export function playableEntries(entries: readonly TimelineEntry[], initial: Init
 
 function stepsInOrder(entries: readonly TimelineEntry[]): readonly Step[] {
   const steps = entries.flatMap((entry, place) => stepsOf(entry, place));
-  return steps.toSorted((a, b) => a.at - b.at || Number(a.ends === undefined) - Number(b.ends === undefined) || a.place - b.place);
+  return steps.toSorted(
+    (a, b) => a.at - b.at || Number(a.ends === undefined) - Number(b.ends === undefined) || a.place - b.place,
+  );
 }
 
 function stepsOf({ at, action }: TimelineEntry, place: number): Step[] {
@@ -93,7 +95,11 @@ class DryRun {
   private get faults(): ActiveFaults {
     if (this.madeFaults !== undefined) return this.madeFaults;
     const { initial } = this;
-    this.madeFaults = new ActiveFaults(initial.random, [...initial.names(), ...(initial.goneNames?.() ?? []), ...this.nodes.added]);
+    this.madeFaults = new ActiveFaults(initial.random, [
+      ...initial.names(),
+      ...(initial.goneNames?.() ?? []),
+      ...this.nodes.added,
+    ]);
     for (const fault of initial.faults) this.madeFaults.add(fault, fault.isBase);
     this.madeFaults.reserve(initial.takenIds?.() ?? []);
     return this.madeFaults;
@@ -232,7 +238,8 @@ class NodeStates {
   /** Throws for an unknown name, and for a node that is gone. */
   checkPresent(name: string): void {
     const { state, since } = this.get(name);
-    if (state === 'gone') throw invalidRequest(`${name} is gone${since < 0 ? '' : ` since ${since} ms`}; name one that is there`);
+    if (state === 'gone')
+      throw invalidRequest(`${name} is gone${since < 0 ? '' : ` since ${since} ms`}; name one that is there`);
   }
 
   /** The names that the patterns stand for: a share is one of the nodes to which the command can be done now. */
@@ -272,7 +279,9 @@ class NodeStates {
 }
 
 function unknownNode(name: string): PeersterError {
-  const advice = /^0?\.\d+$|%$/.test(name) ? 'a share of the nodes is written as 30%, and is 100% at most' : 'add it before';
+  const advice = /^0?\.\d+$|%$/.test(name)
+    ? 'a share of the nodes is written as 30%, and is 100% at most'
+    : 'add it before';
   return invalidRequest(`no node is called "${name}" by then; ${advice}`);
 }
 

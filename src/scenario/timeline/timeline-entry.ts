@@ -8,17 +8,27 @@ import { formatNames } from '../node-patterns.js';
  */
 
 /** Its words say what has happened, as `n3 crashed`. */
-function define<const F extends KindFields>(definition: KindDefinition<F, KindValues<F>>): KindDefinition<F, KindValues<F>> {
+function define<const F extends KindFields>(
+  definition: KindDefinition<F, KindValues<F>>,
+): KindDefinition<F, KindValues<F>> {
   return definition;
 }
 
 /** An action for which only nodes are named. `did`: what they did then. */
 function ofNodes(about: string, did: string) {
-  return define({ fields: { nodes: { unit: 'nodes', about } }, about, inWords: ({ nodes }) => `${formatNames(nodes)} ${did}` });
+  return define({
+    fields: { nodes: { unit: 'nodes', about } },
+    about,
+    inWords: ({ nodes }) => `${formatNames(nodes)} ${did}`,
+  });
 }
 
 function ofLink(about: string, did: string) {
-  return define({ fields: { ends: { unit: 'ends', about } }, about, inWords: ({ ends }) => `${ends.join(' and ')} ${did}` });
+  return define({
+    fields: { ends: { unit: 'ends', about } },
+    about,
+    inWords: ({ ends }) => `${ends.join(' and ')} ${did}`,
+  });
 }
 
 /** Every kind, by its name in files. */

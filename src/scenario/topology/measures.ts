@@ -44,7 +44,12 @@ export function measure(links: Links, steps = MOST_STEPS): GraphMeasures {
   return {
     nodes,
     links: ends / 2,
-    degree: { min: distribution[0]?.[0] ?? 0, mean: ends / Math.max(1, nodes), max: distribution.at(-1)?.[0] ?? 0, distribution },
+    degree: {
+      min: distribution[0]?.[0] ?? 0,
+      mean: ends / Math.max(1, nodes),
+      max: distribution.at(-1)?.[0] ?? 0,
+      distribution,
+    },
     ...findComponents(links),
     ...(links instanceof CompleteGraph
       ? completeHopMeasures(nodes)
@@ -56,7 +61,8 @@ export function measure(links: Links, steps = MOST_STEPS): GraphMeasures {
 function degreeDistribution(links: Links): [degree: number, nodes: number][] {
   if (links instanceof CompleteGraph) return [[links.degree(), links.nodes]];
   const counts = new Map<number, number>();
-  for (let node = 0; node < links.nodes; node++) counts.set(links.degree(node), (counts.get(links.degree(node)) ?? 0) + 1);
+  for (let node = 0; node < links.nodes; node++)
+    counts.set(links.degree(node), (counts.get(links.degree(node)) ?? 0) + 1);
   return [...counts].toSorted(([a], [b]) => a - b);
 }
 
@@ -239,7 +245,8 @@ function shareLinked(links: Links, node: number, neighbours: Uint8Array): number
   let linked = 0;
   for (let at = 0; at < degree; at++) {
     const neighbour = links.neighbour(node, at);
-    for (let next = links.degree(neighbour) - 1; next >= 0; next--) linked += neighbours[links.neighbour(neighbour, next)] as number;
+    for (let next = links.degree(neighbour) - 1; next >= 0; next--)
+      linked += neighbours[links.neighbour(neighbour, next)] as number;
   }
   for (let at = 0; at < degree; at++) neighbours[links.neighbour(node, at)] = 0;
   return linked / (degree * (degree - 1));

@@ -24,7 +24,10 @@ export function* erdosRenyi(nodes: number, mean: number, random: Random): Increm
 }
 
 /** Fills graphs until one is connected; undefined where none of many is. */
-function* firstConnected(nodes: number, fill: (builder: LinksBuilder) => Incremental<void>): Incremental<Links | undefined> {
+function* firstConnected(
+  nodes: number,
+  fill: (builder: LinksBuilder) => Incremental<void>,
+): Incremental<Links | undefined> {
   for (let draws = 0; draws < MOST_DRAWS; draws++) {
     const builder = new LinksBuilder(nodes);
     yield* fill(builder);
@@ -38,7 +41,12 @@ function* firstConnected(nodes: number, fill: (builder: LinksBuilder) => Increme
  * Watts and Strogatz 1998: a ring in which each node is linked with its `degree` nearest, and the share `rewired` of the links is led
  * elsewhere. Undefined where none of many draws is connected.
  */
-export function* wattsStrogatz(nodes: number, degree: number, rewired: number, random: Random): Incremental<Links | undefined> {
+export function* wattsStrogatz(
+  nodes: number,
+  degree: number,
+  rewired: number,
+  random: Random,
+): Incremental<Links | undefined> {
   return yield* firstConnected(nodes, function* (builder) {
     for (let step = 1; step <= degree / 2; step++) {
       for (let node = 0; node < nodes; node++) {
@@ -108,12 +116,20 @@ interface ClustersOptions {
  * Clusters of equally many nodes, to within one, numbered one after another: each a connected random graph, with bridges between random
  * nodes to the next cluster, and from the last to the first.
  */
-export function* clusters(nodes: number, { count, bridges, links }: ClustersOptions, random: Random): Incremental<Links> {
+export function* clusters(
+  nodes: number,
+  { count, bridges, links }: ClustersOptions,
+  random: Random,
+): Incremental<Links> {
   const builder = new LinksBuilder(nodes);
   const firstNode = (cluster: number): number => Math.floor((cluster * nodes) / count);
   for (let cluster = 0; cluster < count; cluster++) {
     const size = firstNode(cluster + 1) - firstNode(cluster);
-    addCluster(builder, firstNode(cluster), size > links + 1 ? yield* regular(size, links, random) : new CompleteGraph(size));
+    addCluster(
+      builder,
+      firstNode(cluster),
+      size > links + 1 ? yield* regular(size, links, random) : new CompleteGraph(size),
+    );
     yield builder.progress;
   }
   // Two clusters have one border, not two.
@@ -140,7 +156,8 @@ const MOST_TRIES = 10_000;
  * swaps with random pairs.
  */
 function* pairedGraph(nodes: number, degree: number, random: Random): Incremental<Links> {
-  if (degree > (nodes - 1) / 2) return yield* complementOf(yield* drawMates(nodes, nodes - 1 - degree, random), nodes, degree);
+  if (degree > (nodes - 1) / 2)
+    return yield* complementOf(yield* drawMates(nodes, nodes - 1 - degree, random), nodes, degree);
   for (;;) {
     const links = yield* fromMates(yield* drawMates(nodes, degree, random), nodes, degree);
     if (yield* areConnectedIncrementally(links)) return links;
@@ -205,7 +222,8 @@ function isBad(mates: Uint32Array, degree: number, end: number): boolean {
 
 function linksBetween(mates: Uint32Array, degree: number, node: number, other: number): number {
   let links = 0;
-  for (let end = node * degree; end < (node + 1) * degree; end++) if (Math.floor((mates[end] as number) / degree) === other) links++;
+  for (let end = node * degree; end < (node + 1) * degree; end++)
+    if (Math.floor((mates[end] as number) / degree) === other) links++;
   return links;
 }
 
@@ -245,7 +263,8 @@ function* complementOf(mates: Uint32Array, nodes: number, degree: number): Incre
   const ends = new Uint32Array(nodes * degree);
   for (let node = 0, at = 0; node < nodes; node++) {
     const strangers = new Set<number>();
-    for (let end = node * missing; end < (node + 1) * missing; end++) strangers.add(Math.floor((mates[end] as number) / missing));
+    for (let end = node * missing; end < (node + 1) * missing; end++)
+      strangers.add(Math.floor((mates[end] as number) / missing));
     for (let other = node + 1; other < nodes; other++) {
       if (strangers.has(other)) continue;
       ends[at++] = node;

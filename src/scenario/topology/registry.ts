@@ -19,9 +19,17 @@ interface TopologyGenerator<Name extends string = string> {
   readonly minNodes: number;
   readonly parameters: Readonly<Record<Name, TopologyParameter>>;
   /** Why no such graph exists; undefined when one does. `given`: the parameters that were named. */
-  problem?(nodes: number, values: Readonly<Record<Name, number>>, given: ReadonlyMap<string, number>): string | undefined;
+  problem?(
+    nodes: number,
+    values: Readonly<Record<Name, number>>,
+    given: ReadonlyMap<string, number>,
+  ): string | undefined;
   /** What is plain is there at once. Undefined when no connected graph was found. */
-  generate(nodes: number, values: Readonly<Record<Name, number>>, random: Random): Topology | Links | Incremental<Links | undefined>;
+  generate(
+    nodes: number,
+    values: Readonly<Record<Name, number>>,
+    random: Random,
+  ): Topology | Links | Incremental<Links | undefined>;
 }
 
 function define<const Name extends string>(generator: TopologyGenerator<Name>): TopologyGenerator {
@@ -30,7 +38,11 @@ function define<const Name extends string>(generator: TopologyGenerator<Name>): 
 
 const NONE = {};
 const parameter = (about: string, defaultFor: (nodes: number) => number): TopologyParameter => ({ about, defaultFor });
-const fraction = (about: string, value: number): TopologyParameter => ({ about, defaultFor: () => value, isFraction: true });
+const fraction = (about: string, value: number): TopologyParameter => ({
+  about,
+  defaultFor: () => value,
+  isFraction: true,
+});
 
 /** Every topology by its name. */
 export const GENERATORS: Readonly<Record<string, TopologyGenerator>> = {
@@ -47,7 +59,10 @@ export const GENERATORS: Readonly<Record<string, TopologyGenerator>> = {
     about: 'a tree filled level by level',
     minNodes: 1,
     parameters: { children: parameter('children per node', () => 2) },
-    generate: (nodes, { children }) => ({ nodes, edges: range(nodes - 1).map((i) => edge(Math.floor(i / children), i + 1)) }),
+    generate: (nodes, { children }) => ({
+      nodes,
+      edges: range(nodes - 1).map((i) => edge(Math.floor(i / children), i + 1)),
+    }),
   }),
   grid: define({
     about: 'rows of nodes, linked right and down',
@@ -67,7 +82,9 @@ export const GENERATORS: Readonly<Record<string, TopologyGenerator>> = {
     minNodes: 1,
     parameters: { width: parameter('nodes per row', nearestDivisor) },
     problem: (nodes, { width }) =>
-      nodes % width === 0 ? undefined : `${nodes} nodes do not fill rows of ${width}; take a width that divides ${nodes}`,
+      nodes % width === 0
+        ? undefined
+        : `${nodes} nodes do not fill rows of ${width}; take a width that divides ${nodes}`,
     generate: (nodes, { width }) => torus(nodes, width),
   }),
   erdos: define({
@@ -134,7 +151,8 @@ function smallWorldProblem(nodes: number, degree: number): string | undefined {
 function clustersProblem(nodes: number, count: number, bridges: number, links: number): string | undefined {
   const least = Math.floor(nodes / count);
   if (count < 2) return 'clusters:1 is one graph; take at least 2 clusters, or regular';
-  if (least < 2) return `${nodes} nodes in ${count} clusters: each needs two nodes; take at most ${Math.floor(nodes / 2)} clusters`;
+  if (least < 2)
+    return `${nodes} nodes in ${count} clusters: each needs two nodes; take at most ${Math.floor(nodes / 2)} clusters`;
   if (links % 2 !== 0) return `clusters with links=${links}: it must be even, so that clusters of any size have it`;
   const most = least * least;
   return bridges <= most ? undefined : `clusters of ${least} nodes have room for ${most} bridges, not ${bridges}`;
@@ -176,7 +194,10 @@ function range(length: number): number[] {
 const MOST_LINKS = 50_000_000;
 
 /** Why a graph would be too large for any machine, though its notation is short; undefined where it is not. */
-function sizeProblem(nodes: number, { links = 0, p = 0, count = 0, bridges = 0 }: Readonly<Record<string, number>>): string | undefined {
+function sizeProblem(
+  nodes: number,
+  { links = 0, p = 0, count = 0, bridges = 0 }: Readonly<Record<string, number>>,
+): string | undefined {
   const perNode = p === 0 ? links : p < 1 ? p * nodes : 0; // with all links the graph is complete, which takes no room
   const total = Math.round((nodes * perNode) / 2 + count * bridges);
   if (total <= MOST_LINKS) return undefined;
@@ -223,19 +244,26 @@ function* generate(notation: string, nodes: number, random: Random): Incremental
   const generator = Object.hasOwn(GENERATORS, name) ? GENERATORS[name] : undefined;
   if (generator === undefined) {
     const known = Object.keys(GENERATORS).join(', ');
-    throw invalidSetting(`there is no topology "${name}"; there are: ${known}; and in a network file { file: graph.txt }`);
+    throw invalidSetting(
+      `there is no topology "${name}"; there are: ${known}; and in a network file { file: graph.txt }`,
+    );
   }
   if (!Number.isSafeInteger(nodes) || nodes < generator.minNodes) {
-    throw invalidSetting(`a ${name} needs at least ${generator.minNodes} ${generator.minNodes === 1 ? 'node' : 'nodes'}, not ${nodes}`);
+    throw invalidSetting(
+      `a ${name} needs at least ${generator.minNodes} ${generator.minNodes === 1 ? 'node' : 'nodes'}, not ${nodes}`,
+    );
   }
   const chosen = given === undefined ? new Map<string, number>() : readParameters(notation, generator, given);
   const parameters = Object.entries(generator.parameters);
-  const values = Object.fromEntries(parameters.map(([key, { defaultFor }]) => [key, chosen.get(key) ?? defaultFor(nodes)]));
+  const values = Object.fromEntries(
+    parameters.map(([key, { defaultFor }]) => [key, chosen.get(key) ?? defaultFor(nodes)]),
+  );
   const problem = generator.problem?.(nodes, values, chosen) ?? sizeProblem(nodes, values);
   if (problem !== undefined) throw invalidSetting(problem);
   const result = generator.generate(nodes, values, random);
   const made = 'next' in result ? yield* result : result;
-  if (made === undefined) throw invalidSetting(`no connected ${notation} of ${nodes} nodes was found; take more links per node`);
+  if (made === undefined)
+    throw invalidSetting(`no connected ${notation} of ${nodes} nodes was found; take more links per node`);
   return made;
 }
 
@@ -248,7 +276,8 @@ function readParameters(notation: string, { parameters }: TopologyGenerator, tex
   for (const part of text.split(',')) {
     const [, key = names[0] as string, value = ''] = /^(?:([^=]*)=)?(.*)$/s.exec(part) ?? [];
     const parameter = Object.hasOwn(parameters, key) ? parameters[key] : undefined;
-    if (parameter === undefined) throw invalidSetting(`"${notation}": a ${name} has no "${key}"; it has ${names.join(', ')}`);
+    if (parameter === undefined)
+      throw invalidSetting(`"${notation}": a ${name} has no "${key}"; it has ${names.join(', ')}`);
     if (values.has(key)) throw invalidSetting(`"${notation}" gives ${key} twice; give it once`);
     values.set(key, readValue(notation, parameter, value));
   }

@@ -19,7 +19,11 @@ export function linksOf({ topology, nodes, seed = 1 }: Scenario): Links {
 }
 
 /** As `resolveLinks`, of a graph so large that others are to have their turn meanwhile. */
-export function* resolveLinksIncrementally(topology: ScenarioTopology, nodes: readonly ScenarioNode[], random: Random): Incremental<Links> {
+export function* resolveLinksIncrementally(
+  topology: ScenarioTopology,
+  nodes: readonly ScenarioNode[],
+  random: Random,
+): Incremental<Links> {
   if (typeof topology === 'string') return yield* makeLinksIncrementally(topology, nodes.length, random);
   return yield* toLinksIncrementally({ nodes: nodes.length, edges: edgesOf(topology, nodes) });
 }
@@ -40,6 +44,7 @@ function numberOf(name: string, numbers: ReadonlyMap<string, number>): number {
   const node = numbers.get(name) ?? numbers.get(findSpelling(name, numbers.keys()) ?? name);
   if (node !== undefined) return node;
   const near = suggestSpelling(name, [...numbers.keys()].slice(0, 1_000));
-  const advice = near === undefined ? 'name it in "nodes"; a graph from a file needs no "nodes"' : `did you mean ${near}?`;
+  const advice =
+    near === undefined ? 'name it in "nodes"; a graph from a file needs no "nodes"' : `did you mean ${near}?`;
   throw new PeersterError('UNKNOWN_NODE', `no node is called "${name}"; ${advice}`);
 }

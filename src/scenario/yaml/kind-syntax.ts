@@ -31,7 +31,11 @@ const drawn = variant(
     pareto: {
       shape: record('a Pareto distribution', {
         least: { shape: duration, about: 'the shortest', required: true },
-        shape: { shape: number(0, ANY), about: 'the larger, the rarer are long ones; its mean is finite above 1', required: true },
+        shape: {
+          shape: number(0, ANY),
+          about: 'the larger, the rarer are long ones; its mean is finite above 1',
+          required: true,
+        },
       }),
       about: 'few that last very long',
     },
@@ -86,7 +90,10 @@ const UNITS: { readonly [U in keyof UnitValues]: Syntax<UnitValues[U]> } = {
 };
 
 /** The value of a field. Also of a link that has it from its graph. */
-export function fieldShape<U extends keyof UnitValues>({ unit, least = 0 }: Pick<KindField<U>, 'unit' | 'least'>): Shape<UnitValues[U]> {
+export function fieldShape<U extends keyof UnitValues>({
+  unit,
+  least = 0,
+}: Pick<KindField<U>, 'unit' | 'least'>): Shape<UnitValues[U]> {
   const most = unit === 'packets' ? MOST.packets : unit === 'count' ? MOST_COUNTED : undefined;
   const shape = most === undefined ? UNITS[unit].shape : (integer(least, most) as Shape<UnitValues[U]>);
   return checked(shape, (value, written) => mustBe(written, rangeProblem({ unit, least }, value)));
@@ -108,7 +115,10 @@ export function kindShape(title: string, fields: KindFields): Shape<object> {
 
 /** A map with the fields of a kind; those that are left out have their defaults. */
 export function fieldsShape<F extends KindFields>(title: string, fields: F): Shape<KindValues<F>> {
-  const shape = transform(record(title, fileFields(fields)), (given) => ({ ...defaultsOf(fields), ...given }) as KindValues<F>);
+  const shape = transform(
+    record(title, fileFields(fields)),
+    (given) => ({ ...defaultsOf(fields), ...given }) as KindValues<F>,
+  );
   return { ...shape, title: `{ ${Object.keys(fields).join(', ')} }` };
 }
 
@@ -123,7 +133,8 @@ function toFileField(field: KindField): Field<unknown> {
   const written = value === '*' ? 'all' : value;
   return {
     shape: fieldShape(field),
-    about: typeof written === 'string' || typeof written === 'number' ? `${about}; ${written} unless told otherwise` : about,
+    about:
+      typeof written === 'string' || typeof written === 'number' ? `${about}; ${written} unless told otherwise` : about,
     required: usual === undefined && !isOptional,
   };
 }

@@ -25,13 +25,18 @@ export function* parseNetworkFileIncrementally(
 }
 
 /** The network that a document describes, or a part of one. */
-export function* readNetwork(contents: unknown, context: ParseContext, isRuleReplaced = false): Incremental<Scenario | undefined> {
+export function* readNetwork(
+  contents: unknown,
+  context: ParseContext,
+  isRuleReplaced = false,
+): Incremental<Scenario | undefined> {
   if (!isMap(contents)) {
     context.addProblemAt(0, 'a network file is a map with nodes and topology at least; see docs/network-file.md');
     return undefined;
   }
   const scenario = network.read(contents, context);
-  const problems = scenario === undefined ? [] : yield* checkScenario(scenario, (note) => context.notes.push(note), isRuleReplaced);
+  const problems =
+    scenario === undefined ? [] : yield* checkScenario(scenario, (note) => context.notes.push(note), isRuleReplaced);
   for (const { where, message } of problems) context.addProblemOf(where, message);
   return scenario;
 }

@@ -16,7 +16,10 @@ export class YamlFileError extends PeersterError {
     readonly file: string,
     readonly problems: readonly FileProblem[],
   ) {
-    super('INVALID_REQUEST', problems.map(({ line, column, message }) => `${file}:${line}:${column}: ${message}`).join('\n'));
+    super(
+      'INVALID_REQUEST',
+      problems.map(({ line, column, message }) => `${file}:${line}:${column}: ${message}`).join('\n'),
+    );
   }
 }
 
@@ -39,9 +42,13 @@ export function* readYamlFile<T>(
     const document = yield* parseYaml(text, lines);
     const context = new ParseContext(text, document, lines, load);
     for (const { pos, code, message } of document.errors)
-      context.addProblemAt(pos[0], message.replaceAll('\n', ' ') + (code === 'BAD_ALIAS' ? '; a pattern of names needs quotes' : ''));
+      context.addProblemAt(
+        pos[0],
+        message.replaceAll('\n', ' ') + (code === 'BAD_ALIAS' ? '; a pattern of names needs quotes' : ''),
+      );
     const value = document.errors.length === 0 ? yield* read(document.contents, context) : undefined;
-    if (value === undefined || context.problems.length > 0) throw new YamlFileError(file, sortByPosition(context.problems));
+    if (value === undefined || context.problems.length > 0)
+      throw new YamlFileError(file, sortByPosition(context.problems));
     return { value, notes: context.notes };
   } catch (error) {
     if (!(error instanceof PeersterError) || error instanceof YamlFileError) throw error;
@@ -51,7 +58,11 @@ export function* readYamlFile<T>(
 }
 
 /** What `read` makes of a short text that names no other files. Throws YamlFileError. */
-export function readAlone<T>(text: string, file: string, read: (contents: Node, context: ParseContext) => T | undefined): T {
+export function readAlone<T>(
+  text: string,
+  file: string,
+  read: (contents: Node, context: ParseContext) => T | undefined,
+): T {
   // oxlint-disable-next-line require-yield -- long work may be sliced
   const readNow = function* (contents: unknown, context: ParseContext): Generator<never, T | undefined> {
     return read(contents as Node, context);
@@ -87,13 +98,18 @@ function* parseYaml(text: string, lines: LineCounter): Incremental<Document.Pars
   lines.addNewLine(0);
   for (const lexeme of new Lexer().lex(text)) {
     tokens.push(...parser.next(lexeme));
-    if (parser.stack.length > MOST_LEVELS) throw lineError(lineNow(), `more than ${MOST_LEVELS} lists and maps are inside one another`);
+    if (parser.stack.length > MOST_LEVELS)
+      throw lineError(lineNow(), `more than ${MOST_LEVELS} lists and maps are inside one another`);
     if (++count > MOST_TOKENS)
-      throw lineError(lineNow(), 'there is too much in this file: say how many nodes there are, and take the graph from a file');
+      throw lineError(
+        lineNow(),
+        'there is too much in this file: say how many nodes there are, and take the graph from a file',
+      );
     if (count % TOKENS_PER_STEP === 0) yield { made: 'characters', count: parser.offset };
   }
   tokens.push(...parser.end());
   const [document, second] = new Composer({ uniqueKeys: false }).compose(tokens, true, text.length);
-  if (second !== undefined) throw lineError(lines.linePos(second.range[0]).line, 'a second document begins here; keep one');
+  if (second !== undefined)
+    throw lineError(lines.linePos(second.range[0]).line, 'a second document begins here; keep one');
   return document as Document.Parsed;
 }

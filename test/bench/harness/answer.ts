@@ -6,7 +6,8 @@ export function answer<T extends Answers<T>>(answers: T): void {
     const reply = async (): Promise<unknown> => answers[question](facts);
     reply().then(
       (value) => process.send?.({ value: value ?? null }),
-      (error: unknown) => process.send?.({ error: error instanceof Error ? (error.stack ?? error.message) : String(error) }),
+      (error: unknown) =>
+        process.send?.({ error: error instanceof Error ? (error.stack ?? error.message) : String(error) }),
     );
   });
   process.on('disconnect', () => process.exit());

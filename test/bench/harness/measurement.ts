@@ -41,7 +41,12 @@ export function figure(round: Round, job: string, name: string): number {
 }
 
 /** A line with a figure as a job tells it. */
-export function figureRow(id: string, about: string, unit: string, [job, name]: readonly [job: string, name: string]): Row {
+export function figureRow(
+  id: string,
+  about: string,
+  unit: string,
+  [job, name]: readonly [job: string, name: string],
+): Row {
   return { id, about, unit, value: (round) => figure(round, job, name) };
 }
 
@@ -54,12 +59,28 @@ export function byTurns(...jobs: readonly Job[]): Job[] {
 }
 
 /** As `ratioRow`, of the sums over all turns. */
-export function ratioOfTurns(id: string, about: string, name: string, [job, yardstick]: readonly [job: string, yardstick: string]): Row {
-  const sum = (round: Round, of: string): number => TURNS.reduce((all, turn) => all + figure(round, of + turn, name), 0);
-  return { id, about: `${about}, over three turns`, unit: '×', value: (round) => sum(round, job) / sum(round, yardstick) };
+export function ratioOfTurns(
+  id: string,
+  about: string,
+  name: string,
+  [job, yardstick]: readonly [job: string, yardstick: string],
+): Row {
+  const sum = (round: Round, of: string): number =>
+    TURNS.reduce((all, turn) => all + figure(round, of + turn, name), 0);
+  return {
+    id,
+    about: `${about}, over three turns`,
+    unit: '×',
+    value: (round) => sum(round, job) / sum(round, yardstick),
+  };
 }
 
 /** One that says how many times as large a figure of a job is as that of its yardstick. */
-export function ratioRow(id: string, about: string, name: string, [job, yardstick]: readonly [job: string, yardstick: string]): Row {
+export function ratioRow(
+  id: string,
+  about: string,
+  name: string,
+  [job, yardstick]: readonly [job: string, yardstick: string],
+): Row {
   return { id, about, unit: '×', value: (round) => figure(round, job, name) / figure(round, yardstick, name) };
 }

@@ -17,7 +17,9 @@ export class Worker {
 
   /** `name`: of a file in workers/. `flags`: for Node, e.g. `--expose-gc`. */
   static start(name: string, flags: readonly string[] = []): Worker {
-    return new Worker(fork(join(WORKERS, `${name}.js`), { execArgv: [...flags], env: { ...process.env, NODE_ENV: 'production' } }));
+    return new Worker(
+      fork(join(WORKERS, `${name}.js`), { execArgv: [...flags], env: { ...process.env, NODE_ENV: 'production' } }),
+    );
   }
 
   /** Rejects if the process fails to answer. One question at a time. */
@@ -30,7 +32,8 @@ export class Worker {
       };
       const onMessage = ({ value, error }: WorkerReply): void =>
         done(() => (error === undefined ? resolve(value as T) : reject(new Error(`${question}: ${error}`))));
-      const onExit = (code: number | null): void => done(() => reject(new Error(`${question}: the process ended with ${code}`)));
+      const onExit = (code: number | null): void =>
+        done(() => reject(new Error(`${question}: the process ended with ${code}`)));
       this.child.on('message', onMessage);
       this.child.on('exit', onExit);
       this.child.send({ question, facts });
@@ -67,6 +70,11 @@ export function withFolder<T>(act: (folder: string) => Promise<T>): Promise<T> {
 }
 
 /** Asks one question of a fresh process. */
-export function askOnce<T>(name: string, question: string, facts: object = {}, flags: readonly string[] = []): Promise<T> {
+export function askOnce<T>(
+  name: string,
+  question: string,
+  facts: object = {},
+  flags: readonly string[] = [],
+): Promise<T> {
   return withWorkers((start) => start(name, flags).ask<T>(question, facts));
 }

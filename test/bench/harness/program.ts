@@ -28,18 +28,29 @@ interface RunningNode {
 /** A node of the built program on free ports, up to its ready line. */
 export async function startNode(...flags: readonly string[]): Promise<RunningNode> {
   const start = performance.now();
-  const child = spawn(process.execPath, program('node', '-name=bench', '-UIPort=0', '-gossipAddr=127.0.0.1:0', '-ready', ...flags), {
-    stdio: ['ignore', 'pipe', 'inherit'],
-  });
+  const child = spawn(
+    process.execPath,
+    program('node', '-name=bench', '-UIPort=0', '-gossipAddr=127.0.0.1:0', '-ready', ...flags),
+    {
+      stdio: ['ignore', 'pipe', 'inherit'],
+    },
+  );
   const line = await firstLine(child, child.stdout);
   const milliseconds = performance.now() - start;
   const { uiAddress } = JSON.parse(line) as { uiAddress: string };
-  return { uiPort: uiAddress.slice(uiAddress.lastIndexOf(':') + 1), pid: child.pid as number, milliseconds, stop: () => stop(child) };
+  return {
+    uiPort: uiAddress.slice(uiAddress.lastIndexOf(':') + 1),
+    pid: child.pid as number,
+    milliseconds,
+    stop: () => stop(child),
+  };
 }
 
 /** The program that serves networks, on a free port. */
 export async function startNetworkServer(): Promise<{ readonly url: string; stop(): Promise<void> }> {
-  const child = spawn(process.execPath, program('network', 'serve', '--port=0', '--ready'), { stdio: ['ignore', 'pipe', 'inherit'] });
+  const child = spawn(process.execPath, program('network', 'serve', '--port=0', '--ready'), {
+    stdio: ['ignore', 'pipe', 'inherit'],
+  });
   const { page } = JSON.parse(await firstLine(child, child.stdout)) as { readonly page: string };
   return { url: `${page}/`, stop: () => stop(child) };
 }

@@ -20,12 +20,21 @@ export function resultsOf({ rows }: Measurement, { rounds, voidJobs }: Rounds): 
     const threshold = thresholdOf(row.id);
     const found = distribution(values);
     const lost = jobsReadBy(row, rounds[0] as Round).some((job) => voidJobs.has(job));
-    const verdict = lost ? 'void' : threshold === undefined ? 'for orientation' : meets(threshold, found.median) ? 'ok' : 'short';
+    const verdict = lost
+      ? 'void'
+      : threshold === undefined
+        ? 'for orientation'
+        : meets(threshold, found.median)
+          ? 'ok'
+          : 'short';
     return { id: row.id, about: row.about, unit: row.unit, values, threshold, ...found, verdict };
   });
 }
 
-export function meets({ atLeast = Number.NEGATIVE_INFINITY, atMost = Number.POSITIVE_INFINITY }: Threshold, value: number): boolean {
+export function meets(
+  { atLeast = Number.NEGATIVE_INFINITY, atMost = Number.POSITIVE_INFINITY }: Threshold,
+  value: number,
+): boolean {
   return value >= atLeast && value <= atMost;
 }
 

@@ -11,7 +11,11 @@ export interface Rounds {
 }
 
 /** Runs all jobs of a measurement once a round, so that a slow moment of the machine hits all of them alike. */
-export async function runRounds(measurement: Measurement, repetitions: number, log: (line: string) => void): Promise<Rounds> {
+export async function runRounds(
+  measurement: Measurement,
+  repetitions: number,
+  log: (line: string) => void,
+): Promise<Rounds> {
   const rounds: Round[] = [];
   const voidJobs = new Set<string>();
   for (let number = 1; number <= repetitions; number++) {

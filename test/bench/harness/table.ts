@@ -13,7 +13,9 @@ export function formatTable(results: readonly RowResult[]): string {
 }
 
 function alignTable(rows: readonly string[][]): string {
-  const widths = (rows[0] as string[]).map((_, column) => Math.max(3, ...rows.map((row) => (row[column] as string).length)));
+  const widths = (rows[0] as string[]).map((_, column) =>
+    Math.max(3, ...rows.map((row) => (row[column] as string).length)),
+  );
   const line = (cells: readonly string[]): string =>
     `| ${cells.map((cell, column) => cell.padEnd(widths[column] as number)).join(' | ')} |`;
   const [head, ...body] = rows.map(line);
@@ -23,7 +25,9 @@ function alignTable(rows: readonly string[][]): string {
 function formatThreshold({ threshold, unit }: RowResult): string {
   if (threshold === undefined) return '';
   const { atLeast, atMost } = threshold;
-  return atLeast === undefined ? `≤ ${withUnit(atMost as number, unit, String)}` : `≥ ${withUnit(atLeast, unit, String)}`;
+  return atLeast === undefined
+    ? `≤ ${withUnit(atMost as number, unit, String)}`
+    : `≥ ${withUnit(atLeast, unit, String)}`;
 }
 
 function withUnit(value: number, unit: string, write: (value: number) => string = formatNumber): string {

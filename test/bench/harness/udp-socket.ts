@@ -3,7 +3,11 @@ import { createSocket, type Socket } from 'node:dgram';
 /** A UDP socket on a free port of 127.0.0.1, with a large buffer and without lookups of names. */
 export function openUdpSocket(): Promise<Socket> {
   return new Promise((resolve) => {
-    const socket = createSocket({ type: 'udp4', recvBufferSize: 4 << 20, lookup: (host, _options, done) => done(null, host, 4) });
+    const socket = createSocket({
+      type: 'udp4',
+      recvBufferSize: 4 << 20,
+      lookup: (host, _options, done) => done(null, host, 4),
+    });
     socket.bind(0, '127.0.0.1', () => resolve(socket));
   });
 }

@@ -1,4 +1,13 @@
-import { byTurns, type Figures, figureRow, type Job, type Measurement, type Row, ratioOfTurns, ratioRow } from '../harness/measurement.js';
+import {
+  byTurns,
+  type Figures,
+  figureRow,
+  type Job,
+  type Measurement,
+  type Row,
+  ratioOfTurns,
+  ratioRow,
+} from '../harness/measurement.js';
 import { askOnce } from '../harness/process.js';
 
 const SIZES = [10_000, 100_000];
@@ -10,7 +19,8 @@ const CROWDS = [
   { nodes: 10_000, rumors: 60 },
 ];
 
-const emulate = (question: 'warm' | 'cold' | 'small', facts: object): Promise<Figures> => askOnce('emulated', question, facts);
+const emulate = (question: 'warm' | 'cold' | 'small', facts: object): Promise<Figures> =>
+  askOnce('emulated', question, facts);
 
 /** The bare loop runs beside each size anew: the machine of a minute ago is no measure. */
 const jobs: readonly Job[] = [
@@ -25,14 +35,20 @@ const jobs: readonly Job[] = [
     { name: 'loop.100', run: () => askOnce('agenda-loop', 'run', { nodes: 100, rumors: 10 }) },
     { name: 'small', run: () => emulate('small', { runs: 200 }) },
   ),
-  ...CROWDS.map(({ nodes, rumors }) => ({ name: `crowd.${nodes}`, run: () => emulate('cold', { nodes, rumors, encoded: false }) })),
+  ...CROWDS.map(({ nodes, rumors }) => ({
+    name: `crowd.${nodes}`,
+    run: () => emulate('cold', { nodes, rumors, encoded: false }),
+  })),
 ];
 
 function rowsOf(way: Way, nodes: number): Row[] {
   const job = `${way}.${nodes}`;
   const about = `${nodes.toLocaleString('en-GB')} nodes, packets ${way === 'objects' ? 'handed over' : 'encoded and decoded'}`;
   return [
-    ratioRow(`emulated.${job}.ratio`, `${about}: events/s of the bare loop's`, 'eventsPerSecond', [job, `loop.${nodes}`]),
+    ratioRow(`emulated.${job}.ratio`, `${about}: events/s of the bare loop's`, 'eventsPerSecond', [
+      job,
+      `loop.${nodes}`,
+    ]),
     figureRow(`emulated.${job}.events`, `${about}: events of a run`, 'events', [job, 'events']),
     figureRow(`emulated.${job}.rate`, `${about}: events`, '/s', [job, 'eventsPerSecond']),
     figureRow(`emulated.${job}.bytes`, `${about}: memory`, 'bytes/node', [job, 'bytesPerNode']),

@@ -47,7 +47,8 @@ function touchMemory(folder: string): void {
 const bare = (relays: number) => (): Promise<Figures> =>
   withFile(async (folder, start) => {
     let { port } = await start('bare-files').ask<{ port: number }>('source', { file: join(folder, 'film') });
-    for (let relay = 0; relay < relays; relay++) ({ port } = await start('bare-files').ask<{ port: number }>('relay', { port }));
+    for (let relay = 0; relay < relays; relay++)
+      ({ port } = await start('bare-files').ask<{ port: number }>('relay', { port }));
     const order = { port, chunks: CHUNKS, window: DEFAULT_SETTINGS.dataWindow };
     const getter = start('bare-files');
     for (const name of WARM_UPS) await getter.ask('fetch', { ...order, file: join(folder, `${name} copy`) });
@@ -77,7 +78,9 @@ const nodes = (relays: number) => (): Promise<Figures> =>
     for (const name of WARM_UPS) warmUps.push(await fetch(name));
     const [first] = warmUps as [Fetched];
     const { seconds, grown } = await fetch('film');
-    const [sent, got] = [join(folder, 'film'), join(folder, `n${relays + 1}`, 'film')].map((file) => readFileSync(file));
+    const [sent, got] = [join(folder, 'film'), join(folder, `n${relays + 1}`, 'film')].map((file) =>
+      readFileSync(file),
+    );
     return {
       rate: BYTES / 1e6 / seconds,
       firstRate: BYTES / 1e6 / first.seconds,
@@ -94,7 +97,10 @@ function rowsOf(way: string, about: string): Row[] {
     figureRow(`files.${way}.rate`, about, 'MB/s', [ours, 'rate']),
     figureRow(`files.${way}.first`, `${about}: the first file of a new process`, 'MB/s', [ours, 'firstRate']),
     figureRow(`files.bare-${way}.rate`, `the bare path, ${way}`, 'MB/s', [yardstick, 'rate']),
-    figureRow(`files.${way}.grown`, `${about}: growth of the downloader by the first file, resident`, 'MB', [ours, 'grown']),
+    figureRow(`files.${way}.grown`, `${about}: growth of the downloader by the first file, resident`, 'MB', [
+      ours,
+      'grown',
+    ]),
     figureRow(`files.${way}.grown.in-all`, `${about}: the same by all five files`, 'MB', [ours, 'grownInAll']),
     figureRow(`files.${way}.wrong`, `${about}: files with other bytes`, 'files', [ours, 'wrong']),
   ];

@@ -1,4 +1,12 @@
-import { type Figures, figure, figureRow, type Job, type Measurement, type Row, ratioRow } from '../harness/measurement.js';
+import {
+  type Figures,
+  figure,
+  figureRow,
+  type Job,
+  type Measurement,
+  type Row,
+  ratioRow,
+} from '../harness/measurement.js';
 import { askOnce } from '../harness/process.js';
 
 /** Mongering on either wire, and signed; trees, which need the extension. */
@@ -80,7 +88,8 @@ function comparisonOf(network: 'tree' | 'signed' | 'keys', { name, topology, ori
 
 export const gossip: Measurement = {
   name: 'gossip',
-  about: '10,000 messages of 100 bytes, published at once, until each of ten nodes in one process has them all; the second such burst',
+  about:
+    '10,000 messages of 100 bytes, published at once, until each of ten nodes in one process has them all; the second such burst',
   repetitions: 5,
   jobs: SITUATIONS.flatMap(jobsOf),
   rows: [
@@ -89,7 +98,9 @@ export const gossip: Measurement = {
       'packetsPerSecond',
     ]),
     ...(Object.keys(NETWORKS) as Network[]).flatMap((network) =>
-      SITUATIONS.filter((situation) => networksIn(situation).includes(network)).flatMap((situation) => rowsOf(network, situation)),
+      SITUATIONS.filter((situation) => networksIn(situation).includes(network)).flatMap((situation) =>
+        rowsOf(network, situation),
+      ),
     ),
     ...SITUATIONS.filter(({ lines }) => !lines).flatMap((situation) => [
       comparisonOf('signed', situation),

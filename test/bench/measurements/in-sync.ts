@@ -12,9 +12,13 @@ const NETWORKS = ['ring', 'regular:4'].flatMap((topology) =>
 const job: Job = {
   name: 'networks',
   async run() {
-    const found = await Promise.all(NETWORKS.map((network) => askOnce<Figures>('in-sync', 'run', { ...network, seconds: 10 })));
+    const found = await Promise.all(
+      NETWORKS.map((network) => askOnce<Figures>('in-sync', 'run', { ...network, seconds: 10 })),
+    );
     return Object.fromEntries(
-      NETWORKS.flatMap(({ name }, index) => Object.entries(found[index] as Figures).map(([key, value]) => [`${name}.${key}`, value])),
+      NETWORKS.flatMap(({ name }, index) =>
+        Object.entries(found[index] as Figures).map(([key, value]) => [`${name}.${key}`, value]),
+      ),
     );
   },
 };

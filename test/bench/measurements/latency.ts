@@ -1,5 +1,14 @@
 import { spawnSync } from 'node:child_process';
-import { byTurns, type Figures, figureRow, type Job, type Measurement, type Row, ratioOfTurns, ratioRow } from '../harness/measurement.js';
+import {
+  byTurns,
+  type Figures,
+  figureRow,
+  type Job,
+  type Measurement,
+  type Row,
+  ratioOfTurns,
+  ratioRow,
+} from '../harness/measurement.js';
 import { askOnce } from '../harness/process.js';
 
 /** js-libp2p, which is no package of Peerster. */
@@ -22,7 +31,9 @@ const NETWORKS: readonly { readonly nodes: number; readonly programs: readonly [
 function jobOf(program: Program, nodes: number): Job {
   const facts = { ...PROGRAMS[program], nodes, topology: 'regular:4', extensions: 1, texts: 1_000, seed: 5 };
   const run = (): Promise<Figures> => askOnce('latency', 'run', facts);
-  return program === 'gossipsub' ? { name: `${nodes}.${program}`, hasNoDatagrams: true, run } : { name: `${nodes}.${program}`, run };
+  return program === 'gossipsub'
+    ? { name: `${nodes}.${program}`, hasNoDatagrams: true, run }
+    : { name: `${nodes}.${program}`, run };
 }
 
 function jobsOf(nodes: number, [bare, tree, ...others]: (typeof NETWORKS)[number]['programs']): Job[] {
@@ -42,7 +53,11 @@ function ratiosOf(nodes: number): Row[] {
       `${nodes}.tree`,
       `${nodes}.${yardstick}`,
     ]);
-  return [row('bare', 'median', 'median', ratioOfTurns), row('gossipsub', 'median', 'median'), row('gossipsub', 'p99', '99th percentile')];
+  return [
+    row('bare', 'median', 'median', ratioOfTurns),
+    row('gossipsub', 'median', 'median'),
+    row('gossipsub', 'p99', '99th percentile'),
+  ];
 }
 
 function datagramsOf(program: Program, nodes: number): Row {
@@ -68,6 +83,8 @@ export const latency: Measurement = {
   rows: NETWORKS.flatMap(({ nodes, programs }) => [
     ...ratiosOf(nodes),
     ...programs.flatMap((program) => timesOf(program, nodes)),
-    ...programs.filter((program) => program === 'tree' || program === 'mongering').map((program) => datagramsOf(program, nodes)),
+    ...programs
+      .filter((program) => program === 'tree' || program === 'mongering')
+      .map((program) => datagramsOf(program, nodes)),
   ]),
 };

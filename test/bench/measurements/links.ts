@@ -12,13 +12,19 @@ function rowsOf(job: string, about: string): Row[] {
   return [
     figureRow(`links.${job}.median`, `${about}: median`, 'ms', [job, 'median']),
     figureRow(`links.${job}.p99`, `${about}: 99th percentile`, 'ms', [job, 'p99']),
-    { id: `links.${job}.within`, about: `${about}: at most 2 ms`, unit: '%', value: (round) => 100 * figure(round, job, 'within') },
+    {
+      id: `links.${job}.within`,
+      about: `${about}: at most 2 ms`,
+      unit: '%',
+      value: (round) => 100 * figure(round, job, 'within'),
+    },
   ];
 }
 
 export const links: Measurement = {
   name: 'links',
-  about: '100,000 datagrams over one link of the relay, 5,000 a second, asked to take 5 to 60 ms and to get lost with probability 0.2',
+  about:
+    '100,000 datagrams over one link of the relay, 5,000 a second, asked to take 5 to 60 ms and to get lost with probability 0.2',
   repetitions: 3,
   jobs: JOBS,
   rows: [

@@ -1,5 +1,13 @@
 import { join } from 'node:path';
-import { type Figures, figure, figureRow, type Job, type Measurement, type Row, ratioRow } from '../harness/measurement.js';
+import {
+  type Figures,
+  figure,
+  figureRow,
+  type Job,
+  type Measurement,
+  type Row,
+  ratioRow,
+} from '../harness/measurement.js';
 import { type Worker, withFolder, withWorkers } from '../harness/process.js';
 import { startNode } from '../harness/program.js';
 

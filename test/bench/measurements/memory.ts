@@ -27,7 +27,10 @@ export const memory: Measurement = {
     { name: 'process', run: ownProcess },
   ],
   rows: [
-    figureRow('memory.idle-core', 'an idle node of the core with four peers, one of 20,000', 'bytes', ['idle', 'bytes']),
+    figureRow('memory.idle-core', 'an idle node of the core with four peers, one of 20,000', 'bytes', [
+      'idle',
+      'bytes',
+    ]),
     {
       id: 'memory.in-one-process',
       about: `resident, each further node with its sockets and API, in one process of ${MANY}`,

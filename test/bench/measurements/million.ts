@@ -7,7 +7,8 @@ const LOSSES = [0, 0.05];
 function rowsOf(loss: number): Row[] {
   const job = `million.${loss}`;
   const about = loss === 0 ? 'nothing lost' : `${loss * 100} % of the datagrams lost`;
-  const row = (name: string, what: string, unit: string): Row => figureRow(`${job}.${name}`, `${about}: ${what}`, unit, [job, name]);
+  const row = (name: string, what: string, unit: string): Row =>
+    figureRow(`${job}.${name}`, `${about}: ${what}`, unit, [job, name]);
   return [
     row('seconds', 'from the start of the process to its end', 's'),
     row('cpuSeconds', 'CPU', 's'),
@@ -25,7 +26,8 @@ async function play(loss: number): Promise<Figures> {
 /** Once: it is long. */
 export const million: Measurement = {
   name: 'million',
-  about: 'One rumor in a random 8-regular graph of 1,000,000 emulated nodes: `peerster network run test/bench/million.yaml`',
+  about:
+    'One rumor in a random 8-regular graph of 1,000,000 emulated nodes: `peerster network run test/bench/million.yaml`',
   repetitions: 1,
   jobs: LOSSES.map((loss) => ({ name: `million.${loss}`, run: () => play(loss) })),
   rows: LOSSES.flatMap(rowsOf),

@@ -6,9 +6,14 @@ import { askOnce } from '../harness/process.js';
 const LARGE = { nodes: 1_000, rate: 2_600, delay: 5_000, age: 30_000 };
 const SMALL = { nodes: 100, rate: 1_000, delay: 100, age: 60_000 };
 
-const lacks = (): string | undefined => (findBrowser() === undefined ? `there is no browser: ${BROWSER_HINT}` : undefined);
+const lacks = (): string | undefined =>
+  findBrowser() === undefined ? `there is no browser: ${BROWSER_HINT}` : undefined;
 
-const job = (name: string, load: object): Job => ({ name, hasNoDatagrams: true, run: () => askOnce('page', name, load) });
+const job = (name: string, load: object): Job => ({
+  name,
+  hasNoDatagrams: true,
+  run: () => askOnce('page', name, load),
+});
 
 export const page: Measurement = {
   name: 'page',
@@ -20,7 +25,10 @@ export const page: Measurement = {
   rows: [
     figureRow('page.script.median', 'script for a frame, processor time: median', 'ms', ['frames', 'median']),
     figureRow('page.script.most', 'script for a frame, processor time: 95th percentile', 'ms', ['frames', 'most']),
-    figureRow('page.scrub', 'from a press on the time line to the picture of that time', 'ms', ['scrub', 'milliseconds']),
+    figureRow('page.scrub', 'from a press on the time line to the picture of that time', 'ms', [
+      'scrub',
+      'milliseconds',
+    ]),
     figureRow('page.opening', 'from opening the page to the first movement', 'ms', ['opening', 'milliseconds']),
   ],
 };

@@ -33,7 +33,17 @@ function callForCopies(): Promise<Figures> {
 
 const gossip = (place: Place) => (): Promise<Figures> =>
   askOnce('gossip', 'run', {
-    ...{ nodes: 10, topology: 'ring', origins: 10, lines: false, extensions: 1, spreading: 'tree', messages: 10_000, bursts: 6, seed: 5 },
+    ...{
+      nodes: 10,
+      topology: 'ring',
+      origins: 10,
+      lines: false,
+      extensions: 1,
+      spreading: 'tree',
+      messages: 10_000,
+      bursts: 6,
+      seed: 5,
+    },
     data: PLACES[place],
   });
 
@@ -69,7 +79,12 @@ export const saved: Measurement = {
       unit: '×',
       value: (round) => deliveries(round, 'disk') / deliveries(round, 'memory'),
     },
-    { id: 'saved.gossip.rate', about: 'the same on disk: deliveries', unit: '/s', value: (round) => deliveries(round, 'disk') },
+    {
+      id: 'saved.gossip.rate',
+      about: 'the same on disk: deliveries',
+      unit: '/s',
+      value: (round) => deliveries(round, 'disk'),
+    },
     figureRow('saved.gossip.missing', 'the same on disk: missing', 'messages', ['gossip.disk', 'missing']),
   ],
 };

@@ -8,40 +8,64 @@ interface Server extends ServerKind {
   readonly about: string;
 }
 
-const network = (nodes: number, extensions: number): object => ({ nodes, topology: nodes === 1 ? 'line' : 'ring', extensions, seed: 5 });
+const network = (nodes: number, extensions: number): object => ({
+  nodes,
+  topology: nodes === 1 ? 'line' : 'ring',
+  extensions,
+  seed: 5,
+});
 const SERVERS: Readonly<Record<string, Server>> = {
   echo: { about: 'a bare nice-grpc echo', question: 'bare', facts: {} },
   alone: { about: 'a node alone', question: 'node', facts: network(1, 1) },
   plain: { about: 'a node and nine more in its process, plain wire', question: 'node', facts: network(10, 0) },
-  extension: { about: 'a node and nine more in its process, with the extension', question: 'node', facts: network(10, 1) },
+  extension: {
+    about: 'a node and nine more in its process, with the extension',
+    question: 'node',
+    facts: network(10, 1),
+  },
 };
 
 function run(): Promise<Figures> {
   return withServers(SERVERS, async (...servers) => {
-    const tallies = new Map(servers.map((server) => [server, new Map(IN_FLIGHT.map((inFlight) => [inFlight, new CallTally()]))]));
+    const tallies = new Map(
+      servers.map((server) => [server, new Map(IN_FLIGHT.map((inFlight) => [inFlight, new CallTally()]))]),
+    );
     for (let turn = 0; turn < TURNS; turn++) {
       for (const inFlight of IN_FLIGHT)
-        for (const server of servers) await server.slice({ inFlight, ms: SLICE_MS }, tallies.get(server)?.get(inFlight) as CallTally);
+        for (const server of servers)
+          await server.slice({ inFlight, ms: SLICE_MS }, tallies.get(server)?.get(inFlight) as CallTally);
     }
     return Object.fromEntries([...tallies].flatMap(([{ name }, tally]) => figuresOf(name, tally)));
   });
 }
 
 function figuresOf(name: string, tallies: ReadonlyMap<number, CallTally>): [string, number][] {
-  return [...tallies].flatMap(([inFlight, { calls, seconds, microseconds, drainMilliseconds, missing }]): [string, number][] => [
-    [`${name}.${inFlight}.rate`, calls / seconds],
-    [`${name}.${inFlight}.cpu`, microseconds / calls],
-    [`${name}.${inFlight}.drain`, drainMilliseconds],
-    [`${name}.${inFlight}.missing`, missing],
-  ]);
+  return [...tallies].flatMap(
+    ([inFlight, { calls, seconds, microseconds, drainMilliseconds, missing }]): [string, number][] => [
+      [`${name}.${inFlight}.rate`, calls / seconds],
+      [`${name}.${inFlight}.cpu`, microseconds / calls],
+      [`${name}.${inFlight}.drain`, drainMilliseconds],
+      [`${name}.${inFlight}.missing`, missing],
+    ],
+  );
 }
 
 function rowsOf(name: string, { about }: Server, inFlight: number): Row[] {
   const id = `${name}.${inFlight}`;
   const of = `${about}, ${inFlight} in flight`;
   const read = (round: Round, what: string): number => figure(round, 'calls', what);
-  const rate: Row = { id: `send.${id}.rate`, about: `${of}: calls`, unit: '/s', value: (round) => read(round, `${id}.rate`) };
-  const cpu: Row = { id: `send.${id}.cpu`, about: `${of}: CPU of the server`, unit: 'µs/call', value: (round) => read(round, `${id}.cpu`) };
+  const rate: Row = {
+    id: `send.${id}.rate`,
+    about: `${of}: calls`,
+    unit: '/s',
+    value: (round) => read(round, `${id}.rate`),
+  };
+  const cpu: Row = {
+    id: `send.${id}.cpu`,
+    about: `${of}: CPU of the server`,
+    unit: 'µs/call',
+    value: (round) => read(round, `${id}.cpu`),
+  };
   const ratio: Row = {
     id: `send.${id}.ratio`,
     about: `${of}: calls/s ÷ the echo's`,
@@ -52,15 +76,18 @@ function rowsOf(name: string, { about }: Server, inFlight: number): Row[] {
 }
 
 const spreading = (name: string): Row[] => [
-  figureRow(`send.${name}.drain`, `${SERVERS[name]?.about}, 128 in flight: until the others have all of it, at worst`, 'ms', [
-    'calls',
-    `${name}.128.drain`,
-  ]),
+  figureRow(
+    `send.${name}.drain`,
+    `${SERVERS[name]?.about}, 128 in flight: until the others have all of it, at worst`,
+    'ms',
+    ['calls', `${name}.128.drain`],
+  ),
   {
     id: `send.${name}.missing`,
     about: `${SERVERS[name]?.about}: missing at the others`,
     unit: 'messages',
-    value: (round) => IN_FLIGHT.reduce((sum, inFlight) => sum + figure(round, 'calls', `${name}.${inFlight}.missing`), 0),
+    value: (round) =>
+      IN_FLIGHT.reduce((sum, inFlight) => sum + figure(round, 'calls', `${name}.${inFlight}.missing`), 0),
   },
 ];
 
@@ -70,7 +97,9 @@ export const send: Measurement = {
   repetitions: 5,
   jobs: [{ name: 'calls', run }],
   rows: [
-    ...Object.entries(SERVERS).flatMap(([name, server]) => IN_FLIGHT.flatMap((inFlight) => rowsOf(name, server, inFlight))),
+    ...Object.entries(SERVERS).flatMap(([name, server]) =>
+      IN_FLIGHT.flatMap((inFlight) => rowsOf(name, server, inFlight)),
+    ),
     ...['plain', 'extension'].flatMap(spreading),
   ],
 };

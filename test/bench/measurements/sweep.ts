@@ -21,10 +21,12 @@ export const sweep: Measurement = {
     { name: 'sweep', hasNoDatagrams: true, run: () => play('sweep') },
   ],
   rows: [
-    ratioRow('sweep.ratio', 'speed ÷ that of `peerster network run --runs`, which plays one run after another', 'milliseconds', [
-      'run',
-      'sweep',
-    ]),
+    ratioRow(
+      'sweep.ratio',
+      'speed ÷ that of `peerster network run --runs`, which plays one run after another',
+      'milliseconds',
+      ['run', 'sweep'],
+    ),
     { id: 'sweep.run', about: 'of a run', unit: 'ms', value: (round) => figure(round, 'sweep', 'milliseconds') / RUNS },
   ],
 };

@@ -21,7 +21,9 @@ function run(): Promise<Figures> {
       await shared.slice(calls, beside);
       await shared.slice({ ...calls, http: true }, http);
     }
-    return Object.fromEntries(Object.entries({ alone, beside, http }).flatMap(([name, tally]) => figuresOf(name, tally)));
+    return Object.fromEntries(
+      Object.entries({ alone, beside, http }).flatMap(([name, tally]) => figuresOf(name, tally)),
+    );
   });
 }
 
@@ -52,8 +54,18 @@ export const web: Measurement = {
       unit: '×',
       value: (round) => read(round, 'beside.cpu') / read(round, 'alone.cpu'),
     },
-    { id: 'web.grpc.cpu', about: 'gRPC: CPU of the node', unit: 'µs/call', value: (round) => read(round, 'beside.cpu') },
-    { id: 'web.http.cpu', about: 'HTTP with JSON: CPU of the node', unit: 'µs/call', value: (round) => read(round, 'http.cpu') },
+    {
+      id: 'web.grpc.cpu',
+      about: 'gRPC: CPU of the node',
+      unit: 'µs/call',
+      value: (round) => read(round, 'beside.cpu'),
+    },
+    {
+      id: 'web.http.cpu',
+      about: 'HTTP with JSON: CPU of the node',
+      unit: 'µs/call',
+      value: (round) => read(round, 'http.cpu'),
+    },
     {
       id: 'web.http.extra',
       about: 'HTTP with JSON: CPU of the node beyond that for gRPC',

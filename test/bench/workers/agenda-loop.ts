@@ -85,7 +85,10 @@ answer({
   run({ nodes, rumors = 1 }: { readonly nodes: number; readonly rumors?: number }) {
     for (let round = 0; round < 5; round++) spread(1_000, 1);
     const rounds = Array.from({ length: Math.ceil(100_000 / nodes) }, () => spread(nodes, rumors));
-    const [events, ms] = [rounds.reduce((sum, round) => sum + round.events, 0), rounds.reduce((sum, round) => sum + round.ms, 0)];
+    const [events, ms] = [
+      rounds.reduce((sum, round) => sum + round.events, 0),
+      rounds.reduce((sum, round) => sum + round.ms, 0),
+    ];
     return { eventsPerSecond: (events / ms) * 1_000 };
   },
 });

@@ -53,7 +53,11 @@ answer({
     const seconds = (performance.now() - start) / 1000;
     const responses = counts.reduce((sum, each) => sum + each.responses, 0);
     const missing = counts.reduce((sum, each) => sum + messages - each.inOrder, 0);
-    return { messagesPerSecond: (messages * streams.length) / seconds, perResponse: (messages * streams.length) / responses, missing };
+    return {
+      messagesPerSecond: (messages * streams.length) / seconds,
+      perResponse: (messages * streams.length) / responses,
+      missing,
+    };
   },
 });
 
@@ -62,7 +66,9 @@ function sendByHttp(address: string, text: string): Promise<void> {
   return new Promise((resolve, reject) => {
     const options = { method: 'POST', agent, headers: { 'content-type': 'application/json' } };
     const call = request(`http://${address}/peerster.v1.NodeService/SendMessage`, options, (response) => {
-      response.resume().on('end', () => (response.statusCode === 200 ? resolve() : reject(new Error(`HTTP ${response.statusCode}`))));
+      response
+        .resume()
+        .on('end', () => (response.statusCode === 200 ? resolve() : reject(new Error(`HTTP ${response.statusCode}`))));
     });
     call.on('error', reject).end(JSON.stringify({ text }));
   });
@@ -75,7 +81,10 @@ function clientOf(name: string): NodeClient {
 }
 
 /** `inOrder`: messages that came with the number with which they had to come. */
-async function count(stream: AsyncIterator<WatchRumorsResponse>, messages: number): Promise<{ responses: number; inOrder: number }> {
+async function count(
+  stream: AsyncIterator<WatchRumorsResponse>,
+  messages: number,
+): Promise<{ responses: number; inOrder: number }> {
   let [responses, inOrder, expected] = [0, 0, -1n];
   for (let seen = 0; seen < messages; ) {
     const { value, done } = await stream.next();

@@ -29,7 +29,11 @@ function spreadAll({ nodes, rumors, encoded }: EmulatedFacts): Found {
     nodes: Array.from({ length: nodes }, (_, node) => ({ name: `n${node + 1}` })),
     links: makeLinks('regular:8', nodes, random.fork('topology')),
     settings: settings({ earlyStatus: 0 }),
-    behaviour: { transitTime: uniformDelay({ min: 10, max: 100 }, random.fork('delay')), extraCopies: () => 0, changeOf: () => undefined },
+    behaviour: {
+      transitTime: uniformDelay({ min: 10, max: 100 }, random.fork('delay')),
+      extraCopies: () => 0,
+      changeOf: () => undefined,
+    },
     hasCallers: false,
     createObservers: () => ({ datagramObservers: encoded ? [{}] : [] }),
   });
@@ -63,8 +67,14 @@ answer({
     const began = performance.now();
     const played = await play();
     const ms = performance.now() - began;
-    const datagrams = played.runs.flatMap(({ report }) => report.traffic).reduce((sum, { packets }) => sum + packets, 0);
-    return { eventsPerSecond: (datagrams / ms) * 1_000, runsPerMinute: (runs / ms) * 60_000, datagrams: datagrams / runs };
+    const datagrams = played.runs
+      .flatMap(({ report }) => report.traffic)
+      .reduce((sum, { packets }) => sum + packets, 0);
+    return {
+      eventsPerSecond: (datagrams / ms) * 1_000,
+      runsPerMinute: (runs / ms) * 60_000,
+      datagrams: datagrams / runs,
+    };
   },
 
   /** Once the compiler has seen it all: a run of a few milliseconds would measure that. */

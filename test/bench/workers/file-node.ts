@@ -5,7 +5,8 @@ import type { UdpNode } from '../../../src/node/udp/udp-node.js';
 import { answer } from '../harness/answer.js';
 
 /** The most bytes that this process ever had: nothing needs to look while the clock runs. (maxRSS would be that of its parent too.) */
-const mostResident = (): number => 1_024 * Number(/VmHWM:\s*(\d+)/.exec(readFileSync('/proc/self/status', 'utf8'))?.[1]);
+const mostResident = (): number =>
+  1_024 * Number(/VmHWM:\s*(\d+)/.exec(readFileSync('/proc/self/status', 'utf8'))?.[1]);
 
 let node: UdpNode;
 /** Resident bytes before any download. */

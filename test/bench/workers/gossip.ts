@@ -36,7 +36,8 @@ answer({
     const printing = facts.lines ? new LinePrinters(nodes) : undefined;
     const first = await burst(nodes, origins, 0, messages);
     const later: Burst[] = [];
-    for (let number = 1; number < bursts; number++) later.push(await burst(nodes, origins, messages * number, messages * (number + 1)));
+    for (let number = 1; number < bursts; number++)
+      later.push(await burst(nodes, origins, messages * number, messages * (number + 1)));
     const total = messages * bursts;
     const unprinted = printing?.close(total) ?? 0;
     const missing = unprinted + nodes.reduce((sum, node) => sum + countWrong(node, origins, total), 0);

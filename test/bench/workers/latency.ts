@@ -67,7 +67,10 @@ class Stopwatch {
     this.text = textOf(this.published++);
     this.lacking = this.receivers;
     return new Promise((resolve, reject) => {
-      const late = setTimeout(() => reject(new Error(`a text of node ${origin} is not everywhere after ${PATIENCE_MS} ms`)), PATIENCE_MS);
+      const late = setTimeout(
+        () => reject(new Error(`a text of node ${origin} is not everywhere after ${PATIENCE_MS} ms`)),
+        PATIENCE_MS,
+      );
       const start = performance.now();
       this.onLast = (at) => {
         clearTimeout(late);

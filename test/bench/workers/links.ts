@@ -38,7 +38,9 @@ answer({
     proxy.link(0, 1);
     const [sender, receiver] = await Promise.all([attachSocket(proxy, 0), attachSocket(proxy, 1)]);
     const late: number[] = [];
-    receiver.on('message', (bytes: Buffer) => late.push(performance.now() - (due.get(bytes.readUInt32LE(1)) as number)));
+    receiver.on('message', (bytes: Buffer) =>
+      late.push(performance.now() - (due.get(bytes.readUInt32LE(1)) as number)),
+    );
     await send(sender, (proxy.addressOf(1, 0) as SocketAddress).port, packets, rate, () => passed);
     await sleep(range.max + 100);
     for (const socket of [sender, receiver]) socket.close();

@@ -91,11 +91,22 @@ function openLog(folder: string): { readonly store: LogStore; readonly messages:
 }
 
 function message(origin: string, id: number): StoredMessage {
-  return { kind: 'rumor', origin, id, text: TEXT, destination: undefined, receivedFrom: '127.0.0.1:5000', at: Date.now(), raw: undefined };
+  return {
+    kind: 'rumor',
+    origin,
+    id,
+    text: TEXT,
+    destination: undefined,
+    receivedFrom: '127.0.0.1:5000',
+    at: Date.now(),
+    raw: undefined,
+  };
 }
 
 function saved(store: LogStore): Promise<void> {
-  return new Promise((resolve, reject) => store.whenSaved((error) => (error === undefined ? resolve() : reject(error))));
+  return new Promise((resolve, reject) =>
+    store.whenSaved((error) => (error === undefined ? resolve() : reject(error))),
+  );
 }
 
 function close(store: LogStore): Promise<void> {

@@ -12,7 +12,10 @@ const OUTBOX: Outbox = { send: () => {}, sizeOf: () => 0, wants: () => false, em
 answer({
   /** Bytes of one of `count` nodes of the core that nothing has happened to. Peers and settings are shared, as in an emulated network. */
   idle({ count }: { count: number }) {
-    const peers: readonly Peer[] = Array.from({ length: 4 }, (_, index) => ({ host: '127.0.0.1', port: 5_000 + index }));
+    const peers: readonly Peer[] = Array.from({ length: 4 }, (_, index) => ({
+      host: '127.0.0.1',
+      port: 5_000 + index,
+    }));
     const nodes: Node[] = Array.from<Node>({ length: count });
     idleNode(0, peers); // what all nodes share is made with the first
     const before = alive();

@@ -18,9 +18,14 @@ async function play({
   const networks = factory.create(NetworkServiceDefinition, channel);
   const node = factory.create(NodeServiceDefinition, channel);
   const began = performance.now();
-  await networks.createNetwork({ shape: { $case: 'topology', value: { name: 'ring', nodes } }, seed: 1n, keepLines: 30 });
+  await networks.createNetwork({
+    shape: { $case: 'topology', value: { name: 'ring', nodes } },
+    seed: 1n,
+    keepLines: 30,
+  });
   const names = Array.from({ length: nodes }, (_, at) => `n${at + 1}`);
-  for (const name of names) await node.sendMessage({ text: `from ${name}` }, { metadata: Metadata({ 'peerster-node': name }) });
+  for (const name of names)
+    await node.sendMessage({ text: `from ${name}` }, { metadata: Metadata({ 'peerster-node': name }) });
   await networks.advance({ duration: { seconds: BigInt(60 * minutes), nanos: 0 } });
   const { totalMissing } = await networks.explain({});
   const seconds = (performance.now() - began) / 1_000;

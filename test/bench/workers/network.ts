@@ -54,7 +54,11 @@ function makeFolder(): string {
 }
 
 /** The neighbours of each node. */
-export function linksOf({ nodes, topology, seed }: Pick<BenchNetworkOptions, 'nodes' | 'topology' | 'seed'>): number[][] {
+export function linksOf({
+  nodes,
+  topology,
+  seed,
+}: Pick<BenchNetworkOptions, 'nodes' | 'topology' | 'seed'>): number[][] {
   return neighbours(makeTopology(topology, nodes, new Random(seed)));
 }
 

@@ -2,7 +2,14 @@ import { createConnectTransport } from '@connectrpc/connect-web';
 import type { Browser, Page } from 'playwright-core';
 import { Api, toDuration } from '../../../clients/web/src/api/api.js';
 import { launchBrowser } from '../../../scripts/browser.mjs';
-import { drawNothing, measureFrames, measureMemory, measureOpening, measureScrubs, percentile } from '../../e2e/web/page-probe.js';
+import {
+  drawNothing,
+  measureFrames,
+  measureMemory,
+  measureOpening,
+  measureScrubs,
+  percentile,
+} from '../../e2e/web/page-probe.js';
 import { type Load, serveSteadyNetwork } from '../../e2e/web/steady-network.js';
 import { answer } from '../harness/answer.js';
 import type { Figures } from '../harness/measurement.js';

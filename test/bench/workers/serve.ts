@@ -22,7 +22,11 @@ answer({
   },
 
   /** The first of the nodes serves its API: with the web page on the same port if there is to be one, or over TLS. */
-  async node({ page = false, tls, ...facts }: BenchNetworkOptions & { readonly page?: boolean; readonly tls?: string }) {
+  async node({
+    page = false,
+    tls,
+    ...facts
+  }: BenchNetworkOptions & { readonly page?: boolean; readonly tls?: string }) {
     nodes = await openNetwork(facts);
     const options = { host: '127.0.0.1', port: 0, insecure: false, version: 'bench', tls };
     const server = await serveNode(watched(nodes[0] as UdpNode), options);
@@ -52,12 +56,14 @@ answer({
 
   /** Publishes on the first node, `each` messages a turn. */
   async feed({ messages, each }: { messages: number; each: number }) {
-    for (const end = published + messages; published < end; await setImmediate()) publishTo(Math.min(end, published + each));
+    for (const end = published + messages; published < end; await setImmediate())
+      publishTo(Math.min(end, published + each));
   },
 
   /** Publishes on the first node as fast as a watcher takes it, and never so much ahead of it that it would be catching up. */
   async follow({ messages, ahead }: { messages: number; ahead: number }) {
-    for (const end = published + messages; published < end; await setImmediate()) publishTo(Math.min(end, given + ahead));
+    for (const end = published + messages; published < end; await setImmediate())
+      publishTo(Math.min(end, given + ahead));
   },
 
   /** Bytes that are alive. Needs --expose-gc. */

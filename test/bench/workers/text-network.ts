@@ -24,7 +24,8 @@ export async function openPeersterNetwork(options: BenchNetworkOptions): Promise
         const log = node.query((core) => core.log);
         let position = log.end;
         node.onChange(() => {
-          for (; position < log.end; position++) if (log.at(position).origin !== node.info.name) listener(log.at(position).text);
+          for (; position < log.end; position++)
+            if (log.at(position).origin !== node.info.name) listener(log.at(position).text);
         });
       }
     },

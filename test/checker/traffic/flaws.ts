@@ -20,7 +20,13 @@ export function injectFlaw(network: MemoryNetwork, index: number, { replace, ign
   network.attach = (at, receiver) =>
     attach(at, (bytes, from) => {
       const packet = decode(bytes, 'course');
-      if (at.index === index && typeof packet === 'object' && packet.kind !== 'bundle' && ignores?.(packet, from) === true) return;
+      if (
+        at.index === index &&
+        typeof packet === 'object' &&
+        packet.kind !== 'bundle' &&
+        ignores?.(packet, from) === true
+      )
+        return;
       receiver(bytes, from);
     });
 }

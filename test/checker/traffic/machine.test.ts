@@ -39,7 +39,9 @@ describe('what the system says of itself', () => {
   });
 
   test('the time for which somebody waited for a processor', () => {
-    expect(readCpuPressure('some avg10=1.00 avg60=0.50 avg300=0.10 total=12345\nfull avg10=0 avg60=0 avg300=0 total=9\n')).toBe(12_345);
+    expect(
+      readCpuPressure('some avg10=1.00 avg60=0.50 avg300=0.10 total=12345\nfull avg10=0 avg60=0 avg300=0 total=9\n'),
+    ).toBe(12_345);
     expect(readCpuPressure('')).toBeUndefined();
   });
 });
@@ -173,7 +175,12 @@ describe('who had the processors', () => {
     let now = 0;
     const processors = new ProcessorWatch(0, 1, (pid) => {
       const ran = pid === 0 ? 0 : Math.max(0, now - 5_000);
-      return { used: now, wanted: ran, waits: new Map([[pid, 0]]), children: pid === 0 && (now < 4_000 || now > 5_000) ? [1] : [] };
+      return {
+        used: now,
+        wanted: ran,
+        waits: new Map([[pid, 0]]),
+        children: pid === 0 && (now < 4_000 || now > 5_000) ? [1] : [],
+      };
     });
     for (; now < 20_000; now += 50) processors.readNext(now);
     expect(processors.report().restless).toEqual([1]);

@@ -34,7 +34,8 @@ export function checkedStorm(seed: number): TrafficChecker {
   const members = Array.from({ length: size }, (_, index) =>
     addNode(network, random, index, size, kinds[index % Math.max(1, kinds.length)]),
   );
-  for (const [index, { peers }] of members.entries()) for (const peer of peers) checker.onLinkChange(0, index, peer, true);
+  for (const [index, { peers }] of members.entries())
+    for (const peer of peers) checker.onLinkChange(0, index, peer, true);
   while (network.now < DURATION) {
     network.run(random.below(4_000));
     doSomething(network, random, members, checker);
@@ -44,7 +45,13 @@ export function checkedStorm(seed: number): TrafficChecker {
   return checker;
 }
 
-function addNode(network: MemoryNetwork, random: Random, index: number, size: number, kind: NodeKind = 'extended'): StormNode {
+function addNode(
+  network: MemoryNetwork,
+  random: Random,
+  index: number,
+  size: number,
+  kind: NodeKind = 'extended',
+): StormNode {
   const peers = [(index + 1) % size, random.below(size)].filter((peer) => peer !== index);
   const name = `n${index}`;
   if (kind === 'course' || kind === 'reference') {
@@ -66,16 +73,33 @@ function addNode(network: MemoryNetwork, random: Random, index: number, size: nu
   return member;
 }
 
-function spawnNode(network: MemoryNetwork, random: Random, index: number, kind: NodeKind, peers: readonly number[]): MemoryNode {
+function spawnNode(
+  network: MemoryNetwork,
+  random: Random,
+  index: number,
+  kind: NodeKind,
+  peers: readonly number[],
+): MemoryNode {
   const routeRumors = random.below(2) * 5_000;
-  return network.spawn({ name: `n${index}`, index, peers, settings: { extensions: kind === 'extended' ? 1 : 0, routeRumors } });
+  return network.spawn({
+    name: `n${index}`,
+    index,
+    peers,
+    settings: { extensions: kind === 'extended' ? 1 : 0, routeRumors },
+  });
 }
 
-function doSomething(network: MemoryNetwork, random: Random, members: readonly StormNode[], checker: TrafficChecker): void {
+function doSomething(
+  network: MemoryNetwork,
+  random: Random,
+  members: readonly StormNode[],
+  checker: TrafficChecker,
+): void {
   const index = random.below(members.length);
   const member = members[index] as StormNode;
   const draw = random.below(10);
-  if (draw < 5) for (let text = random.below(10) === 0 ? 40 : 3; text > 0; text--) member.publish(`${network.now} ${text}`);
+  if (draw < 5)
+    for (let text = random.below(10) === 0 ? 40 : 3; text > 0; text--) member.publish(`${network.now} ${text}`);
   else if (draw < 6) partition(network, random, members.length);
   else if (draw < 8) sendOrSearch(network, random, members, member);
   else if (draw < 9) restartEmpty(network, random, index, member, checker);
@@ -98,7 +122,13 @@ function sendOrSearch(network: MemoryNetwork, random: Random, members: readonly 
   }
 }
 
-function restartEmpty(network: MemoryNetwork, random: Random, index: number, member: StormNode, checker: TrafficChecker): void {
+function restartEmpty(
+  network: MemoryNetwork,
+  random: Random,
+  index: number,
+  member: StormNode,
+  checker: TrafficChecker,
+): void {
   if (member.node === undefined) return;
   member.node.stop();
   checker.onNodeChange(network.now, index, 'crashed');

@@ -49,7 +49,8 @@ describe('a rumor that is sent on when the time for its Status ends', () => {
   ) => {
     const accuser = new Accuser(strict);
     accuser.sends(rumor('n0', 1, 'text'), NEIGHBOUR, 0);
-    for (const [from, at, nextId, isAltered] of statuses) accuser.gets(status([want('n0', nextId)]), from, at, isAltered);
+    for (const [from, at, nextId, isAltered] of statuses)
+      accuser.gets(status([want('n0', nextId)]), from, at, isAltered);
     accuser.sends(rumor('n0', 1, 'text'), SOURCE, 1_000);
     return accuser.accused;
   };

@@ -43,7 +43,18 @@ export function udp(from: number, to: number, payload: Uint8Array): number[] {
 
 /** `fragment`: the two bytes of flags and offset. */
 export function ipv4(segment: readonly number[], { protocol = 17, fragment = 0x4000, options = 0 } = {}): number[] {
-  const header = [0x45 + options, 0, ...bytes(20 + options * 4 + segment.length, 2), 0, 0, ...bytes(fragment, 2), 64, protocol, 0, 0];
+  const header = [
+    0x45 + options,
+    0,
+    ...bytes(20 + options * 4 + segment.length, 2),
+    0,
+    0,
+    ...bytes(fragment, 2),
+    64,
+    protocol,
+    0,
+    0,
+  ];
   return [...header, 127, 0, 0, 1, 127, 0, 0, 2, ...Array<number>(options * 4).fill(1), ...segment];
 }
 
@@ -52,7 +63,19 @@ const LINK_LOCAL = [0xfe, 0x80, ...Array<number>(13).fill(0), 2];
 
 /** `before`: extension headers, and the number of the first of them. */
 export function ipv6(segment: readonly number[], before: readonly number[] = [], first = 17): number[] {
-  return [0x60, 0, 0, 0, ...bytes(before.length + segment.length, 2), first, 64, ...LOOPBACK, ...LINK_LOCAL, ...before, ...segment];
+  return [
+    0x60,
+    0,
+    0,
+    0,
+    ...bytes(before.length + segment.length, 2),
+    first,
+    64,
+    ...LOOPBACK,
+    ...LINK_LOCAL,
+    ...before,
+    ...segment,
+  ];
 }
 
 const MACS = Array<number>(12).fill(0xaa);

@@ -104,7 +104,15 @@ describe.each(CHOSEN.filter((example) => !example.isMissing))('the example of go
   if (!IS_THOROUGH) return;
 
   test.concurrent('keeps the rules of the protocol', async ({ expect }) => {
-    const { status, lines } = await programs.runToEnd('conform', '--only', 'S2,G10,G12,M2', '--client', node, '--', ...node.split(' '));
+    const { status, lines } = await programs.runToEnd(
+      'conform',
+      '--only',
+      'S2,G10,G12,M2',
+      '--client',
+      node,
+      '--',
+      ...node.split(' '),
+    );
     expect([status, lines.filter((line) => line.startsWith('BROKEN'))]).toEqual([0, []]);
   });
 

@@ -49,7 +49,11 @@ describe.skipIf(isMissing('go', 'version'))('the transcript of the clients by ha
     expect,
   }) => {
     const [alice, bob] = await Promise.all([programs.node('-name=alice'), programs.node('-name=bob')]);
-    const there = { '127.0.0.1:10000': alice.is.uiAddress, '127.0.0.1:10001': bob.is.uiAddress, '127.0.0.1:5001': bob.is.gossipAddress };
+    const there = {
+      '127.0.0.1:10000': alice.is.uiAddress,
+      '127.0.0.1:10001': bob.is.uiAddress,
+      '127.0.0.1:5001': bob.is.gossipAddress,
+    };
     const expected = [bob.is.gossipAddress, '"origin": "alice"', '"text": "hello"', '"text": "hello"'];
     const commands = commandsOf('README.md');
     expect(commands).toHaveLength(expected.length);
@@ -85,7 +89,10 @@ describe.skipIf(isMissing('go', 'version'))('the transcript of the clients by ha
       holds('"name": "bob"'),
     ]);
     const refused = programs.run(GRPCURL, ['-plaintext', secured.is.uiAddress, 'peerster.v1.NodeService/GetNode']);
-    expect([await refused.exited, refused.stderr]).toEqual([expect.any(Number), expect.stringContaining('this port speaks TLS')]);
+    expect([await refused.exited, refused.stderr]).toEqual([
+      expect.any(Number),
+      expect.stringContaining('this port speaks TLS'),
+    ]);
     rmSync(folder, { recursive: true });
   });
 });

@@ -3,7 +3,9 @@ import { startNode } from '../../../clients/typescript/src/testing/index.js';
 
 test('a node spreads along trees unless told otherwise, and paths in its flags begin in the working folder', async () => {
   const flags = ['-set=coin=0.3', '-shared=test/clients/live'];
-  await expect(startNode({ flags })).rejects.toThrow('coin is a setting of mongering, and nodes spread by tree unless told otherwise');
+  await expect(startNode({ flags })).rejects.toThrow(
+    'coin is a setting of mongering, and nodes spread by tree unless told otherwise',
+  );
   await using node = await startNode({ flags, spreading: 'mongering' });
   expect((await node.info()).settings).toContainEqual(expect.objectContaining({ name: 'coin', value: 0.3 }));
   expect(await node.sharePath('start.test.ts')).toMatchObject({ name: 'start.test.ts' });

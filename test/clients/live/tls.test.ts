@@ -52,7 +52,9 @@ function certificatesFor(name: string, ...options: readonly string[]): string {
 }
 
 function runTls(...argv: readonly string[]): void {
-  const { status, stderr } = spawnSync(process.execPath, [`${ROOT}dist/peerster.cjs`, 'tls', ...argv], { encoding: 'utf8' });
+  const { status, stderr } = spawnSync(process.execPath, [`${ROOT}dist/peerster.cjs`, 'tls', ...argv], {
+    encoding: 'utf8',
+  });
   expect([status, stderr]).toEqual([0, expect.any(String)]);
 }
 
@@ -90,7 +92,9 @@ test('a network and its nodes are reached over TLS', async () => {
     { shape: { $case: 'topology', value: { name: 'line', nodes: 2 } } },
     { tls: join(root, 'server') },
   );
-  await using network = Network.connect(started.address, started.name, { tls: copy(join(root, 'server'), 'of-server') });
+  await using network = Network.connect(started.address, started.name, {
+    tls: copy(join(root, 'server'), 'of-server'),
+  });
   await network.node('n1').send('hello');
   await network.awaitConverged();
 });
@@ -122,14 +126,20 @@ describe('a server that the folder does not vouch for is not trusted:', () => {
 describe('a client that the server does not know is told why:', () => {
   test('it shows no token', async () => {
     await plain.send('hello'); // started here, it is reached as it says
-    await expect(sendTo(plain.address, {})).rejects.toMatchObject({ reason: 'UNAUTHENTICATED', details: expect.stringContaining('token') });
+    await expect(sendTo(plain.address, {})).rejects.toMatchObject({
+      reason: 'UNAUTHENTICATED',
+      details: expect.stringContaining('token'),
+    });
   });
 
   test('its certificate lacks a scope', async () => {
     const tls = certificatesFor('reader', '--scope', 'read');
     await using node = Node.connect(address, { tls });
     await node.info();
-    await expect(node.send('hello')).rejects.toMatchObject({ reason: 'MISSING_SCOPE', facts: { needed: 'write', scope: 'read' } });
+    await expect(node.send('hello')).rejects.toMatchObject({
+      reason: 'MISSING_SCOPE',
+      facts: { needed: 'write', scope: 'read' },
+    });
   });
 });
 

@@ -18,7 +18,9 @@ interface TreeVector {
 }
 
 const VECTORS = (
-  JSON.parse(readFileSync(new URL('../../../docs/extension-vectors.json', import.meta.url), 'utf8')) as { trees: TreeVector[] }
+  JSON.parse(readFileSync(new URL('../../../docs/extension-vectors.json', import.meta.url), 'utf8')) as {
+    trees: TreeVector[];
+  }
 ).trees;
 
 function indexed(size: number, byteAt: (at: number) => number): { metahash: string; blocks: Map<string, Uint8Array> } {
@@ -31,10 +33,13 @@ function indexed(size: number, byteAt: (at: number) => number): { metahash: stri
 }
 
 describe('what names a file', () => {
-  it.each([1, CHUNK - 1, CHUNK, CHUNK + 1, 65_536, 2 * MiB])('of %i bytes is the hash of its chunk hashes, as in the course', (size) => {
-    const bytes = seededBytes(size);
-    expect(indexed(size, (at) => bytes[at] as number).metahash).toBe(courseMetahash(bytes));
-  });
+  it.each([1, CHUNK - 1, CHUNK, CHUNK + 1, 65_536, 2 * MiB])(
+    'of %i bytes is the hash of its chunk hashes, as in the course',
+    (size) => {
+      const bytes = seededBytes(size);
+      expect(indexed(size, (at) => bytes[at] as number).metahash).toBe(courseMetahash(bytes));
+    },
+  );
 
   it.each(VECTORS)('above 2 MiB is a tree block: $about', ({ size, metahash, block }) => {
     const { metahash: made, blocks } = indexed(size, (at) => at % 251);
@@ -70,7 +75,13 @@ describe('what names a file', () => {
         parts++;
       }
     }
-    expect([chunks, parts, outline.chunkCount, outline.size, outline.isComplete]).toEqual([131_072, 512, 131_072, 2 ** 30, true]);
+    expect([chunks, parts, outline.chunkCount, outline.size, outline.isComplete]).toEqual([
+      131_072,
+      512,
+      131_072,
+      2 ** 30,
+      true,
+    ]);
     expect([...blocks.values()].every(({ length }) => length <= CHUNK)).toBe(true);
   });
 
@@ -86,7 +97,8 @@ describe('what names a file', () => {
 
 const small = searchResult('notes', new Uint8Array(32).fill(1), [1], 1);
 const large = searchResult('film', new Uint8Array(32).fill(2), [1, 2], 2);
-const answer = (results: readonly SearchResult[], trees?: readonly SearchResult[]) => searchReply('Ann', 'Bob', 9, results, trees);
+const answer = (results: readonly SearchResult[], trees?: readonly SearchResult[]) =>
+  searchReply('Ann', 'Bob', 9, results, trees);
 
 describe('a file above 2 MiB', () => {
   it('is told to a neighbour that knows what it is', () => {

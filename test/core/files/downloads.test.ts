@@ -19,12 +19,15 @@ function begun(bytes: Uint8Array, from: readonly string[] = ['Bob'], harness = n
 }
 
 describe('a download', () => {
-  it.each([1, CHUNK - 1, CHUNK, CHUNK + 1, 2 * CHUNK, 2 * MiB, 2 * MiB + 1])('of %i bytes brings every byte', (size) => {
-    const { harness, bob, download } = begun(seededBytes(size));
-    transferAll(harness, bob);
-    expect([download.state, download.error, download.file?.size]).toEqual(['done', undefined, size]);
-    expect(Buffer.compare(harness.disk.results.get('copy') as Uint8Array, seededBytes(size))).toBe(0);
-  });
+  it.each([1, CHUNK - 1, CHUNK, CHUNK + 1, 2 * CHUNK, 2 * MiB, 2 * MiB + 1])(
+    'of %i bytes brings every byte',
+    (size) => {
+      const { harness, bob, download } = begun(seededBytes(size));
+      transferAll(harness, bob);
+      expect([download.state, download.error, download.file?.size]).toEqual(['done', undefined, size]);
+      expect(Buffer.compare(harness.disk.results.get('copy') as Uint8Array, seededBytes(size))).toBe(0);
+    },
+  );
 
   it('brings every byte of a file whose chunks are all the same', () => {
     const { harness, bob, download } = begun(new Uint8Array(300 * CHUNK));
@@ -141,7 +144,10 @@ describe('a download', () => {
     expect(asked.slice(0, 3)).toEqual([0, 500, 1_500]);
     expect(asked.every((at, index) => index === 0 || at - (asked[index - 1] as number) <= 5_010)).toBe(true);
     expect(harness.now).toBe(60_000);
-    expect(download.error).toMatchObject({ code: 'SOURCES_SILENT', message: expect.stringContaining('Bob does not answer') });
+    expect(download.error).toMatchObject({
+      code: 'SOURCES_SILENT',
+      message: expect.stringContaining('Bob does not answer'),
+    });
     expect(harness.takeEvents('downloading')).toEqual([
       { kind: 'downloading', file: 'copy', metahash: download.order.metahash, chunk: 0, from: 'Bob' },
     ]);
@@ -204,7 +210,9 @@ describe('a download', () => {
     };
     harness.takeRequests();
     answer(bytesOfHash(metahash));
-    const hashes = Array.from({ length: 12 }, (_, at) => nativeSha256(seededBytes(40 * CHUNK).subarray(at * CHUNK, (at + 1) * CHUNK)));
+    const hashes = Array.from({ length: 12 }, (_, at) =>
+      nativeSha256(seededBytes(40 * CHUNK).subarray(at * CHUNK, (at + 1) * CHUNK)),
+    );
     expect(hashes.map(answer)).toEqual([0, 0, 6, 0, 0, 6, 0, 0, 0, 8, 0, 0]); // each answer makes the window one wider
   });
 
@@ -252,7 +260,9 @@ describe('a download', () => {
     expect(harness.files.download('ab'.repeat(32), '../../etc/passwd', ['Bob']).order.name).toBe('passwd');
     expect(harness.files.download('cd'.repeat(32), String.raw`..\..\boot.ini`, ['Bob']).order.name).toBe('boot.ini');
     for (const name of ['', '..', '../', 'a/..', 'a\0b', 'x'.repeat(256)])
-      expect(refusalOf(() => harness.files.download('ef'.repeat(32), name, ['Bob']))).toMatchObject({ code: 'INVALID_FILE' });
+      expect(refusalOf(() => harness.files.download('ef'.repeat(32), name, ['Bob']))).toMatchObject({
+        code: 'INVALID_FILE',
+      });
   });
 
   it('needs a hash of 64 hex digits and somebody to ask', () => {
@@ -260,7 +270,9 @@ describe('a download', () => {
     for (const hash of ['', 'xyz', 'zz'.repeat(32), `${'ab'.repeat(32)}00`])
       expect(refusalOf(() => harness.files.download(hash, 'copy', ['Bob']))).toMatchObject({ code: 'INVALID_REQUEST' });
     expect(refusalOf(() => harness.files.download('ab'.repeat(32), 'copy', []))).toMatchObject({ code: 'NO_SOURCE' });
-    expect(refusalOf(() => harness.files.download('ab'.repeat(32), 'copy', ['Me']))).toMatchObject({ code: 'NO_SOURCE' });
+    expect(refusalOf(() => harness.files.download('ab'.repeat(32), 'copy', ['Me']))).toMatchObject({
+      code: 'NO_SOURCE',
+    });
   });
 });
 

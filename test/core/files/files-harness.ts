@@ -37,7 +37,12 @@ export class FilesHarness {
   private events: NodeEvent[] = [];
 
   constructor(changes: Partial<Settings> = {}) {
-    const outbox = { send: () => true, sizeOf: () => 0, wants: () => true, emit: (event: NodeEvent) => void this.events.push(event) };
+    const outbox = {
+      send: () => true,
+      sizeOf: () => 0,
+      wants: () => true,
+      emit: (event: NodeEvent) => void this.events.push(event),
+    };
     const clock = (): number => this.now;
     const context: Context = {
       name: 'Me',
@@ -110,12 +115,14 @@ export class FilesHarness {
 
   /** Lets the disk answer. */
   answerDisk(): void {
-    for (let answer = this.diskAnswers.shift(); answer !== undefined; answer = this.diskAnswers.shift()) answer(this.files);
+    for (let answer = this.diskAnswers.shift(); answer !== undefined; answer = this.diskAnswers.shift())
+      answer(this.files);
   }
 
   /** Block by block, and how many were asked for together. */
   private recordRequest({ origin, destination, hopLimit, hashValue, more, blocksPerReply }: DataRequest): void {
-    for (const hash of [hashValue, ...more]) this.sent.push(dataRequest(origin, destination, hopLimit, hash, [], blocksPerReply));
+    for (const hash of [hashValue, ...more])
+      this.sent.push(dataRequest(origin, destination, hopLimit, hash, [], blocksPerReply));
     this.requestSizes.push(1 + more.length);
   }
 

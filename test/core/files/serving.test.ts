@@ -51,9 +51,13 @@ describe('a node that is asked for blocks', () => {
   it('answers block by block a request for several, up to 32, but for those that it does not have', () => {
     const harness = new FilesHarness();
     harness.share('film', seededBytes(40 * CHUNK));
-    const hashes = Array.from({ length: 40 }, (_, at) => nativeSha256(seededBytes(40 * CHUNK).subarray(at * CHUNK, (at + 1) * CHUNK)));
+    const hashes = Array.from({ length: 40 }, (_, at) =>
+      nativeSha256(seededBytes(40 * CHUNK).subarray(at * CHUNK, (at + 1) * CHUNK)),
+    );
     const [first, second] = hashes as [Uint8Array, Uint8Array];
-    expect(harness.receive(dataRequest('Bob', 'Me', 5, first, [nativeSha256(seededBytes(5)), second]))).toBe('not-held');
+    expect(harness.receive(dataRequest('Bob', 'Me', 5, first, [nativeSha256(seededBytes(5)), second]))).toBe(
+      'not-held',
+    );
     expect(harness.takeReplies().map(({ hashValue }) => hashValue)).toEqual([first, second]);
     expect(harness.receive(dataRequest('Bob', 'Me', 5, first, hashes.slice(1)))).toBeUndefined();
     expect(harness.takeReplies()).toHaveLength(32);
@@ -62,7 +66,9 @@ describe('a node that is asked for blocks', () => {
   it('answers with as many blocks in one datagram as the request allows, up to seven', () => {
     const harness = new FilesHarness();
     harness.share('film', seededBytes(20 * CHUNK));
-    const hashes = Array.from({ length: 20 }, (_, at) => nativeSha256(seededBytes(20 * CHUNK).subarray(at * CHUNK, (at + 1) * CHUNK)));
+    const hashes = Array.from({ length: 20 }, (_, at) =>
+      nativeSha256(seededBytes(20 * CHUNK).subarray(at * CHUNK, (at + 1) * CHUNK)),
+    );
     harness.request(hashes[0] as Uint8Array); // what is near it is at hand from now on
     harness.takeReplies();
     const sizes = (blocksPerReply: number) => {
@@ -77,12 +83,15 @@ describe('a node that is asked for blocks', () => {
   });
 
   it('passes on an answer with several blocks as it is where the next node reads it, and block by block where it does not', () => {
-    const [first, ...more] = [1, 2, 3].map((byte) => ({ hashValue: nativeSha256(seededBytes(byte)), data: seededBytes(byte) })) as [
-      DataBlock,
-    ];
+    const [first, ...more] = [1, 2, 3].map((byte) => ({
+      hashValue: nativeSha256(seededBytes(byte)),
+      data: seededBytes(byte),
+    })) as [DataBlock];
     const packet = dataReply('Ann', 'Bob', 5, first.hashValue, first.data, more);
     expect(passedOn(packet, Ability.bundles)).toEqual([dataReply('Ann', 'Bob', 4, first.hashValue, first.data, more)]);
-    expect(passedOn(packet, 0)).toEqual([first, ...more].map(({ hashValue, data }) => dataReply('Ann', 'Bob', 4, hashValue, data)));
+    expect(passedOn(packet, 0)).toEqual(
+      [first, ...more].map(({ hashValue, data }) => dataReply('Ann', 'Bob', 4, hashValue, data)),
+    );
   });
 
   it('passes on a request for several blocks as it is where the next node reads it, and block by block where it does not', () => {
@@ -96,7 +105,9 @@ describe('a node that is asked for blocks', () => {
     const harness = new FilesHarness({ dataRate: 100 });
     harness.share('film', seededBytes(1));
     const answered = (tries: number) =>
-      Array.from({ length: tries }, () => harness.request(nativeSha256(seededBytes(1)))).filter((fault) => fault === undefined);
+      Array.from({ length: tries }, () => harness.request(nativeSha256(seededBytes(1)))).filter(
+        (fault) => fault === undefined,
+      );
     expect(answered(50)).toHaveLength(10);
     expect(harness.request(nativeSha256(seededBytes(1)))).toBe('busy');
     harness.wait(50);

@@ -83,7 +83,9 @@ export class KilledNode {
         if (this.answers.size - before >= enough) killing ??= kill();
       }
     };
-    await Promise.allSettled(Array.from({ length: IN_FLIGHT }, (_, at) => publish(clients[at % CLIENTS] as Connection)));
+    await Promise.allSettled(
+      Array.from({ length: IN_FLIGHT }, (_, at) => publish(clients[at % CLIENTS] as Connection)),
+    );
     await killing;
   }
 }

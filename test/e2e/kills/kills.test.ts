@@ -33,7 +33,12 @@ test.concurrent.for(seeds(1))(
   async (seed, { expect }) => {
     const [port] = await freePorts(1);
     const bob = await programs.node('-name=bob');
-    const flags = ['-name=alice', `-gossipAddr=127.0.0.1:${port}`, `-peers=${bob.is.gossipAddress}`, `-data=${join(folder, `${seed}`)}`];
+    const flags = [
+      '-name=alice',
+      `-gossipAddr=127.0.0.1:${port}`,
+      `-peers=${bob.is.gossipAddress}`,
+      `-data=${join(folder, `${seed}`)}`,
+    ];
     const alice = new KilledNode(programs, new Random(seed), flags);
     for (let kills = 0; kills < KILLS; kills++) await alice.live();
 

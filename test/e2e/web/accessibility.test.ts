@@ -26,8 +26,12 @@ async function violationsOf(page: Page): Promise<readonly string[]> {
     await page.emulateMedia({ colorScheme });
     await page.setViewportSize({ width, height: 750 });
     const violations = await page.evaluate(async () => {
-      const { violations } = await axe.run(document, { runOnly: ['wcag2a', 'wcag2aa', 'wcag21a', 'wcag21aa', 'wcag22aa'] });
-      return violations.flatMap(({ id, nodes }) => nodes.map(({ html, failureSummary }) => `${id}: ${html} ${failureSummary}`));
+      const { violations } = await axe.run(document, {
+        runOnly: ['wcag2a', 'wcag2aa', 'wcag21a', 'wcag21aa', 'wcag22aa'],
+      });
+      return violations.flatMap(({ id, nodes }) =>
+        nodes.map(({ html, failureSummary }) => `${id}: ${html} ${failureSummary}`),
+      );
     });
     found.push(...violations.map((violation) => `${colorScheme}: ${violation}`));
   }
@@ -53,7 +57,10 @@ test('has no fault that axe finds: the first screen, the networks, one of them w
   await page.getByRole('heading', { name: 'Message 1 of n1' }).waitFor();
   expect(await violationsOf(page)).toEqual([]);
 
-  await page.getByRole('region', { name: 'Nodes', exact: true }).getByRole('button', { name: 'n3', exact: true }).click();
+  await page
+    .getByRole('region', { name: 'Nodes', exact: true })
+    .getByRole('button', { name: 'n3', exact: true })
+    .click();
   await page.getByRole('link', { name: 'Its messages, peers and files' }).click();
   await page.getByRole('heading', { name: 'n3' }).waitFor();
   expect(await violationsOf(page)).toEqual([]);

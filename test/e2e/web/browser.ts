@@ -22,7 +22,8 @@ function drawRarely({ interval, draws }: { readonly interval: number; readonly d
   window.requestAnimationFrame = (draw) => window.setTimeout(() => draw(performance.now()), interval);
   window.cancelAnimationFrame = (frame) => window.clearTimeout(frame);
   if (draws) return;
-  for (const name of ['clear', 'drawArrays', 'drawArraysInstanced'] as const) WebGL2RenderingContext.prototype[name] = () => {};
+  for (const name of ['clear', 'drawArrays', 'drawArraysInstanced'] as const)
+    WebGL2RenderingContext.prototype[name] = () => {};
 }
 
 /** ms by which answers are late at the most where they are to be late: each by another time, so that they come in any order. */
@@ -41,7 +42,8 @@ function delayAnswers(most: number): void {
 /** Runs in each page before its own scripts, and reports parts of the view of a network that contradict one another as errors. */
 function findContradictions(): void {
   const read = (selector: string): string => document.querySelector(selector)?.textContent ?? '';
-  const countIn = (text: string): string | undefined => /^(?:All (\d+)|(\d+ of \d+))/.exec(text)?.slice(1).find(Boolean);
+  const countIn = (text: string): string | undefined =>
+    /^(?:All (\d+)|(\d+ of \d+))/.exec(text)?.slice(1).find(Boolean);
   const look = (): void => {
     const legend = countIn(read('.legend .reached'));
     if (legend === undefined) return;
@@ -50,12 +52,18 @@ function findContradictions(): void {
     const [list, spread] = [countIn(read('.rumors [aria-pressed=true] .quiet')), countIn(read('.spread'))];
     const wrong = [
       list !== undefined && list !== legend && 'the list of messages',
-      spread !== undefined && spread !== legend && !(isEverywhere && spread === up) && 'the sentence on the shown message',
+      spread !== undefined &&
+        spread !== legend &&
+        !(isEverywhere && spread === up) &&
+        'the sentence on the shown message',
       isEverywhere && document.querySelector('.missing button') !== null && 'the question why it is missing',
       !isEverywhere && /^(Now all|Everybody) know/.test(read('.caption')) && 'the lesson',
-      document.querySelector('.legend .fault') !== null && read('.panels').includes('None is in force') && 'the list of faults',
+      document.querySelector('.legend .fault') !== null &&
+        read('.panels').includes('None is in force') &&
+        'the list of faults',
     ].filter(Boolean);
-    if (wrong.length > 0) console.error(`the legend says "${legend}", which contradicts ${wrong.join(' and ')}: ${list}, ${spread}`);
+    if (wrong.length > 0)
+      console.error(`the legend says "${legend}", which contradicts ${wrong.join(' and ')}: ${list}, ${spread}`);
   };
   let timer = 0;
   const lookSoon = (): void => {
@@ -98,7 +106,10 @@ export class Pages {
     const page = await context.newPage();
     page.on('pageerror', ({ stack, message }) => this.note(stack ?? message));
     // What the content security policy refuses is an error of the console, too.
-    page.on('console', (line) => void (line.type() === 'error' && this.note(`${line.text()} (${line.location().url})`)));
+    page.on(
+      'console',
+      (line) => void (line.type() === 'error' && this.note(`${line.text()} (${line.location().url})`)),
+    );
     return page;
   }
 
@@ -116,7 +127,8 @@ export class Pages {
     const folder = `${ROOT}.cache/web`;
     mkdirSync(folder, { recursive: true });
     const shown = this.contexts.flatMap((context) => context.pages());
-    for (const [at, page] of shown.entries()) await page.screenshot({ path: `${folder}/${name.replaceAll(/\W+/g, '-')}-${at + 1}.png` });
+    for (const [at, page] of shown.entries())
+      await page.screenshot({ path: `${folder}/${name.replaceAll(/\W+/g, '-')}-${at + 1}.png` });
   }
 
   async close(): Promise<void> {

@@ -14,7 +14,9 @@ const RUN = {
 test('the calls of ten actions, copied from the page into a shell, do the same again', async ({ server, page }) => {
   const state = async () => {
     const { nodes } = await callApi<{ nodes: object[] }>(server.url, 'NetworkService/ListNodes', { network: 'net1' });
-    const { rumors } = await callApi<{ rumors: { text: string }[] }>(server.url, 'NetworkService/ListRumors', { network: 'net1' });
+    const { rumors } = await callApi<{ rumors: { text: string }[] }>(server.url, 'NetworkService/ListRumors', {
+      network: 'net1',
+    });
     return [nodes, rumors.map(({ text }) => text)];
   };
   await page.goto(`${server.url}#networks`);
@@ -23,7 +25,8 @@ test('the calls of ten actions, copied from the page into a shell, do the same a
   await page.getByRole('button', { name: 'Send' }).click();
   for (const name of ['Cut the network in two', 'Heal']) await page.getByRole('button', { name, exact: true }).click();
   await page.getByRole('region', { name: 'Nodes' }).getByRole('button', { name: 'n3', exact: true }).click();
-  for (const name of ['Pause', 'Resume', 'Crash', 'Restart', 'Crash']) await page.getByRole('button', { name, exact: true }).click();
+  for (const name of ['Pause', 'Resume', 'Crash', 'Restart', 'Crash'])
+    await page.getByRole('button', { name, exact: true }).click();
   await page.getByRole('button', { name: 'Restart', exact: true }).waitFor();
   const before = await state();
 
@@ -38,7 +41,10 @@ test('the calls of ten actions, copied from the page into a shell, do the same a
   for (const [form, texts] of copied) {
     await server.deleteNetworks();
     for (const text of texts) {
-      const { status, stderr } = spawnSync('sh', ['-c', RUN[form as keyof typeof RUN](text)], { cwd: ROOT, encoding: 'utf8' });
+      const { status, stderr } = spawnSync('sh', ['-c', RUN[form as keyof typeof RUN](text)], {
+        cwd: ROOT,
+        encoding: 'utf8',
+      });
       expect([text, status, stderr]).toEqual([text, 0, '']);
     }
     expect(await state()).toEqual(before);

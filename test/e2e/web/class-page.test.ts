@@ -13,7 +13,9 @@ const GRADED = gradeClass(GRADING, [
   submission('Carl', { conformance: conformance({ ...KEPT, G5: 'broken', G2: 'broken' }), seconds: 9 }),
 ]);
 
-test('the table of a class is sorted by the numbers of a column, and shows only who breaks a requirement', async ({ page }) => {
+test('the table of a class is sorted by the numbers of a column, and shows only who breaks a requirement', async ({
+  page,
+}) => {
   await page.setContent(classPage(GRADED, (name) => `${name}.html`));
   const shown = () => page.locator('.class tbody tr:visible td:first-child').allTextContents();
   await page.getByRole('button', { name: 'time' }).click();

@@ -48,12 +48,16 @@ test('a lesson begins though its first call was lost, its first answer counts, a
 /** Names in the picture that lie on a node. */
 function namesOnNodes(page: Page): Promise<readonly string[]> {
   return page.evaluate(() => {
-    const nodes = [...document.querySelectorAll('.handles > :not([data-at*=" "])')].map((node) => node.getBoundingClientRect());
+    const nodes = [...document.querySelectorAll('.handles > :not([data-at*=" "])')].map((node) =>
+      node.getBoundingClientRect(),
+    );
     const isOnNode = (name: Element): boolean => {
       const { left, right, top, bottom } = name.getBoundingClientRect();
       return nodes.some(({ x, y }) => x > left && x < right && y > top && y < bottom);
     };
-    return [...document.querySelectorAll('.handles span:not(.unseen)')].filter(isOnNode).map((name) => name.textContent);
+    return [...document.querySelectorAll('.handles span:not(.unseen)')]
+      .filter(isOnNode)
+      .map((name) => name.textContent);
   });
 }
 

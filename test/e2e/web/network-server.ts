@@ -19,7 +19,11 @@ export class NetworkServer {
   }
 
   async deleteNetworks(): Promise<void> {
-    const { networks = [] } = await callApi<{ networks?: { name: string }[] }>(this.url, 'NetworkService/ListNetworks', {});
+    const { networks = [] } = await callApi<{ networks?: { name: string }[] }>(
+      this.url,
+      'NetworkService/ListNetworks',
+      {},
+    );
     for (const { name } of networks) await callApi(this.url, 'NetworkService/DeleteNetwork', { network: name });
   }
 

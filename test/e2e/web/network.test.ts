@@ -32,7 +32,9 @@ async function untilAt(page: Page, text: string, nodes: number): Promise<void> {
 /** The two sides of the cut, that of n1 first: they follow the links, which are others in each run. */
 async function sidesOfCut(url: string): Promise<[readonly string[], readonly string[]]> {
   interface Answer {
-    readonly faults: readonly { readonly selection: { readonly groups: readonly { readonly names: readonly string[] }[] } }[];
+    readonly faults: readonly {
+      readonly selection: { readonly groups: readonly { readonly names: readonly string[] }[] };
+    }[];
   }
   const { faults } = await callApi<Answer>(url, 'NetworkService/ListFaults', { network: 'net1' });
   const groups = faults.flatMap(({ selection }) => selection.groups.map(({ names }) => names));
@@ -53,7 +55,10 @@ test('a message reaches all nodes; a cut keeps the halves apart until it is heal
   const [own, others] = await sidesOfCut(server.url);
   const [one, rest, other] = [own.length, others.length, others[0] ?? ''];
   await untilAt(page, 'to one half', one);
-  await page.getByRole('region', { name: 'Nodes', exact: true }).getByRole('button', { name: other, exact: true }).click();
+  await page
+    .getByRole('region', { name: 'Nodes', exact: true })
+    .getByRole('button', { name: other, exact: true })
+    .click();
   await send(page, 'to the other half');
   await untilAt(page, 'to the other half', rest);
 

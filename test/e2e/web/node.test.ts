@@ -63,7 +63,11 @@ test('Enter sends what a user writes, which is shown as text; a private message 
 
 // With the same controls files go to a node of the playground and back.
 thoroughly(() =>
-  test('a file is shared by one node, found and downloaded by the other, and saved', async ({ server, pages, page }) => {
+  test('a file is shared by one node, found and downloaded by the other, and saved', async ({
+    server,
+    pages,
+    page,
+  }) => {
     await createPair(server.url);
     pages.expected.push(/status of 400/); // the empty file
     await openNode(page, server.url, 'n1');
@@ -92,7 +96,8 @@ test('earlier messages come as the reader scrolls up; a node that crashed says s
   pages,
 }) => {
   await createPair(server.url);
-  for (let number = 1; number <= MESSAGES; number++) await callApi(server.url, 'NodeService/SendMessage', { text: `number ${number}` }, N1);
+  for (let number = 1; number <= MESSAGES; number++)
+    await callApi(server.url, 'NodeService/SendMessage', { text: `number ${number}` }, N1);
   await openNode(page, server.url, 'n1');
   await page.getByText(`number ${MESSAGES}`, { exact: true }).first().waitFor();
   expect(await page.locator('.message').count()).toBe(100);

@@ -44,16 +44,30 @@ interface TraceEvent {
 }
 
 /** What the browser calls the work of scripts, collecting their garbage included. */
-const WORK = new Set(['FunctionCall', 'EvaluateScript', 'RunMicrotasks', 'TimerFire', 'EventDispatch', 'MinorGC', 'MajorGC']);
+const WORK = new Set([
+  'FunctionCall',
+  'EvaluateScript',
+  'RunMicrotasks',
+  'TimerFire',
+  'EventDispatch',
+  'MinorGC',
+  'MajorGC',
+]);
 
 /** The ms of processor time that scripts of a page take from one frame to the next, for so many seconds. */
 export async function measureFrames(browser: Browser, page: Page, seconds: number): Promise<readonly number[]> {
   await browser.startTracing(page, { categories: ['devtools.timeline', 'v8', 'blink.user_timing'] });
   await page.waitForTimeout(seconds * 1_000);
-  const { traceEvents } = JSON.parse((await browser.stopTracing()).toString()) as { readonly traceEvents: readonly TraceEvent[] };
-  const marks = traceEvents.filter(({ name, cat }) => name === 'frame' && cat.includes('user_timing')).toSorted((a, b) => a.ts - b.ts);
+  const { traceEvents } = JSON.parse((await browser.stopTracing()).toString()) as {
+    readonly traceEvents: readonly TraceEvent[];
+  };
+  const marks = traceEvents
+    .filter(({ name, cat }) => name === 'frame' && cat.includes('user_timing'))
+    .toSorted((a, b) => a.ts - b.ts);
   const [{ pid, tid }] = marks as [TraceEvent];
-  const work = outermost(traceEvents.filter((event) => event.ph === 'X' && event.pid === pid && event.tid === tid && WORK.has(event.name)));
+  const work = outermost(
+    traceEvents.filter((event) => event.ph === 'X' && event.pid === pid && event.tid === tid && WORK.has(event.name)),
+  );
   const frames = marks.map(() => 0);
   let frame = 0;
   for (const { ts, dur = 0, tdur = 0 } of work) {
@@ -98,7 +112,9 @@ export function measureScrubs(page: Page, places: number): Promise<readonly numb
 export async function measureOpening(page: Page, url: string): Promise<number> {
   await page.goto(url);
   const first = await page.waitForFunction(
-    () => (performance.getEntriesByName('frame') as PerformanceMark[]).find(({ detail }) => (detail as number[]).length > 1)?.startTime,
+    () =>
+      (performance.getEntriesByName('frame') as PerformanceMark[]).find(({ detail }) => (detail as number[]).length > 1)
+        ?.startTime,
   );
   return (await first.jsonValue()) as number;
 }

@@ -28,11 +28,17 @@ test('the playground opens from a file with a network in which messages spread; 
   await page.evaluate(async () => {
     const { files } = peerster;
     // The first text waits for its node until the second one is due.
-    const value = 'nodes: 2\ntopology: line\nlinks: { delay: 100 ms }\nwarmUp: 0 s\nworkload: { from: n1, every: 100 ms, messages: 3 }';
+    const value =
+      'nodes: 2\ntopology: line\nlinks: { delay: 100 ms }\nwarmUp: 0 s\nworkload: { from: n1, every: 100 ms, messages: 3 }';
     await peerster.networks.createNetwork({ name: 'pair', shape: { case: 'file', value } });
     await peerster.networks.advance({ network: 'pair', duration: { seconds: 1n } });
     const at = { network: 'pair', node: 'n1' };
-    await files?.upload(new File(['Hope is the thing with feathers'], 'poem.txt'), at, () => {}, new AbortController().signal);
+    await files?.upload(
+      new File(['Hope is the thing with feathers'], 'poem.txt'),
+      at,
+      () => {},
+      new AbortController().signal,
+    );
     const shared = (await peerster.node(at).listFiles({})).files[0];
     const link = Object.assign(document.createElement('a'), {
       href: files?.linkTo(shared?.metahash ?? '', 'poem.txt', at),

@@ -56,7 +56,10 @@ test('a mistake is shown at its line, be it one of writing or of running, and a 
   await expect.poll(() => page.workers().length).toBe(1); // the emulator of the page
 });
 
-test('a rule that is changed while it plays stays as it is written, without an answer to what it was', async ({ server, page }) => {
+test('a rule that is changed while it plays stays as it is written, without an answer to what it was', async ({
+  server,
+  page,
+}) => {
   await page.goto(`${server.url}playground.html#rule`);
   const field = page.getByRole('textbox', { name: 'The rule' });
   await field.fill('for (;;);');
@@ -96,7 +99,11 @@ test('a rule reaches neither the network nor the API nor the page', async ({ ser
   const lateToo = FLOOD.replace('({', "{ if (node.name === 'n1') reachOut(); return {").replace('});', '}};');
   await play(page, `${attempt}\n${lateToo}\nfunction reachOut() { ${attempt} }`, 'The goal is reached');
   const { networks } = await callApi<{ networks: { name: string }[] }>(server.url, 'NetworkService/ListNetworks', {});
-  expect([networks.map(({ name }) => name), reached, await page.evaluate(() => indexedDB.databases())]).toEqual([['kept'], [], []]);
+  expect([networks.map(({ name }) => name), reached, await page.evaluate(() => indexedDB.databases())]).toEqual([
+    ['kept'],
+    [],
+    [],
+  ]);
 
   await page.evaluate(attempt); // the page itself gets that far
   await expect.poll(() => callApi(server.url, 'NetworkService/ListNetworks', {})).toEqual({});

@@ -2,7 +2,11 @@ import { expect } from 'vitest';
 import { TestProcesses } from '../test-processes.js';
 import { test } from './browser.js';
 
-test('the page of a single node asks for no networks, whatever its address says', async ({ pages, page, onTestFinished }) => {
+test('the page of a single node asks for no networks, whatever its address says', async ({
+  pages,
+  page,
+  onTestFinished,
+}) => {
   const programs = new TestProcesses();
   onTestFinished(async () => {
     pages.end();

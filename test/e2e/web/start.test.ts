@@ -34,13 +34,18 @@ function namesOnLinks(page: Page): Promise<readonly string[]> {
     const placeOf = (node: string) => document.querySelector(`.handles [data-at="${node}"]`)!.getBoundingClientRect();
     const points = [...document.querySelectorAll<HTMLElement>('.handles [data-at*=" "]')].flatMap((link) => {
       const [a, b] = link.dataset['at']!.split(' ').map(placeOf) as [DOMRect, DOMRect];
-      return Array.from({ length: 100 }, (_, at) => ({ x: a.x + ((b.x - a.x) * at) / 100, y: a.y + ((b.y - a.y) * at) / 100 }));
+      return Array.from({ length: 100 }, (_, at) => ({
+        x: a.x + ((b.x - a.x) * at) / 100,
+        y: a.y + ((b.y - a.y) * at) / 100,
+      }));
     });
     const isCrossed = (name: Element): boolean => {
       const { left, right, top, bottom } = name.getBoundingClientRect();
       return points.some(({ x, y }) => x > left && x < right && y > top && y < bottom);
     };
-    return [...document.querySelectorAll('.handles span:not(.unseen)')].filter(isCrossed).map((name) => name.textContent);
+    return [...document.querySelectorAll('.handles span:not(.unseen)')]
+      .filter(isCrossed)
+      .map((name) => name.textContent);
   });
 }
 
@@ -72,7 +77,8 @@ test('the picture comes back after the graphics card lost it', async ({ pages, s
   await expect.poll(countColours).toBeGreaterThan(20);
   await canvas.evaluate(async (element: HTMLCanvasElement) => {
     const loss = element.getContext('webgl2')?.getExtension('WEBGL_lose_context');
-    const next = (name: string): Promise<Event> => new Promise((resolve) => element.addEventListener(name, resolve, { once: true }));
+    const next = (name: string): Promise<Event> =>
+      new Promise((resolve) => element.addEventListener(name, resolve, { once: true }));
     const lost = next('webglcontextlost');
     loss?.loseContext();
     await lost;

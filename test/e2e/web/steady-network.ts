@@ -44,7 +44,10 @@ export async function serveSteadyNetwork(page: string, load: Load): Promise<{ re
   const network = new SteadyNetwork(load);
   const api = connectNodeAdapter({ routes: (router) => network.route(router) });
   const services = '<meta name="services" content="';
-  const html = readFileSync(page, 'utf8').replace(services, `${services}${NetworkService.typeName} ${NodeService.typeName}`);
+  const html = readFileSync(page, 'utf8').replace(
+    services,
+    `${services}${NetworkService.typeName} ${NodeService.typeName}`,
+  );
   const server = createServer((request, response) => {
     if (request.url === '/') response.writeHead(200, { 'content-type': 'text/html' }).end(html);
     else api(request, response);
@@ -94,7 +97,14 @@ class SteadyNetwork {
 
   private get about() {
     const { nodes } = this.load;
-    return { name: 'steady', nodes, nodesUp: nodes, links: BigInt(this.links.length), speed: 1, time: toDuration(this.time) };
+    return {
+      name: 'steady',
+      nodes,
+      nodesUp: nodes,
+      links: BigInt(this.links.length),
+      speed: 1,
+      time: toDuration(this.time),
+    };
   }
 
   private get nodes() {
@@ -144,7 +154,11 @@ class SteadyNetwork {
       };
     const from = (number * 7_919) % nodes;
     const [to, kind] = [this.nameOf(from + 1 + (number % REACH)), KINDS[number % KINDS.length] as string];
-    return { ...common, node: this.nameOf(from), what: { case: 'packet', value: { receiver: to, kind, delay: toDuration(delay) } } };
+    return {
+      ...common,
+      node: this.nameOf(from),
+      what: { case: 'packet', value: { receiver: to, kind, delay: toDuration(delay) } },
+    };
   }
 
   private nameOf(node: number): string {

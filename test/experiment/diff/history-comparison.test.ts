@@ -21,8 +21,11 @@ function play(comparison: HistoryComparison, side: Side, ...events: readonly str
 function summary(comparison: HistoryComparison): readonly string[] {
   comparison.settle(Number.POSITIVE_INFINITY);
   const { differences } = comparison;
-  const texts = (entries: readonly NodeHistoryEntry[]) => entries.map((entry) => (entry.kind === 'event' ? entry.text : '')).join('+');
-  return differences.map(({ node, at, before, after: [a, b] }) => `${node} at ${at}: ${texts(before)}; ${texts(a)} or ${texts(b)}`);
+  const texts = (entries: readonly NodeHistoryEntry[]) =>
+    entries.map((entry) => (entry.kind === 'event' ? entry.text : '')).join('+');
+  return differences.map(
+    ({ node, at, before, after: [a, b] }) => `${node} at ${at}: ${texts(before)}; ${texts(a)} or ${texts(b)}`,
+  );
 }
 
 describe('the histories of two runs', () => {
@@ -123,7 +126,15 @@ test('datagrams of two programs are the same where they differ in extensions onl
     peer: 'eve',
     bytes: encode(packet, 'course'),
   });
-  const [plain, extended, turned] = [entry(status(wants)), entry({ ...status(wants), abilities: 3 }), entry(status(wants.toReversed()))];
-  expect([isSameEntry(plain, extended), isSameForProtocol(plain, extended), isSameForProtocol(plain, turned)]).toEqual([false, true, true]);
+  const [plain, extended, turned] = [
+    entry(status(wants)),
+    entry({ ...status(wants), abilities: 3 }),
+    entry(status(wants.toReversed())),
+  ];
+  expect([isSameEntry(plain, extended), isSameForProtocol(plain, extended), isSameForProtocol(plain, turned)]).toEqual([
+    false,
+    true,
+    true,
+  ]);
   expect(isSameForProtocol(plain, entry(status(wants.slice(1))))).toBe(false);
 });

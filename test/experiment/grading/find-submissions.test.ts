@@ -1,5 +1,14 @@
 import { execFileSync } from 'node:child_process';
-import { mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, symlinkSync, truncateSync, writeFileSync } from 'node:fs';
+import {
+  mkdirSync,
+  mkdtempSync,
+  readdirSync,
+  readFileSync,
+  rmSync,
+  symlinkSync,
+  truncateSync,
+  writeFileSync,
+} from 'node:fs';
 import { dirname, join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { create } from 'tar';
@@ -47,7 +56,10 @@ test('a folder with a program is one submission, whatever packages it has', asyn
     'rusty/node/Cargo.toml',
     'rusty/common/Cargo.toml',
   ];
-  expect(await find(folderWith('ann/main.go', 'ann/client/main.go', ...parts))).toEqual({ ann: 'ann/main.go', rusty: 'rusty/main.go' });
+  expect(await find(folderWith('ann/main.go', 'ann/client/main.go', ...parts))).toEqual({
+    ann: 'ann/main.go',
+    rusty: 'rusty/main.go',
+  });
 });
 
 test('a script of the teacher beside the submissions makes no program of the class', async () => {
@@ -55,7 +67,10 @@ test('a script of the teacher beside the submissions makes no program of the cla
   expect(await find(folder)).toEqual({ ann: 'ann/main.go', bob: 'bob/main.go' });
 });
 
-const [NODE, CLIENT] = ['flag.String("gossipAddr", "", "")', 'flag.String("UIPort", "", ""); flag.String("msg", "", "")'];
+const [NODE, CLIENT] = [
+  'flag.String("gossipAddr", "", "")',
+  'flag.String("UIPort", "", ""); flag.String("msg", "", "")',
+];
 
 /** A folder with these files and texts. */
 function folderOf(files: Readonly<Record<string, string>>): string {
@@ -72,7 +87,10 @@ async function findFiles(folder: string): Promise<Record<string, readonly string
       .filter((file) => file.includes('.'))
       .toSorted();
   return Object.fromEntries(
-    submissions.map(({ name, folder: program, problem = '' }) => [name, program === undefined ? problem : filesIn(program)]),
+    submissions.map(({ name, folder: program, problem = '' }) => [
+      name,
+      program === undefined ? problem : filesIn(program),
+    ]),
   );
 }
 
@@ -80,7 +98,11 @@ test('a script or Makefile of the teacher leaves each student a submission, what
   const zip = encodeZip([{ name: 'Peerster/main.go', content: NODE }]);
   const moodle = folderWith('Ann_1_assignsubmission_file_/', 'Bob_2_assignsubmission_file_/', 'Makefile');
   for (const name of ['Ann_1', 'Bob_2']) writeFileSync(join(moodle, `${name}_assignsubmission_file_/hw.zip`), zip);
-  const mixed = folderOf({ 'ann/main.go': NODE, 'bob/Peerster/main.go': NODE, 'run.py': 'Popen(["./Peerster", "-gossipAddr"])' });
+  const mixed = folderOf({
+    'ann/main.go': NODE,
+    'bob/Peerster/main.go': NODE,
+    'run.py': 'Popen(["./Peerster", "-gossipAddr"])',
+  });
   writeFileSync(join(mixed, 'eve.zip'), zip);
   expect(await findFiles(moodle)).toEqual({ Ann: ['main.go'], Bob: ['main.go'] });
   expect(await findFiles(mixed)).toEqual({ ann: ['main.go'], bob: ['main.go'], eve: ['main.go'] });
@@ -96,7 +118,12 @@ test('one node is one submission, with the client that lies apart from it and wi
     ...{ 'bob/gossiper/main.go': NODE, 'bob/cli/main.go': CLIENT, 'bob/common/text.go': '' },
     ...{ 'cleo/main.go': NODE, 'cleo/cli/main.go': CLIENT, 'cleo/web/package.json': '{}', 'cleo/tools/Makefile': '' },
     ...{ 'dan/hw1/main.go': NODE, 'dan/hw2/main.go': NODE },
-    ...{ 'gus/node/main.go': NODE, 'gus/peerster_client/main.go': CLIENT, 'hal/node/main.go': NODE, 'hal/client2/main.go': CLIENT },
+    ...{
+      'gus/node/main.go': NODE,
+      'gus/peerster_client/main.go': CLIENT,
+      'hal/node/main.go': NODE,
+      'hal/client2/main.go': CLIENT,
+    },
   });
   mkdirSync(join(folder, 'eve'));
   writeZip(join(folder, 'eve/node.zip'), [{ name: 'main.go', content: NODE }]);
@@ -131,7 +158,11 @@ test('tests and scripts that start the node are a part of its program', async ()
   const [python, run] = ['parser.add_argument("--gossipAddr")', 'Popen([PROGRAM, "--gossipAddr", address])'];
   const folder = folderOf({
     ...{ 'ann/pyproject.toml': '', 'ann/peerster/__main__.py': python, 'ann/tests/test_run.py': run },
-    ...{ 'bob/package.json': '{}', 'bob/lib/node.js': 'option("--gossipAddr")', 'bob/test/run.js': 'spawn(node, ["--gossipAddr"])' },
+    ...{
+      'bob/package.json': '{}',
+      'bob/lib/node.js': 'option("--gossipAddr")',
+      'bob/test/run.js': 'spawn(node, ["--gossipAddr"])',
+    },
     ...{ 'cleo/node.py': python, 'cleo/scripts/start.py': run, 'cleo/examples/ring.py': run },
   });
   expect(await findFiles(folder)).toEqual({
@@ -178,7 +209,10 @@ test('names with accents stay what they are, though macOS takes them apart and d
 });
 
 test('students are named as the platforms name them', async () => {
-  const moodle = folderWith('Ann Lee_4711_assignsubmission_file_/x/main.go', 'Bob Ray_12_assignsubmission_file_/main.go');
+  const moodle = folderWith(
+    'Ann Lee_4711_assignsubmission_file_/x/main.go',
+    'Bob Ray_12_assignsubmission_file_/main.go',
+  );
   expect(Object.keys(await find(moodle))).toEqual(['Ann Lee', 'Bob Ray']);
   expect(Object.keys(await find(join(moodle, 'Ann Lee_4711_assignsubmission_file_')))).toEqual(['Ann Lee']);
   const classroom = folderWith('gossip-submissions/gossip-ann-lee/main.go', 'gossip-submissions/gossip-bob/main.go');
@@ -243,7 +277,10 @@ test('the folder of the grades is no submission, and neither is that of an earli
   const folder = folderWith('ann/main.go', 'bob/main.go', 'grades/ann/index.html');
   const old = folderWith('ann/main.go', 'bob/main.go', 'first/results/', 'first/grades.csv');
   expect(Object.keys(await find(old))).toEqual(['ann', 'bob']);
-  const { submissions, skipped } = await findSubmissions([folder], { scratch: folderWith(), except: join(folder, 'grades') });
+  const { submissions, skipped } = await findSubmissions([folder], {
+    scratch: folderWith(),
+    except: join(folder, 'grades'),
+  });
   expect(submissions.map(({ name }) => name)).toEqual(['ann', 'bob']);
   expect(skipped).toEqual([]);
 });
@@ -262,7 +299,9 @@ test('nobody is left out who has handed in no program, or one that cannot be unp
     .toString('latin1')
     .replace('\u001e\u0003\u0014\0\0\u0008\0', '\u001e\u0003\u0014\0\u0001\u0008\u0008');
   writeFileSync(join(folder, 'fay.zip'), locked, 'latin1');
-  expect(await find(folder)).toMatchObject({ fay: 'fay.zip cannot be read here: it has a password, so unpack it into a folder beside it' });
+  expect(await find(folder)).toMatchObject({
+    fay: 'fay.zip cannot be read here: it has a password, so unpack it into a folder beside it',
+  });
   const { skipped, submissions } = await findSubmissions([folder], { scratch: folderWith() });
   expect(submissions.flatMap(({ name, isOwnFailure }) => (isOwnFailure === true ? name : []))).toEqual(['dan', 'fay']); // whom this machine leaves without a grade
   expect(skipped).toEqual([{ path: join(folder, 'notes.txt'), reason: 'it is no folder and no archive' }]);
@@ -270,7 +309,11 @@ test('nobody is left out who has handed in no program, or one that cannot be unp
 
 test('the others are found where the files of one participant are too large to be put together', async () => {
   const [node, client] = ['Ann_1_assignsubmission_file_node', 'Ann_1_assignsubmission_file_client'];
-  const folder = folderOf({ [`${node}/main.go`]: NODE, [`${client}/main.go`]: CLIENT, 'Bob_2_assignsubmission_file_/main.go': NODE });
+  const folder = folderOf({
+    [`${node}/main.go`]: NODE,
+    [`${client}/main.go`]: CLIENT,
+    'Bob_2_assignsubmission_file_/main.go': NODE,
+  });
   writeFileSync(join(folder, client, 'data'), '');
   truncateSync(join(folder, client, 'data'), 2 ** 29 + 1);
   const { submissions } = await findSubmissions([folder], { scratch: folderWith() });
@@ -290,13 +333,18 @@ test('an archive writes nothing outside of its folder', async () => {
     { name: 'out/slipped', content: 'x' },
   ]);
   symlinkSync(folder, join(folder, 'ann', 'out'));
-  await create({ file: join(folder, 'tar.tar'), cwd: join(folder, 'ann'), preservePaths: true }, ['main.go', 'out', '../slip.zip']);
+  await create({ file: join(folder, 'tar.tar'), cwd: join(folder, 'ann'), preservePaths: true }, [
+    'main.go',
+    'out',
+    '../slip.zip',
+  ]);
   const scratch = folderWith();
   const { submissions } = await findSubmissions([folder], { scratch });
   expect(Object.fromEntries(submissions.map(({ name, problem }) => [name, problem]))).toEqual({
     ...{ ann: undefined, link: undefined, slip: undefined, tar: undefined, unicode: undefined },
   });
-  for (const place of [folder, dirname(folder), dirname(scratch)]) expect(() => readFileSync(join(place, 'slipped'))).toThrow('ENOENT');
+  for (const place of [folder, dirname(folder), dirname(scratch)])
+    expect(() => readFileSync(join(place, 'slipped'))).toThrow('ENOENT');
 });
 
 test('an archive is unpacked as unzip and tar do it, whatever its name, and its links are copies of what is in it', async () => {
@@ -311,7 +359,9 @@ test('an archive is unpacked as unzip and tar do it, whatever its name, and its 
     { name: '../Peerster/common/flags.go' },
     { name: '/Peerster/main.go', content: 'ann/Peerster/main.go' },
   ]);
-  const { submissions } = await findSubmissions([join(folder, 'tar.zip'), join(folder, 'zip.tar')], { scratch: folderWith() });
+  const { submissions } = await findSubmissions([join(folder, 'tar.zip'), join(folder, 'zip.tar')], {
+    scratch: folderWith(),
+  });
   expect(submissions.map(({ name }) => name)).toEqual(['tar', 'zip']);
   for (const { folder: program = '' } of submissions) {
     expect(readFileSync(join(program, 'client/shared.go'), 'utf8')).toBe('ann/Peerster/main.go');
@@ -347,7 +397,9 @@ test('archives in archives have one limit together', async () => {
   const [inner, outer] = [folderWith(), folderWith('ann/main.go')];
   writeZip(join(inner, 'inner.zip'), [{ name: 'main.go', claimedSize: 2 ** 29 - 10 }]); // just what one may unpack to
   await create({ file: join(outer, 'eve.tar'), cwd: inner }, ['inner.zip']);
-  expect(await find(outer)).toMatchObject({ eve: 'inner.zip cannot be unpacked: it unpacks to far more than a program has' });
+  expect(await find(outer)).toMatchObject({
+    eve: 'inner.zip cannot be unpacked: it unpacks to far more than a program has',
+  });
 });
 
 test('a link to the program or the archive of another student is no submission', async () => {

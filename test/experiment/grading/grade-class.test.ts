@@ -30,7 +30,9 @@ describe('the points of a network', () => {
     const lost = run({ seed: 2, assertionResults: LOST, arrivedShare: 0.8, deliveries: 8 });
     const { total, flaws } = gradeOf(RING, played(run(), lost));
     expect(total).toBe(5 + 5 * 0.8);
-    expect(flaws).toMatchObject([{ title: 'in network ring "none lost" was not kept with seed 2: 1 of 2 never', cost: 1 }]);
+    expect(flaws).toMatchObject([
+      { title: 'in network ring "none lost" was not kept with seed 2: 1 of 2 never', cost: 1 },
+    ]);
     const mixed = { ...lost, assertionResults: [assertion('in order', false), assertion('none lost', false)] };
     expect(gradeOf(RING, played(run(), mixed)).total).toBe(5 + 5 * 0.5 * 0.8);
   });
@@ -42,7 +44,10 @@ describe('the points of a network', () => {
 
   test('are fewer where a program ended by itself, which comes first with its last lines', () => {
     const ended = run({
-      result: { outcome: 'FAIL', failures: ['n1 has ended: it ended with status 2; it wrote last:\n  panic', 'n2 ended too'] },
+      result: {
+        outcome: 'FAIL',
+        failures: ['n1 has ended: it ended with status 2; it wrote last:\n  panic', 'n2 ended too'],
+      },
     });
     const { total, flaws } = gradeOf(RING, played(ended));
     expect(total).toBe(6.67);
@@ -52,29 +57,45 @@ describe('the points of a network', () => {
   });
 
   test('do not suffer from a machine that was not fit, and the teacher sees it', () => {
-    const invalid = run({ assertionResults: LOST, result: { outcome: 'INVALID', machine: UNFIT, violations: [violation('G5')] } });
+    const invalid = run({
+      assertionResults: LOST,
+      result: { outcome: 'INVALID', machine: UNFIT, violations: [violation('G5')] },
+    });
     expect(gradeOf(RING, played(invalid, run()))).toMatchObject({
       total: 10,
       flaws: [],
       doubts: ['1 of 2 runs of ring do not count: the machine was not fit to decide'],
     });
-    expect(gradeOf(RING, played(invalid))).toMatchObject({ total: 10, doubts: ['ring counts as kept: the machine was not fit to decide'] });
+    expect(gradeOf(RING, played(invalid))).toMatchObject({
+      total: 10,
+      doubts: ['ring counts as kept: the machine was not fit to decide'],
+    });
   });
 
   test('do not suffer where nothing shows whether an assertion was kept, and the teacher sees it', () => {
     const unknown = { ...assertion('few hops', false), isUnknown: true };
     const doubts = ['"few hops" counts as kept in ring: nothing shows whether it was'];
-    const alone = played(run({ assertionResults: [assertion('in order', true), unknown], result: { outcome: 'INVALID' } }));
+    const alone = played(
+      run({ assertionResults: [assertion('in order', true), unknown], result: { outcome: 'INVALID' } }),
+    );
     expect(gradeOf(RING, alone)).toMatchObject({ total: 10, flaws: [], doubts });
     expect(deservesRepetition(submission('ann', alone))).toBe(false);
-    const lost = run({ assertionResults: [unknown, assertion('none lost', false)], arrivedShare: 0.8, result: { outcome: 'FAIL' } });
+    const lost = run({
+      assertionResults: [unknown, assertion('none lost', false)],
+      arrivedShare: 0.8,
+      result: { outcome: 'FAIL' },
+    });
     expect(gradeOf(RING, played(lost))).toMatchObject({ total: 8, flaws: [{ cost: 2, details: [] }], doubts });
   });
 
   test('are none where the nodes did not start', () => {
-    const { total, flaws } = gradeOf(RING, { networks: [{ name: 'ring', reasons: ['n1 did not open its port'], runs: [] }] });
+    const { total, flaws } = gradeOf(RING, {
+      networks: [{ name: 'ring', reasons: ['n1 did not open its port'], runs: [] }],
+    });
     expect([total, flaws.map(({ title }) => title)]).toEqual([0, ['n1 did not open its port']]);
-    expect(gradeOf(RING, { networks: [{ name: 'ring', reasons: ['n1 did not open its port'], runs: [run()] }] }).total).toBe(5);
+    expect(
+      gradeOf(RING, { networks: [{ name: 'ring', reasons: ['n1 did not open its port'], runs: [run()] }] }).total,
+    ).toBe(5);
   });
 });
 
@@ -88,7 +109,9 @@ describe('the points of requirements', () => {
       conformance: conformance({ G1: 'kept', G5: 'broken' }),
     });
     expect(total).toBe(20);
-    expect(flaws).toMatchObject([{ title: expect.stringMatching(/^G5 is broken, by which a node answers every rumor/), cost: 10 }]);
+    expect(flaws).toMatchObject([
+      { title: expect.stringMatching(/^G5 is broken, by which a node answers every rumor/), cost: 10 },
+    ]);
     expect(flaws[0]?.details).toHaveLength(4);
   });
 
@@ -98,8 +121,12 @@ describe('the points of requirements', () => {
   });
 
   test('are shared within a section', () => {
-    const { parts } = gradeOf('conform: 0\nrequirements: { A: 9 }', { conformance: conformance({ A1: 'kept', A2: 'kept', A3: 'broken' }) });
-    expect(parts).toMatchObject([{ name: 'requirements', earned: 6, points: 9, why: '2 of 3 requirements kept; broken: A3' }]);
+    const { parts } = gradeOf('conform: 0\nrequirements: { A: 9 }', {
+      conformance: conformance({ A1: 'kept', A2: 'kept', A3: 'broken' }),
+    });
+    expect(parts).toMatchObject([
+      { name: 'requirements', earned: 6, points: 9, why: '2 of 3 requirements kept; broken: A3' },
+    ]);
   });
 
   test('are none for what the node did not come to, and given where the machine was too busy', () => {
@@ -107,7 +134,9 @@ describe('the points of requirements', () => {
       G1: { note: 'G5 was broken before it could be seen' },
       G5: { note: 'busy', reason: { kind: 'machine-busy' } },
     } as const;
-    const { total, doubts, parts } = gradeOf('conform: { points: 20, only: [G5, G1] }', { conformance: conformance(notes) });
+    const { total, doubts, parts } = gradeOf('conform: { points: 20, only: [G5, G1] }', {
+      conformance: conformance(notes),
+    });
     expect([total, parts[0]?.why]).toEqual([10, '1 of 2 requirements kept; not shown: G1']);
     expect(doubts).toEqual(['G5 counts as kept: busy']);
   });
@@ -138,14 +167,20 @@ describe('the points of requirements', () => {
     const gradedBy = (text: string, state: 'kept' | 'broken') =>
       gradeOf(text, { conformance: conformance({ G5: state, G1: 'kept', M1: unasked, M2: unasked }) });
     const text = 'conform: { points: 20, only: [G5, G1, M1, M2] }';
-    expect(gradedBy(text, 'kept')).toMatchObject({ total: 20, doubts: [], parts: [{ why: '2 of 2 requirements kept' }] });
+    expect(gradedBy(text, 'kept')).toMatchObject({
+      total: 20,
+      doubts: [],
+      parts: [{ why: '2 of 2 requirements kept' }],
+    });
     expect(gradedBy(text, 'broken').total).toBe(10);
     expect(gradedBy('conform: { points: 20, only: M1 }', 'broken').total).toBe(20);
   });
 
   test('do not depend on what a client prints', () => {
     const earned = ['cannot send', 'cannot send (X9)', 'the machine was too busy'].map(
-      (note) => gradeOf('conform: { points: 100, only: [C2, C4] }', { conformance: conformance({ C2: 'kept', C4: { note } }) }).total,
+      (note) =>
+        gradeOf('conform: { points: 100, only: [C2, C4] }', { conformance: conformance({ C2: 'kept', C4: { note } }) })
+          .total,
     );
     expect(earned).toEqual([50, 50, 50]);
   });
@@ -182,7 +217,9 @@ test('a submission that does not build has no points, and its reason', () => {
     flaws: [{ title: 'go build -o Peerster .: it ended with status 1', details: ['  main.go:3: undefined: x'] }],
     parts: [{ earned: 0 }, { earned: 0, points: expect.closeTo(10) }],
   });
-  expect(gradeOf('profile: 2021', { failure }).flaws[0]?.command).toBe('peerster network run steady.yaml --seed 1 --directory .');
+  expect(gradeOf('profile: 2021', { failure }).flaws[0]?.command).toBe(
+    'peerster network run steady.yaml --seed 1 --directory .',
+  );
 });
 
 test.each([
@@ -196,8 +233,11 @@ test.each([
 
 test('a requirement that most of a class breaks costs nothing until the teacher has asked for it, and those that did not build do not count', () => {
   const breaking = (count: number) =>
-    Array.from({ length: 6 }, (_, at) => submission(`s${at}`, { conformance: conformance({ G5: at < count ? 'broken' : 'kept' }) }));
-  const breachesOf = (results: readonly SubmissionResult[]) => findClassBreaches(gradeClass(grading('conform: 10'), results));
+    Array.from({ length: 6 }, (_, at) =>
+      submission(`s${at}`, { conformance: conformance({ G5: at < count ? 'broken' : 'kept' }) }),
+    );
+  const breachesOf = (results: readonly SubmissionResult[]) =>
+    findClassBreaches(gradeClass(grading('conform: 10'), results));
   expect(breachesOf([...breaking(4), submission('none', { failure: 'no program' })])).toMatchObject([
     { requirement: 'G5', breakers: 4, judged: 6, isSuspicious: true },
   ]);

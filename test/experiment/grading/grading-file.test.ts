@@ -3,7 +3,12 @@ import { join } from 'node:path';
 import { Ajv2020 } from 'ajv/dist/2020.js';
 import { describe, expect, test } from 'vitest';
 import { parse } from 'yaml';
-import { commandsOf, defaultGradingFile, parseGradingFile, pointsByRequirement } from '../../../src/experiment/grading/grading-file.js';
+import {
+  commandsOf,
+  defaultGradingFile,
+  parseGradingFile,
+  pointsByRequirement,
+} from '../../../src/experiment/grading/grading-file.js';
 import { parseNetworkFile } from '../../../src/scenario/yaml/network-file.js';
 import { YamlFileError } from '../../../src/scenario/yaml/yaml-file.js';
 import { ROOT } from '../../architecture/sources.js';
@@ -45,7 +50,10 @@ describe('a grading file', () => {
       'in lines of its own',
       'network:\n      nodes: [007, 1.10]\n      topology: line\n      workload: { once: 0 } # the first\n      assert: [noneLost]\n    points: 1',
     ],
-    ['with an alias', 'points: &one 1\n    network: { seed: *one, nodes: 2, topology: line, workload: { once: 0 }, assert: [noneLost] }'],
+    [
+      'with an alias',
+      'points: &one 1\n    network: { seed: *one, nodes: 2, topology: line, workload: { once: 0 }, assert: [noneLost] }',
+    ],
   ])('repeats a network %s as it was written', (_what, written) => {
     const [own] = grading(`networks:\n  - name: own\n    ${written}\n`).networks;
     expect({ ...parseNetworkFile(own?.files[0].text ?? '', 'own.yaml'), notes: [] }).toEqual(own?.scenario);
@@ -68,26 +76,42 @@ describe('a grading file', () => {
       `networks:\n  - { name: a, points: 5, ${NETWORK} }\n  - { name: A, points: 5, ${NETWORK} }`,
       [expect.stringContaining('3: something is called "A" already')],
     ],
-    ['a network without a name', `networks: { points: 5, ${NETWORK} }`, [expect.stringContaining('1: this network needs "name"')]],
+    [
+      'a network without a name',
+      `networks: { points: 5, ${NETWORK} }`,
+      [expect.stringContaining('1: this network needs "name"')],
+    ],
     [
       'neither a file nor a network',
       'networks: { name: a, points: 5 }',
       [expect.stringContaining('1: a graded network has either "file"')],
     ],
-    ['no points at all', 'conform: 0', ['1: nothing here has points: give some to networks, to conform or to requirements']],
+    [
+      'no points at all',
+      'conform: 0',
+      ['1: nothing here has points: give some to networks, to conform or to requirements'],
+    ],
     [
       'a rounding to nothing',
       `${GRADED}rounding: 100`,
       ['1: totals are multiples of 100, and the maximum is 10: write a smaller "rounding"'],
     ],
     ['checks of nothing', 'conform: { points: 4, only: [] }', [expect.stringContaining('1: "only" names nothing')]],
-    ['a maximum that nobody reaches', `${GRADED}maximum: 20`, ['1: the maximum is 20, and all points together are only 10']],
+    [
+      'a maximum that nobody reaches',
+      `${GRADED}maximum: 20`,
+      ['1: the maximum is 20, and all points together are only 10'],
+    ],
     [
       'what only conform can judge, without it',
       `${GRADED}requirements: { G5: 1, O8: 1 }`,
       ['2: only peerster conform can judge O8: add "conform: 0", so that it is run'],
     ],
-    ['a requirement where nothing is played', 'requirements: { G5: 5 }', [expect.stringContaining('can judge G5: add "conform: 0"')]],
+    [
+      'a requirement where nothing is played',
+      'requirements: { G5: 5 }',
+      [expect.stringContaining('can judge G5: add "conform: 0"')],
+    ],
     [
       'what conform is not asked for',
       `conform: { points: 1, only: rumors }\nrequirements: { F2: 1 }`,
@@ -118,7 +142,9 @@ describe('a grading file', () => {
 
   test('takes no file from outside the folder of its network, which a student could not save there', () => {
     const text = `networks: { name: a, points: 1, network: { nodes: 3, topology: { file: ../graph.txt }, workload: { once: 0 }, assert: noneLost } }`;
-    expect(problemsOf(text, { '../graph.txt': 'n1 n2\nn2 n3\n' })).toEqual([expect.stringContaining('../graph.txt is not in the folder')]);
+    expect(problemsOf(text, { '../graph.txt': 'n1 n2\nn2 n3\n' })).toEqual([
+      expect.stringContaining('../graph.txt is not in the folder'),
+    ]);
   });
 });
 
@@ -137,17 +163,21 @@ describe('the schema of grading files', () => {
     expect(accepts.errors ?? []).toEqual([]);
   });
 
-  test.each([`${GRADED}maximun: 5`, `${GRADED}conform: many`, 'networks: { name: a, points: 5, network: { nods: 3 } }'])(
-    'refuses %s',
-    (text) => {
-      expect(accepts(parse(text))).toBe(false);
-    },
-  );
+  test.each([
+    `${GRADED}maximun: 5`,
+    `${GRADED}conform: many`,
+    'networks: { name: a, points: 5, network: { nods: 3 } }',
+  ])('refuses %s', (text) => {
+    expect(accepts(parse(text))).toBe(false);
+  });
 });
 
 test('the example can be read, and its points are 100', () => {
   const load = (path: string) => readFileSync(join(ROOT, 'examples', path), 'utf8');
-  expect(parseGradingFile(EXAMPLE, 'grading.yaml', load)).toMatchObject({ maximum: 100, networks: [{ name: 'grade' }, { name: 'crash' }] });
+  expect(parseGradingFile(EXAMPLE, 'grading.yaml', load)).toMatchObject({
+    maximum: 100,
+    networks: [{ name: 'grade' }, { name: 'crash' }],
+  });
 });
 
 test.each([2018, 2019] as const)('without a file nodes of %i have 100 points to earn', (year) => {
@@ -157,18 +187,28 @@ test.each([2018, 2019] as const)('without a file nodes of %i have 100 points to 
 test('a file that gives no points changes the default, as by the commands of one student', () => {
   const changed = grading('programs: { student: Ann Lee, client: ./send }');
   expect(changed).toMatchObject({ maximum: 100, year: 2018, conform: { points: 50 } });
-  expect(grading(defaultGradingFile().replace('conform: 50', 'conform: 30\nrequirements: { G5: 20 }')).maximum).toBe(100); // as docs/grading.md has it
-  expect(grading('requirements: { G12: 0 }')).toMatchObject({ maximum: 100, networks: changed.networks, requirements: { G12: 0 } });
+  expect(grading(defaultGradingFile().replace('conform: 50', 'conform: 30\nrequirements: { G5: 20 }')).maximum).toBe(
+    100,
+  ); // as docs/grading.md has it
+  expect(grading('requirements: { G12: 0 }')).toMatchObject({
+    maximum: 100,
+    networks: changed.networks,
+    requirements: { G12: 0 },
+  });
   const all = { ...changed, commands: { build: 'make' } };
   expect([commandsOf(all, 'Ann Lee'), commandsOf(all, 'Bob')]).toEqual([{ client: './send' }, { build: 'make' }]);
   const since2021 = { ...all, year: 2021 } as const; // its nodes have no client, and are called otherwise
   expect(commandsOf(since2021, 'Bob')).toEqual({ build: 'make', interface: 'http' });
   expect(commandsOf({ ...since2021, commands: {} }, 'Bob')).toEqual({});
-  expect([commandsOf(all, 'Ann Lee/second'), commandsOf(all, 'Ann Leeson')]).toEqual([{ client: './send' }, { build: 'make' }]);
+  expect([commandsOf(all, 'Ann Lee/second'), commandsOf(all, 'Ann Leeson')]).toEqual([
+    { client: './send' },
+    { build: 'make' },
+  ]);
 });
 
 test('a homework leaves out what later ones ask for', () => {
-  const checkedIn = (text: string) => ['G5', 'W5', 'F1', 'Q1'].filter((requirement) => grading(text).conform?.only?.includes(requirement));
+  const checkedIn = (text: string) =>
+    ['G5', 'W5', 'F1', 'Q1'].filter((requirement) => grading(text).conform?.only?.includes(requirement));
   expect([checkedIn('homework: 1'), checkedIn('homework: 2')]).toEqual([
     ['G5', 'W5'],
     ['G5', 'W5', 'F1'],
@@ -182,11 +222,15 @@ test('a homework leaves out what later ones ask for', () => {
 
 test('nodes since 2021 are asked for files from the second homework on, and for little where an answer is lost', () => {
   const pointsIn = (homework: number) =>
-    Object.fromEntries(grading(`profile: 2021\nhomework: ${homework}`).networks.map(({ name, points }) => [name, points]));
+    Object.fromEntries(
+      grading(`profile: 2021\nhomework: ${homework}`).networks.map(({ name, points }) => [name, points]),
+    );
   expect(pointsIn(1)).toEqual({ steady: 10, lossy: 20, partition: 20 });
   expect(pointsIn(2)).toEqual({ ...pointsIn(1), files: 40, 'answer-lost-and-asked-again': 10 });
 });
 
 test('docs/grading-file.md shows the default', () => {
-  expect(readFileSync(join(ROOT, 'docs/grading-file.md'), 'utf8')).toContain(`\`\`\`yaml\n${defaultGradingFile()}\`\`\``);
+  expect(readFileSync(join(ROOT, 'docs/grading-file.md'), 'utf8')).toContain(
+    `\`\`\`yaml\n${defaultGradingFile()}\`\`\``,
+  );
 });

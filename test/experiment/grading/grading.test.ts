@@ -4,7 +4,12 @@ import { describe, expect, test } from 'vitest';
 import type { Outcome } from '../../../src/checker/result.js';
 import type { SubmissionResult } from '../../../src/experiment/grading/grade-class.js';
 import { defaultGradingFile, parseGradingFile } from '../../../src/experiment/grading/grading-file.js';
-import { findCommonFailures, GradingQueue, mergeObserved, type QueuedSubmission } from '../../../src/experiment/grading/grading-queue.js';
+import {
+  findCommonFailures,
+  GradingQueue,
+  mergeObserved,
+  type QueuedSubmission,
+} from '../../../src/experiment/grading/grading-queue.js';
 import { fingerprintOf, ResultStore } from '../../../src/experiment/grading/result-store.js';
 import { copyFolder } from '../../../src/network/processes/external/build-program.js';
 import { gradedRun, submissionResult } from '../../support/submission-result.js';
@@ -16,10 +21,14 @@ const candidate = (name: string, known?: SubmissionResult): QueuedSubmission => 
   known,
 });
 
-const invalid = (name: string): SubmissionResult => submissionResult(name, { networks: [{ name: 'ring', runs: [gradedRun('INVALID')] }] });
+const invalid = (name: string): SubmissionResult =>
+  submissionResult(name, { networks: [{ name: 'ring', runs: [gradedRun('INVALID')] }] });
 
 /** Grades by `results`, one for each time that a submission is graded, and records what happens. */
-function makeQueue(results: Readonly<Record<string, readonly (SubmissionResult | Error)[]>>, signal = new AbortController().signal) {
+function makeQueue(
+  results: Readonly<Record<string, readonly (SubmissionResult | Error)[]>>,
+  signal = new AbortController().signal,
+) {
   const begun: string[] = [];
   const final = new Map<string, SubmissionResult>();
   let running = 0;
@@ -106,7 +115,9 @@ test('a failure that many share word for word is none of theirs', () => {
   const failing = (name: string, failure: string) => submissionResult(name, { failure });
   const own = failing('eve', 'main.go:3: undefined: x');
   const alike = ['ann', 'bob', 'cleo'].map((name) => failing(name, 'cc: not found'));
-  expect(findCommonFailures([...alike, own])).toMatchObject(alike.map(({ submission }) => ({ submission, isOwnFailure: true })));
+  expect(findCommonFailures([...alike, own])).toMatchObject(
+    alike.map(({ submission }) => ({ submission, isOwnFailure: true })),
+  );
   expect(findCommonFailures([...alike.slice(1), own])).toEqual([]);
 });
 
@@ -121,7 +132,9 @@ test('a result is kept for the submission and everything that decided it', () =>
   expect(store.read('Ann Lee', 'other')).toBeUndefined();
   expect(store.read('Bob', 'f')).toBeUndefined();
   expect(readdirSync(folder)).toHaveLength(4);
-  store.write(submissionResult('Ann Lee', { failure: 'your commands do not fit', isOwnFailure: true, isSettled: true }));
+  store.write(
+    submissionResult('Ann Lee', { failure: 'your commands do not fit', isOwnFailure: true, isSettled: true }),
+  );
   expect(store.read('Ann Lee', 'f')).toBeUndefined();
 });
 
@@ -137,9 +150,14 @@ test('a fingerprint changes with the files, the networks, the commands and the p
   const gradingOf = (text: string) => parseGradingFile(text, 'grading.yaml', () => '');
   const conditions = { grading: gradingOf(defaultGradingFile()), isSandboxed: true, program: 'p' };
   const submissionIn = (folder: string) => ({ name: 'ann', path: folder, folder, problem: undefined });
-  const [folder, copy] = ['ann', 'copy'].map((name) => dirname(write(`${name}/main.go`, 'package main'))) as [string, string];
+  const [folder, copy] = ['ann', 'copy'].map((name) => dirname(write(`${name}/main.go`, 'package main'))) as [
+    string,
+    string,
+  ];
   const fingerprint = await fingerprintOf(submissionIn(folder), conditions);
-  const otherPoints = gradingOf(defaultGradingFile().replace('points: 10', 'points: 12').replace('conform: 50', 'conform: 48'));
+  const otherPoints = gradingOf(
+    defaultGradingFile().replace('points: 10', 'points: 12').replace('conform: 50', 'conform: 48'),
+  );
   expect(await fingerprintOf(submissionIn(copy), { ...conditions, grading: otherPoints })).toBe(fingerprint);
   const otherNetworks = gradingOf(defaultGradingFile().replace('loss: 20%', 'loss: 21%'));
   const changed = [
@@ -148,7 +166,8 @@ test('a fingerprint changes with the files, the networks, the commands and the p
     { isSandboxed: false },
     { program: 'q' },
   ];
-  for (const change of changed) expect(await fingerprintOf(submissionIn(folder), { ...conditions, ...change })).not.toBe(fingerprint);
+  for (const change of changed)
+    expect(await fingerprintOf(submissionIn(folder), { ...conditions, ...change })).not.toBe(fingerprint);
   write('copy/main.go', 'package node');
   expect(await fingerprintOf(submissionIn(copy), conditions)).not.toBe(fingerprint);
 });
@@ -165,7 +184,10 @@ test('a file whose name is not in UTF-8 keeps no submission from being graded', 
 test('a repetition replaces what was undecided, and leaves the rest as it was', () => {
   const network = (name: string, outcome: Outcome) => ({ name, runs: [gradedRun(outcome)] });
   const conformance = { requirements: [] } as unknown as NonNullable<SubmissionResult['conformance']>;
-  const before = submissionResult('ann', { networks: [network('ring', 'INVALID'), network('star', 'PASS')], conformance });
+  const before = submissionResult('ann', {
+    networks: [network('ring', 'INVALID'), network('star', 'PASS')],
+    conformance,
+  });
   const observed = { failure: undefined, isLate: false, networks: [network('ring', 'FAIL')], conformance: undefined };
   expect(mergeObserved(before, observed)).toEqual({
     ...observed,

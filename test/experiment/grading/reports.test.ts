@@ -18,16 +18,28 @@ import { formatCsvCell } from '../../../src/report/exports.js';
 import { newFolder } from '../../support/test-folder.js';
 import { assertion, conformance, grading, NETWORK, run, submission } from './submissions.js';
 
-const GRADING = grading(`name: Homework <1>\nnetworks: { name: ring, points: 10, ${NETWORK} }\nconform: { points: 10, only: [G5, G1] }\n`);
+const GRADING = grading(
+  `name: Homework <1>\nnetworks: { name: ring, points: 10, ${NETWORK} }\nconform: { points: 10, only: [G5, G1] }\n`,
+);
 const lost = run({
   assertionResults: [assertion('in order', true), assertion('none lost', false)],
   arrivedShare: 0.5,
   deliveries: 1,
 });
 const GRADED = gradeClass(GRADING, [
-  submission('Zoë', { networks: [{ name: 'ring', runs: [run()] }], conformance: conformance({ G5: 'kept', G1: 'kept' }), seconds: 75.4 }),
-  submission('=HYPERLINK("x")', { networks: [{ name: 'ring', runs: [lost] }], conformance: conformance({ G5: 'broken', G1: 'kept' }) }),
-  submission('Carl', { networks: [{ name: 'ring', runs: [run()] }], conformance: conformance({ G5: 'kept', G1: { note: 'no client' } }) }),
+  submission('Zoë', {
+    networks: [{ name: 'ring', runs: [run()] }],
+    conformance: conformance({ G5: 'kept', G1: 'kept' }),
+    seconds: 75.4,
+  }),
+  submission('=HYPERLINK("x")', {
+    networks: [{ name: 'ring', runs: [lost] }],
+    conformance: conformance({ G5: 'broken', G1: 'kept' }),
+  }),
+  submission('Carl', {
+    networks: [{ name: 'ring', runs: [run()] }],
+    conformance: conformance({ G5: 'kept', G1: { note: 'no client' } }),
+  }),
   submission('Bob, B.', { failure: 'make: it ended with status 2; it wrote last:\n  no "rule"' }),
 ]);
 const gradeOf = (name: string) => GRADED.grades.find(({ result }) => result.submission === name) as Grade;
@@ -47,9 +59,27 @@ describe('grades.csv', () => {
     const text = gradesToCsv(GRADED);
     expect(text.charAt(0)).toBe('\uFEFF');
     const [head, ...rows] = parseCsv(text.slice(1));
-    expect(head).toEqual(['student', 'ring (10)', 'conform (10)', 'total', 'maximum', 'first reason', 'to check', 'seconds']);
+    expect(head).toEqual([
+      'student',
+      'ring (10)',
+      'conform (10)',
+      'total',
+      'maximum',
+      'first reason',
+      'to check',
+      'seconds',
+    ]);
     expect(rows).toEqual([
-      [`'=HYPERLINK("x")`, '5', '5', '10', '20', expect.stringMatching(/^G5 is broken, by which a node answers/), '', '60'],
+      [
+        `'=HYPERLINK("x")`,
+        '5',
+        '5',
+        '10',
+        '20',
+        expect.stringMatching(/^G5 is broken, by which a node answers/),
+        '',
+        '60',
+      ],
       ['Bob, B.', '0', '0', '0', '20', 'make: it ended with status 2', '', '60'],
       ['Carl', '10', '5', '15', '20', 'no client; not shown: G1', '', '60'],
       ['Zoë', '10', '10', '20', '20', '', '', '75'],
@@ -57,15 +87,37 @@ describe('grades.csv', () => {
   });
 
   test('returns any text as it was, but for control characters, and never as a formula', () => {
-    const unit = fc.constantFrom('=', '+', '-', '@', '"', "'", ',', '\n', '\r', '\t', '\0', ' ', 'a', 'é', '😀', '\uFEFF', '\u2028');
+    const unit = fc.constantFrom(
+      '=',
+      '+',
+      '-',
+      '@',
+      '"',
+      "'",
+      ',',
+      '\n',
+      '\r',
+      '\t',
+      '\0',
+      ' ',
+      'a',
+      'é',
+      '😀',
+      '\uFEFF',
+      '\u2028',
+    );
     const cell = fc.string({ unit });
     const isFormula = (text: string) => /^\s*[=+\-@]/.test(text);
-    const withoutApostrophe = (text: string) => (text.startsWith("'") && isFormula(text.slice(1)) ? text.slice(1) : text);
+    const withoutApostrophe = (text: string) =>
+      text.startsWith("'") && isFormula(text.slice(1)) ? text.slice(1) : text;
     fc.assert(
       fc.property(fc.array(cell, { minLength: 1, maxLength: 4 }), (cells) => {
         const [row = []] = parseCsv(`${cells.map(formatCsvCell).join(',')}\r\n`);
         const expected = cells.map((text) => withoutApostrophe(text.replaceAll(/\p{Cc}+/gu, ' ')));
-        return row.length === cells.length && row.every((text, at) => !isFormula(text) && withoutApostrophe(text) === expected[at]);
+        return (
+          row.length === cells.length &&
+          row.every((text, at) => !isFormula(text) && withoutApostrophe(text) === expected[at])
+        );
       }),
     );
   });
@@ -88,7 +140,9 @@ test("Gradescope's results.json has the total as score, a test for each part, an
 test('JUnit XML has a suite for each submission, and a failure for each flaw', () => {
   const xml = gradesToJunit(GRADED);
   expect(xml).toContain('<testsuites name="Homework &lt;1&gt;">');
-  expect(xml).toContain('<testsuite name="=HYPERLINK(&quot;x&quot;)" tests="2" failures="2" errors="0" skipped="0" time="60.000">');
+  expect(xml).toContain(
+    '<testsuite name="=HYPERLINK(&quot;x&quot;)" tests="2" failures="2" errors="0" skipped="0" time="60.000">',
+  );
   expect(xml).toContain('<testsuite name="Zoë" tests="2" failures="0"');
 });
 
@@ -122,7 +176,12 @@ describe('the page of a student', () => {
 
   test('asks for the commands where only they are missing', () => {
     const pageOf = (isUnclear: boolean) => {
-      const result = submission('Ann', { failure: 'nothing shows how its node is built', isOwnFailure: true, isSettled: true, isUnclear });
+      const result = submission('Ann', {
+        failure: 'nothing shows how its node is built',
+        isOwnFailure: true,
+        isSettled: true,
+        isUnclear,
+      });
       return studentPage(GRADING, gradeClass(GRADING, [result]).grades[0] as Grade);
     };
     expect(pageOf(true)).toContain('send the commands by which you build and start your node');
@@ -132,7 +191,9 @@ describe('the page of a student', () => {
 
 test('the overview links to the page of each student and warns of what did not build', () => {
   const page = classPage(GRADED, (name) => `students/${name.length}.html`);
-  expect([...page.matchAll(/<a href="students\/(\d+)\.html"/g)].map(([, length]) => Number(length))).toEqual([15, 7, 4, 3]);
+  expect([...page.matchAll(/<a href="students\/(\d+)\.html"/g)].map(([, length]) => Number(length))).toEqual([
+    15, 7, 4, 3,
+  ]);
   expect(page).toContain('1 did not build or start');
 });
 
@@ -140,11 +201,29 @@ test('reports are files, each with a name of its own', () => {
   const paths = [...gradeReports(GRADED)].map(({ path }) => path);
   expect(paths).toHaveLength(new Set(paths).size);
   expect(paths).toEqual(
-    expect.arrayContaining(['grades.csv', 'index.html', 'grades.xml', 'students/Zoë.html', 'gradescope/Zoë/results.json']),
+    expect.arrayContaining([
+      'grades.csv',
+      'index.html',
+      'grades.xml',
+      'students/Zoë.html',
+      'gradescope/Zoë/results.json',
+    ]),
   );
   const changed = [...gradeReports(GRADED, 'Zoë')].map(({ path }) => path);
-  expect(changed).toEqual(['grades.csv', 'index.html', 'grades.xml', 'students/Zoë.html', 'gradescope/Zoë/results.json']);
-  expect([...fileNamesOf(['a/b', 'a b', 'A-B', '../x', '..']).values()]).toEqual(['a-b', 'a-b-2', 'A-B-3', 'x', 'submission']);
+  expect(changed).toEqual([
+    'grades.csv',
+    'index.html',
+    'grades.xml',
+    'students/Zoë.html',
+    'gradescope/Zoë/results.json',
+  ]);
+  expect([...fileNamesOf(['a/b', 'a b', 'A-B', '../x', '..']).values()]).toEqual([
+    'a-b',
+    'a-b-2',
+    'A-B-3',
+    'x',
+    'submission',
+  ]);
   const long = 'a'.repeat(59);
   expect([...fileNamesOf([`${long}\u{20BB7}`]).values()]).toEqual([long]); // the first half of the last letter could stand in no link
 });
@@ -187,7 +266,10 @@ test('grades.xlsx has texts as texts and points as numbers, whatever stands betw
 test('Gradescope gets no result, not even an older one, of a submission without a grade', async () => {
   const folder = newFolder();
   await writeReports(folder, GRADED);
-  await writeReports(folder, gradeClass(GRADING, [submission('Zoë', { failure: 'there is no go', isOwnFailure: true })]));
+  await writeReports(
+    folder,
+    gradeClass(GRADING, [submission('Zoë', { failure: 'there is no go', isOwnFailure: true })]),
+  );
   expect(readdirSync(join(folder, 'gradescope/Zoë'))).toEqual([]);
   await writeReports(folder, gradeClass(GRADING, [submission('Carl', {})]));
   expect(readdirSync(join(folder, 'students'))).toEqual(['Carl.html']);

@@ -31,7 +31,9 @@ export function submission(name: string, about: Partial<SubmissionResult> = {}):
 }
 
 /** A run in which two assertions are kept and everything arrives, unless told otherwise. */
-export function run(about: Partial<Omit<NetworkRun, 'result'>> & { readonly result?: Partial<NetworkRun['result']> } = {}): NetworkRun {
+export function run(
+  about: Partial<Omit<NetworkRun, 'result'>> & { readonly result?: Partial<NetworkRun['result']> } = {},
+): NetworkRun {
   const { result, ...rest } = about;
   return {
     seed: 1,
@@ -72,5 +74,11 @@ export function conformance(
     if (typeof state === 'object') return { ...result, ...state, state: 'not-judged' as const };
     return state === 'kept' ? { ...result, state } : { ...result, state: state as RequirementState, evidence };
   });
-  return { version: '', command: [], failures: [], counts: { kept: 0, broken: 0, advice: 0, 'not-judged': 0 }, requirements };
+  return {
+    version: '',
+    command: [],
+    failures: [],
+    counts: { kept: 0, broken: 0, advice: 0, 'not-judged': 0 },
+    requirements,
+  };
 }

@@ -52,7 +52,8 @@ function nodeListOf({ files }: RenderedNetwork): { readonly tls?: string; readon
 }
 
 const OPTIONS = { image: 'peerster', firstPort: 20_001, isInsecure: false };
-const TWO_KINDS = 'nodes: [ann, bob, "Bob"]\ntopology: line\noverrides: { nodes: ann, settings: { antiEntropy: 2 s } }\n';
+const TWO_KINDS =
+  'nodes: [ann, bob, "Bob"]\ntopology: line\noverrides: { nodes: ann, settings: { antiEntropy: 2 s } }\n';
 
 interface ComposeFile {
   readonly name: string;
@@ -80,7 +81,11 @@ test('Compose has a service for each node', () => {
 test('podman has a Pod for each node, named after the network, too, whose API is a port of this machine alone', () => {
   const network = renderPodman(scenarioOf(TWO_KINDS), { ...OPTIONS, isInsecure: true });
   const pods = documentsOf(network);
-  expect(pods.map(({ kind, metadata }) => `${kind} ${metadata.name}`)).toEqual(['Pod lab-ann', 'Pod lab-bob', 'Pod lab-bob-2']);
+  expect(pods.map(({ kind, metadata }) => `${kind} ${metadata.name}`)).toEqual([
+    'Pod lab-ann',
+    'Pod lab-bob',
+    'Pod lab-bob-2',
+  ]);
   expect(pods[2].spec.containers[0]).toMatchObject({
     args: expect.arrayContaining(['node', '-faults']),
     ports: [{ containerPort: 10_000, hostIP: '127.0.0.1', hostPort: 20_003 }],
@@ -116,7 +121,8 @@ test('names to which YAML gives a meaning stay names, also for readers of YAML 1
 
 describe('every platform', () => {
   const RENDERERS = {
-    kubernetes: (text: string) => renderKubernetes(scenarioOf(text), { image: 'peerster', access: { kind: 'insecure' } }),
+    kubernetes: (text: string) =>
+      renderKubernetes(scenarioOf(text), { image: 'peerster', access: { kind: 'insecure' } }),
     compose: (text: string) => renderCompose(scenarioOf(text), OPTIONS),
     podman: (text: string) => renderPodman(scenarioOf(text), OPTIONS),
   };
@@ -126,24 +132,32 @@ describe('every platform', () => {
     expect(render(text)).toEqual(render(text));
   });
 
-  test.each(Object.entries(RENDERERS))('%s: what containers of the image cannot be is refused by its key', (_, render) => {
-    const refused = {
-      programs: 'programs: { node: "gossiper {gossip} {name} {peers}" }',
-      spreading: 'spreading: ./my-rule.ts',
-      data: 'data: { powerLoss: 50% }',
-      pcap: 'pcap: captures',
-      churn: 'churn: { joins: { every: 1 s, session: 2 s }, until: 3 s }',
-    };
-    for (const [key, line] of Object.entries(refused))
-      expect(() => render(`nodes: 4\ntopology: ring\n${line}\n`), key).toThrow(new RegExp(`^${key}: `));
-  });
+  test.each(Object.entries(RENDERERS))(
+    '%s: what containers of the image cannot be is refused by its key',
+    (_, render) => {
+      const refused = {
+        programs: 'programs: { node: "gossiper {gossip} {name} {peers}" }',
+        spreading: 'spreading: ./my-rule.ts',
+        data: 'data: { powerLoss: 50% }',
+        pcap: 'pcap: captures',
+        churn: 'churn: { joins: { every: 1 s, session: 2 s }, until: 3 s }',
+      };
+      for (const [key, line] of Object.entries(refused))
+        expect(() => render(`nodes: 4\ntopology: ring\n${line}\n`), key).toThrow(new RegExp(`^${key}: `));
+    },
+  );
 
-  test.each(Object.entries(RENDERERS))('%s: what no run on the nodes could play is refused before they are started', (_, render) => {
-    const slow = 'slow: { packetsPerSecond: 5 }, on: { of: n1 }';
-    for (const line of [`links: { ${slow} }`, `timeline: { at: 1 s, ${slow} }`])
-      expect(() => render(`nodes: 4\ntopology: ring\n${line}\n`), line).toThrow(/^attached nodes cannot play a slow node/);
-    expect(() => render('nodes: 1001\ntopology: ring\n')).toThrow(/too many for the engine attached/);
-  });
+  test.each(Object.entries(RENDERERS))(
+    '%s: what no run on the nodes could play is refused before they are started',
+    (_, render) => {
+      const slow = 'slow: { packetsPerSecond: 5 }, on: { of: n1 }';
+      for (const line of [`links: { ${slow} }`, `timeline: { at: 1 s, ${slow} }`])
+        expect(() => render(`nodes: 4\ntopology: ring\n${line}\n`), line).toThrow(
+          /^attached nodes cannot play a slow node/,
+        );
+      expect(() => render('nodes: 1001\ntopology: ring\n')).toThrow(/too many for the engine attached/);
+    },
+  );
 });
 
 const FORWARDED: PodAccess = { kind: 'forwarded', firstPort: 20_001 };
@@ -237,10 +251,17 @@ test('the API is open within its pod only, unless somebody says who may call it'
 });
 
 test('certificates are a Secret that each pod has as a folder, and the list says where those of the client are', () => {
-  const network = render('nodes: 2\ntopology: line\n', { kind: 'tls', folder: '../certificates', files: { 'server-key.pem': 'KEY' } });
+  const network = render('nodes: 2\ntopology: line\n', {
+    kind: 'tls',
+    folder: '../certificates',
+    files: { 'server-key.pem': 'KEY' },
+  });
   const [, secret, set] = documentsOf(network);
   expect([secret.kind, secret.stringData]).toEqual(['Secret', { 'server-key.pem': 'KEY' }]);
-  expect(set.spec.template.spec.volumes).toContainEqual({ name: 'tls', secret: { secretName: secret.metadata.name, defaultMode: 0o440 } });
+  expect(set.spec.template.spec.volumes).toContainEqual({
+    name: 'tls',
+    secret: { secretName: secret.metadata.name, defaultMode: 0o440 },
+  });
   expect(variablesOf(set).PEERSTER_NODE_TLS).toBe('/tls');
   expect(nodeListOf(network)).toMatchObject({
     tls: '../certificates',

@@ -25,7 +25,10 @@ test('only the scope admin runs code of its own on the machine of a server', asy
   const listed = { $case: 'file' as const, value: `nodes: 2\ntopology: line\nprograms: { node: "${program.node}" }\n` };
   for (const call of [
     (token: string) =>
-      networks.createNetwork({ ...networkRequest('line', 2), engine: NetworkEngine.NETWORK_ENGINE_PROCESSES, program }, as(token)),
+      networks.createNetwork(
+        { ...networkRequest('line', 2), engine: NetworkEngine.NETWORK_ENGINE_PROCESSES, program },
+        as(token),
+      ),
     (token: string) => networks.createNetwork({ shape: listed }, as(token)),
     (token: string) => networks.addNodes({ network: 'mine', nodes: [{ name: 'n9', program }] }, as(token)),
     (token: string) => networks.createNetwork({ ...ruled, name: `of ${token}` }, as(token)),
@@ -46,11 +49,19 @@ test('only the scope admin runs code of its own on the machine of a server', asy
 });
 
 test('the scope of a caller holds at a node in a process of its own, too', async () => {
-  const network = await openNetwork({ ...EMPTY_SCENARIO, engine: 'local', seed: 3, nodes: [{ name: 'n1' }], topology: [] });
+  const network = await openNetwork({
+    ...EMPTY_SCENARIO,
+    engine: 'local',
+    seed: 3,
+    nodes: [{ name: 'n1' }],
+    topology: [],
+  });
   Object.assign(network.engine, { control: () => undefined }); // so it is reached by its UIPort alone
   const { nodes } = await startTestServer({ tokenFile, network: ['remote', network] });
   const share = (token: string) =>
-    nodes({ 'peerster-node': 'n1', 'peerster-scope': 'admin', authorization: `Bearer ${token}` }).shareFile(byPath('none.txt'));
+    nodes({ 'peerster-node': 'n1', 'peerster-scope': 'admin', authorization: `Bearer ${token}` }).shareFile(
+      byPath('none.txt'),
+    );
   expect(await callError(share('of-a-student'))).toMatchObject({ reason: 'MISSING_SCOPE' });
   expect(await callError(share('of-the-teacher'))).toMatchObject({ reason: 'UNKNOWN_FILE' });
 });
@@ -59,15 +70,31 @@ const { PROGRAM_INTERFACE_LINES: lines, PROGRAM_INTERFACE_MAELSTROM: maelstrom }
 const { NETWORK_ENGINE_EMULATED: emulated, NETWORK_ENGINE_PROCESSES: processes } = NetworkEngine;
 
 test.each([
-  ['another engine than that of its interface', lineOf(LINES_NODE, { engine: processes }), /take the engine emulated, not processes/],
-  ['sockets in virtual time', lineOf({ node: './node', directory: '/' }, { engine: emulated }), /take the engine processes, not emulated/],
+  [
+    'another engine than that of its interface',
+    lineOf(LINES_NODE, { engine: processes }),
+    /take the engine emulated, not processes/,
+  ],
+  [
+    'sockets in virtual time',
+    lineOf({ node: './node', directory: '/' }, { engine: emulated }),
+    /take the engine processes, not emulated/,
+  ],
   [
     'an unknown interface',
     lineOf({ ...LINES_NODE, programInterface: 9 as never }),
     /interface 9 does not exist; use 1 \(sockets\), 2 \(lines\)/,
   ],
-  ['a sandbox for sockets', lineOf({ node: './node', directory: '/', sandboxed: true }), /take the interface LINES, or .* run --sandbox/],
-  ['a sandbox without a folder', lineOf({ node: 'node -', programInterface: lines, sandboxed: true }), /name that as "directory"/],
+  [
+    'a sandbox for sockets',
+    lineOf({ node: './node', directory: '/', sandboxed: true }),
+    /take the interface LINES, or .* run --sandbox/,
+  ],
+  [
+    'a sandbox without a folder',
+    lineOf({ node: 'node -', programInterface: lines, sandboxed: true }),
+    /name that as "directory"/,
+  ],
   ['a sandbox around a shared folder', lineOf({ ...LINES_NODE, sandboxed: true, shared: true }), /leave out "shared"/],
   [
     "Maelstrom's protocol beside the course's",

@@ -1,6 +1,11 @@
 import { Status } from 'nice-grpc';
 import { expect, test } from 'vitest';
-import { type CreateNetworkRequest, type Fault, NetworkEngine, TimelineEntry } from '../../../src/gen/peerster/v1alpha/network.js';
+import {
+  type CreateNetworkRequest,
+  type Fault,
+  NetworkEngine,
+  TimelineEntry,
+} from '../../../src/gen/peerster/v1alpha/network.js';
 import { callError } from '../../node/grpc/test-server.js';
 import { durationOf, networkRequest, startTestNetwork, startTestServer } from './test-server.js';
 
@@ -11,7 +16,11 @@ test.each<[string, Partial<CreateNetworkRequest>, string]>([
   ['a topology that does not exist', networkRequest('rnig', 5), 'there is no topology "rnig"; there are: line, ring, '],
   ['an impossible topology', networkRequest('regular:3', 5), 'one of the two must be even'],
   ['a ring of two', networkRequest('ring', 2), 'a ring needs at least 3 nodes, not 2'],
-  ['a million nodes on real sockets', networkRequest('regular:8', 1_000_000, LOCAL), 'take at most 300, or the engine emulated'],
+  [
+    'a million nodes on real sockets',
+    networkRequest('regular:8', 1_000_000, LOCAL),
+    'take at most 300, or the engine emulated',
+  ],
   ['a thousand processes', networkRequest('ring', 1_000, PROCESSES), 'take at most 100, or the engine emulated'],
   ['more nodes than memory holds', networkRequest('complete', 9_000_000), 'or set NODE_OPTIONS=--max-old-space-size='],
   ['a seed too large', networkRequest('ring', 5, { seed: 2n ** 60n }), 'it must be at most 9007199254740991'],
@@ -22,15 +31,27 @@ test.each<[string, Partial<CreateNetworkRequest>, string]>([
   ],
   ['an unknown setting', networkRequest('ring', 5, { settings: { antEntropy: 1 } }), 'antiEntropy'],
   ['an impossible setting', networkRequest('ring', 5, { settings: { coin: 2 } }), 'coin'],
-  ['a setting of another rule', networkRequest('ring', 5, { settings: { coin: 0.3 } }), 'coin is a setting of mongering'],
+  [
+    'a setting of another rule',
+    networkRequest('ring', 5, { settings: { coin: 0.3 } }),
+    'coin is a setting of mongering',
+  ],
   [
     'a rule that does not exist',
     networkRequest('ring', 5, { spreading: 'treee' }),
     'there is no spreading rule "treee"; did you mean tree?',
   ],
   ['two nodes of one name', networkRequest('ring', 3, { names: ['a', 'a'] }), '"a"'],
-  ['a node with the name of all', networkRequest('ring', 3, { names: ['*', 'a', 'b'] }), 'cannot be called "*", which stands for all'],
-  ['more names than nodes', networkRequest('ring', 3, { names: ['a', 'b', 'c', 'd'] }), 'names has 4 entries for 3 nodes'],
+  [
+    'a node with the name of all',
+    networkRequest('ring', 3, { names: ['*', 'a', 'b'] }),
+    'cannot be called "*", which stands for all',
+  ],
+  [
+    'more names than nodes',
+    networkRequest('ring', 3, { names: ['a', 'b', 'c', 'd'] }),
+    'names has 4 entries for 3 nodes',
+  ],
   ['an impossible loss', networkRequest('ring', 3, { links: { loss: 1.5, delay: undefined } }), '1.5'],
   [
     'a file for attached nodes of which one is missing',
@@ -61,7 +82,12 @@ test.each<[string, Partial<Fault>, string, string]>([
   ],
   [
     'bounds the wrong way round',
-    { kind: { $case: 'delay', value: { distribution: { $case: 'uniform', value: { min: durationOf(9), max: durationOf(2) } } } } },
+    {
+      kind: {
+        $case: 'delay',
+        value: { distribution: { $case: 'uniform', value: { min: durationOf(9), max: durationOf(2) } } },
+      },
+    },
     'INVALID_REQUEST',
     'write the shorter first',
   ],
@@ -83,18 +109,36 @@ test.each<[string, Partial<Fault>, string, string]>([
     'UNKNOWN_NODE',
     'no node is called "n7"; there are n1, ',
   ],
-  ['a range that goes backwards', lossAt({ senders: { names: ['n3..n1'], all: false, count: 0 } }), 'INVALID_REQUEST', 'write n1..n3'],
+  [
+    'a range that goes backwards',
+    lossAt({ senders: { names: ['n3..n1'], all: false, count: 0 } }),
+    'INVALID_REQUEST',
+    'write n1..n3',
+  ],
   [
     'more nodes than there are',
     lossAt({ senders: { names: [], all: true, count: 9 } }),
     'INVALID_REQUEST',
     'the selection has only 5 nodes',
   ],
-  ['a partition of one group', lossAt({ groups: [{ names: ['n1'], all: false, count: 0 }] }), 'INVALID_REQUEST', 'it needs at least two'],
-  ['one way from anywhere to anywhere', lossAt({ oneWay: true }), 'INVALID_REQUEST', 'one_way needs senders, receivers or groups'],
+  [
+    'a partition of one group',
+    lossAt({ groups: [{ names: ['n1'], all: false, count: 0 }] }),
+    'INVALID_REQUEST',
+    'it needs at least two',
+  ],
+  [
+    'one way from anywhere to anywhere',
+    lossAt({ oneWay: true }),
+    'INVALID_REQUEST',
+    'one_way needs senders, receivers or groups',
+  ],
 ])('AddFaults refuses %s', async (_name, fault, reason, message) => {
   const { networks } = await startTestNetwork('ring', 5);
-  expect(await callError(networks.addFaults({ faults: [fault] }))).toMatchObject({ reason, message: expect.stringContaining(message) });
+  expect(await callError(networks.addFaults({ faults: [fault] }))).toMatchObject({
+    reason,
+    message: expect.stringContaining(message),
+  });
   expect((await networks.listFaults({})).faults).toEqual([]);
 });
 
@@ -107,16 +151,23 @@ test('a timeline that contradicts itself is refused as a whole, by the entry tha
     message: 'entry 2 of the timeline, at 500 ms: restart n1: it is up from the beginning; crash it first',
     facts: { entry: '1' },
   });
-  const add = (node: object) => networks.playTimeline({ entries: [{ command: { $case: 'add', value: { neighbours: ['n1'], ...node } } }] });
-  expect(await callError(add({ name: '*' }))).toMatchObject({ message: expect.stringContaining('cannot be called "*"') });
-  expect(await callError(add({ name: 'q', settings: { coin: 2 } }))).toMatchObject({ message: expect.stringContaining('coin is 2') });
+  const add = (node: object) =>
+    networks.playTimeline({ entries: [{ command: { $case: 'add', value: { neighbours: ['n1'], ...node } } }] });
+  expect(await callError(add({ name: '*' }))).toMatchObject({
+    message: expect.stringContaining('cannot be called "*"'),
+  });
+  expect(await callError(add({ name: 'q', settings: { coin: 2 } }))).toMatchObject({
+    message: expect.stringContaining('coin is 2'),
+  });
   const late = { at: { seconds: -5n, nanos: 0 }, command: crash.command };
   expect(await callError(networks.playTimeline({ entries: [late] }))).toMatchObject({
     message: expect.stringContaining('at must not be negative'),
   });
   const drawn = TimelineEntry.fromPartial({ command: { $case: 'crash', value: { names: ['30%'] } } });
   expect(await callError(networks.playTimeline({ entries: [drawn] }))).toMatchObject({ reason: 'INVALID_REQUEST' });
-  expect(await callError(networks.playTimeline({ entries: [{ command: { $case: 'settle', value: true } }] }))).toMatchObject({
+  expect(
+    await callError(networks.playTimeline({ entries: [{ command: { $case: 'settle', value: true } }] })),
+  ).toMatchObject({
     reason: 'INVALID_REQUEST',
     message: expect.stringContaining('only a replay can settle') as string,
   });
@@ -131,16 +182,28 @@ test('commands on nobody, unknown names and times that cannot be are refused', a
   const refused = async (call: Promise<unknown>): Promise<string> => (await callError(call)).message;
   expect(await refused(networks.crashNodes({}))).toBe('no node is selected; give names, or all');
   expect(await refused(networks.pauseNodes({ nodes: { names: ['m*'] } }))).toBe('no node fits the pattern "m*"');
-  expect(await refused(networks.addLinks({ links: [{ a: 'n1', b: 'n1' }] }))).toBe('no link leads from n1 to itself; name two nodes');
+  expect(await refused(networks.addLinks({ links: [{ a: 'n1', b: 'n1' }] }))).toBe(
+    'no link leads from n1 to itself; name two nodes',
+  );
   const own = networks.addNodes({ nodes: [{ name: 'x', neighbours: ['x'] }] });
   expect(await refused(own)).toBe('no link leads from x to itself; name two nodes');
-  expect(await refused(networks.addNodes({ nodes: [{ name: 'x', neighbours: ['nobody'] }] }))).toContain('no node is called "nobody"');
-  expect(await refused(networks.healFaults({ ids: ['f'] }))).toBe('there is no fault "f"; ListFaults tells which are in force');
+  expect(await refused(networks.addNodes({ nodes: [{ name: 'x', neighbours: ['nobody'] }] }))).toContain(
+    'no node is called "nobody"',
+  );
+  expect(await refused(networks.healFaults({ ids: ['f'] }))).toBe(
+    'there is no fault "f"; ListFaults tells which are in force',
+  );
   expect(await refused(networks.advance({}))).toContain('duration is missing');
-  expect(await refused(networks.advance({ duration: { seconds: -1n, nanos: 0 } }))).toContain('duration must not be negative');
+  expect(await refused(networks.advance({ duration: { seconds: -1n, nanos: 0 } }))).toContain(
+    'duration must not be negative',
+  );
   expect(await refused(networks.setSpeed({ speed: -1 }))).toContain('speed');
-  expect(await refused(networks.runUntil({ condition: { $case: 'vector', value: {} } }))).toContain('vector.origins needs entries');
-  expect(await refused(networks.explain({ rumor: { origin: 'n1', node: 'n2' } }))).toBe('rumor needs an origin and an id from 1');
+  expect(await refused(networks.runUntil({ condition: { $case: 'vector', value: {} } }))).toContain(
+    'vector.origins needs entries',
+  );
+  expect(await refused(networks.explain({ rumor: { origin: 'n1', node: 'n2' } }))).toBe(
+    'rumor needs an origin and an id from 1',
+  );
   expect(await refused(networks.listNodes({ pageToken: 'x' }))).toContain('leave it empty to begin');
   expect((await networks.listNodes({})).nodes).toHaveLength(5);
 });

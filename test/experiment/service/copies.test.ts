@@ -56,7 +56,9 @@ test('more copies than there are nodes for them are refused at once, and so are 
     message: 'copies is 3, but this node and its neighbours are only 2: ask for fewer, or add peers',
     facts: { peers: '1' },
   });
-  expect(await callError(node('n1').sendMessage({ text: 'x', copies: 2, destination: 'n2' }))).toMatchObject({ reason: 'INVALID_REQUEST' });
+  expect(await callError(node('n1').sendMessage({ text: 'x', copies: 2, destination: 'n2' }))).toMatchObject({
+    reason: 'INVALID_REQUEST',
+  });
   expect((await node('n1').listMessages({})).messages).toEqual([]);
 });
 

@@ -39,7 +39,9 @@ test('a selection may be drawn by the seed of the network', async () => {
 
 test('Explain tells what is down, what is lossy, what is on its way and when anti-entropy is due', async () => {
   const { networks, node } = await startTestNetwork('line', 4, { settings: { greet: 0 } });
-  await networks.addFaults({ faults: [{ id: 'bad', kind: { $case: 'loss', value: 0.999 }, selection: { senders: { names: ['n1'] } } }] });
+  await networks.addFaults({
+    faults: [{ id: 'bad', kind: { $case: 'loss', value: 0.999 }, selection: { senders: { names: ['n1'] } } }],
+  });
   await networks.crashNodes({ nodes: { names: ['n4'] } });
   await node('n1').sendMessage({ text: 'hard to get' });
   const { text, converged, missing } = await networks.explain({});

@@ -54,7 +54,10 @@ test('what comes over HTTP reaches a node elsewhere, and its errors come back wh
     });
   expect(await (await call('over two hops')).json()).toMatchObject({ origin: 'n2', id: 1 });
   const refused = await callError(node('n2').sendMessage({ text: '' }));
-  expect(await (await call('')).json()).toMatchObject({ message: refused.message, details: [{ debug: { reason: refused.reason } }] });
+  expect(await (await call('')).json()).toMatchObject({
+    message: refused.message,
+    details: [{ debug: { reason: refused.reason } }],
+  });
   const url = `http://${address}/files/film?node=n1`;
   expect((await fetch(url, { method: 'PUT', body: seededBytes(300_000) })).status).toBe(200);
   const [film] = (await node('n1').listFiles({})).files;
@@ -86,7 +89,8 @@ test('deadlines reach the node: it answers just before them, with what is missin
 
 test('a caller who is gone in the middle of a file has shared nothing', async () => {
   const { address, node } = await remote();
-  for (let attempt = 0; attempt < 4; attempt++) await shareAndDisconnect(address, 'half', seededBytes(4), { 'peerster-node': 'n1' });
+  for (let attempt = 0; attempt < 4; attempt++)
+    await shareAndDisconnect(address, 'half', seededBytes(4), { 'peerster-node': 'n1' });
   expect((await node('n1').listFiles({})).files).toEqual([]);
 });
 
@@ -96,7 +100,8 @@ test('an upload that its caller cancels shares nothing', async () => {
     const leaving = new AbortController();
     async function* requests() {
       yield { content: { $case: 'name' as const, value: 'half' } };
-      for (let piece = 0; piece < 3; piece++) yield { content: { $case: 'data' as const, value: new Uint8Array(50_000).fill(piece) } };
+      for (let piece = 0; piece < 3; piece++)
+        yield { content: { $case: 'data' as const, value: new Uint8Array(50_000).fill(piece) } };
       await new Promise((resolve) => setTimeout(resolve, 10)); // the node has read it all
       leaving.abort();
     }
@@ -108,7 +113,9 @@ test('an upload that its caller cancels shares nothing', async () => {
 test('health comes from the node, and a node that stops ends its streams with CLOSED', async () => {
   const { networks, node, channel } = await remote();
   const health = createClient(HealthDefinition, channel);
-  expect(await health.check({ service: 'peerster.v1.NodeService' }, { metadata: Metadata({ 'peerster-node': 'n2' }) })).toEqual({
+  expect(
+    await health.check({ service: 'peerster.v1.NodeService' }, { metadata: Metadata({ 'peerster-node': 'n2' }) }),
+  ).toEqual({
     status: 1,
   });
   const watch = stepReader(node('n2').watchRumors({ beginning: true }));

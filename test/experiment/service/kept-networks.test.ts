@@ -45,7 +45,13 @@ test('all nodes together are watched in one stream, whose reader goes on after a
   expect(deliveries(first)).toEqual(['a at n1', 'a at n2', 'a at n3', 'a at n4']);
   await node('n2').sendMessage({ text: 'b' });
   const rest = await read(node('*'), 6, { next: first[1]?.next ?? '' });
-  expect(deliveries([...first.slice(0, 2), ...rest])).toEqual([...deliveries(first), 'b at n1', 'b at n2', 'b at n3', 'b at n4']);
+  expect(deliveries([...first.slice(0, 2), ...rest])).toEqual([
+    ...deliveries(first),
+    'b at n1',
+    'b at n2',
+    'b at n3',
+    'b at n4',
+  ]);
 });
 
 test('an emulated network runs until any node has something for the reader of all, also the last delivery, and no further', async () => {
@@ -95,7 +101,16 @@ test('the stream of all nodes follows them across crashes, takes in new ones, an
   await readUntil(6);
   await networks.addNodes({ nodes: [{ name: 'new', neighbours: ['n1'] }] });
   await readUntil(8);
-  expect(deliveries(seen)).toEqual(['a at n1', 'a at n2', 'a at n3', 'a at new', 'b at n1', 'b at n2', 'b at n3', 'b at new']);
+  expect(deliveries(seen)).toEqual([
+    'a at n1',
+    'a at n2',
+    'a at n3',
+    'a at new',
+    'b at n1',
+    'b at n2',
+    'b at n3',
+    'b at new',
+  ]);
   await networks.removeNodes({ nodes: { names: ['n3'], all: false } });
   await node('n1').sendMessage({ text: 'c' });
   await readUntil(11);
@@ -106,39 +121,45 @@ test.each([
   [NodeMemory.NODE_MEMORY_KEPT, 30_000],
   [NodeMemory.NODE_MEMORY_LOST, 30_000],
   [NodeMemory.NODE_MEMORY_KEPT, 0],
-])('a node that was down when a watch from now on began brings only what is new (memory %s, %s ms later)', async (memory, later) => {
-  const { node, networks } = await startTestNetwork('line', 3);
-  const n3 = { names: ['n3'], all: false };
-  for (const name of ['n1', 'n3']) await node(name).sendMessage({ text: `old from ${name}` });
-  await networks.awaitConverged({ timeout: durationOf(60_000) });
-  await networks.crashNodes({ nodes: n3 });
-  const first = node('*').watchRumors({})[Symbol.asyncIterator]();
-  const { next = '' } = (await first.next()).value ?? {};
-  await first.return?.(); // the connection breaks
-  const stream = stepReader(node('*').watchRumors({ runNetwork: true, next }));
-  expect((await stream.next()).event?.$case).toBe('subscribed');
-  await networks.restartNodes({ nodes: n3, memory });
-  if (later > 0) await networks.advance({ duration: durationOf(later) });
-  await node('n1').sendMessage({ text: 'new' });
-  expect(deliveries(await collect(stream, 3))).toEqual(['new at n1', 'new at n2', 'new at n3']);
-});
+])(
+  'a node that was down when a watch from now on began brings only what is new (memory %s, %s ms later)',
+  async (memory, later) => {
+    const { node, networks } = await startTestNetwork('line', 3);
+    const n3 = { names: ['n3'], all: false };
+    for (const name of ['n1', 'n3']) await node(name).sendMessage({ text: `old from ${name}` });
+    await networks.awaitConverged({ timeout: durationOf(60_000) });
+    await networks.crashNodes({ nodes: n3 });
+    const first = node('*').watchRumors({})[Symbol.asyncIterator]();
+    const { next = '' } = (await first.next()).value ?? {};
+    await first.return?.(); // the connection breaks
+    const stream = stepReader(node('*').watchRumors({ runNetwork: true, next }));
+    expect((await stream.next()).event?.$case).toBe('subscribed');
+    await networks.restartNodes({ nodes: n3, memory });
+    if (later > 0) await networks.advance({ duration: durationOf(later) });
+    await node('n1').sendMessage({ text: 'new' });
+    expect(deliveries(await collect(stream, 3))).toEqual(['new at n1', 'new at n2', 'new at n3']);
+  },
+);
 
-test.each(['up', 'down'])('what a node has accepted since the watch began is new to who goes on, while it is %s', async (state) => {
-  const { node, networks } = await startTestNetwork('line', 3, { engine: NetworkEngine.NETWORK_ENGINE_LOCAL });
-  const n3 = { nodes: { names: ['n3'] } };
-  await networks.crashNodes(n3);
-  const first = node('*').watchRumors({})[Symbol.asyncIterator]();
-  const { next = '' } = (await first.next()).value ?? {};
-  await first.return?.(); // the connection breaks
-  await networks.restartNodes(n3);
-  await node('n1').sendMessage({ text: 'new' });
-  await networks.awaitConverged({});
-  if (state === 'down') await networks.crashNodes(n3);
-  const stream = stepReader(node('*').watchRumors({ next }));
-  expect((await stream.next()).event?.$case).toBe('subscribed');
-  if (state === 'down') await networks.restartNodes(n3);
-  expect(deliveries(await collect(stream, 3))).toEqual(['new at n1', 'new at n2', 'new at n3']);
-});
+test.each(['up', 'down'])(
+  'what a node has accepted since the watch began is new to who goes on, while it is %s',
+  async (state) => {
+    const { node, networks } = await startTestNetwork('line', 3, { engine: NetworkEngine.NETWORK_ENGINE_LOCAL });
+    const n3 = { nodes: { names: ['n3'] } };
+    await networks.crashNodes(n3);
+    const first = node('*').watchRumors({})[Symbol.asyncIterator]();
+    const { next = '' } = (await first.next()).value ?? {};
+    await first.return?.(); // the connection breaks
+    await networks.restartNodes(n3);
+    await node('n1').sendMessage({ text: 'new' });
+    await networks.awaitConverged({});
+    if (state === 'down') await networks.crashNodes(n3);
+    const stream = stepReader(node('*').watchRumors({ next }));
+    expect((await stream.next()).event?.$case).toBe('subscribed');
+    if (state === 'down') await networks.restartNodes(n3);
+    expect(deliveries(await collect(stream, 3))).toEqual(['new at n1', 'new at n2', 'new at n3']);
+  },
+);
 
 test('networks of one name that follow each other at once have numberings of their own', async () => {
   const { node, networks } = await startTestServer();
@@ -200,7 +221,11 @@ async function take(watch: AsyncIterator<NodeMessage, void>, count: number): Pro
 
 test('messages without an id begin no numbering', () => {
   const observers: NetworkObserver[] = [];
-  const engine = { names: ['n1'], time: { isVirtual: true }, observe: (observer: NetworkObserver) => observers.push(observer) };
+  const engine = {
+    names: ['n1'],
+    time: { isVirtual: true },
+    observe: (observer: NetworkObserver) => observers.push(observer),
+  };
   const numberings = new Numberings(engine as unknown as Engine, false);
   for (const id of [0, 0, 1]) observers[0]?.onAccepted?.(0, 0, 'n1', id, -1);
   expect(numberings.of('n1', 1)).toBe(numberings.first);
@@ -214,7 +239,10 @@ test('a node that hangs holds up no watch of all, and nothing that it accepts af
   const goesOn = new Promise<void>((resolve) => (goOn = resolve));
   const call: LocalNodeRoute['call'] = Reflect.get(LocalNodeRoute.prototype, 'call');
   let calls = 0;
-  const hanging = vi.spyOn(LocalNodeRoute.prototype, 'call').mockImplementation(async function* (this: LocalNodeRoute, ...given) {
+  const hanging = vi.spyOn(LocalNodeRoute.prototype, 'call').mockImplementation(async function* (
+    this: LocalNodeRoute,
+    ...given
+  ) {
     if (++calls === 4) await goesOn; // that of all nodes, of n1, of n2, of n3
     yield* call.apply(this, given);
   });
@@ -229,8 +257,12 @@ test('a node that hangs holds up no watch of all, and nothing that it accepts af
 test('what only one node can do is refused for all of them', async () => {
   const { node } = await startTestNetwork('ring', 3);
   for (const destination of ['', 'n2'])
-    await expect(node('*').sendMessage({ text: 'a', destination })).rejects.toThrow('SendMessage is for one node: name it in place of *');
-  await expect(read(node('*'), 1, { next: '12.x.y' })).rejects.toThrow('next is not a text that the watch of all nodes has returned');
+    await expect(node('*').sendMessage({ text: 'a', destination })).rejects.toThrow(
+      'SendMessage is for one node: name it in place of *',
+    );
+  await expect(read(node('*'), 1, { next: '12.x.y' })).rejects.toThrow(
+    'next is not a text that the watch of all nodes has returned',
+  );
 });
 
 /** Ends like a server that is killed, as far as its folder shows. `meanwhile`: before the next one begins. */
@@ -246,7 +278,8 @@ test('a network with real sockets comes back with its server, as it stood', asyn
   const first = await openTestServer({ dataFolder });
   await first.networks.createNetwork({ name: 'virtual', ...networkRequest('ring', 3) });
   await first.networks.createNetwork({ name: 'board', ...networkRequest('ring', 4, LOCAL) });
-  const board = (server: TestServer, name: string): NodeClient => server.nodes({ 'peerster-node': name, 'peerster-network': 'board' });
+  const board = (server: TestServer, name: string): NodeClient =>
+    server.nodes({ 'peerster-node': name, 'peerster-network': 'board' });
   await first.networks.addNodes({ network: 'board', nodes: [{ name: 'new', neighbours: ['n1'] }] });
   await first.networks.removeNodes({ network: 'board', nodes: { names: ['n2'], all: false } });
   await first.networks.addFaults({ network: 'board', faults: [{ id: 'lossy', kind: { $case: 'loss', value: 0.25 } }] });
@@ -270,7 +303,11 @@ test('a network with real sockets comes back with its server, as it stood', asyn
   await board(second, 'new').sendMessage({ text: 'b' });
   const more = await read(board(second, '*'), 3, { next: seen.at(-1)?.next ?? '' });
   expect(deliveries(more)).toEqual(['b at n1', 'b at n4', 'b at new']);
-  await second.networks.restartNodes({ network: 'board', nodes: { names: ['n3'] }, memory: NodeMemory.NODE_MEMORY_LOST }); // but its log is on disk
+  await second.networks.restartNodes({
+    network: 'board',
+    nodes: { names: ['n3'] },
+    memory: NodeMemory.NODE_MEMORY_LOST,
+  }); // but its log is on disk
   expect(deliveries(await read(board(second, '*'), 1, { next: more.at(-1)?.next ?? '' }))).toEqual(['b at n3']);
 
   await second.networks.deleteNetwork({ network: 'board' });
@@ -308,14 +345,19 @@ test('what has changed by itself is kept, too: faults that ended, nodes that a t
     ],
   });
   await first.networks.removeNodes({ nodes: n2 });
-  await first.networks.playTimeline({ entries: [{ command: { $case: 'add', value: { name: 'new', neighbours: ['n1'] } } }] });
+  await first.networks.playTimeline({
+    entries: [{ command: { $case: 'add', value: { name: 'new', neighbours: ['n1'] } } }],
+  });
   await first.node('n4').shutdown({});
   const readSaved = () => JSON.parse(readFileSync(join(dataFolder, 'board', 'network.json'), 'utf8')) as SavedNetwork;
   await expect.poll(() => readSaved().faults.length).toBe(3);
   await expect.poll(() => readSaved().nodes.map(({ state }) => state)).toEqual(['up', 'gone', 'up', 'down', 'up']);
 
   const { networks } = await replace(first, dataFolder, () => {
-    writeFileSync(join(dataFolder, 'board', 'network.json'), JSON.stringify({ ...readSaved(), savedAt: Date.now() - 70_000 }));
+    writeFileSync(
+      join(dataFolder, 'board', 'network.json'),
+      JSON.stringify({ ...readSaved(), savedAt: Date.now() - 70_000 }),
+    );
   });
   const { faults, nodes } = await networks.getNetwork({ network: 'board' });
   expect(faults.map(({ id }) => id)).toEqual(['cut', 'of the removed']);
@@ -344,20 +386,29 @@ test('a network that is deleted while it is set up leaves nothing, and its name 
   expect(await refusal).toContain('the network board was deleted while it was being set up');
   expect((await networks.listNetworks({})).networks).toEqual([]);
   await networks.createNetwork(request);
-  const [, { network }] = await Promise.all([networks.deleteNetwork({ network: 'board' }), networks.createNetwork(request)]);
+  const [, { network }] = await Promise.all([
+    networks.deleteNetwork({ network: 'board' }),
+    networks.createNetwork(request),
+  ]);
   expect(network?.nodes).toBe(30);
 });
 
 test('a network is opened again by its name, and only as it was made', async () => {
   const { networks } = await startTestServer();
-  const request = { name: 'board', openExisting: true, ...networkRequest('ring', 4, { settings: { hopLimit: 9, routeRumors: 0 } }) };
+  const request = {
+    name: 'board',
+    openExisting: true,
+    ...networkRequest('ring', 4, { settings: { hopLimit: 9, routeRumors: 0 } }),
+  };
   expect((await networks.createNetwork(request)).existed).toBe(false);
   expect((await networks.createNetwork({ ...request, settings: { routeRumors: 0, hopLimit: 9 } })).existed).toBe(true); // in any order
   expect((await networks.createNetwork({ name: 'board', openExisting: true })).network?.nodes).toBe(4);
   expect((await networks.createNetwork({ ...request, links: {} })).existed).toBe(true);
   await expect(
     networks.createNetwork({ ...request, seed: 8n, shape: { $case: 'topology', value: { name: 'line', nodes: 4 } } }),
-  ).rejects.toThrow('there is a network "board" that was made with another seed and another topology: leave that out to open it');
+  ).rejects.toThrow(
+    'there is a network "board" that was made with another seed and another topology: leave that out to open it',
+  );
   const both = await Promise.all([1, 2, 3].map(() => networks.createNetwork({ ...request, name: 'other' })));
   expect(both.map(({ existed }) => existed).sort((a, b) => Number(a) - Number(b))).toEqual([false, true, true]);
 });
@@ -366,7 +417,9 @@ test('whoever opens a network to find it again learns what of it ends with its s
   const { networks } = await startTestServer({ dataFolder: newFolder() });
   const open = async (name: string, facts: object) =>
     (await networks.createNetwork({ name, openExisting: true, ...networkRequest('ring', 4, facts) })).notes;
-  expect(await open('emulated', { data: true })).toEqual([expect.stringContaining('this network ends with its server')]);
+  expect(await open('emulated', { data: true })).toEqual([
+    expect.stringContaining('this network ends with its server'),
+  ]);
   expect(await open('forgetful', { ...LOCAL, data: false })).toEqual([expect.stringContaining('its messages do not')]);
   expect([await open('kept', LOCAL), await open('short', {})]).toEqual([[], []]);
   const slip = async () => (await networks.createNetwork({ name: 'bord', openExisting: true })).notes;
@@ -415,6 +468,8 @@ test('folders of others are left alone, and what a killed server has left of a n
   writeFileSync(join(dataFolder, 'board', 'unfinished'), '');
   const { networks } = await startTestServer({ dataFolder });
   expect(readdirSync(dataFolder)).toEqual(['.lock', 'thesis']);
-  await expect(networks.createNetwork({ name: 'thesis', ...networkRequest('ring', 3, LOCAL) })).rejects.toThrow('of no network');
+  await expect(networks.createNetwork({ name: 'thesis', ...networkRequest('ring', 3, LOCAL) })).rejects.toThrow(
+    'of no network',
+  );
   expect(readdirSync(join(dataFolder, 'thesis', 'nodes'))).toEqual(['results']);
 });

@@ -62,10 +62,20 @@ test('a temporary network is found by its name alone, and ends once nobody calls
 
 test('a network file plays while time passes', async () => {
   const { networks, node } = await startTestServer();
-  const file = ['nodes: 5', 'topology: ring', 'warmUp: 1 s', 'timeline:', '  - at: 2 s', '    say: { from: n2, text: planned }', ''].join(
-    '\n',
-  );
-  const { network: made } = await networks.createNetwork({ name: 'played', seed: 5n, shape: { $case: 'file', value: file } });
+  const file = [
+    'nodes: 5',
+    'topology: ring',
+    'warmUp: 1 s',
+    'timeline:',
+    '  - at: 2 s',
+    '    say: { from: n2, text: planned }',
+    '',
+  ].join('\n');
+  const { network: made } = await networks.createNetwork({
+    name: 'played',
+    seed: 5n,
+    shape: { $case: 'file', value: file },
+  });
   expect(made).toMatchObject({ name: 'played', seed: 5n, nodes: 5 });
   await networks.advance({ duration: durationOf(2_900) });
   expect((await networks.getNetwork({})).network?.planned).toBe(1);
@@ -92,7 +102,9 @@ test('nodes crash, come back with or without what they held, pause, go on, come 
   await node('n1').sendMessage({ text: 'hello' });
   await networks.awaitConverged({});
   expect(await networks.crashNodes({ nodes: { names: ['n2..n3'] } })).toEqual({ names: ['n2', 'n3'] });
-  expect(await networks.crashNodes({ nodes: { names: ['n3', 'n4'] } }), 'one is down already').toEqual({ names: ['n3', 'n4'] });
+  expect(await networks.crashNodes({ nodes: { names: ['n3', 'n4'] } }), 'one is down already').toEqual({
+    names: ['n3', 'n4'],
+  });
   expect(await callError(networks.pauseNodes({ nodes: { names: ['n3'] } }))).toMatchObject({
     reason: 'WRONG_STATE',
     message: 'n3 is down; RestartNodes brings it back',
@@ -107,10 +119,11 @@ test('nodes crash, come back with or without what they held, pause, go on, come 
   expect([await held('n2'), await held('n3')]).toEqual([1, 0]);
   await networks.awaitConverged({ timeout: durationOf(60_000) });
   expect(await held('n3')).toBe(1);
-  expect((await networks.addNodes({ nodes: [{ neighbours: ['n1', 'late'] }, { name: 'late' }] })).nodes.map(({ name }) => name)).toEqual([
-    'n6',
-    'late',
-  ]);
+  expect(
+    (await networks.addNodes({ nodes: [{ neighbours: ['n1', 'late'] }, { name: 'late' }] })).nodes.map(
+      ({ name }) => name,
+    ),
+  ).toEqual(['n6', 'late']);
   for (let time = 0; time < 2; time++) await networks.removeNodes({ nodes: { names: ['n5'] } });
   expect(await callError(node('n5').getNode({}))).toMatchObject({
     reason: 'UNKNOWN_NODE',
@@ -124,7 +137,8 @@ test('nodes crash, come back with or without what they held, pause, go on, come 
 test('a number of nodes is drawn among those that a command can change', async () => {
   const { networks } = await startTestNetwork('ring', 3);
   const crashed = [];
-  for (let time = 0; time < 3; time++) crashed.push(...(await networks.crashNodes({ nodes: { all: true, count: 1 } })).names);
+  for (let time = 0; time < 3; time++)
+    crashed.push(...(await networks.crashNodes({ nodes: { all: true, count: 1 } })).names);
   expect(crashed.sort()).toEqual(['n1', 'n2', 'n3']);
   expect((await callError(networks.crashNodes({ nodes: { all: true, count: 1 } }))).reason).toBe('INVALID_REQUEST');
 });
@@ -158,7 +172,9 @@ test('RunUntil runs to a vector, to an event, to convergence, or to its limit', 
   await networks.advance({ duration: durationOf(1_000) });
   await node('n1').sendMessage({ text: 'hello' });
   const origins = [{ origin: 'n1', lastId: 1 }];
-  const atThird = await networks.runUntil({ condition: { $case: 'vector', value: { nodes: { names: ['n3'] }, origins } } });
+  const atThird = await networks.runUntil({
+    condition: { $case: 'vector', value: { nodes: { names: ['n3'] }, origins } },
+  });
   expect(atThird).toEqual({ conditionMet: true, time: durationOf(1_020) });
   const accepted = { filter: { nodes: ['n5'], kinds: [NetworkEventKind.NETWORK_EVENT_KIND_ACCEPTED] } };
   expect(await networks.runUntil({ condition: { $case: 'event', value: accepted } })).toEqual({
@@ -166,7 +182,10 @@ test('RunUntil runs to a vector, to an event, to convergence, or to its limit', 
     time: durationOf(1_040),
   });
   const never = { $case: 'vector' as const, value: { origins: [{ origin: 'n1', lastId: 2 }] } };
-  expect(await networks.runUntil({ condition: never, limit: durationOf(100) })).toEqual({ conditionMet: false, time: durationOf(1_140) });
+  expect(await networks.runUntil({ condition: never, limit: durationOf(100) })).toEqual({
+    conditionMet: false,
+    time: durationOf(1_140),
+  });
   expect(await networks.runUntil({ condition: { $case: 'converged', value: true } })).toEqual({
     conditionMet: true,
     time: durationOf(1_140),
@@ -176,8 +195,19 @@ test('RunUntil runs to a vector, to an event, to convergence, or to its limit', 
 
 test('RunUntil looks again at a node that held a vector and has lost its memory since', async () => {
   const { networks } = await startTestServer();
-  const steps = ['{ at: 0 s, say: { from: n1, text: x } }', '{ at: 500 ms, crash: n1 }', '{ at: 600 ms, restart: n1, memory: lost }'];
-  const file = ['nodes: 2', 'topology: line', 'warmUp: 0 s', 'links: { delay: 1 s }', 'timeline:', ...steps.map((step) => `  - ${step}`)];
+  const steps = [
+    '{ at: 0 s, say: { from: n1, text: x } }',
+    '{ at: 500 ms, crash: n1 }',
+    '{ at: 600 ms, restart: n1, memory: lost }',
+  ];
+  const file = [
+    'nodes: 2',
+    'topology: line',
+    'warmUp: 0 s',
+    'links: { delay: 1 s }',
+    'timeline:',
+    ...steps.map((step) => `  - ${step}`),
+  ];
   await networks.createNetwork({ shape: { $case: 'file', value: file.join('\n') } });
   const condition = { $case: 'vector' as const, value: { origins: [{ origin: 'n1', lastId: 1 }] } };
   expect(await networks.runUntil({ condition, limit: durationOf(1_500) })).toMatchObject({ conditionMet: false });
@@ -210,10 +240,16 @@ test('a network file may name files that come along, and no others', async () =>
   const { networks } = await startTestServer();
   const shape = { $case: 'file' as const, value: 'topology: { file: graphs/edges.txt }\n' };
   const edges = new TextEncoder().encode('x1 x2\nx2 x3\n');
-  expect((await networks.createNetwork({ shape, files: { 'graphs/edges.txt': edges } })).network).toMatchObject({ nodes: 3, links: 2n });
+  expect((await networks.createNetwork({ shape, files: { 'graphs/edges.txt': edges } })).network).toMatchObject({
+    nodes: 3,
+    links: 2n,
+  });
   const advice = 'file:1:11: graphs/edges.txt: send its content in "files", under this name';
   for (const files of [{}, { 'edges.txt': edges }])
-    expect(await callError(networks.createNetwork({ shape, files }))).toMatchObject({ reason: 'INVALID_REQUEST', message: advice });
+    expect(await callError(networks.createNetwork({ shape, files }))).toMatchObject({
+      reason: 'INVALID_REQUEST',
+      message: advice,
+    });
   const inherited = { $case: 'file' as const, value: 'topology: { file: constructor }\n' };
   expect(await callError(networks.createNetwork({ shape: inherited }))).toMatchObject({
     message: expect.stringContaining('send its content'),
@@ -234,11 +270,16 @@ test('while a large network is set up the server answers others, and DeleteNetwo
     reason: 'WRONG_STATE',
     message: 'the network large is being set up: wait for CreateNetwork',
   });
-  expect(await callError(networks.createNetwork(networkRequest('ring', 3, { name: 'large' })))).toMatchObject({ reason: 'NAME_TAKEN' });
+  expect(await callError(networks.createNetwork(networkRequest('ring', 3, { name: 'large' })))).toMatchObject({
+    reason: 'NAME_TAKEN',
+  });
   await networks.createNetwork(networkRequest('ring', 3, { name: 'small' }));
   expect((await networks.listNetworks({})).networks.map(({ name }) => name)).toEqual(['small']);
   await networks.deleteNetwork({ network: 'large' });
-  expect(await creating).toMatchObject({ reason: 'CLOSED', message: 'the network large was deleted while it was being set up' });
+  expect(await creating).toMatchObject({
+    reason: 'CLOSED',
+    message: 'the network large was deleted while it was being set up',
+  });
   expect((await networks.listNetworks({})).networks.map(({ name }) => name)).toEqual(['small']);
   await networks.createNetwork(networkRequest('ring', 3, { name: 'large' }));
 });
@@ -264,7 +305,9 @@ test('a server that ends calls off what is being set up', async () => {
   expect(await creating).toBe('ended');
 });
 
-const fileRequest = (more: string) => ({ shape: { $case: 'file' as const, value: `nodes: 4\ntopology: ring\n${more}` } });
+const fileRequest = (more: string) => ({
+  shape: { $case: 'file' as const, value: `nodes: 4\ntopology: ring\n${more}` },
+});
 
 test.each([
   ['unless told otherwise', networkRequest('ring', 4), 'tree'],
@@ -280,14 +323,19 @@ test('a node may have a rule of its own, also one that is added', async () => {
   const { networks, node } = await startTestServer();
   await networks.createNetwork({ ...networkRequest('ring', 3), nodes: [{ name: 'n2', spreading: 'simple' }] });
   await networks.addNodes({ nodes: [{ name: 'late', spreading: 'simple' }, { name: 'usual' }] });
-  const rules = await Promise.all(['n1', 'n2', 'late', 'usual'].map(async (name) => (await node(name).getNode({})).node?.spreading));
+  const rules = await Promise.all(
+    ['n1', 'n2', 'late', 'usual'].map(async (name) => (await node(name).getNode({})).node?.spreading),
+  );
   expect(rules).toEqual(['tree', 'simple', 'simple', 'tree']);
 });
 
 test('an added node has no setting that would do nothing', async () => {
   const { networks } = await startTestNetwork('ring', 3);
   const refused = await callError(networks.addNodes({ nodes: [{ name: 'late', settings: { fanOut: 2 } }] }));
-  expect(refused).toMatchObject({ reason: 'INVALID_SETTING', message: expect.stringContaining('add spreading: mongering') });
+  expect(refused).toMatchObject({
+    reason: 'INVALID_SETTING',
+    message: expect.stringContaining('add spreading: mongering'),
+  });
   await networks.addNodes({ nodes: [{ name: 'late', settings: { fanOut: 2 }, spreading: 'mongering' }] });
 });
 
@@ -300,7 +348,9 @@ test.each([
   const { networks } = await startTestServer();
   expect(await callError(networks.createNetwork(request))).toMatchObject({
     reason: 'UNSUPPORTED',
-    message: expect.stringMatching(/my-rule\.ts is a rule of your own: .* play it from a network file with peerster network run/),
+    message: expect.stringMatching(
+      /my-rule\.ts is a rule of your own: .* play it from a network file with peerster network run/,
+    ),
   });
   expect((await networks.listNetworks({})).networks).toEqual([]);
 });
@@ -331,15 +381,23 @@ test('a rule comes with the network file, spreads what is sent to a served node,
 test('Explain names what did not come, and not what follows it, where the rule takes any order', async () => {
   const { networks, node } = await startTestServer({ programs: { allowsPrograms: false, allowsRules: true } });
   const files = { '../rules/flood.ts': Buffer.from(`export const order = 'any';\n${FLOOD.toString()}`) };
-  await networks.createNetwork({ shape: { $case: 'file', value: FILE.replace('6', '2').replace('ring', 'line') }, files });
+  await networks.createNetwork({
+    shape: { $case: 'file', value: FILE.replace('6', '2').replace('ring', 'line') },
+    files,
+  });
   await networks.addFaults({ faults: [{ kind: { $case: 'loss', value: 1 }, duration: durationOf(100) }] });
   for (const text of ['lost', 'early']) {
     await node('n1').sendMessage({ text });
     await networks.advance({ duration: durationOf(200) });
   }
-  expect((await networks.explain({})).text).toBe('n2 lacks rumor 1 of n1: neighbour n1 holds it, and anti-entropy is off');
+  expect((await networks.explain({})).text).toBe(
+    'n2 lacks rumor 1 of n1: neighbour n1 holds it, and anti-entropy is off',
+  );
   const explain = async (id: number) => (await networks.explain({ rumor: { origin: 'n1', id, node: 'n2' } })).text;
-  expect([await explain(2), await explain(3)]).toEqual(['n2 holds rumor 2 of n1', 'no living node holds rumor 3 of n1: they hold up to 2']);
+  expect([await explain(2), await explain(3)]).toEqual([
+    'n2 holds rumor 2 of n1',
+    'no living node holds rumor 3 of n1: they hold up to 2',
+  ]);
 });
 
 test('sent files stay in a folder of their own, however many folders up their names lead, and go with the network', () => {

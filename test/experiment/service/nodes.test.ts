@@ -20,7 +20,8 @@ test('a call that does not say for which node it is, or names nobody, is told wh
   await networks.createNetwork(networkRequest('ring', 12, { names: ['alice', 'bob'] }));
   expect(await callError(nodes().getNode({}))).toMatchObject({
     reason: 'INVALID_REQUEST',
-    message: 'say which node the call is for: add the metadata "peerster-node: NAME" to it; there are alice, bob, n3, n4, n5 and 7 more',
+    message:
+      'say which node the call is for: add the metadata "peerster-node: NAME" to it; there are alice, bob, n3, n4, n5 and 7 more',
   });
   expect(await callError(node('alcie').getNode({}))).toMatchObject({
     reason: 'UNKNOWN_NODE',
@@ -45,32 +46,50 @@ test('a node that is down or paused answers UNAVAILABLE, ends its watches, and s
   const { next } = await watch.next();
   await networks.crashNodes({ nodes: { names: ['n1'] } });
   expect(await callError(watch.next())).toMatchObject({ reason: 'CLOSED' });
-  expect(await callError(node('n1').getNode({}))).toMatchObject({ reason: 'CLOSED', message: 'n1 is down; RestartNodes brings it back' });
+  expect(await callError(node('n1').getNode({}))).toMatchObject({
+    reason: 'CLOSED',
+    message: 'n1 is down; RestartNodes brings it back',
+  });
   await networks.restartNodes({ nodes: { names: ['n1'] } });
   const resumed = stepReader(node('n1').watchRumors({ next }));
   expect((await resumed.next()).event).toMatchObject({ $case: 'subscribed', value: { restarted: false } });
   await node('n1').sendMessage({ text: 'after' });
   expect(messagesOf(await resumed.next())).toMatchObject([{ text: 'after', id: 2 }]);
   await networks.pauseNodes({ nodes: { names: ['n1'] } }); // whoever follows it and loses the connection tries again
-  expect(await callError(node('n1').getNode({}))).toMatchObject({ reason: 'CLOSED', message: 'n1 is paused; ResumeNodes lets it go on' });
+  expect(await callError(node('n1').getNode({}))).toMatchObject({
+    reason: 'CLOSED',
+    message: 'n1 is paused; ResumeNodes lets it go on',
+  });
 });
 
 test('a node or network whose name is not ASCII is named percent-encoded, and over HTTP as it is', async () => {
   const { address, networks, nodes } = await startTestServer({ page: 'none' });
-  await networks.createNetwork({ name: 'Städte', shape: { $case: 'edges', value: { links: [{ a: 'Zürich', b: '50%' }] } } });
+  await networks.createNetwork({
+    name: 'Städte',
+    shape: { $case: 'edges', value: { links: [{ a: 'Zürich', b: '50%' }] } },
+  });
   for (const [text, name] of [
     ['Z%C3%BCrich', 'Zürich'],
     ['50%', '50%'],
     ['50%25', '50%'],
   ] as const)
-    expect(await nodes({ 'peerster-network': 'St%C3%A4dte', 'peerster-node': text }).getNode({})).toMatchObject({ node: { name } });
+    expect(await nodes({ 'peerster-network': 'St%C3%A4dte', 'peerster-node': text }).getNode({})).toMatchObject({
+      node: { name },
+    });
   const headers = { 'content-type': 'application/json', 'peerster-node': Buffer.from('Zürich').toString('latin1') };
-  const answer = await fetch(`http://${address}/peerster.v1.NodeService/GetNode`, { method: 'POST', headers, body: '{}' });
+  const answer = await fetch(`http://${address}/peerster.v1.NodeService/GetNode`, {
+    method: 'POST',
+    headers,
+    body: '{}',
+  });
   expect(await answer.json()).toMatchObject({ node: { name: 'Zürich' } });
 });
 
 test('a node that is down still tells what it printed', async () => {
-  const { networks, node } = await startTestNetwork('line', 2, { engine: NetworkEngine.NETWORK_ENGINE_LOCAL, keepLines: 50 });
+  const { networks, node } = await startTestNetwork('line', 2, {
+    engine: NetworkEngine.NETWORK_ENGINE_LOCAL,
+    keepLines: 50,
+  });
   await node('n1').sendMessage({ text: 'the last words' });
   await networks.crashNodes({ nodes: { names: ['n1'] } });
   expect((await networks.listLines({ node: 'n1' })).lines).toContain('CLIENT MESSAGE the last words');
@@ -80,7 +99,11 @@ test.each([
   ['emulated', NetworkEngine.NETWORK_ENGINE_EMULATED],
   ['local', NetworkEngine.NETWORK_ENGINE_LOCAL],
 ])('what happened is told with names, though a node has only exchanged Statuses since, %s', async (_, engine) => {
-  const { networks, node } = await startTestNetwork('line', 3, { engine, keepLines: 4, settings: { antiEntropy: 100 } });
+  const { networks, node } = await startTestNetwork('line', 3, {
+    engine,
+    keepLines: 4,
+    settings: { antiEntropy: 100 },
+  });
   await node('n1').sendMessage({ text: 'from 127.0.0.1:1 to all' });
   await networks.awaitConverged({});
   const rumorLines = async () => {

@@ -1,10 +1,23 @@
 import { type ClientError, Status } from 'nice-grpc';
 import { expect, onTestFailed, test } from 'vitest';
 import { Random } from '../../../src/core/protocol/random.js';
-import { type CreateNetworkRequest, type Fault, NetworkEngine, NodeMemory } from '../../../src/gen/peerster/v1alpha/network.js';
+import {
+  type CreateNetworkRequest,
+  type Fault,
+  NetworkEngine,
+  NodeMemory,
+} from '../../../src/gen/peerster/v1alpha/network.js';
 import { callError } from '../../node/grpc/test-server.js';
 import { replay as howToRepeat, seeds } from '../../support/seeds.js';
-import { durationOf, LINES_NODE, lineOf, networkRequest, startTestNetwork, startTestServer, type TestServer } from './test-server.js';
+import {
+  durationOf,
+  LINES_NODE,
+  lineOf,
+  networkRequest,
+  startTestNetwork,
+  startTestServer,
+  type TestServer,
+} from './test-server.js';
 
 /** A network file whose own plans fall on the same times as the commands below, several on each. */
 const FILE = `nodes: 8
@@ -26,7 +39,12 @@ function command({ networks, node }: TestServer, random: Random): Promise<unknow
   const nodes = pick({ names: [a] }, { names: ['n1..n4'] }, { names: ['l*'] }, { all: true, count: 2 });
   const time = () => durationOf(pick(0, 100, 100, 200));
   const kind = pick<Fault['kind']>({ $case: 'cut', value: {} }, { $case: 'loss', value: 0.5 });
-  const fault = { id: pick('', '', 'named'), selection: { senders: nodes }, kind, duration: pick(undefined, durationOf(100)) };
+  const fault = {
+    id: pick('', '', 'named'),
+    selection: { senders: nodes },
+    kind,
+    duration: pick(undefined, durationOf(100)),
+  };
   const restart = { nodes, memory: pick(NodeMemory.NODE_MEMORY_KEPT, NodeMemory.NODE_MEMORY_LOST) };
   const added = {
     name: pick('late', 'later'),
@@ -37,7 +55,9 @@ function command({ networks, node }: TestServer, random: Random): Promise<unknow
   const plan =
     (...commands: [string, unknown][]) =>
     () =>
-      networks.playTimeline({ entries: commands.map(([$case, value]) => ({ at: time(), command: { $case, value } as never })) });
+      networks.playTimeline({
+        entries: commands.map(([$case, value]) => ({ at: time(), command: { $case, value } as never })),
+      });
   return pick<() => Promise<unknown>>(
     ...[1, 2, 3, 4].map(() => () => networks.advance({ duration: time() })),
     () => node(a).sendMessage({ text: 'now', requestId: pick('', 'once') }),
@@ -90,7 +110,10 @@ test('faults of a caller and those that are planned leave one another alone', as
     entries: [{ at: durationOf(100), command: { $case: 'fault', value: { ...fault, duration: durationOf(600) } } }],
   });
   expect(await callError(networks.healFaults({ ids: ['loss-2'] }))).toMatchObject({ reason: 'UNKNOWN_FAULT' });
-  await networks.playTimeline({ entries: [{ at: durationOf(700), command: { $case: 'fault', value: fault } }], checkWhenDue: true });
+  await networks.playTimeline({
+    entries: [{ at: durationOf(700), command: { $case: 'fault', value: fault } }],
+    checkWhenDue: true,
+  });
   expect((await networks.addFaults({ faults: [fault] })).ids).toEqual(['loss-5']); // the links, the file and each timeline have one
   await networks.advance({ duration: durationOf(600) });
   expect((await networks.healFaults({})).ids).toEqual(['loss-5', 'loss-3', 'loss-2']);
@@ -98,15 +121,18 @@ test('faults of a caller and those that are planned leave one another alone', as
   await playAgain(networks);
 });
 
-test.each([false, true])('a planned fault ends before the next one begins, also between two ms; when due: %s', async (checkWhenDue) => {
-  const { networks } = await startTestNetwork('ring', 4, { digest: true, seed: undefined });
-  const value = { id: 'same', kind: { $case: 'loss', value: 0.5 }, duration: durationOf(100) } as const;
-  await networks.advance({ duration: durationOf(0.25) });
-  const entries = [0, 100].map((at) => ({ at: durationOf(at), command: { $case: 'fault', value } as const }));
-  await networks.playTimeline({ entries, checkWhenDue });
-  await networks.advance({ duration: durationOf(1_500) });
-  await playAgain(networks);
-});
+test.each([false, true])(
+  'a planned fault ends before the next one begins, also between two ms; when due: %s',
+  async (checkWhenDue) => {
+    const { networks } = await startTestNetwork('ring', 4, { digest: true, seed: undefined });
+    const value = { id: 'same', kind: { $case: 'loss', value: 0.5 }, duration: durationOf(100) } as const;
+    await networks.advance({ duration: durationOf(0.25) });
+    const entries = [0, 100].map((at) => ({ at: durationOf(at), command: { $case: 'fault', value } as const }));
+    await networks.playTimeline({ entries, checkWhenDue });
+    await networks.advance({ duration: durationOf(1_500) });
+    await playAgain(networks);
+  },
+);
 
 test('a timeline heals the faults that it has found, also where one has ended since, and no later ones', async () => {
   const { networks } = await startTestNetwork('ring', 4, { digest: true });
@@ -118,12 +144,17 @@ test('a timeline heals the faults that it has found, also where one has ended si
   const heal = { at: durationOf(200), command: { $case: 'heal', value: {} } } as const;
   expect((await networks.playTimeline({ entries: [heal] })).end).toEqual(heal.at); // it has found none
   await networks.addFaults({ faults: [loss('short', 100), loss('again', 400)] });
-  await networks.playTimeline({ entries: [heal, { at: durationOf(300), command: { $case: 'fault', value: loss('again') } }] });
+  await networks.playTimeline({
+    entries: [heal, { at: durationOf(300), command: { $case: 'fault', value: loss('again') } }],
+  });
   await networks.addFaults({ faults: [loss('later')] });
   await networks.advance({ duration: durationOf(500) });
   expect((await networks.listFaults({})).faults.map(({ id }) => id)).toEqual(['later', 'again']);
   await playAgain(networks);
-  await networks.playTimeline({ entries: [{ command: { $case: 'heal', value: { ids: ['later', 'none'] } } }], checkWhenDue: true });
+  await networks.playTimeline({
+    entries: [{ command: { $case: 'heal', value: { ids: ['later', 'none'] } } }],
+    checkWhenDue: true,
+  });
   expect((await networks.listFaults({})).faults).toHaveLength(2);
 });
 
@@ -140,7 +171,9 @@ test('in a replay a command comes after what a wait has let happen in the first 
 test('the end of a planned fault leaves alone another one that has its id by then', async () => {
   const { networks } = await startTestNetwork('ring', 4, { digest: true });
   const fault = { id: 'same', kind: { $case: 'loss', value: 0.5 } } as const;
-  await networks.playTimeline({ entries: [{ command: { $case: 'fault', value: { ...fault, duration: durationOf(100) } } }] });
+  await networks.playTimeline({
+    entries: [{ command: { $case: 'fault', value: { ...fault, duration: durationOf(100) } } }],
+  });
   await networks.healFaults({});
   await networks.addFaults({ faults: [fault] });
   await networks.advance({ duration: durationOf(2_000) });
@@ -157,14 +190,19 @@ test('no time passes for a planned text that waits for its node', async () => {
 
 test('a replay has a fault that was planned for now before a message that was sent after it', async () => {
   const { networks, node } = await startTestNetwork('regular:4', 8, { digest: true });
-  await networks.playTimeline({ entries: [{ command: { $case: 'fault', value: { kind: { $case: 'cut', value: {} } } } }] });
+  await networks.playTimeline({
+    entries: [{ command: { $case: 'fault', value: { kind: { $case: 'cut', value: {} } } } }],
+  });
   await node('n1').sendMessage({ text: 'too late' });
   await networks.advance({ duration: durationOf(1_000) });
   await playAgain(networks);
 });
 
 const INSTANT = { loss: 0, delay: undefined };
-const FINE = { loss: 0, delay: { distribution: { $case: 'uniform' as const, value: { min: durationOf(0.3), max: durationOf(1.7) } } } };
+const FINE = {
+  loss: 0,
+  delay: { distribution: { $case: 'uniform' as const, value: { min: durationOf(0.3), max: durationOf(1.7) } } },
+};
 
 test.each<[string, number, Partial<CreateNetworkRequest>]>([
   ['at the beginning', 0, networkRequest('regular:4', 20, { links: INSTANT })],
@@ -207,7 +245,9 @@ test.each<[string, Partial<CreateNetworkRequest>]>([
   await node('n1').sendMessage({ text: 'a', requestId: 'once' });
   await networks.advance({ duration: durationOf(1_000) });
   const { replay } = await networks.getReplay({});
-  expect(replay?.commands).toEqual([{ at: durationOf(100), command: { $case: 'say', value: { node: 'n1', text: 'a' } } }]);
+  expect(replay?.commands).toEqual([
+    { at: durationOf(100), command: { $case: 'say', value: { node: 'n1', text: 'a' } } },
+  ]);
   await playAgain(networks);
 });
 
@@ -236,7 +276,10 @@ test('a network in real time has no replay and no digest, and one in virtual tim
 });
 
 test('commands that were given while time passes by itself come at the same times again', async () => {
-  const { networks, node } = await startTestNetwork('ring', 5, { digest: true, links: { loss: 0.2, delay: undefined } });
+  const { networks, node } = await startTestNetwork('ring', 5, {
+    digest: true,
+    links: { loss: 0.2, delay: undefined },
+  });
   await networks.setSpeed({ speed: 50 });
   for (const name of ['n1', 'n2', 'n3', 'n4']) {
     await node(name).sendMessage({ text: `from ${name}` });

@@ -18,7 +18,13 @@ const toMs = ({ seconds, nanos }: Duration): number => Number(seconds) * 1_000 +
 function expectTree(arrivals: readonly RumorArrival[], source: string): void {
   const byName = new Map(arrivals.map((arrival) => [arrival.node, arrival]));
   const first = byName.get(source) as RumorArrival;
-  expect(first).toEqual({ node: source, sender: '', hops: 0, time: first.earliestTime, earliestTime: first.earliestTime });
+  expect(first).toEqual({
+    node: source,
+    sender: '',
+    hops: 0,
+    time: first.earliestTime,
+    earliestTime: first.earliestTime,
+  });
   for (const { sender, time, hops, earliestTime } of arrivals) {
     const [came, bound] = [toMs(time as Duration), toMs(earliestTime as Duration)];
     expect(came).toBeGreaterThanOrEqual(bound);
@@ -31,11 +37,15 @@ function expectTree(arrivals: readonly RumorArrival[], source: string): void {
 
 test('a rumor shows its way through a network: from whom each node has it, since when, and when it could have had it', async () => {
   const { networks, node } = await startTestServer();
-  const delay = { distribution: { $case: 'uniform', value: { min: durationOf(20.5), max: durationOf(50.25) } } } as const;
+  const delay = {
+    distribution: { $case: 'uniform', value: { min: durationOf(20.5), max: durationOf(50.25) } },
+  } as const;
   await networks.createNetwork(networkRequest('regular:4', 40, { links: { delay, loss: 0.1 } }));
   await networks.advance({ duration: durationOf(1_234) });
   await node('n3').sendMessage({ text: 'hello' });
-  expect((await networks.getRumor({ origin: 'n3', id: 1 })).arrivals.filter(({ time }) => time !== undefined)).toHaveLength(1);
+  expect(
+    (await networks.getRumor({ origin: 'n3', id: 1 })).arrivals.filter(({ time }) => time !== undefined),
+  ).toHaveLength(1);
   await networks.awaitConverged({});
   const { rumor, arrivals } = await networks.getRumor({ origin: 'n3', id: 1 });
   expect(rumor).toMatchObject({ node: 'n3', text: 'hello', holders: 40, publishTime: durationOf(1_234) });
@@ -51,7 +61,9 @@ test('a node that no link leads to has no earliest time, and a node that is gone
   await node('n1').sendMessage({ text: 'hello' });
   await networks.advance({ duration: durationOf(5_000) });
   const { arrivals } = await networks.getRumor({ origin: 'n1', id: 1 });
-  expect(arrivals.map(({ node: name, time, earliestTime }) => [name, time !== undefined, earliestTime !== undefined])).toEqual([
+  expect(
+    arrivals.map(({ node: name, time, earliestTime }) => [name, time !== undefined, earliestTime !== undefined]),
+  ).toEqual([
     ['n1', true, true],
     ['n2', true, true],
     ['n3', false, false],
@@ -70,7 +82,9 @@ test('rumors are listed newest first, each on one page, also while others are pu
   }
   expect(texts).toEqual(['text 5', 'text 4', 'text 3', 'text 2', 'text 1']);
   const pages = [await networks.getRumor({ origin: 'n1', id: 1, pageSize: 3 })];
-  pages.push(await networks.getRumor({ origin: 'n1', id: 1, pageSize: 3, pageToken: pages[0]?.nextPageToken as string }));
+  pages.push(
+    await networks.getRumor({ origin: 'n1', id: 1, pageSize: 3, pageToken: pages[0]?.nextPageToken as string }),
+  );
   expect(pages.map(({ arrivals, nextPageToken }) => [arrivals.map(({ node: name }) => name), nextPageToken])).toEqual([
     [['n1', 'n2', 'n3'], expect.stringMatching(/^3\./)],
     [['n4', 'n5'], ''],
@@ -79,7 +93,9 @@ test('rumors are listed newest first, each on one page, also while others are pu
 
 test('a message from the warm-up of a file is recorded like any other', async () => {
   const { networks, node } = await startTestServer();
-  await networks.createNetwork({ shape: { $case: 'file', value: 'nodes: 3\ntopology: line\nlinks: { delay: 900 ms }\nwarmUp: 1 s' } });
+  await networks.createNetwork({
+    shape: { $case: 'file', value: 'nodes: 3\ntopology: line\nlinks: { delay: 900 ms }\nwarmUp: 1 s' },
+  });
   await node('n1').sendMessage({ text: 'early' });
   await networks.advance({ duration: durationOf(5_000) });
   const { rumor, arrivals } = await networks.getRumor({ origin: 'n1', id: 1 });
@@ -101,7 +117,10 @@ test('a rumor that nobody published, and a page that cannot be, are refused', as
 
 test('a served run has the digest that network run prints', async () => {
   const file = 'cars.yaml';
-  const digests = JSON.parse(readFileSync(`${ROOT}/test/simulation/network-digests.json`, 'utf8')) as Record<string, string>;
+  const digests = JSON.parse(readFileSync(`${ROOT}/test/simulation/network-digests.json`, 'utf8')) as Record<
+    string,
+    string
+  >;
   const { networks } = await startTestServer();
   const value = readFileSync(`${ROOT}/examples/networks/${file}`, 'utf8');
   await networks.createNetwork({ shape: { $case: 'file', value }, seed: 1n, digest: true });
@@ -131,7 +150,10 @@ test('the result is PASS, or FAIL for what the caller has found', async () => {
   expect(result).toMatchObject({ outcome: Outcome.OUTCOME_PASS, reasons: [] });
   expect(JSON.parse(json)).toMatchObject({ result: { outcome: 'PASS' } });
   const failures = ['n3 was too slow for me'];
-  expect((await networks.getReport({ failures })).result).toMatchObject({ outcome: Outcome.OUTCOME_FAIL, reasons: failures });
+  expect((await networks.getReport({ failures })).result).toMatchObject({
+    outcome: Outcome.OUTCOME_FAIL,
+    reasons: failures,
+  });
 });
 
 test('a broken requirement comes with its node, its time, the datagrams that show it and what the node printed', () => {

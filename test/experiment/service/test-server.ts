@@ -47,7 +47,11 @@ export async function startTestServer(options?: ServerOptions): Promise<TestServ
 }
 
 /** The same with a network of a named topology. */
-export async function startTestNetwork(name: string, nodes: number, more: Partial<CreateNetworkRequest> = {}): Promise<TestServer> {
+export async function startTestNetwork(
+  name: string,
+  nodes: number,
+  more: Partial<CreateNetworkRequest> = {},
+): Promise<TestServer> {
   const server = await startTestServer();
   await server.networks.createNetwork(networkRequest(name, nodes, more));
   return server;
@@ -77,7 +81,11 @@ export async function openTestServer(options: ServerOptions = {}): Promise<TestS
 }
 
 /** What a test asks for of a network of a named topology. */
-export function networkRequest(name: string, nodes: number, more: Partial<CreateNetworkRequest> = {}): Partial<CreateNetworkRequest> {
+export function networkRequest(
+  name: string,
+  nodes: number,
+  more: Partial<CreateNetworkRequest> = {},
+): Partial<CreateNetworkRequest> {
   return { engine: ENGINE, seed: 7n, shape: { $case: 'topology', value: { name, nodes } }, ...more };
 }
 
@@ -89,7 +97,10 @@ export const LINES_NODE = {
 };
 
 /** A line of two nodes that are programs, on the engine for these. */
-export function lineOf(program: DeepPartial<ExternalProgram>, more: Partial<CreateNetworkRequest> = {}): Partial<CreateNetworkRequest> {
+export function lineOf(
+  program: DeepPartial<ExternalProgram>,
+  more: Partial<CreateNetworkRequest> = {},
+): Partial<CreateNetworkRequest> {
   const engine = NetworkEngine.NETWORK_ENGINE_UNSPECIFIED;
   return networkRequest('line', 2, { engine, program: ExternalProgram.fromPartial(program), ...more });
 }

@@ -86,15 +86,21 @@ test('packets and traces are filtered by node and by kind', async () => {
   const { networks, node } = await startTestNetwork('line', 3, {
     links: { delay: { distribution: { $case: 'constant', value: durationOf(25) } }, loss: 0 },
   });
-  const packets = stepReader(networks.watchNetwork({ filter: { nodes: ['n3'], kinds: [Kind.NETWORK_EVENT_KIND_PACKET] } }));
+  const packets = stepReader(
+    networks.watchNetwork({ filter: { nodes: ['n3'], kinds: [Kind.NETWORK_EVENT_KIND_PACKET] } }),
+  );
   const traces = stepReader(
-    networks.watchNetwork({ filter: { nodes: ['n2'], kinds: [Kind.NETWORK_EVENT_KIND_TRACE], traceKinds: [EventKind.EVENT_KIND_RUMOR] } }),
+    networks.watchNetwork({
+      filter: { nodes: ['n2'], kinds: [Kind.NETWORK_EVENT_KIND_TRACE], traceKinds: [EventKind.EVENT_KIND_RUMOR] },
+    }),
   );
   await Promise.all([packets.next(), traces.next()]);
   await node('n1').sendMessage({ text: 'traced' });
   await networks.advance({ duration: durationOf(3_000) });
   const seen = await collect(packets, 4);
-  expect(seen.every(({ node: from, what }) => what?.$case === 'packet' && [from, what.value.receiver].includes('n3'))).toBe(true);
+  expect(
+    seen.every(({ node: from, what }) => what?.$case === 'packet' && [from, what.value.receiver].includes('n3')),
+  ).toBe(true);
   expect(seen.map(({ what }) => what?.$case === 'packet' && what.value.delay)).toEqual(seen.map(() => durationOf(25)));
   const [trace] = await collect(traces, 1);
   expect(trace).toMatchObject({
@@ -112,7 +118,8 @@ test('who reads too slowly is told how many events it missed, and a position tha
   const { reason, facts } = await callError(gone.next());
   expect([reason, Number(facts['oldest']) > 0]).toEqual(['POSITION_GONE', true]);
   const items: string[] = [];
-  for (let item = (await all.next()).item; items.at(-1) !== 'missed'; item = (await all.next()).item) items.push(item?.$case ?? '');
+  for (let item = (await all.next()).item; items.at(-1) !== 'missed'; item = (await all.next()).item)
+    items.push(item?.$case ?? '');
   expect(items.at(-1)).toBe('missed');
 });
 
@@ -123,17 +130,31 @@ test('sums per interval stand for events in a network too large to read', async 
   await node('n1').sendMessage({ text: 'counted' });
   await networks.crashNodes({ nodes: { names: ['n200'] } });
   await networks.advance({ duration: durationOf(3_000) });
-  const sums = [await watch.next(), await watch.next()].map(({ item }) => (item?.$case === 'aggregate' ? item.value : undefined));
-  expect(sums[0]).toMatchObject({ begin: durationOf(0), end: durationOf(1_000), published: 1n, changes: 1n, nodesUp: 199, lost: 0n });
+  const sums = [await watch.next(), await watch.next()].map(({ item }) =>
+    item?.$case === 'aggregate' ? item.value : undefined,
+  );
+  expect(sums[0]).toMatchObject({
+    begin: durationOf(0),
+    end: durationOf(1_000),
+    published: 1n,
+    changes: 1n,
+    nodesUp: 199,
+    lost: 0n,
+  });
   const withRumors =
-    sums[0]?.packets.filter(({ kind }) => kind === 'rumor' || kind === 'bundle').map(({ packets }) => Number(packets)) ?? [];
+    sums[0]?.packets
+      .filter(({ kind }) => kind === 'rumor' || kind === 'bundle')
+      .map(({ packets }) => Number(packets)) ?? [];
   expect(withRumors.reduce((sum, packets) => sum + packets, 0)).toBeGreaterThan(198);
   expect(sums[1]).toMatchObject({ begin: durationOf(1_000), end: durationOf(2_000), published: 0n });
 });
 
 test('a watch ends with CLOSED when its network is deleted', async () => {
   const { networks } = await startTestNetwork('line', 2);
-  const watches = [stepReader(networks.watchNetwork({})), stepReader(networks.watchNetwork({ aggregateInterval: durationOf(10) }))];
+  const watches = [
+    stepReader(networks.watchNetwork({})),
+    stepReader(networks.watchNetwork({ aggregateInterval: durationOf(10) })),
+  ];
   for (const watch of watches) await watch.next();
   const ends = watches.map((watch) => callError(watch.rest()));
   await networks.deleteNetwork({});

@@ -15,16 +15,25 @@ import {
 import { FileDescriptorSetSchema } from '@bufbuild/protobuf/wkt';
 import { ConnectError, createClient, type Transport } from '@connectrpc/connect';
 import { codeToString } from '@connectrpc/connect/protocol-connect';
-import { createConnectTransport, createGrpcTransport, createGrpcWebTransport, Http2SessionManager } from '@connectrpc/connect-node';
+import {
+  createConnectTransport,
+  createGrpcTransport,
+  createGrpcWebTransport,
+  Http2SessionManager,
+} from '@connectrpc/connect-node';
 import { expect, test } from 'vitest';
 import { DESCRIPTOR_SET } from '../../../src/gen/descriptors.js';
 import { sampleOf } from '../../support/thorough.js';
 import { networkRequest, startTestServer, type TestServer } from './test-server.js';
 
-const REGISTRY: Registry = createFileRegistry(fromBinary(FileDescriptorSetSchema, Buffer.from(DESCRIPTOR_SET, 'base64')));
+const REGISTRY: Registry = createFileRegistry(
+  fromBinary(FileDescriptorSetSchema, Buffer.from(DESCRIPTOR_SET, 'base64')),
+);
 
 /** Services of the API, by their descriptors. */
-const SERVICES = [...REGISTRY].filter((type): type is DescService => type.kind === 'service' && type.typeName.startsWith('peerster.'));
+const SERVICES = [...REGISTRY].filter(
+  (type): type is DescService => type.kind === 'service' && type.typeName.startsWith('peerster.'),
+);
 
 /** A call of any method: its request as JSON, and the node that it is for. */
 interface AnyCall {
@@ -43,8 +52,10 @@ type CallOutcome =
 const CALLERS: Readonly<Record<'gRPC' | 'curl' | 'Connect' | 'gRPC-Web', (call: AnyCall) => Promise<CallOutcome>>> = {
   gRPC: callByGrpc,
   curl: callByCurl,
-  Connect: (call) => callByClient(call, createConnectTransport({ baseUrl: `http://${call.address}`, httpVersion: '1.1' })),
-  'gRPC-Web': (call) => callByClient(call, createGrpcWebTransport({ baseUrl: `http://${call.address}`, httpVersion: '1.1' })),
+  Connect: (call) =>
+    callByClient(call, createConnectTransport({ baseUrl: `http://${call.address}`, httpVersion: '1.1' })),
+  'gRPC-Web': (call) =>
+    callByClient(call, createGrpcWebTransport({ baseUrl: `http://${call.address}`, httpVersion: '1.1' })),
 };
 
 /** As `curl --json REQUEST http://…` does. A stream has a line for each response. */
@@ -74,7 +85,10 @@ async function readFirstLine(answer: Response): Promise<string> {
 }
 
 async function callByClient({ method, request, node }: AnyCall, transport: Transport): Promise<CallOutcome> {
-  const client = createClient(method.parent, transport) as unknown as Record<string, (request: Message, options: object) => unknown>;
+  const client = createClient(method.parent, transport) as unknown as Record<
+    string,
+    (request: Message, options: object) => unknown
+  >;
   const message = fromJson(method.input, request, { registry: REGISTRY });
   const call = client[method.localName]?.(message, { headers: { 'peerster-node': node } });
   try {
@@ -82,7 +96,9 @@ async function callByClient({ method, request, node }: AnyCall, transport: Trans
     return { response: toJson(method.output, response as Message, { registry: REGISTRY }) };
   } catch (error) {
     const known = ConnectError.from(error);
-    const [info] = known.findDetails(typeNamed('google.rpc.ErrorInfo')) as unknown as readonly { readonly reason: string }[];
+    const [info] = known.findDetails(typeNamed('google.rpc.ErrorInfo')) as unknown as readonly {
+      readonly reason: string;
+    }[];
     return { code: codeToString(known.code), message: known.rawMessage, reason: info?.reason };
   }
 }
@@ -125,8 +141,11 @@ const VALUES: Readonly<Record<string, JsonValue>> = {
 };
 
 function requestOf({ input }: DescMethod): JsonObject {
-  const fits = ({ name, fieldKind }: DescField) => Object.hasOwn(VALUES, name) && Array.isArray(VALUES[name]) === (fieldKind === 'list');
-  return Object.fromEntries(input.fields.filter(fits).map(({ jsonName, name }) => [jsonName, VALUES[name] as JsonValue]));
+  const fits = ({ name, fieldKind }: DescField) =>
+    Object.hasOwn(VALUES, name) && Array.isArray(VALUES[name]) === (fieldKind === 'list');
+  return Object.fromEntries(
+    input.fields.filter(fits).map(({ jsonName, name }) => [jsonName, VALUES[name] as JsonValue]),
+  );
 }
 
 /** In place of all that the server has. */
@@ -144,16 +163,23 @@ async function callAll(server: TestServer, caller: keyof typeof CALLERS): Promis
   let isUnchanged = false;
   for (const method of METHODS) {
     if (!isUnchanged) await renewNetwork(server);
-    outcomes[method.name] = withoutChance(await CALLERS[caller]({ address, method, node: 'n1', request: requestOf(method) }));
-    isUnchanged = /^(Get|List|Explain|Watch)/.test(method.name) || !('response' in (outcomes[method.name] as CallOutcome));
+    outcomes[method.name] = withoutChance(
+      await CALLERS[caller]({ address, method, node: 'n1', request: requestOf(method) }),
+    );
+    isUnchanged =
+      /^(Get|List|Explain|Watch)/.test(method.name) || !('response' in (outcomes[method.name] as CallOutcome));
   }
   return outcomes;
 }
 
 /** Without what differs between two runs: random ids, seeds and the time of day. */
 function withoutChance(outcome: CallOutcome): CallOutcome {
-  const text = JSON.stringify(outcome, (key, value: unknown) => (['createTime', 'seed', 'numbering'].includes(key) ? 'any' : value));
-  return JSON.parse(text.replaceAll(/[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}|(?<="next":"[\w~]{12})[\w~]{5}/g, 'any')) as CallOutcome;
+  const text = JSON.stringify(outcome, (key, value: unknown) =>
+    ['createTime', 'seed', 'numbering'].includes(key) ? 'any' : value,
+  );
+  return JSON.parse(
+    text.replaceAll(/[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}|(?<="next":"[\w~]{12})[\w~]{5}/g, 'any'),
+  ) as CallOutcome;
 }
 
 const OTHERS = sampleOf(['curl', 'Connect'] as const, (caller) => caller === 'curl');
@@ -167,7 +193,9 @@ test(`every method answers ${OTHERS.join(' and ')} as it answers gRPC`, { timeou
 
 test('gRPC-Web works, too', async () => {
   const { address, faults } = await startTestServer({ page: 'none' });
-  const [listNetworks, watchNetwork] = ['ListNetworks', 'WatchNetwork'].map((name) => METHODS.find((method) => method.name === name));
+  const [listNetworks, watchNetwork] = ['ListNetworks', 'WatchNetwork'].map((name) =>
+    METHODS.find((method) => method.name === name),
+  );
   const call = { address, node: 'n1', request: {} };
   expect(await CALLERS['gRPC-Web']({ ...call, method: listNetworks as DescMethod })).toEqual({ response: {} });
   const refused = { ...call, method: watchNetwork as DescMethod };

@@ -1,8 +1,20 @@
 import { describe, expect, test } from 'vitest';
 import { PeersterError } from '../../../src/core/protocol/errors.js';
 import { type Failure, playScenario } from '../../../src/experiment/shrink/play.js';
-import { bridgeLinks, ShrinkSearch, shrinkList, withoutNodes, withPlayableTimeline } from '../../../src/experiment/shrink/search.js';
-import { findLostMoment, makeExplicit, type ShrinkResult, shrink, sizeOf } from '../../../src/experiment/shrink/shrink.js';
+import {
+  bridgeLinks,
+  ShrinkSearch,
+  shrinkList,
+  withoutNodes,
+  withPlayableTimeline,
+} from '../../../src/experiment/shrink/search.js';
+import {
+  findLostMoment,
+  makeExplicit,
+  type ShrinkResult,
+  shrink,
+  sizeOf,
+} from '../../../src/experiment/shrink/shrink.js';
 import { Digest } from '../../../src/network/engine/digest.js';
 import type { ProgramAnswer, ProgramEvent } from '../../../src/network/lines/program-node.js';
 import type { Scenario } from '../../../src/scenario/scenario.js';
@@ -21,7 +33,13 @@ workload: { every: 200 ms, messages: 15 }
 `;
 
 const SEED = 3;
-const OPTIONS = { seed: SEED, invariants: false, within: 60_000, signal: new AbortController().signal, onPlayed: () => {} };
+const OPTIONS = {
+  seed: SEED,
+  invariants: false,
+  within: 60_000,
+  signal: new AbortController().signal,
+  onPlayed: () => {},
+};
 
 const shrinkAll = (text: string): Promise<ShrinkResult | undefined> => shrink(read(`${NETWORK}${text}`), OPTIONS);
 
@@ -145,7 +163,9 @@ assert: noneLost`);
     const scenario = read(
       'nodes: 2\ntopology: line\nprograms: { node: cat, interface: lines }\nworkload: { from: n1, once: 0 }\nend: 3 s\nassert: noneLost',
     );
-    expect((await makeExplicit(scenario, { ...OPTIONS, programStarter: fakePrograms(answer) })).workload).toHaveLength(1);
+    expect((await makeExplicit(scenario, { ...OPTIONS, programStarter: fakePrograms(answer) })).workload).toHaveLength(
+      1,
+    );
   });
 
   test('of programs is none that was not compared with nodes of this one, because the search was ended', async () => {
@@ -162,7 +182,10 @@ assert: noneLost`);
     const options = { ...OPTIONS, signal: stop.signal, programStarter };
     const search = new ShrinkSearch({ scenario, failure: (await playScenario(scenario, options)) as Failure }, options);
     isSearching = true;
-    expect([await search.accepts({ ...scenario, end: { kind: 'at', ms: 2_900 } }), search.best]).toEqual([false, scenario]);
+    expect([await search.accepts({ ...scenario, end: { kind: 'at', ms: 2_900 } }), search.best]).toEqual([
+      false,
+      scenario,
+    ]);
   });
 
   test('is none where nothing fails', async () => {
@@ -172,16 +195,21 @@ assert: noneLost`);
   test('is the best so far where the search is ended', async () => {
     const stop = new AbortController();
     const options = { ...OPTIONS, signal: stop.signal, onPlayed: () => stop.abort() };
-    const scenario = read(`${NETWORK}timeline: [{at: 1 s, partition: [n4, "*"], for: 4 s}]\nassert: {delivered: {within: 1 s}}`);
+    const scenario = read(
+      `${NETWORK}timeline: [{at: 1 s, partition: [n4, "*"], for: 4 s}]\nassert: {delivered: {within: 1 s}}`,
+    );
     const result = (await shrink(scenario, options)) as ShrinkResult;
     expect([result.isDone, result.played]).toEqual([false, 1]);
   });
 
   test('is not lost where the user ends the search for the moment that decided it', async () => {
-    const scenario = read(`${NETWORK}timeline: [{at: 1 s, partition: [n4, "*"], for: 4 s}]\nassert: {delivered: {within: 1 s}}`);
+    const scenario = read(
+      `${NETWORK}timeline: [{at: 1 s, partition: [n4, "*"], for: 4 s}]\nassert: {delivered: {within: 1 s}}`,
+    );
     const shrinkUntil = async (last: number): Promise<ShrinkResult> => {
       const stop = new AbortController();
-      const onPlayed = ({ played }: { readonly played: number }): void => void (played === last && setImmediate(() => stop.abort()));
+      const onPlayed = ({ played }: { readonly played: number }): void =>
+        void (played === last && setImmediate(() => stop.abort()));
       return (await shrink(scenario, { ...OPTIONS, signal: stop.signal, onPlayed })) as ShrinkResult;
     };
     const whole = await shrinkUntil(Number.POSITIVE_INFINITY);
@@ -254,7 +282,8 @@ timeline: { at: 1 s, partition: [[n1], "*"] }
   });
 
   test('is a message where nothing bad happened', async () => {
-    const moment = await momentOf(`${SQUARE.replace('{ delivered: { to: n3, by: 20 s } }', '{ lastHop: { atMost: 0 } }')}
+    const moment =
+      await momentOf(`${SQUARE.replace('{ delivered: { to: n3, by: 20 s } }', '{ lastHop: { atMost: 0 } }')}
 settings: { antiEntropy: 0 }
 workload: [{ from: n1, once: 2 s }, { from: n1, once: 2 s }, { from: n2, once: 4 s }]
 `);
@@ -280,7 +309,9 @@ end: 4 s
 
 describe('an explicit scenario', () => {
   test.each([
-    ...sampleOf(['line', 'regular:9', 'erdos'], (topology) => topology === 'erdos').map((topology) => `nodes: 12\ntopology: ${topology}`),
+    ...sampleOf(['line', 'regular:9', 'erdos'], (topology) => topology === 'erdos').map(
+      (topology) => `nodes: 12\ntopology: ${topology}`,
+    ),
     'nodes: 9\ntopology: ring\ntimeline: [{at: 1 s, partition: [[n1, n2], "*"], id: a}, {at: 2 s, heal: a}, {at: 1 s, say: {from: n1, text: hi}}]',
     'nodes: 9\ntopology: ring\ntimeline: [{at: 500 ms, crash: [n3, n4]}, {at: 2 s, restart: [n3, n4]}, {at: 1 s, loss: 90%, on: n1, for: 700 ms}]',
     'nodes: 9\ntopology: ring\nchurn: [{crashes: {every: 300 ms, absence: 400 ms}, until: 3 s, memory: lost}, {joins: {every: 400 ms, session: 1 s}, until: 3 s}]',
@@ -297,7 +328,9 @@ describe('an explicit scenario', () => {
 
 test('the size of a network counts the links of a named graph, and the messages of each sender', () => {
   const workload = '[{ every: 500 ms, messages: 12 }, { from: [n1, n2], every: 1 s, until: 3 s }]';
-  const scenario = read(`nodes: 10\ntopology: regular:3\nworkload: ${workload}\ntimeline: { at: 0, say: { from: n1, text: a } }`);
+  const scenario = read(
+    `nodes: 10\ntopology: regular:3\nworkload: ${workload}\ntimeline: { at: 0, say: { from: n1, text: a } }`,
+  );
   expect(sizeOf(scenario)).toEqual({ nodes: 10, links: 15, steps: 0, messages: 12 + 2 * 4 + 1 });
 });
 
@@ -347,7 +380,9 @@ timeline:
   });
 
   test('but not where an assertion is about them', () => {
-    const scenario = read('nodes: [ann, bob]\ntopology: [[ann, bob]]\nworkload: {once: 0}\nassert: {delivered: {to: bob}}');
+    const scenario = read(
+      'nodes: [ann, bob]\ntopology: [[ann, bob]]\nworkload: {once: 0}\nassert: {delivered: {to: bob}}',
+    );
     expect(withoutNodes(scenario, new Set(['bob']))).toBeUndefined();
   });
 });
@@ -362,7 +397,10 @@ timeline: [{at: 1 s, crash: ann}, {at: 2 s, restart: ann}, {at: 3 s, pause: bob}
 });
 
 test('steps that contradict the network are left out, however many there are', () => {
-  const steps = Array.from({ length: 5_000 }, (_, at) => ({ at: at + 1, action: { do: 'link', ends: ['ann', 'bob'] } as const }));
+  const steps = Array.from({ length: 5_000 }, (_, at) => ({
+    at: at + 1,
+    action: { do: 'link', ends: ['ann', 'bob'] } as const,
+  }));
   const scenario = { ...read('nodes: [ann, bob]\ntopology: [[ann, bob]]'), timeline: steps };
   expect(withPlayableTimeline(scenario).timeline).toEqual([]);
 });

@@ -17,7 +17,8 @@ function tell(scenario: Scenario, answer: ProgramProcess['answer']): Promise<Sto
   return tellStory(scenario, { seed: 1, invariants: false, programStarter: fakePrograms(answer) });
 }
 
-const stepsOf = (story: Story | undefined) => story?.steps.map(({ kind, from, to = '', text }) => `${kind} ${from} ${to}: ${text}`);
+const stepsOf = (story: Story | undefined) =>
+  story?.steps.map(({ kind, from, to = '', text }) => `${kind} ${from} ${to}: ${text}`);
 
 test('time never goes back for a program, also where the instance that is played again was started late', async () => {
   const times: number[][] = [];
@@ -44,7 +45,8 @@ end: 1 s
 
 test('of a program that ends when it starts, the only step is its start, also where it joins late', async () => {
   const answer = (event: ProgramEvent): ProgramAnswer => {
-    if (event.event === 'start' && event.name === 'late') throw new PeersterError('PROGRAM_FAILED', 'late has ended: no reason');
+    if (event.event === 'start' && event.name === 'late')
+      throw new PeersterError('PROGRAM_FAILED', 'late has ended: no reason');
     return { actions: [], lines: [] };
   };
   const scenario = read(`${TWO_PROGRAMS}
@@ -54,13 +56,17 @@ end: 1 s
   const story = await tell(scenario, answer);
   expect(story).toMatchObject({
     nodes: ['late'],
-    steps: [{ text: expect.stringMatching(/^gets \{"event":"start"/) }, { text: 'has ended: no reason', kind: 'wrong' }],
+    steps: [
+      { text: expect.stringMatching(/^gets \{"event":"start"/) },
+      { text: 'has ended: no reason', kind: 'wrong' },
+    ],
   });
 });
 
 test('of a program that ends, the last step is the event that it did not answer', async () => {
   const answer = ({ event }: ProgramEvent): ProgramAnswer => {
-    if (event === 'timer') throw new PeersterError('PROGRAM_FAILED', 'n1 has ended: it ended with status 3; it wrote last:\n  a line');
+    if (event === 'timer')
+      throw new PeersterError('PROGRAM_FAILED', 'n1 has ended: it ended with status 3; it wrote last:\n  a line');
     return { actions: event === 'send' ? [{ kind: 'timer', timer: 'late', after: 500 }] : [], lines: [] };
   };
   const scenario = read(`${TWO_PROGRAMS}
@@ -70,7 +76,12 @@ end: 1 s
   const story = await tell(scenario, answer);
   expect(story?.steps).toEqual([
     { at: 1_100, from: 'n1', text: 'publishes “a”', kind: 'given' },
-    { at: 1_600, from: 'n1', text: expect.stringMatching(/^gets \{"event":"timer",.*"timer":"late"\}$/), kind: 'given' },
+    {
+      at: 1_600,
+      from: 'n1',
+      text: expect.stringMatching(/^gets \{"event":"timer",.*"timer":"late"\}$/),
+      kind: 'given',
+    },
     { at: 1_600, from: 'n1', text: 'has ended: it ended with status 3', kind: 'wrong' },
   ]);
 });
@@ -79,7 +90,10 @@ test('of a node that does not answer a Status, there are what was lost before an
   const answer = (event: ProgramEvent): ProgramAnswer => {
     if (event.event !== 'send') return { actions: [], lines: [] };
     const data = encode(rumor('n1', 1, event.text), 'course');
-    return { actions: ['10.0.0.2:5000', '10.0.0.1:5000', '10.0.0.9:5000'].map((to) => ({ kind: 'send', data, to })), lines: [] };
+    return {
+      actions: ['10.0.0.2:5000', '10.0.0.1:5000', '10.0.0.9:5000'].map((to) => ({ kind: 'send', data, to })),
+      lines: [],
+    };
   };
   const scenario = read(`${PROGRAM_BESIDE_OURS}
 settings: { extensions: 0 }
@@ -101,10 +115,15 @@ end: 3 s
 test('of a node that changes a text and sends its Statuses later, which it may, there is the changed text', async () => {
   const answer = (event: ProgramEvent): ProgramAnswer => {
     const packet = event.event === 'datagram' ? decode(event.data, 'course') : undefined;
-    if (event.event === 'timer') return { actions: [{ kind: 'send', data: encode(status([]), 'course'), to: event.timer }], lines: [] };
-    if (event.event !== 'datagram' || typeof packet !== 'object' || packet.kind !== 'rumor') return { actions: [], lines: [] };
+    if (event.event === 'timer')
+      return { actions: [{ kind: 'send', data: encode(status([]), 'course'), to: event.timer }], lines: [] };
+    if (event.event !== 'datagram' || typeof packet !== 'object' || packet.kind !== 'rumor')
+      return { actions: [], lines: [] };
     const data = encode(rumor(packet.origin, packet.id, packet.text.toUpperCase()), 'course');
-    const actions = [{ kind: 'send', data, to: '10.0.0.3:5000' } as const, { kind: 'timer', timer: event.from, after: 300 } as const];
+    const actions = [
+      { kind: 'send', data, to: '10.0.0.3:5000' } as const,
+      { kind: 'timer', timer: event.from, after: 300 } as const,
+    ];
     return { actions, lines: [] };
   };
   const scenario = read(`${PROGRAM_BETWEEN_OURS}
@@ -124,7 +143,10 @@ end: 3 s
 test('what a correct node answers is true in the network, and follows from what is given', async () => {
   const answer = (event: ProgramEvent): ProgramAnswer => {
     if (event.event !== 'send') return { actions: [], lines: [] };
-    return { actions: [{ kind: 'send', data: encode(rumor('n1', 1, event.text), 'course'), to: '10.0.0.2:5000' }], lines: [] };
+    return {
+      actions: [{ kind: 'send', data: encode(rumor('n1', 1, event.text), 'course'), to: '10.0.0.2:5000' }],
+      lines: [],
+    };
   };
   const scenario = read(`${PROGRAM_BESIDE_OURS}
 settings: { extensions: 0 }
@@ -144,7 +166,9 @@ test('a Status that was damaged on its way is nothing by which a node is judged'
   const answer = (event: ProgramEvent): ProgramAnswer => {
     if (event.event !== 'send') return { actions: [], lines: [] };
     return {
-      actions: [{ kind: 'send', data: encode(rumor('n1', Number(event.text), event.text), 'course'), to: '10.0.0.2:5000' }],
+      actions: [
+        { kind: 'send', data: encode(rumor('n1', Number(event.text), event.text), 'course'), to: '10.0.0.2:5000' },
+      ],
       lines: [],
     };
   };
@@ -177,9 +201,13 @@ test('a node is not blamed for passing a rumor on a moment later than another on
   const answer = (event: ProgramEvent): ProgramAnswer => {
     if (event.event === 'timer') return { actions: [{ kind: 'send', data: passedOn, to: '10.0.0.3:5000' }], lines: [] };
     const packet = event.event === 'datagram' ? decode(event.data, 'course') : undefined;
-    if (event.event !== 'datagram' || typeof packet !== 'object' || packet.kind !== 'rumor') return { actions: [], lines: [] };
+    if (event.event !== 'datagram' || typeof packet !== 'object' || packet.kind !== 'rumor')
+      return { actions: [], lines: [] };
     const data = encode(status([{ identifier: 'n1', nextId: 2 }]), 'course');
-    const actions = [{ kind: 'send', data, to: event.from } as const, { kind: 'timer', timer: 'later', after: 50 } as const];
+    const actions = [
+      { kind: 'send', data, to: event.from } as const,
+      { kind: 'timer', timer: 'later', after: 50 } as const,
+    ];
     return { actions, lines: [] };
   };
   const scenario = read(`${PROGRAM_BETWEEN_OURS}

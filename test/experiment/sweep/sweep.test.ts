@@ -26,7 +26,14 @@ const PARAMETERS = ['fanOut=1,2,3', 'loss=0,5%'].map(parseParameter);
 
 test('every combination is played with the same seeds', () => {
   const runs = runsOf({ parameters: PARAMETERS, seed: 7, runs: 2 });
-  expect(combinationsOf(PARAMETERS).map((values) => values.join(' '))).toEqual(['1 0', '1 5%', '2 0', '2 5%', '3 0', '3 5%']);
+  expect(combinationsOf(PARAMETERS).map((values) => values.join(' '))).toEqual([
+    '1 0',
+    '1 5%',
+    '2 0',
+    '2 5%',
+    '3 0',
+    '3 5%',
+  ]);
   expect(new Set(runs.map(({ combination, seed }) => `${combination} ${seed}`)).size).toBe(12);
   expect([...new Set(runs.map(({ seed }) => seed))]).toEqual([7, 8]);
 });
@@ -40,7 +47,9 @@ test('parts are equally large, and each has runs of all combinations where there
   fc.assert(
     fc.property(fc.integer({ min: 1, max: 40 }), fc.integer({ min: 1, max: 12 }), (parts, combinations) => {
       const runs = Array.from({ length: combinations * parts * 12 }, (_, number) => number);
-      const shares = Array.from({ length: parts }, (_, part) => runs.filter((number) => partOf(number, parts) === part + 1));
+      const shares = Array.from({ length: parts }, (_, part) =>
+        runs.filter((number) => partOf(number, parts) === part + 1),
+      );
       expect(shares.map((share) => share.length)).toEqual(shares.map(() => combinations * 12));
       const seen = shares.map((share) => new Set(share.map((number) => number % combinations)).size);
       expect(Math.min(...seen)).toBeGreaterThan(combinations / 3);
@@ -172,7 +181,9 @@ test.each([
   [{ engine: 'local' }, 'another engine'],
 ] as const)('the folder of another sweep is refused: %j', (change, difference) => {
   SweepFolder.begin(path, SWEEP);
-  expect(() => SweepFolder.begin(path, { ...SWEEP, ...change })).toThrow(`the runs of another sweep, with ${difference}`);
+  expect(() => SweepFolder.begin(path, { ...SWEEP, ...change })).toThrow(
+    `the runs of another sweep, with ${difference}`,
+  );
 });
 
 test('a folder takes more runs or fewer, and is the same from another place', () => {
@@ -185,7 +196,8 @@ test('a folder takes more runs or fewer, and is the same from another place', ()
 test('parts that do not belong together are refused by name', () => {
   const folder = SweepFolder.begin(path, SWEEP);
   const parts = join(path, 'parts');
-  const write = (header: object) => writeFileSync(join(parts, 'part-2-of-3.jsonl'), `${JSON.stringify({ ...folder.header, ...header })}\n`);
+  const write = (header: object) =>
+    writeFileSync(join(parts, 'part-2-of-3.jsonl'), `${JSON.stringify({ ...folder.header, ...header })}\n`);
   write({ version: '1.1.0' });
   expect(() => folder.readRuns()).toThrow(/part-2-of-3\.jsonl was made by Peerster 1\.1\.0, the others by 1\.2\.3/);
   write({ sweep: 'other' });

@@ -63,7 +63,11 @@ const HANDLERS = {
   datareply: ({ Key, Value }) => Value !== null && blocks.set(Key, Buffer.from(Value, 'base64')),
   searchrequest({ RequestID, Origin, Pattern }) {
     const held = namesLike(Pattern).filter((name) => blocks.has(names.get(name)));
-    const Responses = held.map((Name) => ({ Name, Metahash: names.get(Name), Chunks: [blocks.get(names.get(Name)).toString('base64')] }));
+    const Responses = held.map((Name) => ({
+      Name,
+      Metahash: names.get(Name),
+      Chunks: [blocks.get(names.get(Name)).toString('base64')],
+    }));
     send(Origin, 'searchreply', { RequestID, Responses });
   },
   searchreply: ({ Responses }) => Responses.forEach(({ Name, Metahash }) => names.set(Name, Metahash)),

@@ -49,7 +49,8 @@ class Gossiper {
     const missing = [...this.rumors].find(([origin, known]) => (nextIds.get(origin) ?? 1) <= known.length);
     if (missing !== undefined) this.monger(missing[1][Math.max(1, nextIds.get(missing[0]) ?? 1) - 1], from);
     else if ([...nextIds].some(([origin, nextId]) => nextId > this.nextId(origin))) this.sendStatus(from);
-    for (const [key, { rumor, to }] of this.inFlight) if (to === from && rumor.id < (nextIds.get(rumor.origin) ?? 1)) this.flipCoin(key);
+    for (const [key, { rumor, to }] of this.inFlight)
+      if (to === from && rumor.id < (nextIds.get(rumor.origin) ?? 1)) this.flipCoin(key);
   }
 
   flipCoin(key) {
@@ -98,7 +99,8 @@ function answer(event) {
   else if (event.event === 'timer') node.onTimer(event.timer);
   else if (event.event === 'send' && event.dest !== undefined) act({ error: 'it has no private messages' });
   else if (event.event === 'send') (MISDEEDS[event.text] ?? (() => node.publish(event.text)))();
-  else if (event.event === 'peer') node.peers = event.add ? [...node.peers, event.add] : node.peers.filter((peer) => peer !== event.remove);
+  else if (event.event === 'peer')
+    node.peers = event.add ? [...node.peers, event.add] : node.peers.filter((peer) => peer !== event.remove);
 }
 
 /** What a program may not do, by the text that asks for it. */

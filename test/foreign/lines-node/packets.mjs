@@ -22,7 +22,11 @@ export function decode(datagram) {
   }
   if (kind !== 3) return {};
   const wants = fieldsOf(content).filter(([field]) => field === 1);
-  return { nextIds: new Map(wants.map(([, want]) => new Map(fieldsOf(want))).map((want) => [text.decode(want.get(1)), want.get(2)])) };
+  return {
+    nextIds: new Map(
+      wants.map(([, want]) => new Map(fieldsOf(want))).map((want) => [text.decode(want.get(1)), want.get(2)]),
+    ),
+  };
 }
 
 const message = (field, content) => [...varint((field << 3) | 2), ...varint(content.length), ...content];

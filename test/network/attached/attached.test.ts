@@ -28,7 +28,12 @@ let links: OwnLinks;
 function linksOfAnn(): Uint8Array[] {
   const sent: Uint8Array[] = [];
   const question = encodeProbe({ kind: 'question', name: 'ann' }).toString();
-  links = new OwnLinks({ run: 'run', name: 'ann', seed: 1, send: (bytes) => void (bytes.toString() === question || sent.push(bytes)) });
+  links = new OwnLinks({
+    run: 'run',
+    name: 'ann',
+    seed: 1,
+    send: (bytes) => void (bytes.toString() === question || sent.push(bytes)),
+  });
   onTestFinished(() => links.close());
   links.update({ names: ['ann', 'bob', 'eve'], neighbours: [{ name: 'bob', peer: BOB }], faults: [] });
   return sent;
@@ -36,7 +41,10 @@ function linksOfAnn(): Uint8Array[] {
 
 test('nobody but neighbours gets through to a node, and the addresses of others are remembered', () => {
   linksOfAnn();
-  expect([links.receive(SENT_HELLO, '10.0.0.2', 5_000), links.receive(SENT_HELLO, '::ffff:10.0.0.3', 5_000)]).toEqual([HELLO, undefined]);
+  expect([links.receive(SENT_HELLO, '10.0.0.2', 5_000), links.receive(SENT_HELLO, '::ffff:10.0.0.3', 5_000)]).toEqual([
+    HELLO,
+    undefined,
+  ]);
   expect(links.unknownSenders).toEqual(['10.0.0.3:5000']);
 });
 
@@ -56,7 +64,8 @@ test('a peer that a user adds is greeted, and one that greets is heard; over a l
 
 test('a neighbour that has not entered the run yet, or is in another one, is not heard', () => {
   linksOfAnn();
-  for (const bytes of [HELLO, new RunMark('another run').add(HELLO)]) expect(links.receive(bytes, '10.0.0.2', 5_000)).toBeUndefined();
+  for (const bytes of [HELLO, new RunMark('another run').add(HELLO)])
+    expect(links.receive(bytes, '10.0.0.2', 5_000)).toBeUndefined();
 });
 
 test('a datagram that is as large as datagrams can be arrives', () => {
@@ -82,7 +91,11 @@ test('faults come and go with the view, and those that stay go on where they are
   const sent = linksOfAnn();
   const view = { names: ['ann', 'bob', 'eve'], neighbours: [{ name: 'bob', peer: BOB }] };
   const cut = { id: 'cut', on: { links: 'all' }, fault: { kind: 'cut' } } as const;
-  const narrow = { id: 'narrow', on: { links: 'all' }, fault: { kind: 'bandwidth', bytesPerSecond: 1, queueBytes: 31 } } as const;
+  const narrow = {
+    id: 'narrow',
+    on: { links: 'all' },
+    fault: { kind: 'bandwidth', bytesPerSecond: 1, queueBytes: 31 },
+  } as const;
   const reports = links.reports.watch(AbortSignal.timeout(10_000));
   await reports.next();
   for (const faults of [[cut], [narrow], [narrow], []]) {
@@ -151,7 +164,12 @@ test('a node whose credentials cannot be used ends the start of its network, als
     { name: 'n1', api: '127.0.0.1:1', gossip: '127.0.0.1:3' },
   ];
   const playedLinks = { faults: new ActiveFaults(new Random(1), ['n0', 'n1']), described: [] };
-  const opened = openTestEngine((options) => AttachedNetwork.open(options), { nodes: 2, topology: 'line', attached, playedLinks });
+  const opened = openTestEngine((options) => AttachedNetwork.open(options), {
+    nodes: 2,
+    topology: 'line',
+    attached,
+    playedLinks,
+  });
   await expect(opened).rejects.toThrow('there is no /no/tokens');
 });
 
@@ -159,10 +177,19 @@ test('a node that answers in the place of another ends the wait for the links at
   let asked = 0;
   const names = ['ann', 'bob'];
   const played = { faults: new ActiveFaults(new Random(1), names), described: [] };
-  const between = new AttachedLinks({ names } as unknown as LinksContext, played, (name) => ({ name, api: '', gossip: `${name}:1` }));
+  const between = new AttachedLinks({ names } as unknown as LinksContext, played, (name) => ({
+    name,
+    api: '',
+    gossip: `${name}:1`,
+  }));
   const state = { neighbours: [{ address: '10.0.0.2:1', heardName: 'eve' }], unknownSenders: [] };
   const done = async () => {};
-  await between.add(0, { state, watchDatagrams: done, update: done, refresh: async () => void asked++ } as unknown as NodeAttachment);
+  await between.add(0, {
+    state,
+    watchDatagrams: done,
+    update: done,
+    refresh: async () => void asked++,
+  } as unknown as NodeAttachment);
   await between.link(0, 1);
   await expect(between.awaitNeighbours()).rejects.toThrow('ann reaches eve at bob:1, not bob: correct "gossip"');
   expect(asked).toBe(1);
@@ -175,7 +202,15 @@ test('a node in a run has its neighbours as peers, and former ones no more', asy
   const act = (command: (at: typeof core) => unknown) => command(core);
   const resolve = async (address: string) => [BOB, EVE].find((peer) => formatAddress(peer) === address);
   const node = { closing: new AbortController().signal, query: act, command: act, resolve } as unknown as UdpNode;
-  const options = { run: 'run', holder: 'me', lease: 60_000, settings: settings({}), spreading: 'tree', hasData: false, seed: 1 };
+  const options = {
+    run: 'run',
+    holder: 'me',
+    lease: 60_000,
+    settings: settings({}),
+    spreading: 'tree',
+    hasData: false,
+    seed: 1,
+  };
   const attachment = new RunAttachment(
     options,
     'ann',
@@ -191,5 +226,7 @@ test('a node in a run has its neighbours as peers, and former ones no more', asy
 test('an error names its node, also one whose name is a letter', () => {
   const place = { name: 'a', api: '127.0.0.1:1', gossip: '127.0.0.1:2' };
   const attachment = new NodeAttachment({ place } as ConstructorParameters<typeof NodeAttachment>[0]);
-  expect(attachment.explain(new Error('what was read is late')).message).toBe('a at 127.0.0.1:1: what was read is late');
+  expect(attachment.explain(new Error('what was read is late')).message).toBe(
+    'a at 127.0.0.1:1: what was read is late',
+  );
 });

@@ -11,12 +11,20 @@ const NODES = 8;
 async function line(): Promise<Network> {
   const nodes = Array.from({ length: NODES }, (_, at) => ({ name: `n${at}` }));
   const links = [{ on: { links: 'all' }, fault: { kind: 'delay', distribution: 'constant', ms: 200 } }] as const;
-  const scenario = { ...EMPTY_SCENARIO, nodes, topology: 'line', links, settings: { routeRumors: 100, antiEntropy: 500 } };
+  const scenario = {
+    ...EMPTY_SCENARIO,
+    nodes,
+    topology: 'line',
+    links,
+    settings: { routeRumors: 100, antiEntropy: 500 },
+  };
   return openScenario(scenario, { seed: 1 });
 }
 
 function haveTheSameVector(engine: Engine): boolean {
-  const vectors = engine.names.map((_, node) => new Map(engine.vector(node).map(({ identifier, nextId }) => [identifier, nextId])));
+  const vectors = engine.names.map(
+    (_, node) => new Map(engine.vector(node).map(({ identifier, nextId }) => [identifier, nextId])),
+  );
   return vectors.every((vector) => [...vector].every(([origin, nextId]) => vectors[0]?.get(origin) === nextId));
 }
 

@@ -10,7 +10,8 @@ import { portOf, socketStatements } from './socket-statements.js';
 import { engineStatements } from './statements.js';
 import { eventuallyHolds, openTestEngine, withShortPeriods } from './test-engine.js';
 
-const opened = (options?: Parameters<typeof openTestEngine>[1]) => openTestEngine((all) => LocalNetwork.open(all), options);
+const opened = (options?: Parameters<typeof openTestEngine>[1]) =>
+  openTestEngine((all) => LocalNetwork.open(all), options);
 
 function clientOf(network: LocalNetwork, node: number) {
   const channel = createChannel(network.uiAddress(node) ?? '');
@@ -41,7 +42,8 @@ describe('a local network', () => {
     const network = await opened();
     const timeout = { seconds: 10n, nanos: 0 };
     await clientOf(network, 0).sendMessage({ text: 'hello' });
-    for (const node of [1, 2, 3]) await clientOf(network, node).awaitRumors({ origins: [{ origin: 'n0', lastId: 1 }], timeout });
+    for (const node of [1, 2, 3])
+      await clientOf(network, node).awaitRumors({ origins: [{ origin: 'n0', lastId: 1 }], timeout });
     expect(network.control(2)?.info.uiAddress).toBe(network.uiAddress(2));
   });
 
@@ -50,7 +52,9 @@ describe('a local network', () => {
     for (const node of [0, 1, 2, 3]) await network.publish(node, 'hello');
     const all = () => [0, 1, 2, 3].every((node) => network.vector(node).length === 4);
     expect(await network.time.until(all, 10_000)).toBe(true);
-    const known = await Promise.all([0, 1, 2, 3].map(async (node) => (await clientOf(network, node).listPeers({})).peers));
+    const known = await Promise.all(
+      [0, 1, 2, 3].map(async (node) => (await clientOf(network, node).listPeers({})).peers),
+    );
     const ports = known.map((peers) => peers.map(({ address }) => portOf(address)));
     const nodes = ports.map((list) => new Set(list.map((port) => network.nodeOf({ host: '127.0.0.1', port }))));
     expect(nodes).toEqual([new Set([1, 3]), new Set([0, 2]), new Set([1, 3]), new Set([0, 2])]);
@@ -63,7 +67,9 @@ describe('a local network', () => {
     const first = 20_000 + (process.pid % 10_000);
     const network = await opened({ uiPort: first });
     await network.add({ name: 'late' });
-    expect(network.names.map((_, node) => network.uiAddress(node))).toEqual([0, 1, 2, 3, 4].map((node) => `127.0.0.1:${first + node}`));
+    expect(network.names.map((_, node) => network.uiAddress(node))).toEqual(
+      [0, 1, 2, 3, 4].map((node) => `127.0.0.1:${first + node}`),
+    );
   });
 
   test('UIPorts beyond the last port are refused', async () => {

@@ -23,7 +23,9 @@ export function socketStatements(open: OpenEngine): void {
     const engine = await openTestEngine(open, { nodes: 3, topology: 'line' });
     await engine.pause(0);
     await engine.crash(1);
-    const addresses = [0, 1, 2].map((node) => [engine.gossipAddress(node) ?? '', engine.uiAddress(node) ?? ''] as const);
+    const addresses = [0, 1, 2].map(
+      (node) => [engine.gossipAddress(node) ?? '', engine.uiAddress(node) ?? ''] as const,
+    );
     await engine.close();
     for (const [gossip] of addresses) await bindUdp(portOf(gossip));
     for (const [, ui] of addresses.filter(([, each]) => each !== '')) {

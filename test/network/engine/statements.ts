@@ -4,7 +4,15 @@ import { settings } from '../../../src/core/protocol/settings.js';
 import type { NetworkObserver } from '../../../src/network/engine/network-observer.js';
 import { RELIABLE_DISK } from '../../../src/scenario/disk-behaviour.js';
 import { DROP } from '../../../src/scenario/links/link-rule.js';
-import { advance, codeOf, eventuallyConverges, eventuallyHolds, IDEAL_LINKS, type OpenEngine, openTestEngine } from './test-engine.js';
+import {
+  advance,
+  codeOf,
+  eventuallyConverges,
+  eventuallyHolds,
+  IDEAL_LINKS,
+  type OpenEngine,
+  openTestEngine,
+} from './test-engine.js';
 
 /** What holds of every network whose links ask `EngineOptions.behaviour` of each datagram, and whose nodes may keep their memory across a crash. */
 export function engineStatements(open: OpenEngine): void {
@@ -60,7 +68,9 @@ export function engineStatements(open: OpenEngine): void {
   test('linking twice and cutting what is not there are refused; what changes is told', async () => {
     const engine = await openTestEngine(open);
     const changes: string[] = [];
-    engine.observe({ onLinkChange: (_at, a, b, isUp) => void changes.push(`${Math.min(a, b)} ${Math.max(a, b)} ${isUp}`) });
+    engine.observe({
+      onLinkChange: (_at, a, b, isUp) => void changes.push(`${Math.min(a, b)} ${Math.max(a, b)} ${isUp}`),
+    });
     expect(await codeOf(engine.link(0, 1))).toBe('WRONG_STATE');
     expect(await codeOf(engine.link(1, 1))).toBe('WRONG_STATE');
     expect(await codeOf(engine.unlink(0, 2))).toBe('WRONG_STATE');
@@ -106,7 +116,16 @@ export function engineStatements(open: OpenEngine): void {
     await engine.crash(1);
     await engine.restart(1, 'lost');
     await engine.remove(4);
-    expect(changes).toEqual(['4 added', '0 crashed', '0 restarted', '1 paused', '1 resumed', '1 crashed', '1 reborn', '4 removed']);
+    expect(changes).toEqual([
+      '4 added',
+      '0 crashed',
+      '0 restarted',
+      '1 paused',
+      '1 resumed',
+      '1 crashed',
+      '1 reborn',
+      '4 removed',
+    ]);
   });
 
   behaviourStatements(open);
@@ -156,10 +175,17 @@ export function nodeStatements(open: OpenEngine, { remembers: keepsMemory = true
     };
     engine.observe(observer);
     const accepted: [number, string, number, number][] = [];
-    const stop = engine.observe({ onAccepted: (_at, node, origin, id, from) => void accepted.push([node, origin, id, from]) });
+    const stop = engine.observe({
+      onAccepted: (_at, node, origin, id, from) => void accepted.push([node, origin, id, from]),
+    });
     expect(await engine.publish(1, 'hello')).toBe(1);
     for (const node of [0, 2, 3]) expect(await eventuallyHolds(engine, node, 'n1', 1)).toBe(true);
-    expect(accepted.map(([node, origin, id]) => `${node} ${origin} ${id}`).toSorted()).toEqual(['0 n1 1', '1 n1 1', '2 n1 1', '3 n1 1']);
+    expect(accepted.map(([node, origin, id]) => `${node} ${origin} ${id}`).toSorted()).toEqual([
+      '0 n1 1',
+      '1 n1 1',
+      '2 n1 1',
+      '3 n1 1',
+    ]);
     expect(accepted.every(([node, , , from]) => (node === 1 ? from === -1 : engine.areLinked(node, from)))).toBe(true);
     stop();
     await engine.publish(1, 'again');
@@ -178,7 +204,10 @@ export function nodeStatements(open: OpenEngine, { remembers: keepsMemory = true
     await engine.control(1)?.storage?.saved();
     for (const node of [0, 1]) await engine.crash(node);
     await engine.restart(1, 'lost');
-    expect([await eventuallyHolds(engine, 1, 'n0', 1), await eventuallyHolds(engine, 1, 'n1', 1)]).toEqual([true, true]);
+    expect([await eventuallyHolds(engine, 1, 'n0', 1), await eventuallyHolds(engine, 1, 'n1', 1)]).toEqual([
+      true,
+      true,
+    ]);
   });
 
   test('a node that lost its memory gets everything again, and its ids go on', async () => {
@@ -229,7 +258,10 @@ export function settingStatements(open: OpenEngine): void {
 
   test('nodes in simple mode talk to one another', async () => {
     const engine = await openTestEngine(open, { nodes: 1, topology: 'line' });
-    const [a, b] = [await engine.add({ name: 'a', spreading: 'simple' }), await engine.add({ name: 'b', spreading: 'simple' })];
+    const [a, b] = [
+      await engine.add({ name: 'a', spreading: 'simple' }),
+      await engine.add({ name: 'b', spreading: 'simple' }),
+    ];
     await engine.link(a, b);
     const received: string[] = [];
     engine.observe({

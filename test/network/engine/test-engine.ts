@@ -32,7 +32,14 @@ export async function openTestEngine<Opened extends Engine>(
 ): Promise<Opened> {
   const nodeSpecs = Array.from({ length: nodes }, (_, at) => ({ name: `n${at}` }));
   const links = makeLinks(topology, nodes, new Random(1));
-  const engine = await open({ seed: 1, settings: settings({}), behaviour: IDEAL_LINKS, ...rest, nodes: nodeSpecs, links });
+  const engine = await open({
+    seed: 1,
+    settings: settings({}),
+    behaviour: IDEAL_LINKS,
+    ...rest,
+    nodes: nodeSpecs,
+    links,
+  });
   onTestFinished(() => engine.close());
   texts.set(engine, new ConvergenceTarget(engine));
   return engine;
@@ -44,7 +51,10 @@ const texts = new WeakMap<Engine, ConvergenceTarget>();
 /** With shorter periods than usual, for networks whose time is real. */
 export function withShortPeriods(options: EngineOptions): EngineOptions {
   const { antiEntropy, ackTimeout } = options.settings;
-  return { ...options, settings: { ...options.settings, antiEntropy: Math.min(200, antiEntropy), ackTimeout: Math.min(200, ackTimeout) } };
+  return {
+    ...options,
+    settings: { ...options.settings, antiEntropy: Math.min(200, antiEntropy), ackTimeout: Math.min(200, ackTimeout) },
+  };
 }
 
 /** Whether a node comes to hold so many rumors of an origin. */

@@ -6,7 +6,10 @@ import { UNKNOWN_NODE } from '../../../src/network/inferred/inferred-node.js';
 function nodes(...names: readonly string[]) {
   const [table, accepted] = [new TextTable(), [] as string[]];
   const start = (name: string, node: number) => {
-    const onAccepted = ({ origin, id, text }: { origin: string; id: number; text: string }, { at, from }: { at: number; from: number }) =>
+    const onAccepted = (
+      { origin, id, text }: { origin: string; id: number; text: string },
+      { at, from }: { at: number; from: number },
+    ) =>
       void accepted.push(
         `${name}: ${id} of ${origin} "${text}" at ${at} from ${from === UNKNOWN_NODE ? 'unknown' : (names[from] ?? 'itself')}`,
       );

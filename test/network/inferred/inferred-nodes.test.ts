@@ -55,7 +55,8 @@ class Wire {
     const bytes = encode(packet, dialect);
     this.now++;
     for (const observer of this.datagramObservers) observer.sent?.(this.now, from, to, bytes);
-    for (const observer of isLost ? [] : this.datagramObservers) observer.arrived?.(this.now, from, to, bytes, bytes, false);
+    for (const observer of isLost ? [] : this.datagramObservers)
+      observer.arrived?.(this.now, from, to, bytes, bytes, false);
   }
 
   wait(ms: number): void {
@@ -125,7 +126,11 @@ describe('what traffic tells of nodes', () => {
     wire.pass(ANN, BOB, rumor('ann', 1, 'one'));
     wire.pass(CAT, BOB, rumor('ann', 2, 'two'));
     wire.says(BOB, ANN, { ann: 4 });
-    expect(wire.accepted).toEqual(['3: bob has ann 1 from ann', '4: bob has ann 2 from cat', '4: bob has ann 3 from ann']);
+    expect(wire.accepted).toEqual([
+      '3: bob has ann 1 from ann',
+      '4: bob has ann 2 from cat',
+      '4: bob has ann 3 from ann',
+    ]);
   });
 
   test('one that a node claims too early counts once it has come', () => {
@@ -192,8 +197,12 @@ describe('what traffic tells of nodes', () => {
     const wire = new Wire(['private', 'client']);
     wire.add(ANN);
     wire.add(BOB);
-    for (const dialect of ['course', 'reference'] as const) wire.pass(ANN, BOB, privateMessage('ann', 0, 'psst', 'bob', 9), false, dialect);
-    const [asked, came] = [wire.events.filter(({ kind }) => kind === 'client'), wire.events.filter(({ kind }) => kind === 'private')];
+    for (const dialect of ['course', 'reference'] as const)
+      wire.pass(ANN, BOB, privateMessage('ann', 0, 'psst', 'bob', 9), false, dialect);
+    const [asked, came] = [
+      wire.events.filter(({ kind }) => kind === 'client'),
+      wire.events.filter(({ kind }) => kind === 'private'),
+    ];
     expect(asked).toEqual([1, 2].map(() => ({ kind: 'client', text: 'psst', destination: 'bob' })));
     expect(came.map((event) => event.kind === 'private' && event.message.text)).toEqual(['psst', 'psst']);
   });
@@ -213,7 +222,12 @@ describe('what traffic tells of nodes', () => {
       [false, 10],
     ]);
     expect(mongering?.kind === 'mongering' && mongering.to.port).toBe(12);
-    expect(found?.kind === 'found' && found.match).toMatchObject({ fileName: 'a.txt', node: 'cat', chunks: [1, 2], chunkCount: 2 });
+    expect(found?.kind === 'found' && found.match).toMatchObject({
+      fileName: 'a.txt',
+      node: 'cat',
+      chunks: [1, 2],
+      chunkCount: 2,
+    });
   });
 
   test('a new instance begins with nothing, and gets its old rumors from others', () => {
@@ -264,7 +278,14 @@ describe('what is written down of a node that tells nothing of itself', () => {
     packets.arrived(rumor('ann', 1, 'hello'), toBob);
     expect(bob.log.end).toBe(0);
     packets.sent(status([want('ann', 2)]), fromBob);
-    expect(bob.log.at(0)).toMatchObject({ kind: 'rumor', origin: 'ann', id: 1, text: 'hello', receivedFrom: TO_ANN, at: 5 });
+    expect(bob.log.at(0)).toMatchObject({
+      kind: 'rumor',
+      origin: 'ann',
+      id: 1,
+      text: 'hello',
+      receivedFrom: TO_ANN,
+      at: 5,
+    });
     expect(bob.routeList()).toEqual([{ destination: 'ann', nextHop: TO_ANN, id: 1 }]);
   });
 

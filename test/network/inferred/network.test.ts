@@ -35,7 +35,11 @@ function observeAcceptance(engine: Engine): AcceptanceReports {
   observers.add({ onAccepted: (_at, node, origin, id) => inferred.push({ node, origin, id }) });
   const inference = new TrafficInference(network, { addressOf: () => undefined }, observers);
   network.traffic.observePackets(inference);
-  return { reported, inferred, states: network.names.map((_, node) => inference.inferState(node, new ExternalNodeRecord(false, []))) };
+  return {
+    reported,
+    inferred,
+    states: network.names.map((_, node) => inference.inferState(node, new ExternalNodeRecord(false, []))),
+  };
 }
 
 /** By node and origin: the ids, in the order in which they were told. */
@@ -60,8 +64,10 @@ test('what the proxy sees is what the nodes tell, also where links lose, double 
     behaviour: faults,
   });
   const { reported, inferred, states } = observeAcceptance(network);
-  for (let round = 0; round < 5; round++) for (const [node, name] of names.entries()) await network.publish(node, `${round} of ${name}`);
+  for (let round = 0; round < 5; round++)
+    for (const [node, name] of names.entries()) await network.publish(node, `${round} of ${name}`);
   expect(await network.time.until(() => Math.min(reported.length, inferred.length) >= 5 * 5 * 5, TIMEOUT)).toBe(true);
   expect(idsByOrigin(inferred)).toEqual(idsByOrigin(reported));
-  for (const [node, seenOf] of states.entries()) for (const name of names) expect(seenOf.nextId(name)).toBe(network.nextId(node, name));
+  for (const [node, seenOf] of states.entries())
+    for (const name of names) expect(seenOf.nextId(name)).toBe(network.nextId(node, name));
 });

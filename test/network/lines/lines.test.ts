@@ -23,7 +23,12 @@ function programThatWrites(lines: readonly string[], lateAfter = Number.POSITIVE
 }
 
 test('empty lines are left out, however many there are', () => {
-  const program = programThatWrites([...Array.from({ length: 100_000 }, () => ''), '{"print":"x"}', '', '{"done":true}']);
+  const program = programThatWrites([
+    ...Array.from({ length: 100_000 }, () => ''),
+    '{"print":"x"}',
+    '',
+    '{"done":true}',
+  ]);
   expect(program.answer(EVENT).actions).toEqual([{ kind: 'print', text: 'x' }]);
 });
 
@@ -53,7 +58,12 @@ test('a text that a program refuses is not published', async () => {
   const network = { act: (_: number, command: () => unknown) => command(), time: { now: 0 } };
   const record = { simple: true, publishSimple: (_origin: string, text: string) => void published.push(text) };
   const inferredState = { waitForPublished: async () => 0 };
-  const instance = new ProgramInstance(node as never, 0, network as never, { name: 'n1', record, inferredState } as never);
+  const instance = new ProgramInstance(
+    node as never,
+    0,
+    network as never,
+    { name: 'n1', record, inferredState } as never,
+  );
   await expect(instance.publish('hello')).rejects.toThrow('n1 refuses the text: I am full');
   expect(published).toEqual([]);
 });
@@ -122,7 +132,8 @@ function lateAfter(...loads: readonly Load[]): number | undefined {
   const shared = new Int32Array(Object.keys(SHARED).length);
   const files = (path: string): string => {
     const [, pid = '', name = ''] = /^\/proc\/(\d+)\/(?:task\/\d+\/)?(\w+)$/.exec(path) ?? [];
-    if (name === 'schedstat') return (loads[Number(pid) - 1] ?? []).map((share) => share * performance.now() * 1e6).join(' ');
+    if (name === 'schedstat')
+      return (loads[Number(pid) - 1] ?? []).map((share) => share * performance.now() * 1e6).join(' ');
     if (name === 'children')
       return pid === '1'
         ? loads
@@ -132,8 +143,18 @@ function lateAfter(...loads: readonly Load[]): number | undefined {
         : '';
     return path === 'pipes/7.pid' ? '1' : '';
   };
-  const fs = { readFileSync: files, openSync: () => 0, writeSync: () => 0, readSync: () => 0, closeSync: () => {}, constants: {} };
-  const modules: Record<string, unknown> = { 'node:fs': fs, 'node:worker_threads': { workerData: { shared, folder: 'pipes' } } };
+  const fs = {
+    readFileSync: files,
+    openSync: () => 0,
+    writeSync: () => 0,
+    readSync: () => 0,
+    closeSync: () => {},
+    constants: {},
+  };
+  const modules: Record<string, unknown> = {
+    'node:fs': fs,
+    'node:worker_threads': { workerData: { shared, folder: 'pipes' } },
+  };
   void new TurnWatcher(((name: string) => modules[name]) as NodeJS.Require);
   shared.set([1, 1_000, 7, 0]);
   for (let tenths = 1; tenths <= 200; tenths++) {

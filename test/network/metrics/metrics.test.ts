@@ -1,6 +1,12 @@
 import { describe, expect, test } from 'vitest';
 import { LinkHistory } from '../../../src/network/metrics/link-history.js';
-import { coverageOver, deliveryTimes, type ReportContext, reportOf, timeToShare } from '../../../src/network/metrics/network-report.js';
+import {
+  coverageOver,
+  deliveryTimes,
+  type ReportContext,
+  reportOf,
+  timeToShare,
+} from '../../../src/network/metrics/network-report.js';
 import { NO_NODE, Recorder } from '../../../src/network/metrics/recorder.js';
 import { distribution, mean, percentile } from '../../../src/network/metrics/statistics.js';
 import { DROP } from '../../../src/scenario/links/link-rule.js';
@@ -98,7 +104,10 @@ describe('what a recorder tells of a run', () => {
     recorder.onPacket(0, 0, 1, 'bundle', 100, 20, 2);
     for (const id of [1, 2]) recorder.onAccepted(20, 1, 'a', id, 0);
     recorder.onPacket(30, 0, 1, 'bundle', 100, 20, 2);
-    expect(reportOf(recorder, setting([0, 1]))).toMatchObject({ redundancy: 0.5, perDelivery: { rumors: 2, packets: 1 } });
+    expect(reportOf(recorder, setting([0, 1]))).toMatchObject({
+      redundancy: 0.5,
+      perDelivery: { rumors: 2, packets: 1 },
+    });
   });
 
   test('the load is told per node, with headers', () => {
@@ -181,7 +190,10 @@ describe('what a recorder tells of a run', () => {
     for (const delay of [20, DROP]) recorder.onPacket(0, 0, 1, 'rumor', 60, delay, 1);
     const costs = { packets: Infinity, bytes: Infinity, bytesWithHeaders: Infinity };
     const { redundancy, perDelivery } = reportOf(recorder, setting([0, 1]));
-    expect({ redundancy, perDelivery }).toEqual({ redundancy: Infinity, perDelivery: { rumors: Infinity, ...costs, rule: costs } });
+    expect({ redundancy, perDelivery }).toEqual({
+      redundancy: Infinity,
+      perDelivery: { rumors: Infinity, ...costs, rule: costs },
+    });
   });
 });
 
@@ -215,11 +227,9 @@ describe('the table of who holds what', () => {
 
   test('nodes are equal where each holds what any of them holds', () => {
     const { deliveryTable } = line();
-    expect([deliveryTable.isEqualAt([0, 1, 2]), deliveryTable.isEqualAt([3]), deliveryTable.isEqualAt([2, 3])]).toEqual([
-      true,
-      true,
-      false,
-    ]);
+    expect([deliveryTable.isEqualAt([0, 1, 2]), deliveryTable.isEqualAt([3]), deliveryTable.isEqualAt([2, 3])]).toEqual(
+      [true, true, false],
+    );
   });
 
   test('it grows with the nodes', () => {

@@ -69,7 +69,12 @@ const sum = (numbers: readonly number[]): number => numbers.reduce((total, each)
 test('a stream from one node counts up to the first loss, where the rule takes rumors in order', async () => {
   const { report, given, logs, others } = await playStream(write('in-order.ts', FLOOD));
   const expected = sum(others.map(countInOrder));
-  expect([report.order, report.deliveries, given, sum(logs)]).toEqual([undefined, expected, expected, expected + TEXTS]);
+  expect([report.order, report.deliveries, given, sum(logs)]).toEqual([
+    undefined,
+    expected,
+    expected,
+    expected + TEXTS,
+  ]);
 });
 
 test('it counts in full where the rule takes any order: each text that came, once', async () => {
@@ -80,7 +85,9 @@ test('it counts in full where the rule takes any order: each text that came, onc
   expect([report.order, report.deliveries, given]).toEqual(['any', arrived, arrived]);
   expect(report.residue).toBeCloseTo(1 - (arrived + TEXTS) / (NODES * TEXTS), 12);
   expect(logs.slice(1)).toEqual(others.map(countInOrder));
-  const listed = missing.flatMap(({ node, first, last }) => Array.from({ length: last - first + 1 }, (_, at) => [node, first + at]));
+  const listed = missing.flatMap(({ node, first, last }) =>
+    Array.from({ length: last - first + 1 }, (_, at) => [node, first + at]),
+  );
   const lost = others.flatMap((ids, at) =>
     Array.from({ length: TEXTS }, (_, id) => [at + 1, id + 1]).filter(([, id]) => !ids.has(id as number)),
   );
@@ -88,7 +95,9 @@ test('it counts in full where the rule takes any order: each text that came, onc
   const neighbours = obstacles.flatMap((some, at) =>
     some.flatMap((one) => {
       const { first } = missing[at] as MissingRumor;
-      return one.kind === 'waiting' ? `due in ${one.due} ms, held: ${one.from === 0 || others[one.from - 1]?.has(first)}` : [];
+      return one.kind === 'waiting'
+        ? `due in ${one.due} ms, held: ${one.from === 0 || others[one.from - 1]?.has(first)}`
+        : [];
     }),
   );
   expect(new Set(neighbours)).toEqual(new Set(['due in Infinity ms, held: true']));

@@ -61,7 +61,11 @@ describe("a rule of the user's own", () => {
   });
 
   test('is not accused on real sockets of what only mongering does, and of the rest it is asked', async () => {
-    const { result } = await run(FLOOD, { engine: 'local', settings: { antiEntropy: 200 }, end: { kind: 'at', ms: 1_000 } });
+    const { result } = await run(FLOOD, {
+      engine: 'local',
+      settings: { antiEntropy: 200 },
+      end: { kind: 'at', ms: 1_000 },
+    });
     expect([result.outcome, result.reasons]).toEqual(['PASS', []]);
     expect(Object.keys(result.checked)).toEqual(expect.arrayContaining(['G1', 'G2', 'G5', 'A1']));
     expect(result.checked).not.toHaveProperty('G13');
@@ -71,7 +75,10 @@ describe("a rule of the user's own", () => {
     'on the engine %s names its peers to others, which reach them, and lets go of them',
     async (engine) => {
       const { report } = await run(write('meet.ts', MEET), { engine, end: { kind: 'at', ms: 5_000 }, workload: [] });
-      expect(report.measures).toMatchObject({ met: { values: Array(12).fill(11) }, left: { values: Array(12).fill(11) } });
+      expect(report.measures).toMatchObject({
+        met: { values: Array(12).fill(11) },
+        left: { values: Array(12).fill(11) },
+      });
     },
   );
 
@@ -86,7 +93,11 @@ describe("a rule of the user's own", () => {
       'export default (node) => {\n  node.every(10, () => {\n    throw new Error("too late");\n  });\n  return {};\n};\n',
       /timer\.ts:3: Error: too late$/,
     ],
-    ['throws when it is made', '\nexport default () => {\n  throw new Error("not today");\n};\n', /made\.ts:3: Error: not today$/],
+    [
+      'throws when it is made',
+      '\nexport default () => {\n  throw new Error("not today");\n};\n',
+      /made\.ts:3: Error: not today$/,
+    ],
     [
       'has a packet for no peer',
       'export default (node) => ({\n  onRumor(rumor) {\n    node.send(rumor, undefined);\n  },\n});\n',
@@ -128,7 +139,11 @@ describe("a rule of the user's own", () => {
   test.each([
     ['syntax.ts', 'export default (parts => {\n  const x = ;\n});\n', /syntax\.ts:2:13: Unexpected ";"/],
     ['nothing.ts', 'export const rule = 1;\n', /nothing\.ts has no rule: write "export default/],
-    ['order.ts', "export const order = 'newest';\nexport default () => ({});\n", /order\.ts: "order" can only be 'any'; without it/],
+    [
+      'order.ts',
+      "export const order = 'newest';\nexport default () => ({});\n",
+      /order\.ts: "order" can only be 'any'; without it/,
+    ],
     ['thrown.ts', '\nthrow new Error("at once");\n', /thrown\.ts:2: Error: at once/],
     ['imports.ts', 'import "./not-there.js";\n', /imports\.ts:1:8: Could not resolve "\.\/not-there\.js"/],
   ])('%s is refused before anything is started', async (name, text, message) => {
@@ -138,7 +153,11 @@ describe("a rule of the user's own", () => {
 
   test('has the hash of its sources, wherever they are, and another one when they change', async () => {
     const flood = readFileSync(FLOOD, 'utf8');
-    const copies = [write('one.ts', flood), write('two.ts', flood), write('three.ts', flood.replace('// A flood', '// A deluge'))];
+    const copies = [
+      write('one.ts', flood),
+      write('two.ts', flood),
+      write('three.ts', flood.replace('// A flood', '// A deluge')),
+    ];
     const [one, two, three] = await Promise.all(copies.map(async (copy) => (await loadRule(copy)).abilities));
     expect([one === two, one === three]).toEqual([true, false]);
   });
@@ -155,8 +174,14 @@ const choose = (query: string, exported: unknown = DEFAULTS) =>
 test('a reference holds a path and any parameters', () => {
   const parameters = { fanOut: 3, eager: true, label: 'a&b=c?d ü' };
   const reference = formatRuleReference('../my rule.ts', parameters);
-  expect(parseRuleReference(reference)).toEqual({ path: '../my rule.ts', parameters: { fanOut: '3', eager: 'true', label: 'a&b=c?d ü' } });
-  expect([formatRuleReference('tree', {}), parseRuleReference('tree')]).toEqual(['tree', { path: 'tree', parameters: {} }]);
+  expect(parseRuleReference(reference)).toEqual({
+    path: '../my rule.ts',
+    parameters: { fanOut: '3', eager: 'true', label: 'a&b=c?d ü' },
+  });
+  expect([formatRuleReference('tree', {}), parseRuleReference('tree')]).toEqual([
+    'tree',
+    { path: 'tree', parameters: {} },
+  ]);
 });
 
 test('parameters have the types of those that the module exports, and are these unless told otherwise', () => {
@@ -165,7 +190,12 @@ test('parameters have the types of those that the module exports, and are these 
 });
 
 test('a module that exports none takes any', () => {
-  expect(chooseParameters('my-rule.ts', undefined, { a: '1.5', b: 'true', c: 'x', d: '' })).toEqual({ a: 1.5, b: true, c: 'x', d: '' });
+  expect(chooseParameters('my-rule.ts', undefined, { a: '1.5', b: 'true', c: 'x', d: '' })).toEqual({
+    a: 1.5,
+    b: true,
+    c: 'x',
+    d: '',
+  });
 });
 
 test.each([

@@ -97,7 +97,10 @@ test.each([
   ['{"src":"n1","dest":"n9","body":{}}', 'a message to "n9", and there is no such node'],
   ['{"src":"n1","dest":"seq-kv","body":{}}', 'a message to "seq-kv", and there is no such node'],
   ['{"src":"n1","dest":"n3","body":{}}', 'a message to "n3", which is no neighbour of it'],
-  [`{"src":"n1","dest":"n2","body":{"long":"${'x'.repeat(65_507)}"}}`, 'a message of 65551 bytes to "n2": a datagram takes 65507'],
+  [
+    `{"src":"n1","dest":"n2","body":{"long":"${'x'.repeat(65_507)}"}}`,
+    'a message of 65551 bytes to "n2": a datagram takes 65507',
+  ],
   [answer({ type: 'read_ok', in_reply_to: 7 }), 'an answer to no request'],
   [answer({ type: 'error', in_reply_to: 1, code: 10 }), 'an error in answer to "read"'],
   [answer({ type: 'ok', in_reply_to: 1 }), 'an answer to "read" that is not of the type "read_ok"'],
@@ -121,7 +124,9 @@ function setOf(...texts: readonly (readonly [string, string])[]) {
       accepted.push(`${id} of ${origin} "${text}" at ${at} from ${from < 0 ? 'itself' : from}`),
   };
   const set = new BroadcastSet(holder);
-  const numbers = texts.map(([name, text]) => (name === 'n1' ? set : new BroadcastSet({ ...holder, name })).publish(text, 10).number);
+  const numbers = texts.map(
+    ([name, text]) => (name === 'n1' ? set : new BroadcastSet({ ...holder, name })).publish(text, 10).number,
+  );
   return { set, numbers, accepted };
 }
 

@@ -48,9 +48,12 @@ test.each([
 ])('a script that is there and cannot be started is no missing file: %j', async (script, why) => {
   write('start.sh', script);
   chmodSync(join(folder, 'start.sh'), 0o755);
-  for (const argv of [['./start.sh'], ['sh', '-c', './start.sh']]) expect((await run('', { argv, folder })).why).toContain(why);
+  for (const argv of [['./start.sh'], ['sh', '-c', './start.sh']])
+    expect((await run('', { argv, folder })).why).toContain(why);
   chmodSync(join(folder, 'start.sh'), 0o644);
-  expect((await run('', { argv: ['./start.sh'], folder })).why).toBe('./start.sh may not be executed: chmod +x ./start.sh mends it');
+  expect((await run('', { argv: ['./start.sh'], folder })).why).toBe(
+    './start.sh may not be executed: chmod +x ./start.sh mends it',
+  );
   expect((await run('', { argv: [folder] })).why).toBe(`${folder} is a folder: name the program in it`);
 });
 
@@ -61,7 +64,10 @@ test('a process that is killed for what it did ends with that reason', async () 
 
 test('a process that is killed from outside is told from one that this program kills', async () => {
   const supervisor = SupervisorClient.open(findBuiltProgram());
-  const [killed, ended] = [supervisor.launch({ argv: ['sh', '-c', 'kill -9 $$'] }), supervisor.launch({ argv: ['sleep', '60'] })];
+  const [killed, ended] = [
+    supervisor.launch({ argv: ['sh', '-c', 'kill -9 $$'] }),
+    supervisor.launch({ argv: ['sleep', '60'] }),
+  ];
   await ended.kill();
   expect([(await killed.exited).isKilled, (await ended.exited).isKilled]).toEqual([true, false]);
   await supervisor.close();
@@ -83,7 +89,10 @@ test.each([
   ['a program in what is no folder', [`${process.execPath}/node`], 'ENOTDIR'],
 ])('a command that cannot be started ends nothing else: %s', async (_, argv, why) => {
   const messages: SupervisorMessage[] = [];
-  const parent = Object.assign(new EventEmitter(), { connected: true, send: (message: SupervisorMessage) => messages.push(message) });
+  const parent = Object.assign(new EventEmitter(), {
+    connected: true,
+    send: (message: SupervisorMessage) => messages.push(message),
+  });
   const ended = runSupervisor(parent);
   parent.emit('message', { kind: 'start', id: 1, launch: { argv } });
   expect(messages).toEqual([{ kind: 'ended', id: 1, why: expect.stringContaining(why), status: undefined, lines: [] }]);

@@ -131,7 +131,9 @@ describe('a proxy', () => {
     a.send(encode(simple('origin', `127.0.0.1:${a.address.port}`, 'hello'), 'course'), address(proxy, 1, 0));
     const [arrival] = await b.arrived(1);
     const port = address(proxy, 0, 1);
-    expect(decode(arrival?.bytes ?? datagram(0), 'course')).toEqual(simple('origin', `${port.host}:${port.port}`, 'hello'));
+    expect(decode(arrival?.bytes ?? datagram(0), 'course')).toEqual(
+      simple('origin', `${port.host}:${port.port}`, 'hello'),
+    );
   });
 
   test('what is not a packet is handed on unchanged', async () => {
@@ -230,7 +232,11 @@ describe('a proxy', () => {
 
   test('knows which node stands behind an address', async () => {
     const { proxy, a } = await linked(new LinkRules());
-    expect([proxy.nodeOf(address(proxy, 2, 0)), proxy.nodeOf(address(proxy, 1, 2)), proxy.nodeOf(a.address)]).toEqual([2, 1, undefined]);
+    expect([proxy.nodeOf(address(proxy, 2, 0)), proxy.nodeOf(address(proxy, 1, 2)), proxy.nodeOf(a.address)]).toEqual([
+      2,
+      1,
+      undefined,
+    ]);
   });
 
   test('a node that is gone gets nothing, and gets it again at its new address', async () => {

@@ -67,7 +67,11 @@ test.each<[string, string, (peers: Peers) => void]>([
       bob.accept('ann', 1, 'one');
     },
   ],
-  ['a rumor before an earlier one', 'bob went past ann:1 without having accepted it', ({ bob }) => bob.accept('ann', 2, 'two')],
+  [
+    'a rumor before an earlier one',
+    'bob went past ann:1 without having accepted it',
+    ({ bob }) => bob.accept('ann', 2, 'two'),
+  ],
   [
     'a vector that goes back',
     'bob told 1 as next of ann after 2',

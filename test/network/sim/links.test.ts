@@ -19,7 +19,8 @@ test('links are those that the network began with, and whatever was added and cu
       const linkTable = new LinkTable(base);
       const model = new Set<string>();
       const key = (a: number, b: number) => `${Math.min(a, b)} ${Math.max(a, b)}`;
-      for (let node = 0; node < FEW; node++) for (let at = 0; at < base.degree(node); at++) model.add(key(node, base.neighbour(node, at)));
+      for (let node = 0; node < FEW; node++)
+        for (let at = 0; at < base.degree(node); at++) model.add(key(node, base.neighbour(node, at)));
       const cuts = new Map<string, number>();
       for (const [a, b] of changes) {
         if (a === b) continue;

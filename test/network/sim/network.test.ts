@@ -52,7 +52,11 @@ test('each of several who wait is told at its own time', async () => {
   const note = () => void times.push(network.time.now);
   await network.publish(0, 'hello');
   const waits = [1, 2].map((node) => network.time.until(() => network.nextId(node, 'ann') > 1, 10_000).then(note));
-  await Promise.all([...waits, network.time.until(() => false, 33).then(note), network.time.until(() => false, 500).then(note)]);
+  await Promise.all([
+    ...waits,
+    network.time.until(() => false, 33).then(note),
+    network.time.until(() => false, 500).then(note),
+  ]);
   expect(times).toEqual([20, 33, 40, 500]);
 });
 
@@ -76,8 +80,19 @@ test('what happens in one ms of a large network is done in several turns of the 
   const links = makeLinks('star', 10_000, new Random(1));
   const nodes = Array.from({ length: 10_000 }, (_, node) => ({ name: `n${node}` }));
   let turns = 0;
-  const loop: EventLoop = { ...EVENT_LOOP, now: () => 0, soon: (act) => void (turns++, setImmediate(act)), later: () => {} };
-  const network = open({ links, nodes, loop, settings: settings({ greet: 8 }), behaviour: { ...IDEAL_LINKS, transitTime: () => 0 } });
+  const loop: EventLoop = {
+    ...EVENT_LOOP,
+    now: () => 0,
+    soon: (act) => void (turns++, setImmediate(act)),
+    later: () => {},
+  };
+  const network = open({
+    links,
+    nodes,
+    loop,
+    settings: settings({ greet: 8 }),
+    behaviour: { ...IDEAL_LINKS, transitTime: () => 0 },
+  });
   const seen = new Set<number>();
   await network.time.until(() => seen.add(network.events).size < 0, 0);
   expect(network.time.now).toBe(0);
@@ -87,8 +102,17 @@ test('what happens in one ms of a large network is done in several turns of the 
 
 test('where programs take part, which may be slow, the process has its turns after few events', async () => {
   const played: number[] = [];
-  const runUntil = (_condition: () => boolean, _limit: number, mostEvents: number): boolean => played.push(mostEvents) === 0;
-  const simulation = { now: 0, events: 0, isQuiet: false, isDue: true, isInterrupted: false, hasPrograms: true, runUntil };
+  const runUntil = (_condition: () => boolean, _limit: number, mostEvents: number): boolean =>
+    played.push(mostEvents) === 0;
+  const simulation = {
+    now: 0,
+    events: 0,
+    isQuiet: false,
+    isDue: true,
+    isInterrupted: false,
+    hasPrograms: true,
+    runUntil,
+  };
   await new VirtualTime(simulation, EVENT_LOOP, () => {}).until(() => false, 0);
   expect(played).toEqual([200]);
 });
@@ -151,7 +175,12 @@ test('without anything that can happen, endless waits take no time and go on onc
 test('at a speed, time follows that of the machine, and wakes what waits in between', async () => {
   let real = 0;
   const turns: (() => void)[] = [];
-  const loop: EventLoop = { ...EVENT_LOOP, now: () => real, soon: (act) => turns.push(act), later: (_ms, act) => turns.push(act) };
+  const loop: EventLoop = {
+    ...EVENT_LOOP,
+    now: () => real,
+    soon: (act) => turns.push(act),
+    later: (_ms, act) => turns.push(act),
+  };
   const network = open({ loop });
   const pass = (ms: number) => {
     real += ms;
@@ -172,7 +201,8 @@ test('at a speed, time follows that of the machine, and wakes what waits in betw
 
 test('speeds that are none are refused', () => {
   const network = open();
-  for (const speed of [-1, Number.NaN, Number.POSITIVE_INFINITY]) expect(() => network.time.setSpeed(speed)).toThrow('real time');
+  for (const speed of [-1, Number.NaN, Number.POSITIVE_INFINITY])
+    expect(() => network.time.setSpeed(speed)).toThrow('real time');
 });
 
 test('where an invariant is broken, time ends, and who waits is told which', async () => {
@@ -229,11 +259,19 @@ test('time stops in the midst of a ms after so many events, goes on from there, 
 test('packets and bytes are the same whether handed over or encoded, bundles included', () => {
   const run = (encoded: boolean) => {
     const random = new Random(3);
-    const simulator = simulate({ links: makeLinks('regular:4', 30, random), linkRule: uniformDelay({ min: 5, max: 50 }, random), encoded });
+    const simulator = simulate({
+      links: makeLinks('regular:4', 30, random),
+      linkRule: uniformDelay({ min: 5, max: 50 }, random),
+      encoded,
+    });
     simulator.run(2_500);
     for (let text = 0; text < 40; text++) simulator.publish(text % 3, `text ${text}`);
     simulator.runUntil(() => simulator.accepted === 40 * 30, 60_000);
-    const out = Object.entries(simulator.counters.byKind).map(([kind, { packetsOut, bytesOut }]) => [kind, packetsOut, bytesOut]);
+    const out = Object.entries(simulator.counters.byKind).map(([kind, { packetsOut, bytesOut }]) => [
+      kind,
+      packetsOut,
+      bytesOut,
+    ]);
     return { now: simulator.now, events: simulator.network.events, out };
   };
   expect(run(false)).toEqual(run(true));

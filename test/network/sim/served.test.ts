@@ -7,7 +7,8 @@ import { IDEAL_LINKS, openTestEngine } from '../engine/test-engine.js';
 const SLOW_LINKS = { ...IDEAL_LINKS, transitTime: () => 20 };
 const open = () => openTestEngine((options) => EmulatedNetwork.open(options), { nodes: 5, behaviour: SLOW_LINKS });
 
-const clientOf = async (network: EmulatedNetwork, node: number) => (await startTestServer(network.control(node))).client;
+const clientOf = async (network: EmulatedNetwork, node: number) =>
+  (await startTestServer(network.control(node))).client;
 const seconds = (count: number) => ({ seconds: BigInt(count), nanos: 0 });
 const all = { origins: [{ origin: 'n0', lastId: 1 }] };
 
@@ -43,7 +44,8 @@ test('peers are nodes of the network, by name or number, and a new one gets a li
   expect(network.areLinked(0, 3)).toBe(true);
   await client.removePeer({ address: 'n3' });
   expect(network.areLinked(0, 3)).toBe(false);
-  for (const address of ['n0', '127.0.0.1:5000']) expect((await callError(client.addPeer({ address }))).reason).toBe('INVALID_ADDRESS');
+  for (const address of ['n0', '127.0.0.1:5000'])
+    expect((await callError(client.addPeer({ address }))).reason).toBe('INVALID_ADDRESS');
 });
 
 test('a node that is shut down is down; with its memory kept, readers of its log go on', async () => {

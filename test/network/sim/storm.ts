@@ -32,7 +32,18 @@ interface StormResult {
   readonly reusedIds: number;
 }
 
-const TOPOLOGIES = ['line', 'ring', 'star', 'tree', 'grid', 'regular:3', 'small-world:4', 'preferential:2', 'erdos', 'complete'];
+const TOPOLOGIES = [
+  'line',
+  'ring',
+  'star',
+  'tree',
+  'grid',
+  'regular:3',
+  'small-world:4',
+  'preferential:2',
+  'erdos',
+  'complete',
+];
 /** Virtual ms after the heal within which all must hold the same. */
 const HEAL_TIMEOUT = 120_000;
 /** Virtual ms after which a node is started again that its disk has ended. */
@@ -142,7 +153,8 @@ class Storm {
     if (choice < 10) return this.addFault();
     if (choice === 10) return void this.faults.healAll();
     if (choice < 13) return this.commandOne('up', (node) => network.crash(node));
-    if (choice < 15) return this.commandOne('down', (node) => network.restart(node, random.chance(0.5) ? 'kept' : 'lost'));
+    if (choice < 15)
+      return this.commandOne('down', (node) => network.restart(node, random.chance(0.5) ? 'kept' : 'lost'));
     if (choice === 15) return this.commandOne('up', (node) => network.pause(node));
     if (choice === 16) return this.commandOne('paused', (node) => network.resume(node));
     if (choice === 17) return this.changeNodes();
@@ -168,7 +180,10 @@ class Storm {
     if (node === undefined || other === undefined) return;
     const [control, destination] = [this.network.control(node) as VirtualNode, this.network.names[other] as string];
     const isKnown = control.query((at) => at.routes.nextHop(destination) !== undefined);
-    if (isKnown) control.command((at) => at.services.sendPrivate(`secret ${++this.privateMessages} of seed ${this.seed}`, destination));
+    if (isKnown)
+      control.command((at) =>
+        at.services.sendPrivate(`secret ${++this.privateMessages} of seed ${this.seed}`, destination),
+      );
   }
 
   private addFault(): void {
@@ -223,7 +238,8 @@ class Storm {
 
   /** Disks go on failing after the heal. A node that ends by that has only what is on its disk. */
   private restartFailed(): void {
-    for (const node of this.network.names.keys()) if (this.network.state(node) === 'down') void this.network.restart(node, 'lost');
+    for (const node of this.network.names.keys())
+      if (this.network.state(node) === 'down') void this.network.restart(node, 'lost');
   }
 
   /**
@@ -268,7 +284,10 @@ class Storm {
 
   private vectors(): string {
     return this.living()
-      .map((node) => `n${node} ${JSON.stringify(this.network.vector(node).map(({ identifier, nextId }) => `${identifier}:${nextId}`))}`)
+      .map(
+        (node) =>
+          `n${node} ${JSON.stringify(this.network.vector(node).map(({ identifier, nextId }) => `${identifier}:${nextId}`))}`,
+      )
       .join('; ');
   }
 

@@ -84,7 +84,9 @@ export class UnicastChecker implements NetworkObserver {
     const metahash = this.searches.size.toString(16).padStart(64, '0');
     this.sharers.set(keyword, new Set(holders));
     for (const holder of this.sharers.get(keyword) as Set<number>)
-      this.current.act(holder, ({ files }) => files.share({ name: `the ${keyword}`, metahash, chunkCount: 2, size: 9_000 }));
+      this.current.act(holder, ({ files }) =>
+        files.share({ name: `the ${keyword}`, metahash, chunkCount: 2, size: 9_000 }),
+      );
     // Its first requests leave with the command.
     const tracked: TrackedSearch = {
       from,
@@ -121,7 +123,8 @@ export class UnicastChecker implements NetworkObserver {
   /** At the end: what the searches have done. */
   checkSearches(): void {
     for (const [keyword, { search, requests, maxRequests }] of this.searches) {
-      if (requests > maxRequests) this.faults.push(`${keyword} made ${requests} requests; its budget allows ${maxRequests}`);
+      if (requests > maxRequests)
+        this.faults.push(`${keyword} made ${requests} requests; its budget allows ${maxRequests}`);
       if ((search?.fullMatches ?? 0) > (this.sharers.get(keyword) as Set<number>).size)
         this.faults.push(`${keyword} has too many full matches`);
     }
@@ -131,7 +134,9 @@ export class UnicastChecker implements NetworkObserver {
     const seen = new Set<number>();
     for (let at: number | undefined = from; at !== undefined && this.nameOf(at) !== destination; ) {
       if (seen.has(at))
-        return void this.faults.push(`at ${this.current.now} ms the way from ${from} to ${destination} comes back to ${at}`);
+        return void this.faults.push(
+          `at ${this.current.now} ms the way from ${from} to ${destination} comes back to ${at}`,
+        );
       seen.add(at);
       at = this.current.node(at).routes.nextHop(destination)?.port;
     }

@@ -14,7 +14,17 @@ interface UnicastResult {
   readonly messages: { readonly sent: number; readonly arrived: number };
 }
 
-const TOPOLOGIES = ['line', 'ring', 'star', 'tree', 'regular:3', 'torus:5', 'small-world:4', 'preferential:2', 'complete'];
+const TOPOLOGIES = [
+  'line',
+  'ring',
+  'star',
+  'tree',
+  'regular:3',
+  'torus:5',
+  'small-world:4',
+  'preferential:2',
+  'complete',
+];
 const ROUTE_PERIOD = 2_000;
 const STEPS = 16;
 /** Ms in which a packet is at its end, over ten hops of the slowest link. */
@@ -27,7 +37,10 @@ interface UnicastPlan {
 }
 
 /** A small network with routing, private messages and searches under faults drawn from the seed, and after they are healed. */
-export function runUnicastScenario(seed: number, options: { readonly digest?: Digest; readonly encoded?: boolean } = {}): UnicastResult {
+export function runUnicastScenario(
+  seed: number,
+  options: { readonly digest?: Digest; readonly encoded?: boolean } = {},
+): UnicastResult {
   const random = new Random(seed).fork('errands');
   const plan = { size: 10 * (1 + random.below(2)), forgets: random.chance(0.5) };
   const faults = new LinkRules(uniformDelay({ min: 1, max: 1 + random.below(60) }, random.fork('delay')));
@@ -71,14 +84,22 @@ export function runUnicastScenario(seed: number, options: { readonly digest?: Di
 function waitForRoutes(simulator: Simulator, checker: UnicastChecker): void {
   const nodes = allNodes(simulator);
   const lost = (): string[] =>
-    nodes.flatMap((from) => nodes.flatMap((to) => (checker.hops(from, to) === undefined ? [`no way leads from ${from} to ${to}`] : [])));
-  const isKnown = (): boolean => nodes.every((node) => simulator.node(node).routes.list().length === simulator.size - 1);
+    nodes.flatMap((from) =>
+      nodes.flatMap((to) => (checker.hops(from, to) === undefined ? [`no way leads from ${from} to ${to}`] : [])),
+    );
+  const isKnown = (): boolean =>
+    nodes.every((node) => simulator.node(node).routes.list().length === simulator.size - 1);
   if (!simulator.runUntil(() => isKnown() && lost().length === 0, 60_000))
     checker.faults.push('somebody does not know the way to everybody');
   checker.faults.push(...lost());
 }
 
-function runWithFaults(simulator: Simulator, checker: UnicastChecker, { size, forgets }: UnicastPlan, random: Random): void {
+function runWithFaults(
+  simulator: Simulator,
+  checker: UnicastChecker,
+  { size, forgets }: UnicastPlan,
+  random: Random,
+): void {
   const anyNode = (): number => random.below(size);
   for (let step = 0; step < STEPS; step++) {
     const node = anyNode();
@@ -112,9 +133,12 @@ function checkWithoutFaults(simulator: Simulator, checker: UnicastChecker, rando
   const sent = checker.sentCount - before.sent;
   const arrived = checker.arrivedCount - before.arrived;
   const dropped = checker.dropped - before.strayed;
-  if (arrived < reachablePairs - dropped) checker.faults.push(`of ${reachablePairs} messages to near nodes only ${arrived} arrived`);
-  if (arrived + dropped < sent) checker.faults.push(`of ${sent} messages ${arrived} arrived and ${dropped} are counted as dropped`);
-  if (search.matches.length + dropped < reachable.size) checker.faults.push(`a flood found ${search.matches.length} of ${reachable.size}`);
+  if (arrived < reachablePairs - dropped)
+    checker.faults.push(`of ${reachablePairs} messages to near nodes only ${arrived} arrived`);
+  if (arrived + dropped < sent)
+    checker.faults.push(`of ${sent} messages ${arrived} arrived and ${dropped} are counted as dropped`);
+  if (search.matches.length + dropped < reachable.size)
+    checker.faults.push(`a flood found ${search.matches.length} of ${reachable.size}`);
   simulator.run(8_000);
   if (search.verdict === undefined) checker.faults.push('a search does not end');
 }

@@ -67,7 +67,10 @@ test('a crash of the machine leaves what was synced, and nothing, all or the beg
 test('a full disk takes the beginning, says so, and has room again after a restart', () => {
   const disk = openDisk({ space: 10 });
   const file = createKept(disk);
-  expect([write(file, 0, 'synced,'), write(file, 7, 'written')]).toEqual([undefined, 'ENOSPC: no space left on device, write']);
+  expect([write(file, 0, 'synced,'), write(file, 7, 'written')]).toEqual([
+    undefined,
+    'ENOSPC: no space left on device, write',
+  ]);
   expect(read(disk)).toBe('synced,wri');
   disk.recover();
   expect(write(disk.open('a'), 10, 'tten')).toBeUndefined();

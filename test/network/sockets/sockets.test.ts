@@ -36,7 +36,13 @@ describe('room for a network on real sockets', () => {
 
   test('100,000 nodes on real sockets are refused with what to do instead', async () => {
     const nodes = Array.from({ length: 100_000 }, (_, node) => ({ name: `n${node}` }));
-    const options = { seed: 1, settings: settings({}), nodes, links: linksOf('ring', nodes.length), behaviour: IDEAL_LINKS };
+    const options = {
+      seed: 1,
+      settings: settings({}),
+      nodes,
+      links: linksOf('ring', nodes.length),
+      behaviour: IDEAL_LINKS,
+    };
     const { code, message } = await refusal(LocalNetwork.open(options));
     expect(code).toBe('INVALID_SETTING');
     expect(message).toMatch(
@@ -80,7 +86,9 @@ test('what was called off before does not begin', async () => {
 
 test('what fails is closed, and what succeeds is not, nor by a signal that comes later', async () => {
   const [failed, begun] = [complete(), complete()];
-  await expect(closeOnFailure(failed, undefined, () => Promise.reject(new Error('no port')))).rejects.toThrow('no port');
+  await expect(closeOnFailure(failed, undefined, () => Promise.reject(new Error('no port')))).rejects.toThrow(
+    'no port',
+  );
   const ender = new AbortController();
   await closeOnFailure(begun, ender.signal, () => Promise.resolve());
   ender.abort();

@@ -14,13 +14,23 @@ const { path: folder, write } = makeTestFolder();
 
 async function open(options: Partial<JsonNodeOptions> = {}): Promise<JsonNode> {
   const gossip = { nodeaddr: '127.0.0.1:0', antientropy: 100, heartbeat: 0, acktimeout: 1_000, continuemongering: 0.5 };
-  const node = await JsonNode.open({ ...gossip, chunksize: 8_192, backoffinitial: 100, backofffactor: 1, backoffretry: 20, ...options });
+  const node = await JsonNode.open({
+    ...gossip,
+    chunksize: 8_192,
+    backoffinitial: 100,
+    backofffactor: 1,
+    backoffretry: 20,
+    ...options,
+  });
   onTestFinished(() => node.close());
   return node;
 }
 
 /** Each a peer of the next one, which is not told. */
-async function openLine(options: Partial<JsonNodeOptions> = {}, count = 3): Promise<[JsonNode, JsonNode, JsonNode, ...JsonNode[]]> {
+async function openLine(
+  options: Partial<JsonNodeOptions> = {},
+  count = 3,
+): Promise<[JsonNode, JsonNode, JsonNode, ...JsonNode[]]> {
   const line = await Promise.all(Array.from({ length: count }, () => open(options)));
   for (const [at, node] of line.slice(1).entries()) await line[at]?.addPeers([node.address]);
   return line as Awaited<ReturnType<typeof openLine>>;
@@ -28,7 +38,8 @@ async function openLine(options: Partial<JsonNodeOptions> = {}, count = 3): Prom
 
 const NOBODY = '127.0.0.1:9';
 const stranger = createSocket('udp4').unref();
-const sendText = ({ address }: JsonNode, text: string) => stranger.send(text, Number(address.split(':')[1]), '127.0.0.1');
+const sendText = ({ address }: JsonNode, text: string) =>
+  stranger.send(text, Number(address.split(':')[1]), '127.0.0.1');
 
 /** Sends a message as `text` in a packet of the stranger. `fields`: what its header has instead. */
 function sendPacket(to: JsonNode, text: string, fields = {}): void {
@@ -37,9 +48,11 @@ function sendPacket(to: JsonNode, text: string, fields = {}): void {
 }
 
 const chat = (Message: string): JsonMessage => ({ Type: 'chat', Payload: { Message } });
-const chatsOf = ({ processed }: JsonNode) => processed.filter(({ Type }) => Type === 'chat').map(({ Payload }) => Payload?.Message);
+const chatsOf = ({ processed }: JsonNode) =>
+  processed.filter(({ Type }) => Type === 'chat').map(({ Payload }) => Payload?.Message);
 const newestAt = ({ core }: JsonNode) => core.query(({ log }) => log.at(log.end - 1));
-const payloadsIn = (packets: readonly JsonPacket[], type: string) => packets.flatMap(({ Msg }) => (Msg.Type === type ? [Msg.Payload] : []));
+const payloadsIn = (packets: readonly JsonPacket[], type: string) =>
+  packets.flatMap(({ Msg }) => (Msg.Type === type ? [Msg.Payload] : []));
 
 test('every node processes each broadcast once, in the order of its origin, and can send a private message back', async () => {
   const line = await openLine({}, 4);
@@ -82,7 +95,11 @@ test('a packet for one node goes along the table, and without an entry nowhere',
   first.unicast(first.address, chat('to myself'));
   await expect.poll(() => [chatsOf(third), chatsOf(first)]).toEqual([['hi'], ['to myself']]);
   expect(chatsOf(second)).toEqual([]);
-  expect(second.socket.sent[0]?.Header).toMatchObject({ Source: first.address, RelayedBy: second.address, Destination: third.address });
+  expect(second.socket.sent[0]?.Header).toMatchObject({
+    Source: first.address,
+    RelayedBy: second.address,
+    Destination: third.address,
+  });
 });
 
 test('a packet goes on with TTL 1, or where it began with 0, as in Go, and ends once it was counted down to that; what the tests of the course do not know is in no list', async () => {
@@ -93,7 +110,8 @@ test('a packet goes on with TTL 1, or where it began with 0, as in Go, and ends 
   send('custom', 0);
   send('empty', 0);
   send('chat', 1);
-  const passedOn = () => third.socket.received.filter(({ Header }) => Header.Source === Source).map(({ Header }) => formatJson(Header.TTL));
+  const passedOn = () =>
+    third.socket.received.filter(({ Header }) => Header.Source === Source).map(({ Header }) => formatJson(Header.TTL));
   await expect.poll(passedOn).toEqual([...Array(2).fill(String(2n ** 64n - 1n)), '0']);
   expect(third.processed.map(({ Type }) => Type).filter((type) => type !== 'status')).toEqual(['empty', 'chat']);
 });
@@ -101,7 +119,8 @@ test('a packet goes on with TTL 1, or where it began with 0, as in Go, and ends 
 test('a packet without an id or an address is dropped, and in no list; a whole one shows the way to an origin: by who passed its rumor on', async () => {
   const node = await open();
   const rumor = formatJson({ Type: 'rumor', Payload: { Rumors: [{ Origin: 'a', Sequence: 1, Msg: chat('hi') }] } });
-  for (const field of ['PacketID', 'Source', 'RelayedBy', 'Destination']) sendPacket(node, rumor, { [field]: undefined });
+  for (const field of ['PacketID', 'Source', 'RelayedBy', 'Destination'])
+    sendPacket(node, rumor, { [field]: undefined });
   sendPacket(node, rumor, { Source: 'nowhere' });
   sendPacket(node, rumor, { RelayedBy: '127.0.0.1:5' });
   await expect.poll(() => chatsOf(node)).toEqual(['hi']);
@@ -167,11 +186,13 @@ test('the folder for names may have any file, and gets a file by the name itself
 test('a lost answer is asked for again under another id; a copy of a request gets no second answer', async () => {
   const [node, { address, socket }] = await openLine({ backoffinitial: 300 });
   const asked = () => payloadsIn(socket.received, 'datarequest');
-  socket.onPacket = () => asked()[2] && socket.sendMessage({ Type: 'datareply', Payload: { ...asked()[2], Value: 'AAAA' } }, node.address);
+  socket.onPacket = () =>
+    asked()[2] && socket.sendMessage({ Type: 'datareply', Payload: { ...asked()[2], Value: 'AAAA' } }, node.address);
   node.files.note('key', address);
   await expect(node.files.download('key')).rejects.toThrow(/does not have/); // the bytes have another hash
   expect(new Set(asked().map((request) => request?.['RequestID'])).size).toBe(3);
-  for (const _ of [1, 2]) socket.sendMessage({ Type: 'datarequest', Payload: { RequestID: 'r1', Key: 'unknown' } }, node.address);
+  for (const _ of [1, 2])
+    socket.sendMessage({ Type: 'datarequest', Payload: { RequestID: 'r1', Key: 'unknown' } }, node.address);
   await expect.poll(() => payloadsIn(node.socket.received, 'datarequest')).toHaveLength(2);
   expect(payloadsIn(node.socket.sent, 'datareply')).toHaveLength(1);
 });
@@ -200,7 +221,9 @@ test('the lists of packets are bounded by their size, too', () => {
   expect(list.length).toBeLessThan(51);
 });
 
-test.each(['1..5s', '5', '.s', '1s ', ''])('"%s" is no duration', (text) => expect(() => parseGoDuration(text)).toThrow('no duration'));
+test.each(['1..5s', '5', '.s', '1s ', ''])('"%s" is no duration', (text) =>
+  expect(() => parseGoDuration(text)).toThrow('no duration'),
+);
 
 test('its HTTP paths answer as the tests of the course expect, and say what is wrong', async () => {
   const node = await open({ storagefolder: folder });
@@ -212,8 +235,12 @@ test('its HTTP paths answer as the tests of the course expect, and say what is w
     return `${response.status} ${await response.text()}`;
   };
   expect(await call('/messaging/peers', '["127.0.0.1:4002"]')).toBe('200 ');
-  expect(await call('/messaging/routing')).toBe(`200 ${formatJson({ [node.address]: node.address, '127.0.0.1:4002': '127.0.0.1:4002' })}`);
-  expect(await call('/messaging/unicast', '{"Dest":"127.0.0.1:4003","Msg":{"Type":"chat"}}')).toMatch(/^400 there is no route/);
+  expect(await call('/messaging/routing')).toBe(
+    `200 ${formatJson({ [node.address]: node.address, '127.0.0.1:4002': '127.0.0.1:4002' })}`,
+  );
+  expect(await call('/messaging/unicast', '{"Dest":"127.0.0.1:4003","Msg":{"Type":"chat"}}')).toMatch(
+    /^400 there is no route/,
+  );
   expect(await call('/messaging/broadcast', '{"type":"chat"}')).toMatch(/^400 a message is as/);
   expect(await call('/messaging/unicast', `{"Dest":"${node.address}"}`)).toMatch(/^400 Msg is missing/);
   expect(await call('/messaging/routing', '{"Origin":"127.0.0.1:4002"}')).toMatch(/^400 RelayAddr is missing/);

@@ -1,4 +1,14 @@
-import { appendFileSync, cpSync, existsSync, readdirSync, readFileSync, statSync, symlinkSync, truncateSync, writeFileSync } from 'node:fs';
+import {
+  appendFileSync,
+  cpSync,
+  existsSync,
+  readdirSync,
+  readFileSync,
+  statSync,
+  symlinkSync,
+  truncateSync,
+  writeFileSync,
+} from 'node:fs';
 import { join } from 'node:path';
 import { beforeEach, describe, expect, it } from 'vitest';
 import { toHex } from '../../../src/core/hashing/hash.js';
@@ -135,5 +145,6 @@ it('a link to a folder is one, and a link to nothing or a file is none', () => {
 });
 
 it.skipIf(process.platform !== 'linux')('where the system lets nobody make a folder, its error is thrown', () => {
-  for (const path of ['/proc/grades', '/proc/grades/of/2026']) expect(() => ensureFolder(path)).toThrow(/ENOENT.*'\/proc\/grades'/);
+  for (const path of ['/proc/grades', '/proc/grades/of/2026'])
+    expect(() => ensureFolder(path)).toThrow(/ENOENT.*'\/proc\/grades'/);
 });

@@ -10,12 +10,25 @@ export class FillingDisk {
   writes = 0;
 
   constructor(private fullAt: number) {
-    const writeSome = (fd: number, bytes: Uint8Array, offset: number, length: number, at: number, onWritten: OnWritten): void => {
+    const writeSome = (
+      fd: number,
+      bytes: Uint8Array,
+      offset: number,
+      length: number,
+      at: number,
+      onWritten: OnWritten,
+    ): void => {
       const taken = this.take(length);
       if (taken > 0) write(fd, bytes, offset, taken, at, onWritten);
       else setImmediate(onWritten, fullError(), 0);
     };
-    const writeSomeSync = (fd: number, bytes: Uint8Array, offset = 0, length = bytes.length, at: number | null = null): number => {
+    const writeSomeSync = (
+      fd: number,
+      bytes: Uint8Array,
+      offset = 0,
+      length = bytes.length,
+      at: number | null = null,
+    ): number => {
       const taken = this.take(length);
       if (taken === 0 && length > 0) throw fullError();
       return writeSync(fd, bytes, offset, taken, at);

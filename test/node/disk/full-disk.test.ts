@@ -28,7 +28,8 @@ async function upload(store: BlockStore, bytes: Uint8Array): Promise<string | un
   try {
     return (await indexBytes(store, 'file', pieces())).metahash;
   } catch (error) {
-    if (error instanceof PeersterError && error.code === 'DISK_FAILED' && error.message.includes('no space left')) return undefined;
+    if (error instanceof PeersterError && error.code === 'DISK_FAILED' && error.message.includes('no space left'))
+      return undefined;
     throw error;
   }
 }

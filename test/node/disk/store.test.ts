@@ -71,7 +71,9 @@ describe('the store of blocks', () => {
     for (let tries = 0; tries < 500; tries++) {
       const at = random.below(hashes.length);
       const block = await read(hashes[at] as string);
-      expect(Buffer.compare(block as Uint8Array, bytes.subarray(at * CHUNK, (at + 1) * CHUNK - ((at * CHUNK) % 5)))).toBe(0);
+      expect(
+        Buffer.compare(block as Uint8Array, bytes.subarray(at * CHUNK, (at + 1) * CHUNK - ((at * CHUNK) % 5))),
+      ).toBe(0);
     }
     expect(await read('ab'.repeat(32))).toBeUndefined();
     expect(store.lengthOf('ab'.repeat(32))).toBe(-1);
@@ -80,7 +82,8 @@ describe('the store of blocks', () => {
   it('holds a few pieces of 512 KiB in memory, wherever in a large file is read', async () => {
     const alloc = vi.spyOn(Buffer, 'alloc');
     const hashes = await keepBlocks();
-    for (let block = 0; block < hashes.length; block += 150) expect((await read(hashes[block] as string))?.[0]).toBe(block & 255);
+    for (let block = 0; block < hashes.length; block += 150)
+      expect((await read(hashes[block] as string))?.[0]).toBe(block & 255);
     const pieces = alloc.mock.calls.filter(([bytes]) => bytes === MiB / 2).length;
     alloc.mockRestore();
     expect(pieces).toBeLessThanOrEqual(20);
@@ -124,7 +127,9 @@ describe('the store of blocks', () => {
   it('has no name that others could see', async () => {
     const before = readdirSync(tmpdir());
     const another = new BlockStore(OWNER, openTemporaryVolume());
-    expect(readdirSync(tmpdir()).filter((name) => name.startsWith('peerster-') && !before.includes(name) && isStore(name))).toEqual([]);
+    expect(
+      readdirSync(tmpdir()).filter((name) => name.startsWith('peerster-') && !before.includes(name) && isStore(name)),
+    ).toEqual([]);
     await another.close();
   });
 });
@@ -209,7 +214,10 @@ describe('a file that is shared', () => {
       code: 'INVALID_FILE',
       message: 'film is empty: there is nothing to share',
     });
-    expect(await refusal(indexFile(store, folder, 'folder'))).toMatchObject({ code: 'INVALID_FILE', message: 'folder is not a file' });
+    expect(await refusal(indexFile(store, folder, 'folder'))).toMatchObject({
+      code: 'INVALID_FILE',
+      message: 'folder is not a file',
+    });
     expect(await refusal(indexFile(store, join(folder, 'nothing'), 'nothing'))).toMatchObject({ code: 'UNKNOWN_FILE' });
     const long = 'x'.repeat(300);
     expect(await refusal(indexFile(store, join(folder, long), long))).toMatchObject({ code: 'UNREADABLE_FILE' });
@@ -243,9 +251,14 @@ describe('a file that is shared', () => {
     const { metahash } = await indexFile(store, put(seededBytes(5)), 'film');
     const { pid } = spawnSync(process.execPath, ['-e', '']); // it has ended
     const own = basename(makePartialPath(folder));
-    const [dead, elsewhere, longGone] = [own.replace(`-${process.pid}-`, `-${pid}-`), '.peerster-00000000-1-a', '.peerster-00000000-1-b'];
+    const [dead, elsewhere, longGone] = [
+      own.replace(`-${process.pid}-`, `-${pid}-`),
+      '.peerster-00000000-1-a',
+      '.peerster-00000000-1-b',
+    ];
     const sameNumber = `${own.slice(0, own.indexOf(`-${process.pid}-`))}-${process.pid}-${randomUUID()}`; // of the container's former process 1
-    for (const name of [own, dead, sameNumber, elsewhere, longGone, '.peerster-mine']) writeFileSync(join(folder, name), 'a part');
+    for (const name of [own, dead, sameNumber, elsewhere, longGone, '.peerster-mine'])
+      writeFileSync(join(folder, name), 'a part');
     const aDayAgo = Date.now() / 1_000 - 90_000;
     for (const name of [own, longGone, '.peerster-mine']) utimesSync(join(folder, name), aDayAgo, aDayAgo);
     await saveFile(metahash, 'copy', join(folder, 'got'));

@@ -9,7 +9,9 @@ const NOW = { seconds: 0n, nanos: 0 };
 test('AwaitRumors returns at once what is there already', async () => {
   const { client, control } = await startTestServer();
   for (let i = 0; i < 3; i++) control.accept('bob', 'x');
-  expect(await client.awaitRumors({ origins: [{ origin: 'bob', lastId: 1 }] })).toEqual({ origins: [{ origin: 'bob', lastId: 3 }] });
+  expect(await client.awaitRumors({ origins: [{ origin: 'bob', lastId: 1 }] })).toEqual({
+    origins: [{ origin: 'bob', lastId: 3 }],
+  });
   expect(await client.awaitRumors({})).toEqual({ origins: [] });
 });
 
@@ -41,7 +43,9 @@ test.each<[string, (client: NodeClient) => Promise<unknown>]>([
   let save = (): void => {};
   const saved = new Promise<void>((resolve) => (save = resolve));
   const storage = { folder: 'data', sync: 'always', answers: () => [], saved: () => saved } as Partial<StorageControl>;
-  const { client, control } = await startTestServer(Object.assign(new FakeControl(), { storage: storage as StorageControl }));
+  const { client, control } = await startTestServer(
+    Object.assign(new FakeControl(), { storage: storage as StorageControl }),
+  );
   control.accept('bob', 'x');
   let isAnswered = false;
   const answer = call(client).then(() => (isAnswered = true));
@@ -86,12 +90,18 @@ test.each([
   ['a timeout with nonsensical nanos', { timeout: { seconds: 0n, nanos: 2_000_000_000 } }],
 ])('AwaitRumors refuses %s', async (_what, request) => {
   const { client } = await startTestServer();
-  expect(await callError(client.awaitRumors(request))).toMatchObject({ code: Status.INVALID_ARGUMENT, reason: 'INVALID_REQUEST' });
+  expect(await callError(client.awaitRumors(request))).toMatchObject({
+    code: Status.INVALID_ARGUMENT,
+    reason: 'INVALID_REQUEST',
+  });
 });
 
 test('the longest timeout there is waits', async () => {
   const { client, control } = await startTestServer();
-  const call = client.awaitRumors({ origins: [{ origin: 'bob', lastId: 1 }], timeout: { seconds: 315_576_000_000n, nanos: 0 } });
+  const call = client.awaitRumors({
+    origins: [{ origin: 'bob', lastId: 1 }],
+    timeout: { seconds: 315_576_000_000n, nanos: 0 },
+  });
   await expect.poll(() => control.listeners).toBe(1);
   control.accept('bob', 'x');
   control.endTurn();

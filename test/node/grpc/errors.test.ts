@@ -117,7 +117,9 @@ test('no request ends the node', async () => {
     .array(field, { maxLength: 4 })
     .map((fields) =>
       Buffer.concat(
-        fields.map(([number, type, bytes]) => Buffer.from([(number << 3) | type, ...(type === 2 ? [bytes.length] : []), ...bytes])),
+        fields.map(([number, type, bytes]) =>
+          Buffer.from([(number << 3) | type, ...(type === 2 ? [bytes.length] : []), ...bytes]),
+        ),
       ),
     );
   await fc.assert(

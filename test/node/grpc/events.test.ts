@@ -134,7 +134,8 @@ test('a queue of events keeps the first ones and counts the rest', () => {
 
 test('a queue of events keeps no more than its bytes', () => {
   const queue = new WatchQueue(100, 1_000);
-  for (let id = 1; id <= 5; id++) queue.push({ kind: 'rumor', rumor: rumor('bob', id, 'x'.repeat(600)), from: peer, isNew: true }, id);
+  for (let id = 1; id <= 5; id++)
+    queue.push({ kind: 'rumor', rumor: rumor('bob', id, 'x'.repeat(600)), from: peer, isNew: true }, id);
   expect(queue.take()).toMatchObject({ events: [{ at: 1 }, { at: 2 }], missed: 3 });
 });
 

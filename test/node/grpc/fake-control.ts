@@ -23,7 +23,11 @@ export class FakeControl implements NodeControl {
   readonly info;
   readonly clock = SYSTEM_CLOCK;
   readonly counters = new PacketCounters();
-  readonly files: FileControl = { share: rejectUnsupported, shareBytes: rejectUnsupported, content: () => unsupported() };
+  readonly files: FileControl = {
+    share: rejectUnsupported,
+    shareBytes: rejectUnsupported,
+    content: () => unsupported(),
+  };
   sendErrors = 0;
   readonly log: Log;
   private readonly nextIds = new Map<string, number>();
@@ -37,7 +41,13 @@ export class FakeControl implements NodeControl {
 
   constructor({ log = new Log(), incarnation = 'first-run', settled = true }: FakeControlOptions = {}) {
     this.log = log;
-    this.info = { name: 'ann', incarnation, gossipAddress: '127.0.0.1:5000', uiAddress: '127.0.0.1:10000', startTime: 1_700_000_000_250 };
+    this.info = {
+      name: 'ann',
+      incarnation,
+      gossipAddress: '127.0.0.1:5000',
+      uiAddress: '127.0.0.1:10000',
+      startTime: 1_700_000_000_250,
+    };
     this.node = this.makeNode() as Node;
     this.mayIssueIds = settled;
   }
@@ -168,7 +178,15 @@ export class FakeControl implements NodeControl {
 function idleNode(): Node {
   const outbox = { send: () => {}, sizeOf: () => 0, wants: () => false, emit: () => {} };
   const place = { address: '127.0.0.1:5000', peers: [], isSelf: () => false };
-  return new Node({ name: 'ann', settings: DEFAULT_SETTINGS, random: new Random(1), outbox, simple: false, now: 0, ...place });
+  return new Node({
+    name: 'ann',
+    settings: DEFAULT_SETTINGS,
+    random: new Random(1),
+    outbox,
+    simple: false,
+    now: 0,
+    ...place,
+  });
 }
 
 function unsupported(): never {

@@ -20,7 +20,11 @@ beforeEach(() => {
   mkdirSync(join(folder, '_SharedFiles'));
 });
 
-async function start(name: string, peers: readonly string[] = [], changes: Partial<Settings> = {}): Promise<TestServer<UdpNode>> {
+async function start(
+  name: string,
+  peers: readonly string[] = [],
+  changes: Partial<Settings> = {},
+): Promise<TestServer<UdpNode>> {
   const folders = { shared: join(folder, '_SharedFiles'), downloads: join(folder, '_Downloads') };
   const settings = { routeRumors: 60_000, ...changes };
   return startTestServer(await startUdpNode(name, { peers, settings, folders }));
@@ -66,7 +70,9 @@ describe('files over gRPC', () => {
     const cid = await start('cid', [bob.control.info.gossipAddress]);
     await cid.client.awaitRumors({ origins: [{ origin: 'bob', lastId: 1 }] });
     await bob.client.awaitRumors({ origins: [{ origin: 'cid', lastId: 1 }] });
-    expect(resultOf(await all(cid.client.downloadFile({ metahash, name: 'again', sources: ['bob'] })))?.$case).toBe('file');
+    expect(resultOf(await all(cid.client.downloadFile({ metahash, name: 'again', sources: ['bob'] })))?.$case).toBe(
+      'file',
+    );
     expect(isEqual(readFileSync(join(folder, '_Downloads', 'again')), bytes)).toBe(true);
   });
 
@@ -75,9 +81,16 @@ describe('files over gRPC', () => {
     put('empty', new Uint8Array(0));
     mkdirSync(join(folder, '_SharedFiles', 'sub'));
     const missing = await callError(share(client, 'nothing'));
-    expect(missing).toMatchObject({ code: Status.NOT_FOUND, reason: 'UNKNOWN_FILE', message: expect.stringContaining('there is no file') });
+    expect(missing).toMatchObject({
+      code: Status.NOT_FOUND,
+      reason: 'UNKNOWN_FILE',
+      message: expect.stringContaining('there is no file'),
+    });
     for (const path of ['empty', 'sub', '../outside', '', '/etc/passwd'])
-      expect(await callError(share(client, path))).toMatchObject({ code: Status.INVALID_ARGUMENT, reason: 'INVALID_FILE' });
+      expect(await callError(share(client, path))).toMatchObject({
+        code: Status.INVALID_ARGUMENT,
+        reason: 'INVALID_FILE',
+      });
     expect(await callError(client.shareFile(streamed('none')))).toMatchObject({ reason: 'INVALID_FILE' });
     expect(await callError(client.shareFile(streamed('..', seededBytes(1))))).toMatchObject({ reason: 'INVALID_FILE' });
     async function* headless() {
@@ -101,7 +114,10 @@ describe('files over gRPC', () => {
         message: expect.stringContaining('only what is in there'),
       });
     spawnSync('mkfifo', [join(shared, 'pipe')]);
-    expect(await callError(share(client, 'pipe'))).toMatchObject({ reason: 'INVALID_FILE', message: 'pipe is not a file' });
+    expect(await callError(share(client, 'pipe'))).toMatchObject({
+      reason: 'INVALID_FILE',
+      message: 'pipe is not a file',
+    });
   });
 
   test('a client that is gone in the middle of a file has shared nothing', async () => {

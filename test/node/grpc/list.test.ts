@@ -7,7 +7,8 @@ import { callError, type NodeClient, startTestServer } from './test-server.js';
 
 function filled(count: number, options: ConstructorParameters<typeof FakeControl>[0] = {}): FakeControl {
   const control = new FakeControl(options);
-  for (let i = 0; i < count; i++) control.accept(i % 3 === 0 ? 'bob' : 'cid', `text ${i}`, { host: '127.0.0.1', port: 5001 });
+  for (let i = 0; i < count; i++)
+    control.accept(i % 3 === 0 ? 'bob' : 'cid', `text ${i}`, { host: '127.0.0.1', port: 5001 });
   return control;
 }
 
@@ -60,14 +61,20 @@ test('with wait, a page after the last message comes once there is one, or empty
   const control = filled(2);
   const { client } = await startTestServer(control);
   const { next } = await client.listMessages({});
-  expect(await client.listMessages({ pageToken: next, wait: { seconds: 0n, nanos: 20e6 } })).toMatchObject({ messages: [], next });
+  expect(await client.listMessages({ pageToken: next, wait: { seconds: 0n, nanos: 20e6 } })).toMatchObject({
+    messages: [],
+    next,
+  });
   const filter = { origin: 'ann' };
   const page = client.listMessages({ pageToken: next, filter, wait: { seconds: 60n, nanos: 0 } });
   control.accept('bob', 'of another one');
   control.accept('ann', 'awaited');
   expect(await page).toMatchObject({ messages: [{ text: 'awaited' }] });
   const backwards = client.listMessages({ newestFirst: true, wait: { seconds: 1n, nanos: 0 } });
-  expect(await callError(backwards)).toMatchObject({ reason: 'INVALID_REQUEST', message: expect.stringMatching(/leave newest_first out/) });
+  expect(await callError(backwards)).toMatchObject({
+    reason: 'INVALID_REQUEST',
+    message: expect.stringMatching(/leave newest_first out/),
+  });
 });
 
 test('newest_first reads the log backwards, without a gap and without a repeat', async () => {
@@ -105,7 +112,10 @@ test('newest_first ends where older messages are no longer kept', async () => {
   const { client } = await startTestServer(control);
   const { nextPageToken: pageToken } = await client.listMessages({ pageSize: 8, newestFirst: true });
   for (let i = 0; i < 8; i++) control.accept('bob', 'more');
-  expect(await client.listMessages({ pageToken, newestFirst: true })).toMatchObject({ messages: [], nextPageToken: '' });
+  expect(await client.listMessages({ pageToken, newestFirst: true })).toMatchObject({
+    messages: [],
+    nextPageToken: '',
+  });
 });
 
 test('page_size 0 means 100, and over 1,000 means 1,000', async () => {
@@ -132,9 +142,16 @@ test('a filter by origin and kind gives just what matches', async () => {
   const control = filled(9);
   control.accept('bob', 'plain', undefined, 'simple');
   const { client } = await startTestServer(control);
-  expect((await allPages(client, { pageSize: 2, filter: { origin: 'bob' } })).flat()).toEqual(['text 0', 'text 3', 'text 6', 'plain']);
+  expect((await allPages(client, { pageSize: 2, filter: { origin: 'bob' } })).flat()).toEqual([
+    'text 0',
+    'text 3',
+    'text 6',
+    'plain',
+  ]);
   expect((await allPages(client, { filter: { kind: MessageKind.MESSAGE_KIND_SIMPLE } })).flat()).toEqual(['plain']);
-  expect((await allPages(client, { filter: { origin: 'cid', kind: MessageKind.MESSAGE_KIND_SIMPLE } })).flat()).toEqual([]);
+  expect((await allPages(client, { filter: { origin: 'cid', kind: MessageKind.MESSAGE_KIND_SIMPLE } })).flat()).toEqual(
+    [],
+  );
 });
 
 test('an empty log is an empty page', async () => {
@@ -150,7 +167,10 @@ test.each([
   ['a conversation of rumors', { filter: { conversation: 'bob', kind: MessageKind.MESSAGE_KIND_RUMOR } }],
 ])('ListMessages refuses %s', async (_what, request) => {
   const { client } = await startTestServer(filled(3));
-  expect(await callError(client.listMessages(request))).toMatchObject({ code: Status.INVALID_ARGUMENT, reason: 'INVALID_REQUEST' });
+  expect(await callError(client.listMessages(request))).toMatchObject({
+    code: Status.INVALID_ARGUMENT,
+    reason: 'INVALID_REQUEST',
+  });
 });
 
 test('a page that is no longer kept is OUT_OF_RANGE and the error has the oldest position', async () => {
@@ -169,7 +189,10 @@ test('a page_token of an earlier run of the node is OUT_OF_RANGE', async () => {
   const { client: before } = await startTestServer(filled(5));
   const { nextPageToken: pageToken } = await before.listMessages({ pageSize: 2 });
   const { client: after } = await startTestServer(filled(5, { incarnation: 'second-run' }));
-  expect(await callError(after.listMessages({ pageToken }))).toMatchObject({ code: Status.OUT_OF_RANGE, reason: 'POSITION_GONE' });
+  expect(await callError(after.listMessages({ pageToken }))).toMatchObject({
+    code: Status.OUT_OF_RANGE,
+    reason: 'POSITION_GONE',
+  });
 });
 
 test('a page goes on after the message of its token, in either direction and with any filter', async () => {
@@ -180,5 +203,7 @@ test('a page goes on after the message of its token, in either direction and wit
     (await client.listMessages({ pageToken, ...more })).messages.map(({ text }) => text);
   expect(await after({})).toEqual(['last']);
   expect(await after({ newestFirst: true })).toEqual(['text 2', 'text 1', 'text 0']);
-  expect(await after({ filter: { origin: 'nobody', kind: MessageKind.MESSAGE_KIND_UNSPECIFIED, conversation: '' } })).toEqual([]);
+  expect(
+    await after({ filter: { origin: 'nobody', kind: MessageKind.MESSAGE_KIND_UNSPECIFIED, conversation: '' } }),
+  ).toEqual([]);
 });

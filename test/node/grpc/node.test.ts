@@ -54,7 +54,10 @@ test('a peer can be added, listed and removed, again and again', async () => {
 test.each(['addPeer', 'removePeer'] as const)('%s refuses what is no address, however long', async (method) => {
   const { client } = await startTestServer();
   for (const address of ['', 'nonsense', '語'.repeat(500_000)])
-    expect(await callError(client[method]({ address }))).toMatchObject({ code: Status.INVALID_ARGUMENT, reason: 'INVALID_ADDRESS' });
+    expect(await callError(client[method]({ address }))).toMatchObject({
+      code: Status.INVALID_ARGUMENT,
+      reason: 'INVALID_ADDRESS',
+    });
 });
 
 test('SendMessage answers with the origin and the id of the message', async () => {
@@ -69,7 +72,12 @@ test.each([
   ['an empty text', { text: '' }, Status.INVALID_ARGUMENT, 'INVALID_TEXT'],
   ['a text over the bound', { text: 'é'.repeat(4_097) }, Status.INVALID_ARGUMENT, 'TEXT_TOO_LONG'],
   ['a destination without a route', { text: 'x', destination: 'bob' }, Status.NOT_FOUND, 'NO_ROUTE'],
-  ['a request id over the bound', { text: 'x', requestId: 'r'.repeat(129) }, Status.INVALID_ARGUMENT, 'INVALID_REQUEST'],
+  [
+    'a request id over the bound',
+    { text: 'x', requestId: 'r'.repeat(129) },
+    Status.INVALID_ARGUMENT,
+    'INVALID_REQUEST',
+  ],
 ])('SendMessage refuses %s and publishes nothing', async (_what, request, code, reason) => {
   const { client, control } = await startTestServer();
   expect(await callError(client.sendMessage(request))).toMatchObject({ code, reason });

@@ -1,4 +1,9 @@
-import { type ClientDuplexStream, credentials, loadPackageDefinition, type ServiceClientConstructor } from '@grpc/grpc-js';
+import {
+  type ClientDuplexStream,
+  credentials,
+  loadPackageDefinition,
+  type ServiceClientConstructor,
+} from '@grpc/grpc-js';
 import { loadFileDescriptorSetFromBuffer } from '@grpc/proto-loader';
 import { expect, test } from 'vitest';
 import { DESCRIPTOR_SET } from '../../../src/gen/descriptors.js';
@@ -20,7 +25,10 @@ const packages = loadPackageDefinition(loadFileDescriptorSetFromBuffer(Buffer.fr
 /** A reflection client that shares no code with the server but the descriptors of the two versions' messages. */
 function reflect(address: string, version: string): Asking {
   const path = ['grpc', 'reflection', version, 'ServerReflection'];
-  const Reflection = path.reduce<unknown>((from, name) => (from as Record<string, unknown>)[name], packages) as ServiceClientConstructor;
+  const Reflection = path.reduce<unknown>(
+    (from, name) => (from as Record<string, unknown>)[name],
+    packages,
+  ) as ServiceClientConstructor;
   const client = new Reflection(address, credentials.createInsecure());
   const stream = (client['ServerReflectionInfo'] as () => ClientDuplexStream<object, Answer>).call(client);
   stream.on('error', () => {});
@@ -48,9 +56,18 @@ async function checkReflection(address: string, version: string): Promise<void> 
   const { list_services_response } = await reflection.ask({ list_services: '' });
   const services = list_services_response?.service.map(({ name }) => name) ?? [];
   expect(services).toEqual(
-    expect.arrayContaining(['peerster.v1.NodeService', 'grpc.health.v1.Health', `grpc.reflection.${version}.ServerReflection`]),
+    expect.arrayContaining([
+      'peerster.v1.NodeService',
+      'grpc.health.v1.Health',
+      `grpc.reflection.${version}.ServerReflection`,
+    ]),
   );
-  for (const symbol of [...services, 'peerster.v1.NodeService.WatchRumors', 'peerster.v1.NodeMessage', 'google.rpc.ErrorInfo']) {
+  for (const symbol of [
+    ...services,
+    'peerster.v1.NodeService.WatchRumors',
+    'peerster.v1.NodeMessage',
+    'google.rpc.ErrorInfo',
+  ]) {
     const { file_descriptor_response } = await reflection.ask({ file_containing_symbol: symbol });
     expect([symbol, file_descriptor_response?.file_descriptor_proto.length]).toEqual([symbol, 1]);
   }

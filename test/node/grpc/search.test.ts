@@ -22,7 +22,10 @@ async function start(options: Partial<UdpNodeOptions> = {}): Promise<TestServer<
 async function answer({ control }: TestServer<UdpNode>, node: string, ...chunks: readonly number[]): Promise<void> {
   const from = await control.resolve('127.0.0.1:9');
   control.command((core) =>
-    core.receive(searchReply(node, 'ann', 5, [searchResult('a file', fromHex(METAHASH) as Uint8Array, chunks, 2)]), from),
+    core.receive(
+      searchReply(node, 'ann', 5, [searchResult('a file', fromHex(METAHASH) as Uint8Array, chunks, 2)]),
+      from,
+    ),
   );
 }
 
@@ -30,7 +33,9 @@ const started = (searchId: number) => ({ event: { $case: 'started', value: { sea
 const match = (node: string, ...chunks: readonly number[]) => ({
   event: { $case: 'found', value: { fileName: 'a file', metahash: METAHASH, node, chunks, chunkCount: 2n } },
 });
-const ended = (reason: SearchEndReason, fullMatches: number) => ({ event: { $case: 'ended', value: { reason, fullMatches } } });
+const ended = (reason: SearchEndReason, fullMatches: number) => ({
+  event: { $case: 'ended', value: { reason, fullMatches } },
+});
 
 test('SearchFiles tells its id, every match as it comes, and why it ended at last', async () => {
   const ann = await start();
@@ -75,13 +80,18 @@ test('CancelSearch ends it for all who follow it, once', async () => {
   await ann.client.cancelSearch({ searchId: 1 });
   expect(await stream.rest()).toEqual([ended(SearchEndReason.SEARCH_END_REASON_CANCELLED, 0)]);
   expect(await ann.client.cancelSearch({ searchId: 1 }), 'again').toEqual({});
-  expect(await callError(ann.client.cancelSearch({ searchId: 7 }))).toMatchObject({ code: Status.NOT_FOUND, reason: 'UNKNOWN_SEARCH' });
+  expect(await callError(ann.client.cancelSearch({ searchId: 7 }))).toMatchObject({
+    code: Status.NOT_FOUND,
+    reason: 'UNKNOWN_SEARCH',
+  });
 });
 
 test('the trace tells what was found and how searches end', async () => {
   const ann = await start();
   const { EVENT_KIND_FOUND, EVENT_KIND_SEARCH_FINISHED, EVENT_KIND_SEARCH_OVER } = EventKind;
-  const trace = stepReader(ann.client.watchEvents({ kinds: [EVENT_KIND_FOUND, EVENT_KIND_SEARCH_FINISHED, EVENT_KIND_SEARCH_OVER] }));
+  const trace = stepReader(
+    ann.client.watchEvents({ kinds: [EVENT_KIND_FOUND, EVENT_KIND_SEARCH_FINISHED, EVENT_KIND_SEARCH_OVER] }),
+  );
   await trace.next();
   await stepReader(ann.client.searchFiles({ keywords: ['file'] })).next();
   await answer(ann, 'bob', 1, 2);
@@ -91,7 +101,11 @@ test('the trace tells what was found and how searches end', async () => {
     { item: { value: { kind: EVENT_KIND_FOUND, origin: 'bob', found: { chunks: [1, 2] } } } },
     { item: { value: { kind: EVENT_KIND_FOUND, origin: 'cid' } } },
     { item: { value: { kind: EVENT_KIND_SEARCH_FINISHED, searchId: 1 } } },
-    { item: { value: { kind: EVENT_KIND_SEARCH_OVER, searchId: 1, searchEndReason: SearchEndReason.SEARCH_END_REASON_FOUND } } },
+    {
+      item: {
+        value: { kind: EVENT_KIND_SEARCH_OVER, searchId: 1, searchEndReason: SearchEndReason.SEARCH_END_REASON_FOUND },
+      },
+    },
   ]);
 });
 

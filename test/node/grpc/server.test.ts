@@ -151,7 +151,8 @@ test('when the node closes, every open call ends with UNAVAILABLE', async () => 
   await expect.poll(() => control.listeners).toBe(2);
   control.close();
   const ends = [...watches.map((watch) => watch.next()), call];
-  for (const end of await Promise.all(ends.map(callError))) expect(end).toMatchObject({ code: Status.UNAVAILABLE, reason: 'CLOSED' });
+  for (const end of await Promise.all(ends.map(callError)))
+    expect(end).toMatchObject({ code: Status.UNAVAILABLE, reason: 'CLOSED' });
   expect(control.listeners).toBe(0);
   await server.close();
 });
@@ -159,7 +160,10 @@ test('when the node closes, every open call ends with UNAVAILABLE', async () => 
 test('new calls on a closing node are UNAVAILABLE', async () => {
   const { client, control } = await startTestServer();
   control.close();
-  expect(await callError(client.sendMessage({ text: 'x' }))).toMatchObject({ code: Status.UNAVAILABLE, reason: 'CLOSED' });
+  expect(await callError(client.sendMessage({ text: 'x' }))).toMatchObject({
+    code: Status.UNAVAILABLE,
+    reason: 'CLOSED',
+  });
 });
 
 test('a text that waits for the node to settle is refused when the node closes', async () => {
@@ -189,9 +193,12 @@ test('closing twice is closing once, and the port is free at once', async () => 
 test('health is served, and tells when the node closes', async () => {
   const { channel, control } = await startTestServer();
   const health = createClient(HealthDefinition, channel);
-  for (const service of ['', 'peerster.v1.NodeService']) expect(await health.check({ service })).toEqual({ status: SERVING });
+  for (const service of ['', 'peerster.v1.NodeService'])
+    expect(await health.check({ service })).toEqual({ status: SERVING });
   await expect(health.check({ service: 'none.such' })).rejects.toMatchObject({ code: Status.NOT_FOUND });
-  expect(await health.list({})).toEqual({ statuses: { '': { status: SERVING }, 'peerster.v1.NodeService': { status: SERVING } } });
+  expect(await health.list({})).toEqual({
+    statuses: { '': { status: SERVING }, 'peerster.v1.NodeService': { status: SERVING } },
+  });
   expect(await stepReader(health.watch({ service: 'none.such' })).next()).toEqual({ status: SERVICE_UNKNOWN });
   const watch = stepReader(health.watch({ service: 'peerster.v1.NodeService' }));
   expect(await watch.next()).toEqual({ status: SERVING });

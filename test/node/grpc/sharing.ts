@@ -23,7 +23,12 @@ export async function shareAndDisconnect(
   metadata: Readonly<Record<string, string>> = {},
 ) {
   const session = connect(`http://${address}`);
-  const headers = { ':method': 'POST', ':path': '/peerster.v1.NodeService/ShareFile', 'content-type': 'application/grpc', ...metadata };
+  const headers = {
+    ':method': 'POST',
+    ':path': '/peerster.v1.NodeService/ShareFile',
+    'content-type': 'application/grpc',
+    ...metadata,
+  };
   const call = session.request(headers);
   call.on('error', () => {}).resume();
   for await (const request of streamed(name, bytes))

@@ -1,7 +1,11 @@
 import { type Channel, type Client, ClientError, createChannel, createClientFactory, type Status } from 'nice-grpc';
 import { ErrorInfo, errorDetailsClientMiddleware, RichClientError } from 'nice-grpc-error-details';
 import { onTestFinished } from 'vitest';
-import { type NodeMessage, NodeServiceDefinition, type WatchRumorsResponse } from '../../../src/gen/peerster/v1/node.js';
+import {
+  type NodeMessage,
+  NodeServiceDefinition,
+  type WatchRumorsResponse,
+} from '../../../src/gen/peerster/v1/node.js';
 import type { NodeControl } from '../../../src/node/control/node-control.js';
 import { type ServeOptions, serveNode } from '../../../src/node/grpc/serve-node.js';
 import type { ListeningServer } from '../../../src/node/grpc/server/listen.js';
@@ -58,14 +62,18 @@ export async function callError(call: Promise<unknown>): Promise<CallError> {
   if (!(error instanceof ClientError)) throw error;
   const infos = error instanceof RichClientError ? error.extra : [];
   const [info] = infos;
-  if (infos.length !== 1 || info?.$type !== ErrorInfo.$type) throw new Error(`${error.message} has ${infos.length} details`);
+  if (infos.length !== 1 || info?.$type !== ErrorInfo.$type)
+    throw new Error(`${error.message} has ${infos.length} details`);
   const { reason, domain, metadata } = info;
   if (domain !== 'peerster') throw new Error(`the domain is ${domain}`);
   return { code: error.code, message: error.details, reason, facts: metadata };
 }
 
 /** A stream that is read step by step. */
-export function stepReader<Response>(stream: AsyncIterable<Response>): { next(): Promise<Response>; rest(): Promise<Response[]> } {
+export function stepReader<Response>(stream: AsyncIterable<Response>): {
+  next(): Promise<Response>;
+  rest(): Promise<Response[]>;
+} {
   const iterator = stream[Symbol.asyncIterator]();
   const next = async (): Promise<Response> => {
     const { done, value } = await iterator.next();

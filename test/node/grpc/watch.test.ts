@@ -43,10 +43,13 @@ test('catching up, many messages come in one response, all of them in order', as
 });
 
 test('a watch that is cut and resumed where it was loses and repeats nothing', async () => {
-  const bursts = fc.array(fc.record({ accepted: fc.integer({ min: 1, max: 60 }), read: fc.integer({ min: 0, max: 3 }) }), {
-    minLength: 1,
-    maxLength: 8,
-  });
+  const bursts = fc.array(
+    fc.record({ accepted: fc.integer({ min: 1, max: 60 }), read: fc.integer({ min: 0, max: 3 }) }),
+    {
+      minLength: 1,
+      maxLength: 8,
+    },
+  );
   const { client, control } = await startTestServer();
   await fc.assert(
     fc.asyncProperty(bursts, async (steps) => {
@@ -153,8 +156,18 @@ test.each([
     Status.INVALID_ARGUMENT,
     'INVALID_REQUEST',
   ],
-  ['a negative progress_interval', { progressInterval: { seconds: -5n, nanos: 0 } }, Status.INVALID_ARGUMENT, 'INVALID_REQUEST'],
-  ['a kind that does not exist', { filter: { kind: MessageKind.UNRECOGNIZED } }, Status.INVALID_ARGUMENT, 'INVALID_REQUEST'],
+  [
+    'a negative progress_interval',
+    { progressInterval: { seconds: -5n, nanos: 0 } },
+    Status.INVALID_ARGUMENT,
+    'INVALID_REQUEST',
+  ],
+  [
+    'a kind that does not exist',
+    { filter: { kind: MessageKind.UNRECOGNIZED } },
+    Status.INVALID_ARGUMENT,
+    'INVALID_REQUEST',
+  ],
 ])('WatchRumors refuses %s', async (_what, request, code, reason) => {
   const { client } = await startTestServer();
   expect(await callError(stepReader(client.watchRumors(request)).next())).toMatchObject({ code, reason });

@@ -46,7 +46,9 @@ describe('a log whose end is damaged', () => {
       found.add(`${idsOf(read)}, then ${idsOf(openLog(disk.afterPowerLoss()).read)}, doubt: ${store.doubt}`);
     }
     const before = '1 2 3 4 5 6';
-    expect([...found]).toEqual(['', ' 7', ' 7 8', ' 7 8 9'].map((more) => `${before}${more}, then ${before}${more} 100, doubt: undefined`));
+    expect([...found]).toEqual(
+      ['', ' 7', ' 7 8', ' 7 8 9'].map((more) => `${before}${more}, then ${before}${more} 100, doubt: undefined`),
+    );
   });
 
   test('empty sectors are damage while the machine runs, and a doubt once it has started anew: nobody knows then what was in them', () => {
@@ -148,7 +150,9 @@ describe('a flipped bit or an empty sector at any place', () => {
     const all = range(1, 30).join(' ');
     const silent = [...damaged(whole)].flatMap((disk, at) => {
       const found = tryToOpen(disk);
-      return found === all || found.startsWith('DISK_FAILED') || openLog(disk).store.doubt !== undefined ? [] : [`${at}: ${found}`];
+      return found === all || found.startsWith('DISK_FAILED') || openLog(disk).store.doubt !== undefined
+        ? []
+        : [`${at}: ${found}`];
     });
     expect(silent).toEqual([]);
   });
@@ -163,7 +167,9 @@ describe('a log whose newest file has lost its beginning', () => {
     const disk = new TestLogDisk();
     saveEach(disk, openLog(disk).store, range(1, 100));
     disk.newest.bytes = disk.newest.bytes.slice().fill(0, 0, bytes);
-    expect(tryToOpen(disk)).toMatch(/^DISK_FAILED: 00000001\.segment is damaged at byte 28, .* peerster log compact --skip-damaged$/);
+    expect(tryToOpen(disk)).toMatch(
+      /^DISK_FAILED: 00000001\.segment is damaged at byte 28, .* peerster log compact --skip-damaged$/,
+    );
     expect(disk.list()).toEqual([segmentName(1)]);
     expect(idsOf(salvage(disk).read)).toBe(range(first, 100).join(' '));
   });
@@ -179,7 +185,8 @@ describe('a log that is damaged before messages that were saved later', () => {
   test('a flipped bit anywhere: the log is refused, or all of it is there', () => {
     const { disk: whole, lastGroup } = killedLog();
     const found = new Set<string>();
-    for (let at = 0; at < lastGroup; at++) found.add(tryToOpen(flipBit(whole, at, 1 << (at % 8))).replace(/byte \d+/, 'byte N'));
+    for (let at = 0; at < lastGroup; at++)
+      found.add(tryToOpen(flipBit(whole, at, 1 << (at % 8))).replace(/byte \d+/, 'byte N'));
     expect([...found].sort()).toEqual([
       '1 2 3 4 5 6 7 8 9',
       expect.stringMatching(/^DISK_FAILED: 00000001\.segment is damaged at byte N, among messages that/),

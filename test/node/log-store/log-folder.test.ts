@@ -80,7 +80,12 @@ describe('a compaction', () => {
     expect(sizeOf()).toBeLessThan(before / 3);
     const { store, read } = openLog(openLogFolder(folder));
     expect(read.texts.filter((text) => text !== '')).toEqual(textsOf(range(1, 50)));
-    expect([store.end, store.nextIds.get('Ann'), store.facts.get('peer/a'), store.facts.get('name')]).toEqual([50, 61, '999', 'Ann']);
+    expect([store.end, store.nextIds.get('Ann'), store.facts.get('peer/a'), store.facts.get('name')]).toEqual([
+      50,
+      61,
+      '999',
+      'Ann',
+    ]);
     expect(store.doubt).toBeUndefined();
     await close(store);
   });

@@ -149,9 +149,16 @@ describe('a disk that fails', () => {
       disk.room = Number.POSITIVE_INFINITY;
       store.flush(true);
       disk.run();
-      expect([store.full, store.savedEnd, openLog(disk.afterPowerLoss()).read.texts]).toEqual([undefined, 7, textsOf(range(1, 7))]);
+      expect([store.full, store.savedEnd, openLog(disk.afterPowerLoss()).read.texts]).toEqual([
+        undefined,
+        7,
+        textsOf(range(1, 7)),
+      ]);
     }
-    expect([...found]).toEqual(['2 refused, 5 saved, 5 read, then 1 2 3 4 5 100', '1 refused, 6 saved, 6 read, then 1 2 3 4 5 6 100']);
+    expect([...found]).toEqual([
+      '2 refused, 5 saved, 5 read, then 1 2 3 4 5 100',
+      '1 refused, 6 saved, 6 read, then 1 2 3 4 5 6 100',
+    ]);
   });
 
   test('is still full at each of many starts: no start leaves a file more', () => {
@@ -192,5 +199,6 @@ test('the checksum of a record is that of zlib, whatever its length, place and s
   const bytes = seededBytes(100);
   for (let at = 0; at < 9; at++)
     for (let end = at; end < bytes.length; end++)
-      for (const seed of [0, 0xdead_beef]) expect(crc32(bytes, at, end, seed)).toBe(zlibCrc32(bytes.subarray(at, end), seed));
+      for (const seed of [0, 0xdead_beef])
+        expect(crc32(bytes, at, end, seed)).toBe(zlibCrc32(bytes.subarray(at, end), seed));
 });

@@ -78,14 +78,22 @@ describe('the segments of a log', () => {
     last.flush();
     const found = new Set<string>();
     do
-      for (const crashed of [disk.afterKill(), disk.afterPowerLoss(), disk.afterTornWrites(() => 0.4), disk.afterTornWrites(() => 0.9)]) {
+      for (const crashed of [
+        disk.afterKill(),
+        disk.afterPowerLoss(),
+        disk.afterTornWrites(() => 0.4),
+        disk.afterTornWrites(() => 0.9),
+      ]) {
         const { store, read } = openLog(crashed);
         saveEach(crashed, store, [5]);
         const texts = openLog(crashed.afterPowerLoss()).read.texts.slice(4).join();
         found.add(`${read.texts.length} messages, then ${texts}, doubt: ${store.doubt}`);
       }
     while (disk.step());
-    expect([...found]).toEqual(['4 messages, then text 5, doubt: undefined', '5 messages, then text 4,text 5, doubt: undefined']);
+    expect([...found]).toEqual([
+      '4 messages, then text 5, doubt: undefined',
+      '5 messages, then text 4,text 5, doubt: undefined',
+    ]);
   });
 
   test('that were removed show no gap where a power cut brings some back, also after a kill before that was certain', () => {

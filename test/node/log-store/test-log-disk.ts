@@ -133,7 +133,10 @@ export class TestLogDisk implements LogDisk {
     return this.files.get([...this.files.keys()].sort().at(-1) as string) as StoredFile;
   }
 
-  private clone(change: (file: StoredFile) => StoredFile | undefined, files: Iterable<[string, StoredFile]> = this.files): TestLogDisk {
+  private clone(
+    change: (file: StoredFile) => StoredFile | undefined,
+    files: Iterable<[string, StoredFile]> = this.files,
+  ): TestLogDisk {
     const disk = new TestLogDisk();
     disk.bootId = this.bootId;
     for (const [name, file] of files) {
@@ -149,7 +152,8 @@ function tear(before: Uint8Array, { at, bytes }: Write, share: () => number, los
   const end = at + Math.round(bytes.length * share());
   const after = overwrite(before, { at, bytes: bytes.slice(0, end - at) });
   for (let sector = at - (at % 512); losesSectors && sector < end; sector += 512)
-    if (share() < 0.3) for (let i = Math.max(at, sector); i < Math.min(end, sector + 512); i++) after[i] = before[i] ?? 0;
+    if (share() < 0.3)
+      for (let i = Math.max(at, sector); i < Math.min(end, sector + 512); i++) after[i] = before[i] ?? 0;
   return after;
 }
 
@@ -185,7 +189,11 @@ class TestLogFile implements LogFile {
       this.disk.room -= taken.length;
       this.file.bytes = overwrite(this.file.bytes, { at, bytes: taken });
       this.file.unsynced.push({ at, bytes: taken });
-      onDone(taken.length === bytes.length ? null : Object.assign(new Error('ENOSPC: no space left on device, write'), { code: 'ENOSPC' }));
+      onDone(
+        taken.length === bytes.length
+          ? null
+          : Object.assign(new Error('ENOSPC: no space left on device, write'), { code: 'ENOSPC' }),
+      );
     });
   }
 

@@ -1,4 +1,15 @@
-import { type Arbitrary, array, assert, constantFrom, integer, oneof, property, record, string, stringMatching } from 'fast-check';
+import {
+  type Arbitrary,
+  array,
+  assert,
+  constantFrom,
+  integer,
+  oneof,
+  property,
+  record,
+  string,
+  stringMatching,
+} from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { formatAddress } from '../../../src/core/protocol/address.js';
 import type { Peer } from '../../../src/core/protocol/context.js';
@@ -34,7 +45,9 @@ const pairs: Arbitrary<readonly [NodeEvent, ParsedLine | undefined]> = oneof(
   record({ origin: name, text, from: peer }).map(({ origin, text: said, from }) =>
     pair({ kind: 'simple', message: simple(origin, '', said), from }),
   ),
-  record({ heard: aRumor, from: peer }).map(({ heard, from }) => pair({ kind: 'rumor', rumor: heard, from, isNew: true })),
+  record({ heard: aRumor, from: peer }).map(({ heard, from }) =>
+    pair({ kind: 'rumor', rumor: heard, from, isNew: true }),
+  ),
   record({ from: peer, vector: array(record({ name, id }), { maxLength: 5 }) }).map(({ from, vector }) =>
     pair({ kind: 'status', status: status(vector.map((each) => want(each.name, each.id))), from }),
   ),
@@ -44,7 +57,10 @@ const pairs: Arbitrary<readonly [NodeEvent, ParsedLine | undefined]> = oneof(
   ),
   peer.map((each) => pair({ kind: 'in-sync', with: each }, { kind: 'in-sync', with: formatAddress(each) })),
   record({ origin: name, nextHop: peer }).map(({ origin, nextHop }) =>
-    pair({ kind: 'route', rumor: rumor(origin, 1, 'x'), nextHop }, { kind: 'route', origin, nextHop: formatAddress(nextHop) }),
+    pair(
+      { kind: 'route', rumor: rumor(origin, 1, 'x'), nextHop },
+      { kind: 'route', origin, nextHop: formatAddress(nextHop) },
+    ),
   ),
   record({ origin: name, text, hopLimit: integer({ min: 0, max: 10 }), from: peer }).map(({ from, ...each }) =>
     pair({ kind: 'private', message: privateMessage(each.origin, 0, each.text, 'me', each.hopLimit), from }),
@@ -53,8 +69,8 @@ const pairs: Arbitrary<readonly [NodeEvent, ParsedLine | undefined]> = oneof(
     pair({ kind: 'downloading', metahash: '', ...each }, { kind: 'downloading', ...each }),
   ),
   name.map((file) => pair({ kind: 'reconstructed', file, metahash: '' }, { kind: 'reconstructed', file })),
-  record({ fileName: name, node: name, metahash, chunks: array(integer({ min: 1, max: 999 }), { maxLength: 4 }) }).map((match) =>
-    pair({ kind: 'found', match: { ...match, chunkCount: 9 } }, { kind: 'found', ...match }),
+  record({ fileName: name, node: name, metahash, chunks: array(integer({ min: 1, max: 999 }), { maxLength: 4 }) }).map(
+    (match) => pair({ kind: 'found', match: { ...match, chunkCount: 9 } }, { kind: 'found', ...match }),
   ),
   constantFrom(pair({ kind: 'search-finished', search: 1 }, { kind: 'search-finished' })),
 );
@@ -105,17 +121,29 @@ describe('what is read of lines', () => {
 
   test('a line that is not whole begins where it looks like one', () => {
     expect(bareLine('[INFO] DSDV A')).toBe('DSDV A');
-    expect(bareLine('{"module":"DSDV","msg":"CLIENT MESSAGE DSDV A 1.2.3.4:5"}')).toBe('CLIENT MESSAGE DSDV A 1.2.3.4:5');
+    expect(bareLine('{"module":"DSDV","msg":"CLIENT MESSAGE DSDV A 1.2.3.4:5"}')).toBe(
+      'CLIENT MESSAGE DSDV A 1.2.3.4:5',
+    );
   });
 
   test('what is no line of the course is nothing, whatever words it has', () => {
-    const others = ['', 'Gossiper running', 'XPEERS 1.2.3.4:5', 'no PEERS yet', 'DSDV', 'DSDV A', 'SEARCH FINISHED soon'];
+    const others = [
+      '',
+      'Gossiper running',
+      'XPEERS 1.2.3.4:5',
+      'no PEERS yet',
+      'DSDV',
+      'DSDV A',
+      'SEARCH FINISHED soon',
+    ];
     expect(readAll(others.join('\n'))).toEqual([]);
   });
 
   test('a budget after the name of who has a file is not its name', () => {
     const line = `FOUND match a.txt at bob budget=4 metafile=${'AB'.repeat(32)} chunks=1,2`;
-    expect(readAll(`${line}\n`)).toEqual([{ kind: 'found', fileName: 'a.txt', node: 'bob', metahash: 'ab'.repeat(32), chunks: [1, 2] }]);
+    expect(readAll(`${line}\n`)).toEqual([
+      { kind: 'found', fileName: 'a.txt', node: 'bob', metahash: 'ab'.repeat(32), chunks: [1, 2] },
+    ]);
   });
 
   test('hostile lines of the greatest length are read at once', () => {

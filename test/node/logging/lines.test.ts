@@ -17,8 +17,16 @@ const WANTS = [want('alice', 3), want('b ob', 1)];
 const PEERS = 'PEERS 127.0.0.1:5000,[::1]:5001\n';
 
 const CASES: readonly (readonly [string, NodeEvent, string])[] = [
-  ['a text of the client', { kind: 'client', text: 'hello  you', destination: undefined }, `CLIENT MESSAGE hello  you\n${PEERS}`],
-  ['a private text of the client', { kind: 'client', text: 'hello', destination: 'bob' }, 'CLIENT MESSAGE hello dest bob\n'],
+  [
+    'a text of the client',
+    { kind: 'client', text: 'hello  you', destination: undefined },
+    `CLIENT MESSAGE hello  you\n${PEERS}`,
+  ],
+  [
+    'a private text of the client',
+    { kind: 'client', text: 'hello', destination: 'bob' },
+    'CLIENT MESSAGE hello dest bob\n',
+  ],
   [
     'a simple message',
     { kind: 'simple', message: simple('alice', '1.2.3.4:5', 'hi'), from: A },
@@ -43,7 +51,10 @@ const CASES: readonly (readonly [string, NodeEvent, string])[] = [
   ['a route by a route rumor, not at all', { kind: 'route', rumor: rumor('alice', 8, ''), nextHop: B }, ''],
   [
     'a file found',
-    { kind: 'found', match: { fileName: 'a b.txt', metahash: 'a1'.repeat(32), node: 'bob', chunks: [1, 2, 4], chunkCount: 5 } },
+    {
+      kind: 'found',
+      match: { fileName: 'a b.txt', metahash: 'a1'.repeat(32), node: 'bob', chunks: [1, 2, 4], chunkCount: 5 },
+    },
     `FOUND match a b.txt at bob metafile=${'a1'.repeat(32)} chunks=1,2,4\n`,
   ],
   ['enough full matches', { kind: 'search-finished', search: 1 }, 'SEARCH FINISHED\n'],
@@ -60,7 +71,11 @@ const CASES: readonly (readonly [string, NodeEvent, string])[] = [
   ],
   ['an empty Status', { kind: 'status', status: status([]), from: A }, `STATUS from 127.0.0.1:5000\n${PEERS}`],
   ['mongering', { kind: 'mongering', rumor: rumor('a', 1, 'x'), to: A }, 'MONGERING with 127.0.0.1:5000\n'],
-  ['heads', { kind: 'coin', heads: true, rumor: rumor('a', 1, 'x'), to: A }, 'FLIPPED COIN sending rumor to 127.0.0.1:5000\n'],
+  [
+    'heads',
+    { kind: 'coin', heads: true, rumor: rumor('a', 1, 'x'), to: A },
+    'FLIPPED COIN sending rumor to 127.0.0.1:5000\n',
+  ],
   ['heads with nobody left', { kind: 'coin', heads: true, rumor: rumor('a', 1, 'x'), to: undefined }, ''],
   ['tails', { kind: 'coin', heads: false, rumor: rumor('a', 1, 'x'), to: undefined }, ''],
   ['being in sync', { kind: 'in-sync', with: B }, 'IN SYNC WITH [::1]:5001\n'],
@@ -100,7 +115,9 @@ describe('the lines that a node prints', () => {
     expect(lines.format({ kind: 'client', text: hostile, destination: undefined })).toBe(
       'CLIENT MESSAGE x\\nRUMOR origin y\\r\\u0000\\u001b[2J\\u2028z\\u0085\nPEERS\n',
     );
-    expect(lines.format({ kind: 'rumor', rumor: rumor('a\nb', 1, 'c'), from: A, isNew: true }).split('\n')).toHaveLength(3);
+    expect(
+      lines.format({ kind: 'rumor', rumor: rumor('a\nb', 1, 'c'), from: A, isNew: true }).split('\n'),
+    ).toHaveLength(3);
     expect(lines.format({ kind: 'status', status: status([want('a\nb', 1)]), from: A }).split('\n')).toHaveLength(3);
   });
 

@@ -37,7 +37,9 @@ describe('the log of a node', () => {
   });
 
   test('is for people by default: one line with the time, the level, the node and the facts', async () => {
-    const [line, ...more] = await logged('warn', 'pretty', (logger) => logger.log('warn', 'two\nlines', { port: 5000 }));
+    const [line, ...more] = await logged('warn', 'pretty', (logger) =>
+      logger.log('warn', 'two\nlines', { port: 5000 }),
+    );
     expect(line).toMatch(/^\d{4}-\d\d-\d\dT[\d:.]+Z warn \[alice\] two \| lines \(port=5000\)$/);
     expect(more).toEqual([]);
   });
@@ -50,15 +52,27 @@ describe('the log of a node', () => {
       for (let i = 0; i < 1_000; i++) listener({ kind: 'collision', rumor: rumor('bob', 3, 'secret'), from });
     });
     expect(lines).toHaveLength(10);
-    expect(JSON.parse(lines[9] as string)).toMatchObject({ level: 'warn', origin: 'bob', id: 3, peer: '127.0.0.1:5000', count: 512 });
+    expect(JSON.parse(lines[9] as string)).toMatchObject({
+      level: 'warn',
+      origin: 'bob',
+      id: 3,
+      peer: '127.0.0.1:5000',
+      count: 512,
+    });
     expect(lines.join('')).not.toContain('secret');
   });
 
   test('says what to do about a second node of the same name', async () => {
     const [line] = await logged('warn', 'pretty', (logger) =>
-      createEventLogger(logger)({ kind: 'namesake', rumor: rumor('alice', 3, 'secret'), from: { host: '127.0.0.1', port: 5000 } }),
+      createEventLogger(logger)({
+        kind: 'namesake',
+        rumor: rumor('alice', 3, 'secret'),
+        from: { host: '127.0.0.1', port: 5000 },
+      }),
     );
-    expect(line).toMatch(/another node publishes under the name of this one.*-name.*\(origin=alice id=3 peer=127.0.0.1:5000/);
+    expect(line).toMatch(
+      /another node publishes under the name of this one.*-name.*\(origin=alice id=3 peer=127.0.0.1:5000/,
+    );
   });
 
   test('warns of forged messages once a minute for each origin', async () => {
@@ -74,12 +88,9 @@ describe('the log of a node', () => {
         listener({ kind: 'dropped', reason: 'unsigned', from, bytes: 0, rumor: rumor('Carol', 1, '') });
       }
     });
-    expect(lines.map((line) => /messages of "(\w+)".*\(reason=forged id=(\d+) /.exec(line)?.slice(1).join(' '))).toEqual([
-      'Ann 1',
-      'Bob 1',
-      'Ann 62',
-      'Bob 62',
-    ]);
+    expect(
+      lines.map((line) => /messages of "(\w+)".*\(reason=forged id=(\d+) /.exec(line)?.slice(1).join(' ')),
+    ).toEqual(['Ann 1', 'Bob 1', 'Ann 62', 'Bob 62']);
   });
 
   test('tells of peers at info and of drops at debug', async () => {

@@ -66,9 +66,15 @@ describe('the metrics of a node', () => {
     expect(valueOf(there, 'peerster_peers', { kind: 'learnt', state: 'heard' })).toBe(1);
     expect(valueOf(here, 'peerster_peers', { kind: 'configured', state: 'heard' })).toBe(1);
     const { packetsOut, bytesOut } = ann.node.counters.byKind.status;
-    expect(valueOf(await ann.scrape(), 'peerster_datagrams_sent_total', { kind: 'status' })).toBeGreaterThanOrEqual(packetsOut);
-    expect(valueOf(await ann.scrape(), 'peerster_sent_bytes_total', { kind: 'status' })).toBeGreaterThanOrEqual(bytesOut);
-    expect((valueOf(there, 'peerster_last_heard_timestamp_seconds') ?? 0) * 1_000).toBeGreaterThan(ann.node.info.startTime);
+    expect(valueOf(await ann.scrape(), 'peerster_datagrams_sent_total', { kind: 'status' })).toBeGreaterThanOrEqual(
+      packetsOut,
+    );
+    expect(valueOf(await ann.scrape(), 'peerster_sent_bytes_total', { kind: 'status' })).toBeGreaterThanOrEqual(
+      bytesOut,
+    );
+    expect((valueOf(there, 'peerster_last_heard_timestamp_seconds') ?? 0) * 1_000).toBeGreaterThan(
+      ann.node.info.startTime,
+    );
     expect(valueOf(there, 'peerster_node_info', { name: 'ann', incarnation: ann.node.info.incarnation })).toBe(1);
     expect(valueOf(there, 'process_resident_memory_bytes')).toBeGreaterThan(1e6);
   });
@@ -162,7 +168,9 @@ describe('the probes of a node', () => {
   test('say that a node stands still whose timers are long overdue, unless somebody wants that', async () => {
     const { node } = await start('ann');
     node.pause();
-    const inAMinute = Object.assign(Object.create(node) as NodeControl, { clock: { now: () => node.clock.now() + 60_000 } });
+    const inAMinute = Object.assign(Object.create(node) as NodeControl, {
+      clock: { now: () => node.clock.now() + 60_000 },
+    });
     expect(await healthOfNode(node).livenessProblem()).toBeUndefined();
     expect(await healthOfNode(inAMinute).livenessProblem()).toMatch(/^the node has stood still for \d\d s$/);
     expect(await healthOfNode(inAMinute, () => true).livenessProblem()).toBeUndefined();
@@ -170,7 +178,9 @@ describe('the probes of a node', () => {
 
   test('are answered also where somebody else holds many connections open', async () => {
     const { server, probe } = await start('ann');
-    const open = Array.from({ length: 100 }, () => connect(Number(new URL(server.url).port), '127.0.0.1').on('error', () => {}));
+    const open = Array.from({ length: 100 }, () =>
+      connect(Number(new URL(server.url).port), '127.0.0.1').on('error', () => {}),
+    );
     await Promise.all(open.map((socket) => once(socket, 'connect')));
     expect(await probe('/livez')).toEqual([200, 'ok\n']);
     for (const socket of open) socket.destroy();
@@ -195,7 +205,9 @@ describe('the port of metrics', () => {
   test('is open to this machine only, unless an address is named', () => {
     expect(parseMetricsAddress('9100', '-metrics')).toEqual({ host: '127.0.0.1', port: 9_100, flag: '-metrics' });
     expect(parseMetricsAddress('0.0.0.0:9100', '-metrics')).toMatchObject({ host: '0.0.0.0', port: 9_100 });
-    expect(() => parseMetricsAddress(':9100', '-metrics')).toThrow('write 127.0.0.1:9100, or 0.0.0.0:9100 for every interface');
+    expect(() => parseMetricsAddress(':9100', '-metrics')).toThrow(
+      'write 127.0.0.1:9100, or 0.0.0.0:9100 for every interface',
+    );
   });
 
   test('that is in use is one clear error', async () => {

@@ -10,16 +10,26 @@ test('a full disk stops writing, and nothing else; with room the node goes on by
   const reports: string[] = [];
   const settings = { antiEntropy: 100, settleTime: 20 };
   const { control, client: bob } = await startTestServer(await startUdpNode('Bob', { settings }));
-  const options = { settings, folders: { data: newFolder() }, report: (_: string, message: string) => void reports.push(message) };
-  const { client: ann } = await startTestServer(await startUdpNode('Ann', { ...options, peers: [control.info.gossipAddress] }));
+  const options = {
+    settings,
+    folders: { data: newFolder() },
+    report: (_: string, message: string) => void reports.push(message),
+  };
+  const { client: ann } = await startTestServer(
+    await startUdpNode('Ann', { ...options, peers: [control.info.gossipAddress] }),
+  );
   await ann.sendMessage({ text: 'one' });
 
   const disk = new FillingDisk(1);
   onTestFinished(() => disk.makeRoom());
   const request = { text: 'two', requestId: 'r2' };
-  await expect(ann.sendMessage(request)).rejects.toThrow(/UNKNOWN: this is in memory only.* the disk is full.*: make room on it/);
+  await expect(ann.sendMessage(request)).rejects.toThrow(
+    /UNKNOWN: this is in memory only.* the disk is full.*: make room on it/,
+  );
   await expect(ann.sendMessage(request)).rejects.toThrow(/UNKNOWN: this is in memory only/);
-  await expect(ann.sendMessage({ text: 'three' })).rejects.toThrow(/FAILED_PRECONDITION: the disk is full.* publishes nothing/);
+  await expect(ann.sendMessage({ text: 'three' })).rejects.toThrow(
+    /FAILED_PRECONDITION: the disk is full.* publishes nothing/,
+  );
   await bob.sendMessage({ text: 'from Bob' });
   await ann.awaitRumors({ origins: [{ origin: 'Bob', lastId: 1 }], timeout: { seconds: 60n } });
   expect([await textsAt(ann), await textsAt(bob)]).toEqual([['one'], ['one', 'from Bob']]);
@@ -31,5 +41,8 @@ test('a full disk stops writing, and nothing else; with room the node goes on by
     ['one', 'two', 'from Bob'],
     ['one', 'from Bob', 'two'],
   ]);
-  expect(reports).toEqual([expect.stringMatching(/^the disk is full/), 'there is room on the disk again, and all is saved']);
+  expect(reports).toEqual([
+    expect.stringMatching(/^the disk is full/),
+    'there is room on the disk again, and all is saved',
+  ]);
 });

@@ -31,7 +31,12 @@ const keys = new EmulatedSignatures(1);
 function sign(signer: string, id: number, text: string, after?: Rumor): Rumor {
   const { signatures } = keys.open(signer);
   const previousHash = after === undefined ? new Uint8Array(0) : signatures.hash(after);
-  return signatures.sign(rumor('Bob', id, text), { runId: 1, key: signatures.key, previousId: after?.id ?? 0, previousHash });
+  return signatures.sign(rumor('Bob', id, text), {
+    runId: 1,
+    key: signatures.key,
+    previousId: after?.id ?? 0,
+    previousHash,
+  });
 }
 
 test('a name still belongs to its key after a restart, also once the disk keeps none of its messages', () => {
@@ -107,22 +112,31 @@ test('the oldest answers go from the log, too, and the next run has the others i
   expect(restored[0]).toEqual(answer(2));
 });
 
-test.each(['always', 'interval'] as const)('a node whose disk fails ends, also if it accepts nothing more (-sync=%s)', (sync) => {
-  const disk = new TestLogDisk();
-  const node = new StoredNode(disk, { seed: 1, sync });
-  node.node.publish('one');
-  node.save();
-  node.node.node.addPeer(peer(1));
-  disk.failsToSync = true;
-  node.runTimers();
-  node.save();
-  expect(node.failures).toEqual(['DISK_FAILED']);
-});
+test.each(['always', 'interval'] as const)(
+  'a node whose disk fails ends, also if it accepts nothing more (-sync=%s)',
+  (sync) => {
+    const disk = new TestLogDisk();
+    const node = new StoredNode(disk, { seed: 1, sync });
+    node.node.publish('one');
+    node.save();
+    node.node.node.addPeer(peer(1));
+    disk.failsToSync = true;
+    node.runTimers();
+    node.save();
+    expect(node.failures).toEqual(['DISK_FAILED']);
+  },
+);
 
 test('a node that finds its disk failed while it closes closes once, and has the reason', async () => {
   const data = newFolder();
   const settings = { antiEntropy: 0, settleTime: 0 };
-  const node = await openUdpNode({ name: 'Ann', gossipAddress: '127.0.0.1:0', settings, folders: { data }, sync: 'interval' });
+  const node = await openUdpNode({
+    name: 'Ann',
+    gossipAddress: '127.0.0.1:0',
+    settings,
+    folders: { data },
+    sync: 'interval',
+  });
   const sync = vi.spyOn(OpenFile.prototype, 'sync').mockRejectedValue(new Error('EIO'));
   onTestFinished(() => sync.mockRestore());
   node.command((core) => core.publish('one'));
@@ -164,7 +178,9 @@ const change = (edit: (bytes: Uint8Array, at: number, random: Random) => Uint8Ar
 };
 
 const DAMAGE: Readonly<Record<string, Damage>> = {
-  'a flipped bit': change((bytes, at, random) => bytes.fill((bytes[at] as number) ^ (1 << random.below(8)), at, at + 1)),
+  'a flipped bit': change((bytes, at, random) =>
+    bytes.fill((bytes[at] as number) ^ (1 << random.below(8)), at, at + 1),
+  ),
   'an empty sector': change((bytes, at) => bytes.fill(0, at - (at % 512), at - (at % 512) + 512)),
   'a missing end': change((bytes, at) => bytes.slice(0, at)),
   'bytes that are there twice': change((bytes, at) => bytes.copyWithin(at, Math.max(0, at - 1_000), at)),
@@ -175,22 +191,25 @@ const DAMAGE: Readonly<Record<string, Damage>> = {
   },
 };
 
-test.each(Object.keys(DAMAGE))('a log with %s: the node does not start, or shows nothing but what was there', (kind) => {
-  const random = new Random(Object.keys(DAMAGE).indexOf(kind));
-  const { disk: whole, messages } = writeLog(random);
-  const names = [...whole.files.keys()].sort();
-  expect(names.length).toBeGreaterThan(3);
-  let starts = 0;
-  for (let time = 0; time < DAMAGES; time++) {
-    const disk = whole.afterKill();
-    const [name, other] = [names[random.below(names.length)], names[random.below(names.length)]] as [string, string];
-    (DAMAGE[kind] as Damage)(disk.files, name, other, random);
-    const found = tryToStart(disk, random.chance(0.5) ? 1_000_000 : 20);
-    if (found !== undefined) starts++;
-    for (const [position, line] of found ?? []) expect(line).toBe(messages.get(position));
-  }
-  expect(starts).toBeGreaterThan(0);
-});
+test.each(Object.keys(DAMAGE))(
+  'a log with %s: the node does not start, or shows nothing but what was there',
+  (kind) => {
+    const random = new Random(Object.keys(DAMAGE).indexOf(kind));
+    const { disk: whole, messages } = writeLog(random);
+    const names = [...whole.files.keys()].sort();
+    expect(names.length).toBeGreaterThan(3);
+    let starts = 0;
+    for (let time = 0; time < DAMAGES; time++) {
+      const disk = whole.afterKill();
+      const [name, other] = [names[random.below(names.length)], names[random.below(names.length)]] as [string, string];
+      (DAMAGE[kind] as Damage)(disk.files, name, other, random);
+      const found = tryToStart(disk, random.chance(0.5) ? 1_000_000 : 20);
+      if (found !== undefined) starts++;
+      for (const [position, line] of found ?? []) expect(line).toBe(messages.get(position));
+    }
+    expect(starts).toBeGreaterThan(0);
+  },
+);
 
 /** What a node shows that starts with this log; undefined where it refuses to. */
 function tryToStart(disk: TestLogDisk, messages: number): ReadonlyMap<number, string> | undefined {

@@ -20,7 +20,8 @@ async function start(options: Partial<UdpNodeOptions> = {}): Promise<UdpNode> {
   return node;
 }
 
-const startBob = (options: Partial<UdpNodeOptions> = {}): Promise<UdpNode> => start({ name: 'Bob', folders: {}, ...options });
+const startBob = (options: Partial<UdpNodeOptions> = {}): Promise<UdpNode> =>
+  start({ name: 'Bob', folders: {}, ...options });
 
 async function publish(node: UdpNode, ...texts: readonly string[]): Promise<void> {
   for (const text of texts) node.command((core) => core.publish(text));
@@ -56,7 +57,10 @@ test('a watch goes on where it was', async () => {
   const after = (await startTestServer(await start())).client.watchRumors({ next });
   const events = [];
   for await (const { event } of after) if (events.push(event) === 2) break;
-  expect(events).toMatchObject([{ value: { restarted: false } }, { value: { messages: [{ text: 'two', number: 2n }] } }]);
+  expect(events).toMatchObject([
+    { value: { restarted: false } },
+    { value: { messages: [{ text: 'two', number: 2n }] } },
+  ]);
 });
 
 test('a repeated request gets the answer of the run before, and publishes nothing', async () => {
@@ -67,13 +71,18 @@ test('a repeated request gets the answer of the run before, and publishes nothin
   const second = await start();
   const { client } = await startTestServer(second);
   expect(await client.sendMessage(request)).toEqual(answer);
-  await expect(client.sendMessage({ ...request, text: 'other' })).rejects.toThrow('request_id "r1" was used for another text');
+  await expect(client.sendMessage({ ...request, text: 'other' })).rejects.toThrow(
+    'request_id "r1" was used for another text',
+  );
   expect(messagesOf(second)).toHaveLength(1);
 });
 
 test('GetNode shows where the log is, and when a message counts as saved', async () => {
   const { client } = await startTestServer(await start({ sync: 'interval' }));
-  expect((await client.getNode({})).node?.storage).toEqual({ folder: join(folder, 'data'), sync: SyncMode.SYNC_MODE_INTERVAL });
+  expect((await client.getNode({})).node?.storage).toEqual({
+    folder: join(folder, 'data'),
+    sync: SyncMode.SYNC_MODE_INTERVAL,
+  });
   expect((await (await startTestServer(await startBob())).client.getNode({})).node?.storage).toBeUndefined();
 });
 
@@ -233,7 +242,8 @@ test.each([0, 1])(
     const log = join(folder, 'data', 'log');
     for (const file of readdirSync(log)) {
       const bytes = readFileSync(join(log, file));
-      for (const lost of ['text 2', 'text 3', 'text 5']) for (const at of [bytes.indexOf(lost), bytes.lastIndexOf(lost)]) bytes[at] = 0;
+      for (const lost of ['text 2', 'text 3', 'text 5'])
+        for (const at of [bytes.indexOf(lost), bytes.lastIndexOf(lost)]) bytes[at] = 0;
       writeFileSync(join(log, file), bytes);
     }
     await compactLog(join(folder, 'data'), { retention: {}, onDamage: () => {}, now: Date.now, random: () => 7 });

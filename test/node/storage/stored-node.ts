@@ -37,7 +37,12 @@ export class StoredNode {
       sync,
       retention: { bytes: 60_000 },
       messages,
-      clock: { toWall: (at) => at, fromWall: (wall) => wall, now: () => 0, after: (_, act) => (this.timers.push(act), () => {}) },
+      clock: {
+        toWall: (at) => at,
+        fromWall: (wall) => wall,
+        now: () => 0,
+        after: (_, act) => (this.timers.push(act), () => {}),
+      },
       random: () => random.next(),
       peerOf,
       givenPeers: new Set(),

@@ -13,11 +13,19 @@ import { newFolder } from '../../support/test-folder.js';
 let folder: CertificateFolder;
 beforeEach(() => void (folder = new CertificateFolder(newFolder())));
 
-const certificateOf = (file: 'ca.pem' | 'server.pem' | 'client.pem'): X509Certificate => new X509Certificate(folder.read(file));
+const certificateOf = (file: 'ca.pem' | 'server.pem' | 'client.pem'): X509Certificate =>
+  new X509Certificate(folder.read(file));
 
 test('nodes that make one folder at the same moment end up with certificates that fit together', async () => {
   await Promise.all(Array.from({ length: 8 }, () => completeFolder(new CertificateFolder(folder.path))));
-  expect(readdirSync(folder.path).sort()).toEqual(['ca-key.pem', 'ca.pem', 'client-key.pem', 'client.pem', 'server-key.pem', 'server.pem']);
+  expect(readdirSync(folder.path).sort()).toEqual([
+    'ca-key.pem',
+    'ca.pem',
+    'client-key.pem',
+    'client.pem',
+    'server-key.pem',
+    'server.pem',
+  ]);
   const authority = certificateOf('ca.pem');
   for (const name of ['server', 'client'] as const) {
     const certificate = certificateOf(`${name}.pem`);

@@ -107,7 +107,8 @@ function bookOf(family: 4 | 6, held: readonly UdpPeer[] = []): AddressBook {
 
 /** `count` addresses that nobody has seen before. */
 function flood(book: AddressBook, count: number): void {
-  for (let i = 0; i < count; i++) book.intern(`10.${(i >> 16) & 255}.${(i >> 8) & 255}.${i & 255}`, 1024 + (i % 50_000));
+  for (let i = 0; i < count; i++)
+    book.intern(`10.${(i >> 16) & 255}.${(i >> 8) & 255}.${i & 255}`, 1024 + (i % 50_000));
 }
 
 describe('the address book', () => {
@@ -179,7 +180,9 @@ describe('the own addresses of a node', () => {
 
   it('bound to every interface are those of all interfaces with its port', () => {
     const own = new OwnAddresses(at('0.0.0.0:5000'), at('203.0.113.9:5000'));
-    const local = Object.values(networkInterfaces()).flatMap((list) => (list ?? []).filter((entry) => entry.family === 'IPv4'));
+    const local = Object.values(networkInterfaces()).flatMap((list) =>
+      (list ?? []).filter((entry) => entry.family === 'IPv4'),
+    );
     for (const { address } of local) expect(own.has(address, 5000)).toBe(true);
     for (const { address } of local) expect(own.has(address, 5001)).toBe(false);
     expect(own.has('127.9.9.9', 5000)).toBe(true);

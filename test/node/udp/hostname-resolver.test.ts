@@ -51,17 +51,20 @@ describe('a peer given by host name', () => {
     expect(moved.mock.calls).toEqual([[undefined, HERE]]);
   });
 
-  it.each(['never', 'once'])('that was heard %s is resolved again while it is silent, and replaced when it has moved', async (heard) => {
-    heardAt = heard === 'once' ? performance.now() : undefined;
-    answer = HERE;
-    names.add(NAME, HERE);
-    await vi.advanceTimersByTimeAsync(LONG);
-    expect(moved).not.toHaveBeenCalled();
-    answer = THERE;
-    await vi.advanceTimersByTimeAsync(LONG);
-    expect(moved.mock.calls).toEqual([[HERE, THERE]]);
-    expect([...names.peers()]).toEqual([THERE]);
-  });
+  it.each(['never', 'once'])(
+    'that was heard %s is resolved again while it is silent, and replaced when it has moved',
+    async (heard) => {
+      heardAt = heard === 'once' ? performance.now() : undefined;
+      answer = HERE;
+      names.add(NAME, HERE);
+      await vi.advanceTimersByTimeAsync(LONG);
+      expect(moved).not.toHaveBeenCalled();
+      answer = THERE;
+      await vi.advanceTimersByTimeAsync(LONG);
+      expect(moved.mock.calls).toEqual([[HERE, THERE]]);
+      expect([...names.peers()]).toEqual([THERE]);
+    },
+  );
 
   it('is left alone while it is heard', async () => {
     answer = THERE;

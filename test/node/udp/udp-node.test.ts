@@ -23,7 +23,8 @@ async function publish(node: UdpNode, text: string): Promise<void> {
 const textsOf = (node: UdpNode): string[] =>
   node.query(({ log }) => Array.from({ length: log.end - log.oldest }, (_, index) => log.at(log.oldest + index).text));
 
-const peersOf = (node: UdpNode): string[] => node.query((core) => core.listPeers().map(({ peer }) => `${peer.host}:${peer.port}`));
+const peersOf = (node: UdpNode): string[] =>
+  node.query((core) => core.listPeers().map(({ peer }) => `${peer.host}:${peer.port}`));
 
 describe('a node on UDP', () => {
   it.each(['[::1]:0', '[::]:0'])('gossips over IPv6 at %s', async (gossipAddress) => {
@@ -46,7 +47,12 @@ describe('a node on UDP', () => {
     const met = new Map<string, string[]>();
     const spreading: CreateRule = (node) => {
       node.every(20, () => {
-        const addresses = [node.address, 'localhost:1', '0.0.0.0:1', ...Array.from(node.peers, (peer) => node.addressOf(peer))];
+        const addresses = [
+          node.address,
+          'localhost:1',
+          '0.0.0.0:1',
+          ...Array.from(node.peers, (peer) => node.addressOf(peer)),
+        ];
         for (const peer of node.peers) node.sendMessage(new TextEncoder().encode(addresses.join()), peer);
       });
       return {
@@ -110,7 +116,10 @@ describe('a node on UDP', () => {
     const address = probe.info.gossipAddress;
     probe.close();
     const port = address.split(':')[1];
-    const node = await startUdpNode('A', { gossipAddress: `0.0.0.0:${port}`, peers: [address, `127.0.0.2:${port}`, `localhost:${port}`] });
+    const node = await startUdpNode('A', {
+      gossipAddress: `0.0.0.0:${port}`,
+      peers: [address, `127.0.0.2:${port}`, `localhost:${port}`],
+    });
     expect(peersOf(node)).toEqual([]);
     expect(node.command((core) => core.listPeers())).toEqual([]);
   });
@@ -153,7 +162,9 @@ describe('a node on UDP', () => {
     expect((await refusal(startUdpNode('A', { gossipAddress: '5000' }))).code).toBe('INVALID_ADDRESS');
     expect((await refusal(startUdpNode('A', { peers: ['127.0.0.1:0'] }))).code).toBe('INVALID_ADDRESS');
     expect((await refusal(startUdpNode('A', { peers: ['[::1]:5000'] }))).message).toContain('IPv4 only');
-    expect((await refusal(startUdpNode('A', { gossipAddress: '[::1]:0', peers: ['127.0.0.1:5000'] }))).message).toContain('IPv6 only');
+    expect(
+      (await refusal(startUdpNode('A', { gossipAddress: '[::1]:0', peers: ['127.0.0.1:5000'] }))).message,
+    ).toContain('IPv6 only');
     expect((await refusal(startUdpNode('A', { settings: { coin: 2 } }))).code).toBe('INVALID_SETTING');
   });
 
@@ -211,7 +222,9 @@ const nextId = (node: UdpNode, origin: string): number => node.query((core) => c
 describe('a node that stands still', () => {
   it('refuses commands, and hears what came meanwhile once it goes on', async () => {
     let deliver: OnDatagram = () => {};
-    const ann = await startUdpNode('ann', { wrapSocket: () => ({ send: () => {}, receive: (onDatagram) => (deliver = onDatagram) }) });
+    const ann = await startUdpNode('ann', {
+      wrapSocket: () => ({ send: () => {}, receive: (onDatagram) => (deliver = onDatagram) }),
+    });
     ann.pause();
     deliver(encode(rumor('bob', 1, 'hello'), 'course'), '127.0.0.1', 9);
     expect(refusalOf(() => ann.command((core) => core.publish('x'))).code).toBe('WRONG_STATE');

@@ -11,17 +11,21 @@ function socketAt(address: string, report: (message: string) => void = () => {})
   return socket;
 }
 
-const peerOf = (socket: UdpSocket): UdpPeer => new UdpPeer(socket.address.host, socket.address.port, socket.address.host, false);
+const peerOf = (socket: UdpSocket): UdpPeer =>
+  new UdpPeer(socket.address.host, socket.address.port, socket.address.host, false);
 
 describe('the UDP socket', () => {
-  it.each(['127.0.0.1:0', '[::1]:0'])('at %s reports the real port and delivers what is sent to it', async (address) => {
-    const [from, to] = [socketAt(address), socketAt(address)];
-    expect(to.address.port).toBeGreaterThan(0);
-    const arrived = new Promise((resolve) => to.receive((bytes, host, port) => resolve([[...bytes], host, port])));
-    from.send(new Uint8Array([1, 2, 3]), peerOf(to));
-    expect(await arrived).toEqual([[1, 2, 3], from.address.host, from.address.port]);
-    expect(from.sendErrors).toBe(0);
-  });
+  it.each(['127.0.0.1:0', '[::1]:0'])(
+    'at %s reports the real port and delivers what is sent to it',
+    async (address) => {
+      const [from, to] = [socketAt(address), socketAt(address)];
+      expect(to.address.port).toBeGreaterThan(0);
+      const arrived = new Promise((resolve) => to.receive((bytes, host, port) => resolve([[...bytes], host, port])));
+      from.send(new Uint8Array([1, 2, 3]), peerOf(to));
+      expect(await arrived).toEqual([[1, 2, 3], from.address.host, from.address.port]);
+      expect(from.sendErrors).toBe(0);
+    },
+  );
 
   it('sends at once: bytes changed after send arrive as they were', async () => {
     const [from, to] = [socketAt('127.0.0.1:0'), socketAt('127.0.0.1:0')];

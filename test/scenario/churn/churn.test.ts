@@ -50,7 +50,8 @@ const planned = (entries: readonly TimelineEntry[]) =>
     random: new Random(1),
   });
 const make = (spec: Churn, seed = 1) => runToCompletion(planChurn(spec, NAMES, new Random(seed)));
-const count = (entries: readonly TimelineEntry[], command: string) => entries.filter(({ action }) => action.do === command).length;
+const count = (entries: readonly TimelineEntry[], command: string) =>
+  entries.filter(({ action }) => action.do === command).length;
 
 /** The share of the time in which a node is down, on average. */
 function shareDown(entries: readonly TimelineEntry[]): number {
@@ -61,7 +62,8 @@ function shareDown(entries: readonly TimelineEntry[]): number {
 describe('lengths', () => {
   const random = new Random(1);
   const drawn = (lengths: DurationDistribution) => Array.from({ length: 100_000 }, () => drawDuration(lengths, random));
-  const shareAbove = (numbers: readonly number[], least: number) => numbers.filter((each) => each > least).length / numbers.length;
+  const shareAbove = (numbers: readonly number[], least: number) =>
+    numbers.filter((each) => each > least).length / numbers.length;
 
   it('are those of their distributions', () => {
     expect(new Set(drawn({ distribution: 'constant', ms: 70 }))).toEqual(new Set([70]));
@@ -70,7 +72,8 @@ describe('lengths', () => {
     expect(Math.abs(shareAbove(sessions, 20_000) - Math.exp(-2))).toBeLessThan(0.005);
     const heavy = drawn({ distribution: 'pareto', least: 1_000, shape: 1.5 });
     expect(Math.min(...heavy)).toBeGreaterThanOrEqual(1_000);
-    for (const times of [2, 10, 50]) expect(Math.abs(shareAbove(heavy, 1_000 * times) - times ** -1.5)).toBeLessThan(0.005);
+    for (const times of [2, 10, 50])
+      expect(Math.abs(shareAbove(heavy, 1_000 * times) - times ** -1.5)).toBeLessThan(0.005);
   });
 
   it('between events of a Poisson process make their number vary as much as its mean', () => {
@@ -86,11 +89,15 @@ describe('lengths', () => {
 });
 
 describe('churn by a process', () => {
-  it.each([SESSIONS, CRASHES, JOINS])('of $kind is the same from the same seed, another from another, and contradicts nothing', (spec) => {
-    expect(make(spec)).toEqual(make(spec));
-    expect(make(spec, 2)).not.toEqual(make(spec));
-    for (let seed = 1; seed <= 5; seed++) expect(planned(make(spec, seed)).length, `seed ${seed}`).toBeGreaterThan(100);
-  });
+  it.each([SESSIONS, CRASHES, JOINS])(
+    'of $kind is the same from the same seed, another from another, and contradicts nothing',
+    (spec) => {
+      expect(make(spec)).toEqual(make(spec));
+      expect(make(spec, 2)).not.toEqual(make(spec));
+      for (let seed = 1; seed <= 5; seed++)
+        expect(planned(make(spec, seed)).length, `seed ${seed}`).toBeGreaterThan(100);
+    },
+  );
 
   it('of sessions keeps nodes down for the share that sessions and absences make, and has all back at the end', () => {
     const entries = make(SESSIONS);
@@ -104,7 +111,8 @@ describe('churn by a process', () => {
   });
 
   it('of sessions has dice for each node: another node does not change them', () => {
-    const of = (nodes: string[]) => make({ ...SESSIONS, nodes }).filter(({ action }) => 'nodes' in action && action.nodes[0] === 'n3');
+    const of = (nodes: string[]) =>
+      make({ ...SESSIONS, nodes }).filter(({ action }) => 'nodes' in action && action.nodes[0] === 'n3');
     expect(of(['n3'])).toEqual(of(['*']));
   });
 
@@ -114,7 +122,13 @@ describe('churn by a process', () => {
   });
 
   it('of crashes waits where nobody is up', () => {
-    const entries = make({ ...CRASHES, nodes: ['n1'], until: 100_000, every: 10, absence: { distribution: 'constant', ms: 500 } });
+    const entries = make({
+      ...CRASHES,
+      nodes: ['n1'],
+      until: 100_000,
+      every: 10,
+      absence: { distribution: 'constant', ms: 500 },
+    });
     expect(planned(entries)).toHaveLength(entries.length);
     expect(count(entries, 'crash')).toBeGreaterThan(190);
   });
@@ -199,8 +213,14 @@ describe('churn by a trace', () => {
     ['5 n1 down\n6 n1 down', 'line 2: n1 is down since line 1; it cannot go down again'],
     ['5 n1 left', 'line 1: "5 n1 left": write time, node and up or down'],
     ['soon n1 down', 'line 1: "soon n1 down": the time is "soon"; it must be a number'],
-    ['1.5 n1 down', 'line 1: the time is 1.5; it must be whole ms from 0; begin with the line "time_s node state" if they are seconds'],
-    ['time_weeks node state\n1 n1 down', 'line 1: "time_weeks node state": "weeks" is no unit of time; there are ms, s, min, h'],
+    [
+      '1.5 n1 down',
+      'line 1: the time is 1.5; it must be whole ms from 0; begin with the line "time_s node state" if they are seconds',
+    ],
+    [
+      'time_weeks node state\n1 n1 down',
+      'line 1: "time_weeks node state": "weeks" is no unit of time; there are ms, s, min, h',
+    ],
     ['time_\u00b5s node state\n1 n1 down', '"us" is no unit of time; there are ms, s, min, h'],
     ['20 1 2\n40 2 3', 'this is a list of contacts, each with its time'],
     ['0 5 5 9 8 8\n0 7 7', /^this is BonnMotion, which is not read; write lines as "time_s node state"$/],

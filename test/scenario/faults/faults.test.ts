@@ -15,14 +15,21 @@ const everywhere = (fault: Fault): LinkFault => ({ on: { links: 'all' }, fault }
 const CUT: Fault = { kind: 'cut' };
 const LOSS: Fault = { kind: 'loss', probability: 0.2 };
 const delayed = (ms: number): Fault => ({ kind: 'delay', distribution: 'constant', ms });
-const slow = (delay: number, packetsPerSecond = 0): Fault => ({ kind: 'slow', delay, packetsPerSecond, queuePackets: 100 });
+const slow = (delay: number, packetsPerSecond = 0): Fault => ({
+  kind: 'slow',
+  delay,
+  packetsPerSecond,
+  queuePackets: 100,
+});
 
 /** The directed links on which nothing gets through, as `from>to`. */
 function cutBy(on: LinkSelector): string[] {
   const live = faults();
   live.add({ on, fault: CUT });
   const pairs = NAMES.flatMap((a, from) => NAMES.map((b, to) => [a, b, from, to] as const));
-  return pairs.filter(([, , from, to]) => from !== to && live.transitTime(from, to, 1, 0) === DROP).map(([a, b]) => `${a}>${b}`);
+  return pairs
+    .filter(([, , from, to]) => from !== to && live.transitTime(from, to, 1, 0) === DROP)
+    .map(([a, b]) => `${a}>${b}`);
 }
 
 describe('a selection of links', () => {
@@ -31,10 +38,18 @@ describe('a selection of links', () => {
     ['to nodes like a pattern', { links: 'into', groups: [['a*']] }, 'a1>a2 a2>a1 b1>a1 b1>a2 b2>a1 b2>a2 c>a1 c>a2'],
     ['from a node', { links: 'outOf', groups: [['c']] }, 'c>a1 c>a2 c>b1 c>b2'],
     ['from one node to another', { links: 'oneWay', groups: [['a1'], ['c']] }, 'a1>c'],
-    ['between two groups', { links: 'between', groups: [['a?'], ['b1', 'c']] }, 'a1>b1 a1>c a2>b1 a2>c b1>a1 b1>a2 c>a1 c>a2'],
+    [
+      'between two groups',
+      { links: 'between', groups: [['a?'], ['b1', 'c']] },
+      'a1>b1 a1>c a2>b1 a2>c b1>a1 b1>a2 c>a1 c>a2',
+    ],
     ['between a node and all', { links: 'oneWay', groups: [['a1'], ['*']] }, 'a1>a2 a1>b1 a1>b2 a1>c'],
     ['across groups', { links: 'across', groups: [['a1'], ['b*']] }, 'a1>b1 a1>b2 b1>a1 b2>a1'],
-    ['from a group to everyone else', { links: 'oneWayAcross', groups: [['a1', 'b*'], ['*']] }, 'a1>a2 a1>c b1>a2 b1>c b2>a2 b2>c'],
+    [
+      'from a group to everyone else',
+      { links: 'oneWayAcross', groups: [['a1', 'b*'], ['*']] },
+      'a1>a2 a1>c b1>a2 b1>c b2>a2 b2>c',
+    ],
   ])('%s is those and no others', (_name, on, links) => {
     expect(cutBy(on).join(' ')).toBe(links);
   });
@@ -44,7 +59,11 @@ describe('a selection of links', () => {
     live.add({ on: { links: 'of', groups: [['b*']] }, fault: CUT });
     for (let more = 0; more < 100; more++) live.addNode(`b${more + 3}`);
     live.addNode('d');
-    expect([live.transitTime(0, 104, 1, 0), live.transitTime(104, 0, 1, 0), live.transitTime(0, 105, 1, 0)]).toEqual([DROP, DROP, PASS]);
+    expect([live.transitTime(0, 104, 1, 0), live.transitTime(104, 0, 1, 0), live.transitTime(0, 105, 1, 0)]).toEqual([
+      DROP,
+      DROP,
+      PASS,
+    ]);
   });
 
   it.each<[LinkSelector, string]>([
@@ -64,7 +83,11 @@ describe('the faults of a network', () => {
     const live = faults(everywhere(delayed(10)));
     const first = live.add(everywhere(delayed(5)));
     const cut = live.add({ id: 'storm', on: { links: 'of', groups: [['c']] }, fault: CUT });
-    expect([first, cut, live.list().map(({ id }) => id)]).toEqual(['delay-2', 'storm', ['delay-1', 'delay-2', 'storm']]);
+    expect([first, cut, live.list().map(({ id }) => id)]).toEqual([
+      'delay-2',
+      'storm',
+      ['delay-1', 'delay-2', 'storm'],
+    ]);
     expect([live.transitTime(0, 1, 1, 0), live.transitTime(0, 4, 1, 0)]).toEqual([15, DROP]);
     expect(live.affecting(0, 4).map(({ id }) => id)).toEqual(['delay-1', 'delay-2', 'storm']);
     live.remove('storm');
@@ -119,7 +142,12 @@ describe('the faults of a network', () => {
     const at = (links: 'of' | 'into' | 'outOf') => {
       const live = faults();
       live.add({ on: { links, groups: [['a*']] }, fault: slow(7) });
-      return [live.transitTime(0, 4, 1, 0), live.transitTime(4, 0, 1, 0), live.transitTime(0, 1, 1, 0), live.transitTime(2, 3, 1, 0)];
+      return [
+        live.transitTime(0, 4, 1, 0),
+        live.transitTime(4, 0, 1, 0),
+        live.transitTime(0, 1, 1, 0),
+        live.transitTime(2, 3, 1, 0),
+      ];
     };
     expect([at('of'), at('into'), at('outOf')]).toEqual([
       [7, 7, 14, 0],
@@ -158,7 +186,10 @@ describe('the faults of a network', () => {
       'bandwidth: bytesPerSecond is 0; it must be a whole number of bytes from 1',
     ],
     [everywhere({ kind: 'bandwidth', bytesPerSecond: 1, queueBytes: -1 }), 'bandwidth: queueBytes is -1'],
-    [{ on: { links: 'across', groups: [['c'], ['*']] }, fault: slow(1) }, 'a slow node is selected by the links of nodes'],
+    [
+      { on: { links: 'across', groups: [['c'], ['*']] }, fault: slow(1) },
+      'a slow node is selected by the links of nodes',
+    ],
     [{ on: { links: 'outOf', groups: [['c']] }, fault: slow(1, 10) }, 'take "into" or "of"'],
     [{ id: 'loss-1', ...everywhere(LOSS) }, 'a fault "loss-1" is in force; heal it first'],
   ])('%j is refused with what to do instead, and nothing has changed', (spec, message) => {

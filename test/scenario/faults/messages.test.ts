@@ -10,11 +10,16 @@ import { DESCRIPTOR_SET } from '../../../src/gen/descriptors.js';
 import { definitionOf, FAULT_NAMES, type FaultField, type FaultFields } from '../../../src/scenario/faults/fault.js';
 
 const { file: files } = fromBinary(FileDescriptorSetSchema, Buffer.from(DESCRIPTOR_SET, 'base64'));
-const messages = new Map(files.flatMap(({ package: name, messageType }) => messageType.map((each) => [`.${name}.${each.name}`, each])));
+const messages = new Map(
+  files.flatMap(({ package: name, messageType }) => messageType.map((each) => [`.${name}.${each.name}`, each])),
+);
 
 const fieldsOfOneof = ({ oneofDecl, field }: DescriptorProto, name: string) =>
   field.filter(
-    (each) => !each.proto3Optional && each.oneofIndex === oneofDecl.findIndex((oneof) => oneof.name === name) && isInOneof(each),
+    (each) =>
+      !each.proto3Optional &&
+      each.oneofIndex === oneofDecl.findIndex((oneof) => oneof.name === name) &&
+      isInOneof(each),
   );
 /** `oneofIndex` is 0 also where there is none. */
 const isInOneof = (field: FieldDescriptorProto) => Object.hasOwn(field, 'oneofIndex');
@@ -33,7 +38,11 @@ function expectNumbers(field: FieldDescriptorProto, fields: FaultFields): void {
   const isAlone = numbers.length === 1;
   const found = isAlone ? [field] : messages.get(field.typeName)?.field;
   expect(found?.map((each) => [isAlone || each.jsonName, typeOf(each), each.proto3Optional])).toEqual(
-    numbers.map(([name, { unit, default: usual }]) => [isAlone || name, TYPES[unit], !isAlone && unit !== 'ms' && usual !== 0]),
+    numbers.map(([name, { unit, default: usual }]) => [
+      isAlone || name,
+      TYPES[unit],
+      !isAlone && unit !== 'ms' && usual !== 0,
+    ]),
   );
 }
 
@@ -43,7 +52,9 @@ test('network.proto has every kind of fault under its name, and no other', () =>
 });
 
 test.each(FAULT_NAMES)('network.proto has the numbers of %s under their names, with their types', (kind) => {
-  const field = messages.get('.peerster.v1alpha.Fault')?.field.find(({ name }) => name === kind) as FieldDescriptorProto;
+  const field = messages
+    .get('.peerster.v1alpha.Fault')
+    ?.field.find(({ name }) => name === kind) as FieldDescriptorProto;
   const { fields, distributions = {} } = definitionOf({ kind });
   if (fields !== undefined) return expectNumbers(field, fields);
   const drawn = fieldsOfOneof(messages.get(field.typeName) as DescriptorProto, 'distribution');

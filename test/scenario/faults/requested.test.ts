@@ -13,7 +13,8 @@ const PACKETS = 100_000;
 const NODES = 20;
 const BURSTS = { kind: 'bursts', worsens: 0.02, recovers: 0.3, lossWhenGood: 0.01, lossWhenBad: 0.6 } as const;
 
-const withFault = (fault: Fault, seed: number) => new ActiveFaults(new Random(seed), [], [{ on: { links: 'all' }, fault }]);
+const withFault = (fault: Fault, seed: number) =>
+  new ActiveFaults(new Random(seed), [], [{ on: { links: 'all' }, fault }]);
 
 /** What 100,000 datagrams find, sent in turn over the links of a ring. */
 function each<T>(ask: (from: number, to: number, at: number) => T): T[] {
@@ -39,7 +40,8 @@ describe('faults are what they say, over 100,000 datagrams', () => {
   });
 
   it('packet loss in bursts, within 0.5 points of what its states say, and bursts as long as they say', () => {
-    for (const seed of [1, 2, 3]) expect(Math.abs(shareLost(BURSTS, seed) - lossShareOf(BURSTS)), `seed ${seed}`).toBeLessThan(0.005);
+    for (const seed of [1, 2, 3])
+      expect(Math.abs(shareLost(BURSTS, seed) - lossShareOf(BURSTS)), `seed ${seed}`).toBeLessThan(0.005);
     const live = withFault({ ...BURSTS, lossWhenGood: 0, lossWhenBad: 1 }, 1);
     const lost = Array.from({ length: PACKETS }, () => live.transitTime(0, 1, 100, 0) === DROP);
     const bursts = lost.filter((isLost, at) => isLost && lost[at - 1] === false).length;
@@ -50,9 +52,9 @@ describe('faults are what they say, over 100,000 datagrams', () => {
     const copying = withFault({ kind: 'duplication', probability: 0.1 }, 1);
     const corrupting = withFault({ kind: 'corruption', probability: 0.1 }, 1);
     expect(Math.abs(share(each((from, to, at) => copying.extraCopies(from, to, at) === 1)) - 0.1)).toBeLessThan(0.005);
-    expect(Math.abs(share(each((from, to, at) => ask(corrupting, from, to, at).changeOf(from, to) !== undefined)) - 0.1)).toBeLessThan(
-      0.005,
-    );
+    expect(
+      Math.abs(share(each((from, to, at) => ask(corrupting, from, to, at).changeOf(from, to) !== undefined)) - 0.1),
+    ).toBeLessThan(0.005);
   });
 
   it('bandwidth: a backlog leaves at exactly the rate, each datagram as its last byte does', () => {
@@ -70,7 +72,9 @@ describe('faults are what they say, over 100,000 datagrams', () => {
 
   it('bandwidth: below the limit nothing waits', () => {
     const live = withFault({ kind: 'bandwidth', bytesPerSecond: 20_000, queueBytes: 200 }, 1);
-    expect(new Set(Array.from({ length: PACKETS }, (_, at) => live.transitTime(0, 1, FILLED, 5 * at)))).toEqual(new Set([5]));
+    expect(new Set(Array.from({ length: PACKETS }, (_, at) => live.transitTime(0, 1, FILLED, 5 * at)))).toEqual(
+      new Set([5]),
+    );
   });
 });
 
@@ -82,7 +86,9 @@ const fault = fc.oneof(
   tenths.map((probability): Fault => ({ kind: 'duplication', probability })),
   tenths.map((probability): Fault => ({ kind: 'corruption', probability })),
   fc.integer({ min: 1, max: 99 }).map((max): Fault => ({ kind: 'delay', distribution: 'uniform', min: 0, max })),
-  fc.integer({ min: 1, max: 99 }).map((more): Fault => ({ kind: 'delay', distribution: 'exponential', least: 1, more })),
+  fc
+    .integer({ min: 1, max: 99 })
+    .map((more): Fault => ({ kind: 'delay', distribution: 'exponential', least: 1, more })),
   tenths.map((worsens): Fault => ({ kind: 'bursts', worsens, recovers: 0.3, lossWhenGood: 0.1, lossWhenBad: 0.8 })),
 );
 const selector = fc.constantFrom<LinkSelector>(
@@ -105,7 +111,11 @@ const datagrams = fc.array(
 );
 
 /** What happened to each datagram, by directed link. Asked as an engine asks. */
-function play(live: ActiveFaults, names: readonly string[], sent: readonly (readonly [string, string])[]): Map<string, string[]> {
+function play(
+  live: ActiveFaults,
+  names: readonly string[],
+  sent: readonly (readonly [string, string])[],
+): Map<string, string[]> {
   const fates = new Map<string, string[]>();
   for (const [at, [a, b]] of sent.entries()) {
     const [from, to] = [names.indexOf(a), names.indexOf(b)];
@@ -131,7 +141,8 @@ describe('what happens to a datagram', () => {
         const more = faults.toSpliced(place, 0, { on: { links: 'of', groups: [['e']] }, fault: other });
         const isElsewhere = ([a, b]: readonly [string, string]) => a !== 'e' && b !== 'e';
         const [without, withOther] = [play(open(NAMES, faults), NAMES, sent), play(open(NAMES, more), NAMES, sent)];
-        for (const [a, b] of sent.filter(isElsewhere)) expect(withOther.get(`${a}>${b}`)).toEqual(without.get(`${a}>${b}`));
+        for (const [a, b] of sent.filter(isElsewhere))
+          expect(withOther.get(`${a}>${b}`)).toEqual(without.get(`${a}>${b}`));
       }),
     );
   });
@@ -142,20 +153,29 @@ describe('what happens to a datagram', () => {
         const faultsOfOthers = faults.map((each): LinkFault => ({ ...each, on: { links: 'all' } }));
         const others = NAMES.slice(1);
         const sent = all.filter((ends) => !ends.includes('a'));
-        const [few, many] = [play(open(others, faultsOfOthers), others, sent), play(open(NAMES, faultsOfOthers), NAMES, all)];
+        const [few, many] = [
+          play(open(others, faultsOfOthers), others, sent),
+          play(open(NAMES, faultsOfOthers), NAMES, all),
+        ];
         for (const [link, fates] of few) expect(many.get(link)).toEqual(fates);
       }),
     );
   });
 
   it('does not depend on the faults that come before it on the same link: only what they add is missing', () => {
-    const delay: LinkFault = { on: { links: 'all' }, fault: { kind: 'delay', distribution: 'uniform', min: 0, max: 1_000 } };
+    const delay: LinkFault = {
+      on: { links: 'all' },
+      fault: { kind: 'delay', distribution: 'uniform', min: 0, max: 1_000 },
+    };
     fc.assert(
       fc.property(
         fc.array(linkFault, { maxLength: 4 }).filter((faults) => faults.every((each) => each.fault.kind !== 'delay')),
         datagrams,
         (faults, sent) => {
-          const [alone, beside] = [play(open(NAMES, [delay]), NAMES, sent), play(open(NAMES, [...faults, delay]), NAMES, sent)];
+          const [alone, beside] = [
+            play(open(NAMES, [delay]), NAMES, sent),
+            play(open(NAMES, [...faults, delay]), NAMES, sent),
+          ];
           for (const [link, fates] of beside) {
             const arrivals = fates.map((fate, at) => ({ first: fate.split(', ')[0], expected: alone.get(link)?.[at] }));
             const arrived = arrivals.filter(({ first }) => first !== 'lost');

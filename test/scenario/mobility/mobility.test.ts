@@ -14,9 +14,18 @@ import { runToCompletion } from '../../../src/scenario/topology/incremental.js';
 import { parsePositionTrace } from '../../../src/scenario/traces.js';
 
 const NAMES = Array.from({ length: 30 }, (_, node) => `n${node + 1}`);
-const WANDER: Movement = { kind: 'randomWaypoint', nodes: ['n*'], width: 500, height: 300, speed: { min: 5, max: 20 }, pause: 500 };
+const WANDER: Movement = {
+  kind: 'randomWaypoint',
+  nodes: ['n*'],
+  width: 500,
+  height: 300,
+  speed: { min: 5, max: 20 },
+  pause: 500,
+};
 const move = (spec: Partial<Mobility>, seed = 1) =>
-  runToCompletion(planMobility({ range: 100, step: 100, until: 60_000, movements: [WANDER], ...spec }, NAMES, new Random(seed)));
+  runToCompletion(
+    planMobility({ range: 100, step: 100, until: 60_000, movements: [WANDER], ...spec }, NAMES, new Random(seed)),
+  );
 const scripted = (text: string): Movement => ({ kind: 'scripted', paths: parsePositionTrace(text) });
 
 /** Every pair within range at a time, the long way. */
@@ -27,7 +36,9 @@ function inRange(paths: readonly MovementPath[], at: number, range: number): str
     return { node, x: walk.x, y: walk.y };
   });
   const pairs = places.flatMap((a, number) => places.slice(number + 1).map((b) => [a, b] as const));
-  return pairs.filter(([a, b]) => (a.x - b.x) ** 2 + (a.y - b.y) ** 2 <= range ** 2).map(([a, b]) => `${a.node}-${b.node}`);
+  return pairs
+    .filter(([a, b]) => (a.x - b.x) ** 2 + (a.y - b.y) ** 2 <= range ** 2)
+    .map(([a, b]) => `${a.node}-${b.node}`);
 }
 
 describe('moving nodes', () => {
@@ -43,14 +54,22 @@ describe('moving nodes', () => {
   });
 
   it('whoever has one place stays there, and links of the beginning are there from the beginning', () => {
-    const { links, entries } = move({ movements: [scripted('5000,n1,0,0\n0,n2,50,0\n1000,n2,60,80\n2000,n2,61,80')], step: 1_000 });
+    const { links, entries } = move({
+      movements: [scripted('5000,n1,0,0\n0,n2,50,0\n1000,n2,60,80\n2000,n2,61,80')],
+      step: 1_000,
+    });
     expect(links).toEqual([['n1', 'n2']]);
     expect(entries).toEqual([{ at: 2_000, action: { do: 'unlink', ends: ['n1', 'n2'] } }]);
   });
 
   it('links that are given stay, beside those that movement makes', () => {
     const mobility: Mobility = { range: 100, step: 100, until: 1_000, movements: [scripted('0 n1 0 0\n0 n2 5 5')] };
-    const scenario = { ...EMPTY_SCENARIO, nodes: NAMES.map((name) => ({ name })), topology: [['n2', 'n3']] as const, mobility };
+    const scenario = {
+      ...EMPTY_SCENARIO,
+      nodes: NAMES.map((name) => ({ name })),
+      topology: [['n2', 'n3']] as const,
+      mobility,
+    };
     expect(runToCompletion(planScenario(scenario, new Random(1))).topology).toEqual([
       ['n2', 'n3'],
       ['n1', 'n2'],

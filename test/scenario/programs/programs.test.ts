@@ -8,11 +8,19 @@ const HOLES = ['ui', 'name', 'peers', 'text'];
 describe('a command line with placeholders', () => {
   test('is filled', () => {
     const template = CommandTemplate.parse('./Peerster -UIPort={ui} -name={name} -peers={peers}', HOLES);
-    expect(template.expand({ ui: '10000', name: 'A', peers: '' })).toEqual(['./Peerster', '-UIPort=10000', '-name=A', '-peers=']);
+    expect(template.expand({ ui: '10000', name: 'A', peers: '' })).toEqual([
+      './Peerster',
+      '-UIPort=10000',
+      '-name=A',
+      '-peers=',
+    ]);
   });
 
   test('may be given as words, which are not split again', () => {
-    expect(CommandTemplate.parse(['a b', '{name} {ui}'], HOLES).expand({ name: 'c d', ui: '1' })).toEqual(['a b', 'c d 1']);
+    expect(CommandTemplate.parse(['a b', '{name} {ui}'], HOLES).expand({ name: 'c d', ui: '1' })).toEqual([
+      'a b',
+      'c d 1',
+    ]);
   });
 
   test('leaves out what there is nothing for, with the flag before it', () => {
@@ -25,7 +33,9 @@ describe('a command line with placeholders', () => {
   });
 
   test('refuses a placeholder that has no value, and says which one was meant', () => {
-    expect(() => CommandTemplate.parse('a {nane}', HOLES)).toThrow('a command line has no hole {nane}; did you mean {name}?');
+    expect(() => CommandTemplate.parse('a {nane}', HOLES)).toThrow(
+      'a command line has no hole {nane}; did you mean {name}?',
+    );
     expect(() => CommandTemplate.parse('a {zzzzzzz}', HOLES)).toThrow('there are {ui}, {name}, {peers}, {text}');
   });
 
@@ -83,7 +93,11 @@ describe('an external program', () => {
   });
 
   test.each([
-    ['no hole for its name', { node: 'Peerster -gossipAddr={gossip} -peers={peers}' }, /node has no \{name\}: say where it goes/],
+    [
+      'no hole for its name',
+      { node: 'Peerster -gossipAddr={gossip} -peers={peers}' },
+      /node has no \{name\}: say where it goes/,
+    ],
     ['a hole that there is not', { node: `Peerster ${NODE} -port={ui_port}` }, /node: .*\{ui_port\}/],
     ['a client that takes no text', { client: 'client -dest={dest}' }, /client has no \{text\}/],
     ['a client with a hole of the node', { client: 'client -msg={text} -rtimer={rtimer}' }, /client: .*\{rtimer\}/],

@@ -17,7 +17,8 @@ function recipeFor(
 }
 
 const NODE_FLAGS = '-UIPort={ui} -gossipAddr={gossip} -name={name} -peers={peers}';
-const CLIENT_FLAGS = '-UIPort={ui} -msg={text} -dest={dest} -file={file} -request={request} -keywords={keywords} -budget={budget}';
+const CLIENT_FLAGS =
+  '-UIPort={ui} -msg={text} -dest={dest} -file={file} -request={request} -keywords={keywords} -budget={budget}';
 
 /** A Go file with these imports. */
 function goFile(name: string, imports: readonly string[], code = ''): string {
@@ -34,7 +35,11 @@ const SCRIPT = 'chmod +x Peerster';
 
 describe('a hand-in in Go', () => {
   test('with a go.mod and without dependencies is built as the course says', () => {
-    const files = { 'go.mod': 'module example.org/Peerster\n\ngo 1.21\n', 'main.go': goFile('main', ['flag', 'net'], GO_NODE), ...CLIENT };
+    const files = {
+      'go.mod': 'module example.org/Peerster\n\ngo 1.21\n',
+      'main.go': goFile('main', ['flag', 'net'], GO_NODE),
+      ...CLIENT,
+    };
     expect(recipeFor(files)).toEqual({
       folder: '',
       steps: ['found a node in Go in its folder, and its client in client'],
@@ -50,7 +55,10 @@ describe('a hand-in in Go', () => {
 
   test('of the course since 2021 is controlled over HTTP', () => {
     const flags = '&cli.StringFlag{Name: "proxyaddr"}, &cli.StringFlag{Name: "nodeaddr"}';
-    const recipe = recipeFor({ 'go.mod': 'module go.dedis.ch/cs438\n\ngo 1.23\n', 'gui/mod.go': goFile('main', ['fmt'], flags) });
+    const recipe = recipeFor({
+      'go.mod': 'module go.dedis.ch/cs438\n\ngo 1.23\n',
+      'gui/mod.go': goFile('main', ['fmt'], flags),
+    });
     expect(recipe).toMatchObject({
       interface: 'http',
       build: ['go build -o gui/Peerster ./gui', SCRIPT],
@@ -65,9 +73,15 @@ describe('a hand-in in Go', () => {
       'main.go': goFile('main', ['go.dedis.ch/cs438/peer'], GO_NODE),
       'peer/peer.go': goFile('peer', ['go.dedis.ch/cs438/transport']),
     };
-    expect(() => recipeFor(files)).toThrow(/^the package go\.dedis\.ch\/cs438\/transport, of its own module, was not handed in$/);
+    expect(() => recipeFor(files)).toThrow(
+      /^the package go\.dedis\.ch\/cs438\/transport, of its own module, was not handed in$/,
+    );
     expect(recipeFor({ ...files, 'transport/mod.go': goFile('transport', []) }).fetch).toEqual([]);
-    for (const own of ['go.dedis.ch/cs438/target', 'go.dedis.ch/cs438/peer/testdata', 'fmt" /*\n"go.dedis.ch/cs438/old" */ "os'])
+    for (const own of [
+      'go.dedis.ch/cs438/target',
+      'go.dedis.ch/cs438/peer/testdata',
+      'fmt" /*\n"go.dedis.ch/cs438/old" */ "os',
+    ])
       expect(() => recipeFor({ ...files, 'peer/peer.go': goFile('peer', [own]) })).not.toThrow();
     const others = { ...files, 'go.mod': `${files['go.mod']}\nrequire go.dedis.ch/cs438/transport v1.0.0\n` };
     expect(recipeFor(others).fetch).toHaveLength(1);
@@ -84,7 +98,10 @@ describe('a hand-in in Go', () => {
   });
 
   test('may have a file that ends within its imports, behind a line of slashes', () => {
-    const files = { 'main.go': goFile('main', ['flag'], GO_NODE), 'old/old.go': `package old\nimport (\n${'/'.repeat(79)}\n` };
+    const files = {
+      'main.go': goFile('main', ['flag'], GO_NODE),
+      'old/old.go': `package old\nimport (\n${'/'.repeat(79)}\n`,
+    };
     expect(recipeFor(files).build[0]).toMatch(/^go build /);
   });
 
@@ -110,7 +127,10 @@ describe('a hand-in in Go', () => {
       'module Peerster\n\ngo 1.21\n\nrequire github.com/dedis/protobuf v1.0.11\n\nreplace github.com/dedis/protobuf => go.dedis.ch/protobuf v1.0.11\n',
     );
     expect(steps).toContain('took go.dedis.ch/protobuf for github.com/dedis/protobuf, its new name');
-    const own = { 'go.mod': 'module Peerster\n\ngo 1.21\n', 'main.go': goFile('main', ['flag', 'github.com/dedis/protobuf'], GO_NODE) };
+    const own = {
+      'go.mod': 'module Peerster\n\ngo 1.21\n',
+      'main.go': goFile('main', ['flag', 'github.com/dedis/protobuf'], GO_NODE),
+    };
     expect(recipeFor(own).files).toEqual({ 'go.mod': files['go.mod'] });
   });
 
@@ -129,7 +149,11 @@ describe('a hand-in in Go', () => {
 
   test('has its relative imports, and those of a copied project, changed to its own module', () => {
     const { steps, files } = recipeFor({
-      'main.go': goFile('main', ['flag', './gossip', 'github.com/ann/Peerster/gossip', 'github.com/Bob/peerster/wire'], GO_NODE),
+      'main.go': goFile(
+        'main',
+        ['flag', './gossip', 'github.com/ann/Peerster/gossip', 'github.com/Bob/peerster/wire'],
+        GO_NODE,
+      ),
       'gossip/gossip.go': `package gossip\n\nimport w "../wire"\nimport "github.com/ann/Peerster/wire" // the same\n`,
       'wire/wire.go': 'package wire\n',
     });
@@ -150,7 +174,10 @@ describe('a hand-in in Go', () => {
   });
 
   test('may import its folders by their names alone, as in GOPATH/src', () => {
-    const { files } = recipeFor({ 'main.go': goFile('main', ['flag', 'gossip'], GO_NODE), 'gossip/gossip.go': 'package gossip\n' });
+    const { files } = recipeFor({
+      'main.go': goFile('main', ['flag', 'gossip'], GO_NODE),
+      'gossip/gossip.go': 'package gossip\n',
+    });
     expect(files['main.go']).toContain('"Peerster/gossip"');
     expect(files['go.mod']).toContain('module Peerster\n');
   });
@@ -183,15 +210,26 @@ describe('a hand-in in Go', () => {
 
   test('may have its programs in folders, and a module for each', () => {
     const files = { 'node/main.go': goFile('main', ['flag'], GO_NODE), ...CLIENT };
-    expect(recipeFor(files).build).toEqual(['go build -o node/Peerster ./node', 'go build -o client/client ./client', SCRIPT]);
+    expect(recipeFor(files).build).toEqual([
+      'go build -o node/Peerster ./node',
+      'go build -o client/client ./client',
+      SCRIPT,
+    ]);
     const isBuiltElsewhere = { Peerster: '\u00cf\u00fa\u00ed\u00fe' };
     expect(recipeFor({ ...files, ...isBuiltElsewhere }).build.slice(2)).toEqual(['chmod +x Peerster_']);
-    const modules = { 'node/go.mod': 'module node\n\ngo 1.21\n', 'client/go.mod': 'module client\n\nrequire example.org/x v1.0.0\n' };
+    const modules = {
+      'node/go.mod': 'module node\n\ngo 1.21\n',
+      'client/go.mod': 'module client\n\nrequire example.org/x v1.0.0\n',
+    };
     expect(recipeFor({ ...files, ...modules })).toMatchObject({
       folder: '',
       files: { 'client/go.mod': `${modules['client/go.mod']}\ngo 1.21\n` },
       fetch: ['cd client && go list -mod=mod -deps . > /dev/null && go mod vendor -e'],
-      build: ['cd node && go build -o ../node/Peerster .', 'cd client && go build -mod=vendor -o ../client/client .', SCRIPT],
+      build: [
+        'cd node && go build -o ../node/Peerster .',
+        'cd client && go build -mod=vendor -o ../client/client .',
+        SCRIPT,
+      ],
     });
   });
 
@@ -216,7 +254,9 @@ describe('a hand-in in Go', () => {
       build: ['go build -o Peerster main.go node.go', 'go build -o client client.go'],
       client: `./client ${CLIENT_FLAGS}`,
     });
-    expect(recipeFor({ ...node, 'client/say.py': PYTHON_CLIENT }).client).toBe(`python3 client/say.py ${twoDashes(CLIENT_FLAGS)}`);
+    expect(recipeFor({ ...node, 'client/say.py': PYTHON_CLIENT }).client).toBe(
+      `python3 client/say.py ${twoDashes(CLIENT_FLAGS)}`,
+    );
   });
 
   test.each([
@@ -241,7 +281,9 @@ describe('a hand-in in Go', () => {
   });
 
   test('gets two dashes where its package takes one only for flags of one letter', () => {
-    expect(recipeFor({ 'main.go': goFile('main', ['github.com/spf13/pflag'], GO_NODE) }).node).toBe(`./Peerster ${twoDashes(NODE_FLAGS)}`);
+    expect(recipeFor({ 'main.go': goFile('main', ['github.com/spf13/pflag'], GO_NODE) }).node).toBe(
+      `./Peerster ${twoDashes(NODE_FLAGS)}`,
+    );
   });
 
   test('may have a client with packages of its own, which are installed as for a node in Python', () => {
@@ -263,7 +305,10 @@ describe('a hand-in in Go', () => {
       ...{ 'main.go': goFile('main', ['flag'], GO_NODE), [path]: makefile },
       'client/client.c': 'flag("-UIPort="); flag("-msg=");',
     });
-    expect(build).toEqual([`sed -i 's/\\r$//' ${path}; make -i -C ${folder}; test -x ./client/client`, 'go build -o Peerster .']);
+    expect(build).toEqual([
+      `sed -i 's/\\r$//' ${path}; make -i -C ${folder}; test -x ./client/client`,
+      'go build -o Peerster .',
+    ]);
     expect(client).toBe(`./client/client ${CLIENT_FLAGS}`);
   });
 
@@ -280,9 +325,21 @@ describe('a hand-in in Go', () => {
     const { node, client } = recipeFor({
       'main.go': goFile('main', ['x/config'], `func main() { ${flags} }`),
       'client/main.go': goFile('main', ['x/config'], 'func main() { flag.String("msg", "", "") }'),
-      'config/config.go': goFile('config', ['flag'], 'var Port = flag.Int("UIPort", 0, "")\nvar Timer = flag.Int("rtimer", f(0), "")'),
-      'logs/logs.go': goFile('logs', ['log/slog'], 'func Log() { slog.Info("x", slog.Duration("antiEntropy", f(1)), slog.Int("b", 2)) }'),
-      'old/main.go': goFile('main', ['flag'], 'func main() { flag.String("gossipAddr", "", ""); flag.Bool("simple", false, "") }'),
+      'config/config.go': goFile(
+        'config',
+        ['flag'],
+        'var Port = flag.Int("UIPort", 0, "")\nvar Timer = flag.Int("rtimer", f(0), "")',
+      ),
+      'logs/logs.go': goFile(
+        'logs',
+        ['log/slog'],
+        'func Log() { slog.Info("x", slog.Duration("antiEntropy", f(1)), slog.Int("b", 2)) }',
+      ),
+      'old/main.go': goFile(
+        'main',
+        ['flag'],
+        'func main() { flag.String("gossipAddr", "", ""); flag.Bool("simple", false, "") }',
+      ),
     });
     expect([node, client]).toEqual([`./Peerster ${NODE_FLAGS} -rtimer={rtimer}`, `./client/client ${CLIENT_FLAGS}`]);
   });
@@ -291,7 +348,11 @@ describe('a hand-in in Go', () => {
     const main = 'func main() { options.Read(); slog.Info("got", slog.String("msg", text)) }';
     const { node } = recipeFor({
       'main.go': goFile('main', ['x/options'], main),
-      'options/options.go': goFile('options', ['flag'], 'func Read() { flag.String("gossipAddr", "", ""); flag.Int("uiPort", 0, "") }'),
+      'options/options.go': goFile(
+        'options',
+        ['flag'],
+        'func Read() { flag.String("gossipAddr", "", ""); flag.Int("uiPort", 0, "") }',
+      ),
       ...CLIENT,
     });
     expect(node).toBe('./Peerster -gossipAddr={gossip} -name={name} -peers={peers}');
@@ -309,7 +370,11 @@ describe('a hand-in in Go', () => {
       ),
       'client/options/options.go': goFile('options', ['flag'], GO_CLIENT.replace('main', 'Read')),
     });
-    expect(build).toEqual([expect.stringMatching(/ \.\/cmd\/peerster$/), expect.stringMatching(/ \.\/client$/), SCRIPT]);
+    expect(build).toEqual([
+      expect.stringMatching(/ \.\/cmd\/peerster$/),
+      expect.stringMatching(/ \.\/client$/),
+      SCRIPT,
+    ]);
     expect(client).toBe(`./client/client ${CLIENT_FLAGS}`);
   });
 
@@ -335,16 +400,30 @@ describe('a hand-in in Go', () => {
       'vendor/modules.txt': '# github.com/gorilla/mux v1.8.0\n',
     };
     expect(recipeFor({ ...main, ...old })).toMatchObject({ files: {}, fetch: [] });
-    const vendored = { ...main, 'vendor/github.com/gorilla/mux/mux.go': goFile('mux', ['net/http', 'github.com/gorilla/context']) };
-    const { files, fetch, build } = recipeFor({ ...vendored, 'vendor/github.com/gorilla/context/context.go': 'package context\n' });
-    expect([files['go.mod'], fetch, build]).toEqual(['module Peerster\n\ngo 1.21\n', [], ['go build -mod=vendor -o Peerster .']]);
+    const vendored = {
+      ...main,
+      'vendor/github.com/gorilla/mux/mux.go': goFile('mux', ['net/http', 'github.com/gorilla/context']),
+    };
+    const { files, fetch, build } = recipeFor({
+      ...vendored,
+      'vendor/github.com/gorilla/context/context.go': 'package context\n',
+    });
+    expect([files['go.mod'], fetch, build]).toEqual([
+      'module Peerster\n\ngo 1.21\n',
+      [],
+      ['go build -mod=vendor -o Peerster .'],
+    ]);
     expect(recipeFor(vendored).fetch).toHaveLength(1);
   });
 
   test('is refused where nobody can know which node is meant, with the folders', () => {
     const two = { 'hw1/main.go': goFile('main', ['flag'], GO_NODE), 'hw2/main.go': goFile('main', ['flag'], GO_NODE) };
-    expect(() => recipeFor(two)).toThrow(/^there is more than one main package with -gossipAddr: hw1, hw2; .*--build, --node/);
-    expect(() => recipeFor(CLIENT)).toThrow(/^no main package with -gossipAddr found; say how it is built and started: --build/);
+    expect(() => recipeFor(two)).toThrow(
+      /^there is more than one main package with -gossipAddr: hw1, hw2; .*--build, --node/,
+    );
+    expect(() => recipeFor(CLIENT)).toThrow(
+      /^no main package with -gossipAddr found; say how it is built and started: --build/,
+    );
   });
 });
 
@@ -355,7 +434,9 @@ const twoDashes = (flags: string): string => flags.replaceAll(/(^| )-/g, '$1--')
 
 describe('a hand-in in Python', () => {
   test('is started as it is, with the dashes that it reads', () => {
-    expect(recipeFor({ 'main.py': PYTHON_NODE, 'client.py': PYTHON_CLIENT, 'test_main.py': PYTHON_NODE })).toMatchObject({
+    expect(
+      recipeFor({ 'main.py': PYTHON_NODE, 'client.py': PYTHON_CLIENT, 'test_main.py': PYTHON_NODE }),
+    ).toMatchObject({
       fetch: [],
       build: [],
       node: `python3 main.py ${twoDashes(NODE_FLAGS)}`,
@@ -373,42 +454,52 @@ describe('a hand-in in Python', () => {
   });
 
   test('has its requirements installed from wheels, and is started with them', () => {
-    const requirements = '# for the wire\nprotobuf>=4,<6 ; python_version >= "3.8"\nuvicorn[standard]==0.1 --hash=sha256:aa\n';
+    const requirements =
+      '# for the wire\nprotobuf>=4,<6 ; python_version >= "3.8"\nuvicorn[standard]==0.1 --hash=sha256:aa\n';
     const { node, fetch, bin } = recipeFor({ 'ann/main.py': PYTHON_NODE, 'ann/requirements.txt': requirements });
     expect(fetch.at(-1)).toMatch(
       /^python3 -I -m pip .* --only-binary :all: 'protobuf>=4,<6 ; python_version >= "3.8"' 'uvicorn\[standard\]==0.1' 2> \S+ \|\| \{ echo .*; exit 127; \}$/,
     );
     expect(fetch[0]).toContain('venv --clear'); // a Python that was handed in there would run with a network
-    expect([node, bin]).toEqual([expect.stringMatching(/^\.peerster\/python\/bin\/python main\.py /), '.peerster/python/bin']);
+    expect([node, bin]).toEqual([
+      expect.stringMatching(/^\.peerster\/python\/bin\/python main\.py /),
+      '.peerster/python/bin',
+    ]);
   });
 
   test('has those of pyproject.toml, too', () => {
     const project =
       '[project]\nname = "x"\ndependencies = [\n  "protobuf",  # the codec\n  \'a[b]>1\',\n]\n[tool.x]\ndependencies = ["no"]\n';
-    expect(recipeFor({ 'main.py': PYTHON_NODE, 'pyproject.toml': project }).fetch.at(-1)).toContain(":all: protobuf 'a[b]>1' 2>");
+    expect(recipeFor({ 'main.py': PYTHON_NODE, 'pyproject.toml': project }).fetch.at(-1)).toContain(
+      ":all: protobuf 'a[b]>1' 2>",
+    );
     const unclosed = `[project]\ndependencies = [\n${'#'.repeat(79)}\n`;
     expect(recipeFor({ 'main.py': PYTHON_NODE, 'pyproject.toml': unclosed }).fetch).toEqual([]);
   });
 
-  test.each(['-e .', './lib', 'x @ https://example.org/x.tar.gz', 'git+https://example.org/x', '--no-binary :all:', '-r more.txt'])(
-    'is refused a grade, and otherwise left without, where a requirement would run code: %s',
-    (line) => {
-      expect(() => recipeFor({ 'main.py': PYTHON_NODE, 'requirements.txt': `six\n${line}\n` })).toThrow(
-        /requirements.txt asks for .*; say how/,
-      );
-      const client = {
-        'main.go': goFile('main', ['flag'], GO_NODE),
-        'say/say.py': PYTHON_CLIENT,
-        'say/requirements.txt': `six\n${line}\n`,
-      };
-      expect(() => recipeFor(client)).toThrow('say/requirements.txt asks for');
-      const { fetch, steps } = recipeFor(client, { mayLackPackages: true });
-      expect([fetch.at(-1), steps.at(-1)]).toEqual([
-        expect.stringContaining(':all: six 2>'),
-        expect.stringContaining(`asks for ${line}, `),
-      ]);
-    },
-  );
+  test.each([
+    '-e .',
+    './lib',
+    'x @ https://example.org/x.tar.gz',
+    'git+https://example.org/x',
+    '--no-binary :all:',
+    '-r more.txt',
+  ])('is refused a grade, and otherwise left without, where a requirement would run code: %s', (line) => {
+    expect(() => recipeFor({ 'main.py': PYTHON_NODE, 'requirements.txt': `six\n${line}\n` })).toThrow(
+      /requirements.txt asks for .*; say how/,
+    );
+    const client = {
+      'main.go': goFile('main', ['flag'], GO_NODE),
+      'say/say.py': PYTHON_CLIENT,
+      'say/requirements.txt': `six\n${line}\n`,
+    };
+    expect(() => recipeFor(client)).toThrow('say/requirements.txt asks for');
+    const { fetch, steps } = recipeFor(client, { mayLackPackages: true });
+    expect([fetch.at(-1), steps.at(-1)]).toEqual([
+      expect.stringContaining(':all: six 2>'),
+      expect.stringContaining(`asks for ${line}, `),
+    ]);
+  });
 
   test.each(["parser.add_argument('-UIPort')", "parser.add_argument('-UIPort')\nparser.add_argument('-gossipAddr')"])(
     'may have flags in a file that node and client import: %j',
@@ -445,7 +536,9 @@ describe('a hand-in in Python', () => {
 
   test('is not started by a file that only speaks of it', () => {
     const node = PYTHON_NODE.replace(/if .*/, '');
-    expect(recipeFor({ 'node.py': node, 'gossiper.py': 'import threading  # one per node' }).node).toMatch(/^python3 node\.py /);
+    expect(recipeFor({ 'node.py': node, 'gossiper.py': 'import threading  # one per node' }).node).toMatch(
+      /^python3 node\.py /,
+    );
   });
 
   test.each([
@@ -455,7 +548,11 @@ describe('a hand-in in Python', () => {
   ])('is started where its imports lead to its files: %s', (line, command) => {
     const files = { 'pyproject.toml': '', 'src/gossip/wire.py': '', 'src/gossip/node.py': `${line}\n${PYTHON_NODE}` };
     expect(recipeFor(files).node).toBe(`${command} ${twoDashes(NODE_FLAGS)}`);
-    const inside = { 'gossip/requirements.txt': 'six', 'gossip/wire.py': '', 'gossip/node.py': `from gossip import wire\n${PYTHON_NODE}` };
+    const inside = {
+      'gossip/requirements.txt': 'six',
+      'gossip/wire.py': '',
+      'gossip/node.py': `from gossip import wire\n${PYTHON_NODE}`,
+    };
     expect(recipeFor(inside).node).toMatch(/^\.peerster\/python\/bin\/python -m gossip\.node /);
   });
 });
@@ -471,7 +568,10 @@ describe('a hand-in that uses gossipnode', () => {
       'gossipnode/_client.py': LIBRARY,
     };
     const { node, client } = recipeFor(files);
-    expect([node, client]).toEqual([`python3 node.py ${twoDashes(ALL_NODE_FLAGS)}`, `python3 node.py ${twoDashes(CLIENT_FLAGS)}`]);
+    expect([node, client]).toEqual([
+      `python3 node.py ${twoDashes(ALL_NODE_FLAGS)}`,
+      `python3 node.py ${twoDashes(CLIENT_FLAGS)}`,
+    ]);
     const chapters = { ...files, 'last.py': `from node import Node\n${files['node.py']}` };
     expect(recipeFor(chapters).node).toMatch(/^python3 last\.py /);
   });
@@ -502,7 +602,12 @@ describe('a hand-in in JavaScript or TypeScript', () => {
   test('has its packages installed without their scripts, is compiled, and started from where the compiler puts it', () => {
     const manifest = '{ "devDependencies": { "typescript": "5.0.0" } }';
     const config = '{ "compilerOptions": { /* all */ "outDir": "./dist/", "rootDir": "./src" } }';
-    const files = { 'src/main.ts': SOURCE, 'package.json': manifest, 'tsconfig.json': config, 'package-lock.json': '{}' };
+    const files = {
+      'src/main.ts': SOURCE,
+      'package.json': manifest,
+      'tsconfig.json': config,
+      'package-lock.json': '{}',
+    };
     expect(recipeFor(files)).toMatchObject({
       fetch: ['rm -f .npmrc && npm ci --ignore-scripts --no-audit --no-fund'],
       build: ['node_modules/.bin/tsc'],
@@ -544,7 +649,11 @@ test('whether any dependency can be had is tried without those that a program na
     { 'main.js': 'argv.gossipAddr', 'package.json': '{ "dependencies": { "misspelt": "1" } }' },
     { 'Cargo.toml': '[package]\nname = "a"\n[dependencies]\nmisspelt = "1"\n', 'src/main.rs': '"gossipAddr"' },
   ].map((files) => recipeFor(files).fetchTrial?.join());
-  expect(trials).toEqual([expect.stringContaining('pip'), expect.stringContaining('npm'), expect.stringContaining('cargo')]);
+  expect(trials).toEqual([
+    expect.stringContaining('pip'),
+    expect.stringContaining('npm'),
+    expect.stringContaining('cargo'),
+  ]);
   expect(trials.join()).not.toContain('misspelt');
 });
 
@@ -553,7 +662,10 @@ describe('a hand-in in Java', () => {
     'package org.ann;\nimport java.net.*;\nclass Main { public static void main(String[] a) { read("-gossipAddr="); read("-UIPort="); } }';
 
   test('is compiled from its sources, whatever its build file', () => {
-    const { folder, files, build, node } = recipeFor({ 'hw/pom.xml': '<project/>', 'hw/src/main/java/org/ann/Main.java': NODE });
+    const { folder, files, build, node } = recipeFor({
+      'hw/pom.xml': '<project/>',
+      'hw/src/main/java/org/ann/Main.java': NODE,
+    });
     expect(folder).toBe('hw');
     expect(files).toEqual({ '.peerster/sources.txt': '"src/main/java/org/ann/Main.java"\n' });
     expect(build[0]).toBe('javac -encoding UTF-8 -d .peerster/classes @.peerster/sources.txt');
@@ -562,7 +674,10 @@ describe('a hand-in in Java', () => {
 
   test('may read its flags in another class', () => {
     const main = 'class Main { public static void main(String[] a) { Options.read(a); } }';
-    const { node } = recipeFor({ 'Main.java': main, 'Options.java': 'class Options { String[] names = { "-gossipAddr", "-UIPort" }; }' });
+    const { node } = recipeFor({
+      'Main.java': main,
+      'Options.java': 'class Options { String[] names = { "-gossipAddr", "-UIPort" }; }',
+    });
     expect(node).toBe(`java -cp .peerster/classes Main ${NODE_FLAGS}`);
   });
 
@@ -579,7 +694,11 @@ describe('other hand-ins', () => {
   test('with a Makefile are built with make', () => {
     const makefile =
       'NAME = peerster\nall: $(NAME) client\n$(NAME): main.c\n\tcc -o $@ main.c\nclient: client.c\n\tcc -o client client.c\nclean:\n\trm -f *.o\n';
-    const { build, node, client } = recipeFor({ Makefile: makefile, 'main.c': '"-gossipAddr" "-UIPort"', 'client.c': '' });
+    const { build, node, client } = recipeFor({
+      Makefile: makefile,
+      'main.c': '"-gossipAddr" "-UIPort"',
+      'client.c': '',
+    });
     const named = 'test -x client || make client; test -x peerster || make peerster';
     expect(build).toEqual(["sed -i 's/\\r$//' Makefile", 'make', named]);
     expect([node, client]).toEqual([`./peerster ${NODE_FLAGS}`, `./client ${CLIENT_FLAGS}`]);
@@ -588,7 +707,8 @@ describe('other hand-ins', () => {
   test('may have a Makefile that names its programs only in what its first target needs', () => {
     const makefile =
       'OUT = build\nALL = $(OUT)/gossiper \\\n  $(OUT)/uiclient\nall: $(ALL) # both\n$(OUT)/%: src/%.c | $(OUT)\n\tcc -o $@ $<\n';
-    const options = '{"UIPort", 1, 0, 1}, {"gossipAddr", 1, 0, 2}, {"rtimer", 1, 0, 3}}; getopt_long(argc, argv, "", options, 0);';
+    const options =
+      '{"UIPort", 1, 0, 1}, {"gossipAddr", 1, 0, 2}, {"rtimer", 1, 0, 3}}; getopt_long(argc, argv, "", options, 0);';
     const { steps, node } = recipeFor({ Makefile: makefile, 'src/gossiper.c': options });
     expect(steps).toEqual(['built build/gossiper and build/uiclient with make, as Makefile says']);
     expect(node).toBe(`./build/gossiper ${twoDashes(`${NODE_FLAGS} -rtimer={rtimer}`)}`);
@@ -596,9 +716,17 @@ describe('other hand-ins', () => {
 
   test.each([
     ['CMakeLists.txt', 'add_executable(gossiper src/gossiper.c)\nadd_executable( uiclient src/uiclient.c)\n', 'cmake'],
-    ['CMakeLists.txt', 'project(gossiper C)\nadd_executable(${PROJECT_NAME} main.c)\nadd_executable("uiclient" ui.c)\n', 'cmake'],
+    [
+      'CMakeLists.txt',
+      'project(gossiper C)\nadd_executable(${PROJECT_NAME} main.c)\nadd_executable("uiclient" ui.c)\n',
+      'cmake',
+    ],
     ['build.sh', 'gcc -o $OUT/gossiper src/gossiper.c\ngcc -obin/uiclient src/uiclient.c\n', 'bash'],
-    ['build.sh', 'set -e -o pipefail; gcc -c node.c -o node.o; gcc node.o -o "gossiper"\ngcc ui.c -o uiclient\n', 'bash'],
+    [
+      'build.sh',
+      'set -e -o pipefail; gcc -c node.c -o node.o; gcc node.o -o "gossiper"\ngcc ui.c -o uiclient\n',
+      'bash',
+    ],
   ])('may be built by a %s, wherever that puts them: %j', (script, text, tool) => {
     const source = { 'src/gossiper.c': '"-gossipAddr" "-UIPort"' };
     const { steps, build, node, client } = recipeFor({ [script]: text, ...source });
@@ -606,12 +734,20 @@ describe('other hand-ins', () => {
     expect(build[1]).toMatch(new RegExp(`^${tool} .* && mkdir -p built && find `));
     expect([node, client]).toEqual([`./built/gossiper ${NODE_FLAGS}`, `./built/uiclient ${CLIENT_FLAGS}`]);
     const long = 'echo\n'.repeat(20_000) + '\n'.repeat(100_000); // is read at once, too
-    expect(() => recipeFor({ [script]: long, ...source })).toThrow(/^nothing shows how its node is built, src\/gossiper\.c;/);
+    expect(() => recipeFor({ [script]: long, ...source })).toThrow(
+      /^nothing shows how its node is built, src\/gossiper\.c;/,
+    );
   });
 
   test('may be built by a CMakeLists.txt in a folder, with the variables of the outermost', () => {
-    const files = { 'CMakeLists.txt': 'project(main)\nadd_subdirectory(src)', 'src/CMakeLists.txt': 'add_executable(${PROJECT_NAME} a.c)' };
-    expect(recipeFor({ ...files, 'src/a.c': '"-gossipAddr" "-UIPort"' })).toMatchObject({ folder: '', node: `./built/main ${NODE_FLAGS}` });
+    const files = {
+      'CMakeLists.txt': 'project(main)\nadd_subdirectory(src)',
+      'src/CMakeLists.txt': 'add_executable(${PROJECT_NAME} a.c)',
+    };
+    expect(recipeFor({ ...files, 'src/a.c': '"-gossipAddr" "-UIPort"' })).toMatchObject({
+      folder: '',
+      node: `./built/main ${NODE_FLAGS}`,
+    });
   });
 
   test('are started as they are where they are built or scripts', () => {
@@ -625,7 +761,9 @@ describe('other hand-ins', () => {
   });
 
   test('are refused with what to do', () => {
-    expect(() => recipeFor({ 'report.pdf': '%PDF' })).toThrow(/^no program with -gossipAddr found; say how it is built and started/);
+    expect(() => recipeFor({ 'report.pdf': '%PDF' })).toThrow(
+      /^no program with -gossipAddr found; say how it is built and started/,
+    );
     expect(() => recipeFor({})).toThrow(/^there is no file$/);
   });
 });

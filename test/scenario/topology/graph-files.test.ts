@@ -13,7 +13,9 @@ describe('an edge list', () => {
     expect(read('# a road\nLausanne Geneva\nGeneva,Nyon , 3.5\n\n%\n Bern\t\r\n')).toMatchObject({
       names: ['Lausanne', 'Geneva', 'Nyon', 'Bern'],
       links: ['Lausanne-Geneva', 'Geneva-Nyon'],
-      notes: [expect.stringMatching(/^only the two names in each line are read; begin with a line as source,target,delay_ms/)],
+      notes: [
+        expect.stringMatching(/^only the two names in each line are read; begin with a line as source,target,delay_ms/),
+      ],
     });
   });
 
@@ -39,7 +41,10 @@ describe('an edge list', () => {
   });
 
   it('may have blanks, commas and quotes in a name', () => {
-    expect(read('New York,Boston\n"Washington, D.C.","New York"').links).toEqual(['New York-Boston', 'Washington, D.C.-New York']);
+    expect(read('New York,Boston\n"Washington, D.C.","New York"').links).toEqual([
+      'New York-Boston',
+      'Washington, D.C.-New York',
+    ]);
     expect(read('"the ""Hub""" Boston').names).toEqual(['the "Hub"', 'Boston']);
     expect(read('1 2, 7\n2 3, 5').links).toEqual(['1-2', '2-3']);
   });
@@ -56,9 +61,13 @@ describe('an edge list', () => {
         expect.stringMatching(/^of links this is not used: km; /),
       ],
     });
-    expect(read('from,to,delay_ms,\na,b,,7').notes.join()).toMatch(/delay_ms; no value is a number.*a column without a name; only/);
+    expect(read('from,to,delay_ms,\na,b,,7').notes.join()).toMatch(
+      /delay_ms; no value is a number.*a column without a name; only/,
+    );
     expect(read('source target latency_s\na b 1.5\nb a 2').described).toEqual([{ ends: ['a', 'b'], delay: 1_500 }]);
-    expect(read('source,target,bandwidth\na,b,10 Gbps').described).toEqual([{ ends: ['a', 'b'], bytesPerSecond: 1_250_000_000 }]);
+    expect(read('source,target,bandwidth\na,b,10 Gbps').described).toEqual([
+      { ends: ['a', 'b'], bytesPerSecond: 1_250_000_000 },
+    ]);
     expect(read('source,target,speed\na,b,8 Mbit/s\nb,c,1 MB/s\nc,d,').described).toEqual([
       { ends: ['a', 'b'], bytesPerSecond: 1_000_000 },
       { ends: ['b', 'c'], bytesPerSecond: 1_000_000 },
@@ -67,14 +76,20 @@ describe('an edge list', () => {
       { ends: ['b', 'c'], bytesPerSecond: 5_000_000_000 },
     ]);
     for (const micro of ['\u00b5', '\u03bc'])
-      expect(read(`source,target,delay (${micro}s)\na,b,500\nb,c,700 ${micro}s`).described).toMatchObject([{ delay: 0.5 }, { delay: 0.7 }]);
+      expect(read(`source,target,delay (${micro}s)\na,b,500\nb,c,700 ${micro}s`).described).toMatchObject([
+        { delay: 0.5 },
+        { delay: 0.7 },
+      ]);
     expect(read('source,target,speed\na,b,8 MBit/s').described).toMatchObject([{ bytesPerSecond: 1_000_000 }]);
     for (const unit of ['MBps', 'MB/s', 'Mbps', 'Mbit/s', 'Mbit', 'kBps']) {
       const bytesPerSecond = { MB: 1_000_000, Mb: 125_000, kB: 1_000 }[unit.slice(0, 2)];
       expect(read(`source,target,bandwidth_${unit}\na,b,1`).described).toMatchObject([{ bytesPerSecond }]);
       expect(read(`source,target,bandwidth\na,b,1 ${unit}`).described).toMatchObject([{ bytesPerSecond }]);
     }
-    expect(read('source,target,bandwidth\na,b,10')).toMatchObject({ described: [], notes: [expect.stringMatching(/not used: bandwidth/)] });
+    expect(read('source,target,bandwidth\na,b,10')).toMatchObject({
+      described: [],
+      notes: [expect.stringMatching(/not used: bandwidth/)],
+    });
   });
 
   it.each([
@@ -84,7 +99,11 @@ describe('an edge list', () => {
     ['a: b, c\nb: c\nc:', ['a-b', 'a-c', 'b-c'], /^each line is read as a node/],
     ["a: [b, 'c'] # two\n'b': {\"c\"}\nc: []", ['a-b', 'a-c', 'b-c'], /^each line is read as a node/],
     ['a: "New York", b # the first\nb: c', ['a-New York', 'a-b', 'b-c'], /^each line is read as a node/],
-    ['ann bob eve\nbob ann cid\ncid bob eve\neve cid ann', ['ann-bob', 'ann-eve', 'bob-cid', 'cid-eve'], /^each line is read as a node/],
+    [
+      'ann bob eve\nbob ann cid\ncid bob eve\neve cid ann',
+      ['ann-bob', 'ann-eve', 'bob-cid', 'cid-eve'],
+      /^each line is read as a node/,
+    ],
     ['1 2 4\n2 1 3\n3 2 4\n4 3 1', ['1-2', '1-4', '2-3', '3-4'], /^each line is read as a node/],
     ['1 2 3\n2\n3', ['1-2', '1-3'], /^each line is read as a node/],
     ['00:00:01 s 1\n00:00:02 s 1', ['00:00:01-s', '00:00:02-s'], /^only the two names/],
@@ -99,14 +118,22 @@ describe('an edge list', () => {
   });
 
   it('tells which comments may be links', () => {
-    const note = 'left out as comments: 2 lines (the first is line 3); a name that begins with # or % must be in quotes';
-    expect(read('source,target\na,b\n#linux,a\n# the south, old\n#linux,b')).toMatchObject({ links: ['a-b'], notes: [note] });
+    const note =
+      'left out as comments: 2 lines (the first is line 3); a name that begins with # or % must be in quotes';
+    expect(read('source,target\na,b\n#linux,a\n# the south, old\n#linux,b')).toMatchObject({
+      links: ['a-b'],
+      notes: [note],
+    });
     expect(read('#source,target\na,b\n"#linux",a')).toMatchObject({ links: ['a-b', '#linux-a'], notes: [] });
   });
 
   it.each([
     ['Quelle;Ziel\na;b\nb;c', ['Quelle-Ziel', 'a-b', 'b-c'], 'its first line, "Quelle;Ziel", is read as a link'],
-    ['person1,person2\nann,bob', ['person1-person2', 'ann-bob'], 'its first line, "person1,person2", is read as a link'],
+    [
+      'person1,person2\nann,bob',
+      ['person1-person2', 'ann-bob'],
+      'its first line, "person1,person2", is read as a link',
+    ],
     ['n1 n2\nn3 n4\nn4 n5', ['n1-n2', 'n3-n4', 'n4-n5'], undefined],
     ['10.0.0.1,10.0.0.2\n10.0.0.3,10.0.0.4', ['10.0.0.1-10.0.0.2', '10.0.0.3-10.0.0.4'], undefined],
     ['a b\nc', ['a-b'], undefined],
@@ -126,7 +153,9 @@ describe('an edge list', () => {
   });
 
   it('tells which loops it leaves out, and links that contradict one another', () => {
-    expect(read('a b\na a\nb b').notes).toEqual(['left out: 2 lines (the first is line 2) that link a node with itself']);
+    expect(read('a b\na a\nb b').notes).toEqual([
+      'left out: 2 lines (the first is line 2) that link a node with itself',
+    ]);
     expect(read('source,target,delay\na,b,5\nb,a,7').notes).toContain(
       'left out: 1 line (the first is line 3) with another delay or bandwidth than an earlier line has for the link',
     );
@@ -137,14 +166,23 @@ describe('an edge list', () => {
     ['a,', 'line 1: "a," lacks a name'],
     ['# nothing', 'there is no node in this graph'],
     ['a "b', 'line 1: "a "b": a quote is not closed'],
-    ['city1,city2,km\nBern,Basel,95', 'line 1: "city1,city2,km" looks like names of columns: call those of the two ends source and target'],
+    [
+      'city1,city2,km\nBern,Basel,95',
+      'line 1: "city1,city2,km" looks like names of columns: call those of the two ends source and target',
+    ],
     ['a b c\nNew York, Bern', 'line 2: "New York, Bern": its names are not separated as in line 1'],
     ['a,b\nb c', 'line 2: "b c": its names are not separated as in line 1'],
     ['source,target,delay\na,b,soon', 'line 2: the delay of a link is "soon"; it must be a number from 0'],
-    ['source,target,delay\na,b,1,5', 'line 2: "a,b,1,5" has more values than the first line has names; a decimal comma must be a point'],
+    [
+      'source,target,delay\na,b,1,5',
+      'line 2: "a,b,1,5" has more values than the first line has names; a decimal comma must be a point',
+    ],
     ['"from" "to"\n"1" "a" "b"\n"2" "b" "c"', 'and each column needs a name'],
     ['source;target;delay\na;b;20,5', 'the delay of a link is "20,5"; it must be a number from 0, as 1.5'],
-    ['source;target;speed\na;b;1 Mbps\nb;c;1,5 Mbps', 'line 3: the speed of a link is "1,5 Mbps"; it must be a number with its unit'],
+    [
+      'source;target;speed\na;b;1 Mbps\nb;c;1,5 Mbps',
+      'line 3: the speed of a link is "1,5 Mbps"; it must be a number with its unit',
+    ],
     ['node;neighbours\na;b,c\nb;c,d', 'line 2: "a;b,c" has several names in one column'],
     ['a pp b\nb pp c', 'line 1: "a pp b" has more than two names'],
     ['20 1 2\n20 2 3\n40 1 2', 'this is a list of contacts, each with its time'],
@@ -176,7 +214,10 @@ describe('an edge list', () => {
     ['\ta\tb\na\t0\t1\nb\t1\t0', 'this is an adjacency matrix'],
     [',a,b\na,,1\nb,1,', 'this is an adjacency matrix'],
     ['3 4\n1 2\n2 3\n3 1\n1 2', 'line 1: "3 4" are the numbers of nodes and links: leave this line out'],
-    ['hub a b c\na b', 'line 1: "hub a b c" has more than two names: if these are neighbours, begin each line as "NODE: "'],
+    [
+      'hub a b c\na b',
+      'line 1: "hub a b c" has more than two names: if these are neighbours, begin each line as "NODE: "',
+    ],
     ['a:b,c\nb:c', 'line 2: "b:c": if neighbours follow the colon, write a blank behind it'],
     ['\na: []\nb:\n  - a', 'this is YAML, which is not read'],
     ['a: {b: 5}\nb: {c: 7}', 'line 1: "a: {b: 5}": a bracket is not closed'],
@@ -189,7 +230,9 @@ describe('an edge list', () => {
 });
 
 const graphml = (...body: string[]) =>
-  ['<?xml version="1.0"?>', '<graphml xmlns="http://graphml.graphdrawing.org/xmlns">', ...body, '</graphml>'].join('\n');
+  ['<?xml version="1.0"?>', '<graphml xmlns="http://graphml.graphdrawing.org/xmlns">', ...body, '</graphml>'].join(
+    '\n',
+  );
 
 describe('a GraphML document', () => {
   it('names nodes by their ids, in any order with the edges, whatever data and namespace it has', () => {
@@ -240,10 +283,16 @@ describe('a GraphML document', () => {
     [graphml('<graph/>'), /there is no node in this graph/],
     [graphml('<graph>', '<node/>', '</graph>'), /^line 4: a <node> lacks its id$/],
     [graphml('<graph>', '<node id="a"/>', '<node id="a"/>', '</graph>'), /^line 5: there are two nodes "a"/],
-    [graphml('<graph>', '<node id="a"/>', '<edge source="a" target="b"/>', '</graph>'), /^line 5: an edge names "b", which is no node/],
+    [
+      graphml('<graph>', '<node id="a"/>', '<edge source="a" target="b"/>', '</graph>'),
+      /^line 5: an edge names "b", which is no node/,
+    ],
     [graphml('<graph>', '<node id="a"/>', '<edge source="a"/>', '</graph>'), /^line 5: a <edge> lacks its target/],
     [graphml('<graph>', '<node id="a"><graph/></node>', '</graph>'), /^line 4: there is a second graph/],
-    [graphml('<graph>', '<hyperedge/>', '</graph>'), /^line 4: a hyperedge links more than two nodes; write an edge for each pair/],
+    [
+      graphml('<graph>', '<hyperedge/>', '</graph>'),
+      /^line 4: a hyperedge links more than two nodes; write an edge for each pair/,
+    ],
     [graphml('<graph><node id="&x;"/></graph>'), /^line 3: this is no XML: undefined entity/],
     [graphml('<graph>', '<a>'.repeat(30_000)), /^line 4: more than 100 elements are inside one another/],
   ])('%.80j is refused with its line', (text, message) => {
@@ -279,7 +328,10 @@ graph [
       names: ['1', '2', '3'],
       links: ['1-2'],
     });
-    expect(read(`graph [ ${node(0)} node [ id 1 ] edge [ source 0 target 1 ] ]`)).toMatchObject({ names: ['0', '1'], links: ['0-1'] });
+    expect(read(`graph [ ${node(0)} node [ id 1 ] edge [ source 0 target 1 ] ]`)).toMatchObject({
+      names: ['0', '1'],
+      links: ['0-1'],
+    });
   });
 
   it.each([
@@ -295,7 +347,9 @@ graph [
 });
 
 it('takes defaults of many keys for many edges as one note, not as a value for each edge', () => {
-  const keys = Array.from({ length: 20_000 }, (_, at) => `<key id="k${at}" for="edge"><default>x</default></key>`).join('');
+  const keys = Array.from({ length: 20_000 }, (_, at) => `<key id="k${at}" for="edge"><default>x</default></key>`).join(
+    '',
+  );
   const edges = '<edge source="a" target="b"/>'.repeat(20_000);
   expect(read(`<graphml>${keys}<graph><node id="a"/><node id="b"/>${edges}</graph></graphml>`)).toEqual({
     names: ['a', 'b'],

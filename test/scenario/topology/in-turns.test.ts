@@ -42,7 +42,9 @@ test('work that is called off is not gone on with, and says why', async () => {
     last = count;
     if (count === 4) ender.abort(new Error('enough'));
   };
-  await expect(runInSlices(work(10, 10, loop), { loop, signal: ender.signal, onProgress: onPiece })).rejects.toThrow('enough');
+  await expect(runInSlices(work(10, 10, loop), { loop, signal: ender.signal, onProgress: onPiece })).rejects.toThrow(
+    'enough',
+  );
   expect(last).toBe(4);
 });
 

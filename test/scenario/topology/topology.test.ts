@@ -44,7 +44,9 @@ const degrees = (topology: Topology) => neighbours(topology).map((list) => list.
 /** The nodes that are `kept` and the links between them. */
 function part(topology: Topology, kept: (node: number) => boolean): Topology {
   const nodes = Array.from({ length: topology.nodes }, (_, node) => node).filter(kept);
-  const edges = topology.edges.filter((pair) => pair.every(kept)).map(([a, b]): Edge => [nodes.indexOf(a), nodes.indexOf(b)]);
+  const edges = topology.edges
+    .filter((pair) => pair.every(kept))
+    .map(([a, b]): Edge => [nodes.indexOf(a), nodes.indexOf(b)]);
   return { nodes: nodes.length, edges };
 }
 
@@ -76,7 +78,8 @@ describe('topologies', () => {
 
   it('a regular graph has the same number of links at every node, whatever the seed, up to the complete one', () => {
     for (let seed = 0; seed < 20; seed++) expect(new Set(degrees(make('regular:4', 50, seed)))).toEqual(new Set([4]));
-    for (let degree = 2; degree < 10; degree++) expect(new Set(degrees(make(`regular:${degree}`, 10, degree)))).toEqual(new Set([degree]));
+    for (let degree = 2; degree < 10; degree++)
+      expect(new Set(degrees(make(`regular:${degree}`, 10, degree)))).toEqual(new Set([degree]));
   });
 
   it('the same seed gives the same graph and another seed another one', () => {
@@ -92,7 +95,9 @@ describe('topologies', () => {
   it('clusters are linked by as many bridges as asked for, in a ring, and by nothing else', () => {
     const { edges } = make('clusters:count=4,bridges=3', 40);
     const cluster = (node: number) => Math.floor(node / 10);
-    const borders = edges.map(([a, b]) => [cluster(a), cluster(b)].join('-')).filter((border) => border[0] !== border[2]);
+    const borders = edges
+      .map(([a, b]) => [cluster(a), cluster(b)].join('-'))
+      .filter((border) => border[0] !== border[2]);
     expect(borders.toSorted().join(' ')).toBe('0-1 0-1 0-1 0-3 0-3 0-3 1-2 1-2 1-2 2-3 2-3 2-3');
     expect(edges).toHaveLength(4 * 20 + 12);
   });
@@ -113,7 +118,8 @@ describe('topologies', () => {
   });
 
   it('a node that is linked with all others already ends no search', () => {
-    for (let seed = 0; seed < 50; seed++) expect(areConnected(toLinks(make('small-world:links=2,rewired=1', 4, seed)))).toBe(true);
+    for (let seed = 0; seed < 50; seed++)
+      expect(areConnected(toLinks(make('small-world:links=2,rewired=1', 4, seed)))).toBe(true);
   });
 
   it.each([
@@ -153,7 +159,8 @@ describe('topologies', () => {
   });
 
   it('a ring, a line and a complete graph are cut into halves', () => {
-    for (const spec of ['ring', 'line', 'complete']) expect(bisect(make(spec, 10)), spec).toEqual([0, 0, 0, 0, 0, 1, 1, 1, 1, 1]);
+    for (const spec of ['ring', 'line', 'complete'])
+      expect(bisect(make(spec, 10)), spec).toEqual([0, 0, 0, 0, 0, 1, 1, 1, 1, 1]);
     expect(bisect(make('line', 2))).toEqual([0, 1]);
   });
 
@@ -162,7 +169,8 @@ describe('topologies', () => {
       fc.property(fc.constantFrom(...specs), fc.integer({ min: 3, max: 30 }), fc.nat(), (spec, half, seed) => {
         const topology = make(spec, half * 2, seed);
         const sides = bisect(topology);
-        for (const side of [0, 1]) expect(areConnected(toLinks(part(topology, (node) => sides[node] === side))), `side ${side}`).toBe(true);
+        for (const side of [0, 1])
+          expect(areConnected(toLinks(part(topology, (node) => sides[node] === side))), `side ${side}`).toBe(true);
       }),
     );
   });
@@ -180,17 +188,24 @@ const nodesOf = (links: Links) => Array.from({ length: links.nodes }, (_, node) 
 const degreesOf = (links: Links) => nodesOf(links).map((node) => links.degree(node));
 
 describe('compact graphs', () => {
-  it.each(['ring', 'tree:3', 'grid:5', 'regular:4', 'complete', 'torus:5', 'small-world:4', 'preferential:3', 'erdos:8'])(
-    'a %s has the same links in either form',
-    (spec) => {
-      const links = makeCompact(spec, 30);
-      const listed = neighbours(makeTopology(spec, 30, new Random(1)));
-      for (const node of nodesOf(links)) {
-        const own = Array.from({ length: links.degree(node) }, (_, at) => links.neighbour(node, at));
-        expect(own.toSorted((a, b) => a - b)).toEqual(listed[node]?.toSorted((a, b) => a - b));
-      }
-    },
-  );
+  it.each([
+    'ring',
+    'tree:3',
+    'grid:5',
+    'regular:4',
+    'complete',
+    'torus:5',
+    'small-world:4',
+    'preferential:3',
+    'erdos:8',
+  ])('a %s has the same links in either form', (spec) => {
+    const links = makeCompact(spec, 30);
+    const listed = neighbours(makeTopology(spec, 30, new Random(1)));
+    for (const node of nodesOf(links)) {
+      const own = Array.from({ length: links.degree(node) }, (_, at) => links.neighbour(node, at));
+      expect(own.toSorted((a, b) => a - b)).toEqual(listed[node]?.toSorted((a, b) => a - b));
+    }
+  });
 
   it('a regular graph of 10,000 nodes is connected, without loops or repeats, and other from another seed', () => {
     const links = makeCompact('regular:8', 10_000);
@@ -203,7 +218,8 @@ describe('compact graphs', () => {
   });
 
   it('a dense regular graph is found too', () => {
-    for (const degree of [15, 17, 18, 19]) expect(new Set(degreesOf(makeCompact(`regular:${degree}`, 20)))).toEqual(new Set([degree]));
+    for (const degree of [15, 17, 18, 19])
+      expect(new Set(degreesOf(makeCompact(`regular:${degree}`, 20)))).toEqual(new Set([degree]));
   });
 
   it('every node of a torus has four neighbours', () => {
@@ -223,7 +239,9 @@ describe('compact graphs', () => {
   });
 
   it('a small world is nearer than its ring', () => {
-    expect(eccentricity(makeCompact('small-world:4', 1_000), 0)).toBeLessThan(eccentricity(makeCompact('ring', 1_000), 0) / 10);
+    expect(eccentricity(makeCompact('small-world:4', 1_000), 0)).toBeLessThan(
+      eccentricity(makeCompact('ring', 1_000), 0) / 10,
+    );
   });
 
   it('a complete graph takes no room, and distances of any graph count hops', () => {
@@ -234,7 +252,8 @@ describe('compact graphs', () => {
   });
 });
 
-const measuresOf = (spec: string, nodes: number, steps?: number) => measure(makeLinks(spec, nodes, new Random(1)), steps);
+const measuresOf = (spec: string, nodes: number, steps?: number) =>
+  measure(makeLinks(spec, nodes, new Random(1)), steps);
 const exact = (value: number) => ({ value, isExact: true });
 
 describe('the measures of a graph', () => {
@@ -247,7 +266,11 @@ describe('the measures of a graph', () => {
     ['torus:4', 16, 4, 4, 32 / 15],
   ])('a %s of %i nodes has diameter, radius and mean distance', (spec, nodes, diameter, radius, mean) => {
     const measured = measuresOf(spec, nodes);
-    expect([measured.diameter, measured.radius, measured.meanDistance.isExact]).toEqual([exact(diameter), exact(radius), true]);
+    expect([measured.diameter, measured.radius, measured.meanDistance.isExact]).toEqual([
+      exact(diameter),
+      exact(radius),
+      true,
+    ]);
     expect(measured.meanDistance.value).toBeCloseTo(mean, 10);
   });
 
@@ -255,7 +278,10 @@ describe('the measures of a graph', () => {
     const pairs = fc.array(fc.tuple(fc.nat(99), fc.nat(99)), { maxLength: 200, size: 'max' });
     fc.assert(
       fc.property(fc.integer({ min: 1, max: 100 }), pairs, (nodes, ends) => {
-        const links = toLinks({ nodes, edges: ends.map(([a, b]): Edge => [a % nodes, b % nodes]).filter(([a, b]) => a !== b) });
+        const links = toLinks({
+          nodes,
+          edges: ends.map(([a, b]): Edge => [a % nodes, b % nodes]).filter(([a, b]) => a !== b),
+        });
         const all = Array.from({ length: nodes }, (_, from) => [...distances(links, from)]);
         const farthest = all.map((hops) => Math.max(...hops));
         const wanted = [Math.max(...farthest), Math.min(...farthest), mean(all.flat().filter((hops) => hops > 0)) || 0];
@@ -280,7 +306,12 @@ describe('the measures of a graph', () => {
 
   it('parts without a link between them are counted, and hops only where there is a way', () => {
     const parts = measure(linksBetween(7, [0, 1, 1, 2, 3, 4, 5, 6]));
-    expect([parts.components, parts.largestComponent, parts.diameter, parts.radius]).toEqual([3, 3, exact(2), exact(1)]);
+    expect([parts.components, parts.largestComponent, parts.diameter, parts.radius]).toEqual([
+      3,
+      3,
+      exact(2),
+      exact(1),
+    ]);
     expect([measuresOf('ring', 100).components, measuresOf('ring', 100).largestComponent]).toEqual([1, 100]);
   });
 

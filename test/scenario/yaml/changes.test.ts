@@ -1,6 +1,10 @@
 import { describe, expect, test } from 'vitest';
 import type { Scenario } from '../../../src/scenario/scenario.js';
-import { findPath, parseChangedNetworkFile, parseValues } from '../../../src/scenario/yaml/changes/parse-changed-file.js';
+import {
+  findPath,
+  parseChangedNetworkFile,
+  parseValues,
+} from '../../../src/scenario/yaml/changes/parse-changed-file.js';
 
 const FILE = `
 nodes: 8
@@ -25,7 +29,10 @@ describe('a changed network file', () => {
   });
 
   test('has what it did not say before', () => {
-    expect(read(FILE, ['loss', '5%']).links.at(-1)).toEqual({ on: { links: 'all' }, fault: { kind: 'loss', probability: 0.05 } });
+    expect(read(FILE, ['loss', '5%']).links.at(-1)).toEqual({
+      on: { links: 'all' },
+      fault: { kind: 'loss', probability: 0.05 },
+    });
     expect(read('nodes: 3\ntopology: ring', ['loss', '5%']).links).toHaveLength(1);
   });
 
@@ -36,7 +43,8 @@ describe('a changed network file', () => {
   });
 
   test('is changed inside of a fault that is written in its short form', () => {
-    const text = 'nodes: 3\ntopology: ring\nlinks: { bandwidth: 10000, slow: 50 ms }\ntimeline: [{ at: 0, bandwidth: 20000 }]';
+    const text =
+      'nodes: 3\ntopology: ring\nlinks: { bandwidth: 10000, slow: 50 ms }\ntimeline: [{ at: 0, bandwidth: 20000 }]';
     const { links, timeline } = read(
       text,
       ['bandwidth.queueBytes', '5000'],
@@ -52,7 +60,10 @@ describe('a changed network file', () => {
 
   test('gives a rule of one’s own other parameters, however the file names it', () => {
     const changed = (spreading: string) =>
-      read(`${FILE}\nspreading: ${spreading}`.replace('spreading: mongering\n', ''), ['spreading.parameters.fanOut', '3']);
+      read(`${FILE}\nspreading: ${spreading}`.replace('spreading: mongering\n', ''), [
+        'spreading.parameters.fanOut',
+        '3',
+      ]);
     for (const spreading of ['./rule.ts', './rule.ts?fanOut=1', '{ rule: ./rule.ts }'])
       expect(changed(spreading).spreading).toBe('./rule.ts?fanOut=3');
   });
@@ -73,7 +84,8 @@ describe('a changed network file', () => {
   });
 
   test('has its changes in their order, also through aliases, which outlast their anchors', () => {
-    const text = 'nodes: [&first a, b]\ntopology: line\nworkload: [&all { from: *first, every: 1 s, messages: 3 }, *all, *all]';
+    const text =
+      'nodes: [&first a, b]\ntopology: line\nworkload: [&all { from: *first, every: 1 s, messages: 3 }, *all, *all]';
     const { workload } = read(text, ['nodes', '[a, b, c]'], ['workload.0.messages', '9'], ['workload.1.from', 'c']);
     expect(workload).toMatchObject(['a', 'c', 'a'].map((name) => ({ from: [name], messages: 9 })));
     expect(read(FILE, ['links', '{ delay: 1 ms }'], ['loss', '5%']).links).toHaveLength(2);
@@ -100,7 +112,9 @@ describe('a changed network file', () => {
 
 describe('a list of values', () => {
   test('is split at commas that are in no brackets and quotes', () => {
-    const texts = parseValues('0, 5%,{ normal: { mean: 1 s, jitter: 1 ms } },"a,b",regular:4,20-50 ms').map(({ text }) => text);
+    const texts = parseValues('0, 5%,{ normal: { mean: 1 s, jitter: 1 ms } },"a,b",regular:4,20-50 ms').map(
+      ({ text }) => text,
+    );
     expect(texts).toEqual(['0', '5%', '{ normal: { mean: 1 s, jitter: 1 ms } }', '"a,b"', 'regular:4', '20-50 ms']);
   });
 

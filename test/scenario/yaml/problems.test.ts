@@ -49,7 +49,11 @@ timeline:
   });
 
   test.each([
-    ['a duration without a unit', `${SMALL}warmUp: 500`, '6: 500 must be a duration with its unit, as 20 ms, 1.5 s or 2 min'],
+    [
+      'a duration without a unit',
+      `${SMALL}warmUp: 500`,
+      '6: 500 must be a duration with its unit, as 20 ms, 1.5 s or 2 min',
+    ],
     ['a negative delay', `${SMALL}links: {delay: -5 ms}`, /"-5 ms" must be a duration or a range of them/],
     ['a range the wrong way round', `${SMALL}links: {delay: 50-20 ms}`, /"50-20 ms" must be .* the shorter first/],
     [
@@ -65,12 +69,20 @@ timeline:
       `${SMALL}timeline: [{at: 0, crash: ann, pause: bob}]`,
       /has "crash" already: write "pause" as an entry of its own/,
     ],
-    ['a key that does not go with the kind', `${SMALL}timeline: [{at: 0, crash: ann, memory: lost}]`, /"memory" does not go with "crash"/],
+    [
+      'a key that does not go with the kind',
+      `${SMALL}timeline: [{at: 0, crash: ann, memory: lost}]`,
+      /"memory" does not go with "crash"/,
+    ],
     ['an entry without a time', `${SMALL}timeline: [crash: ann]`, /an entry of the timeline needs "at"/],
     ['an entry without anything to do', `${SMALL}timeline: [{at: 0}]`, /an entry of the timeline needs one of cut, /],
     ['an assertion that needs a number', `${SMALL}assert: [converged]`, /"converged" has no value/],
     ['an engine that is none', `${SMALL}engine: emulatd`, '6: "emulatd": did you mean emulated?'],
-    ['text where a map should be', 'just words', '1: a network file is a map with nodes and topology at least; see docs/network-file.md'],
+    [
+      'text where a map should be',
+      'just words',
+      '1: a network file is a map with nodes and topology at least; see docs/network-file.md',
+    ],
     ['nothing at all', '', '1: a network file is a map with nodes and topology at least; see docs/network-file.md'],
     ['a key twice', 'nodes: 3\nnodes: 4\ntopology: ring', '2: this key is there already: write it once'],
     ['broken YAML', 'nodes: [3\ntopology: ring', /^\d+: /],
@@ -82,11 +94,27 @@ timeline:
 describe('what cannot be', () => {
   test.each([
     ['no topology', 'nodes: 3', '1: nobody is linked with anybody: say topology, as ring, or mobility'],
-    ['no nodes', 'topology: as.csv', '1: there are no nodes: say nodes, as 20 or [ann, bob], or topology: { file: graph.txt }'],
-    ['an impossible topology', 'nodes: 5\ntopology: regular:3', '1: 5 nodes with 3 links each: one of the two must be even'],
+    [
+      'no nodes',
+      'topology: as.csv',
+      '1: there are no nodes: say nodes, as 20 or [ann, bob], or topology: { file: graph.txt }',
+    ],
+    [
+      'an impossible topology',
+      'nodes: 5\ntopology: regular:3',
+      '1: 5 nodes with 3 links each: one of the two must be even',
+    ],
     ['a topology that is none', 'nodes: 5\ntopology: rng', /there is no topology "rng".*file: graph.txt/],
-    ['a link of nobody', 'nodes: [ann, bob]\ntopology: [[ann, bob], [bbob, ann]]', '2: no node is called "bbob"; did you mean bob?'],
-    ['two nodes of one name', 'nodes: [ann, ann]\ntopology: line', '1: two nodes are called "ann": give each its own name'],
+    [
+      'a link of nobody',
+      'nodes: [ann, bob]\ntopology: [[ann, bob], [bbob, ann]]',
+      '2: no node is called "bbob"; did you mean bob?',
+    ],
+    [
+      'two nodes of one name',
+      'nodes: [ann, ann]\ntopology: line',
+      '1: two nodes are called "ann": give each its own name',
+    ],
     [
       'signatures without rumors',
       'nodes: [ann, bob]\ntopology: line\nspreading: simple\nsettings: {signatures: 1}',
@@ -97,35 +125,59 @@ describe('what cannot be', () => {
       `${SMALL}timeline:\n  - {at: 1 s, loss: 10%, on: bop}`,
       '7: no node is called "bop"; there are ann, bob, eve',
     ],
-    ['an unknown sender', 'nodes: 3\ntopology: ring\nworkload:\n  - {from: n9, once: 0}', '4: no node is called n9: name one that sends'],
+    [
+      'an unknown sender',
+      'nodes: 3\ntopology: ring\nworkload:\n  - {from: n9, once: 0}',
+      '4: no node is called n9: name one that sends',
+    ],
     ['a bare pattern for all', 'nodes: 2\ntopology: line\nworkload:\n  once: 0\n  from: *', /^5: .*needs quotes$/],
-    ['an alias without an anchor', 'nodes: [ann, bob]\ntopology: [[*nobody, bob]]', /^2: .nobody is an alias, .*needs quotes$/],
+    [
+      'an alias without an anchor',
+      'nodes: [ann, bob]\ntopology: [[*nobody, bob]]',
+      /^2: .nobody is an alias, .*needs quotes$/,
+    ],
     ['an unknown node in an assertion', `${SMALL}assert:\n  - delivered: {to: nobody}`, /7: no node is called nobody/],
     [
       'a crash of what is down',
       `${SMALL}timeline:\n  - {at: 1 s, crash: ann}\n  - {at: 2 s, crash: ann}`,
       /^8: crash ann: it is down since 1000 ms/,
     ],
-    ['an entry after the end', `${SMALL}end: 5 s\ntimeline:\n  - {at: 6 s, crash: ann}`, /^8: at 6000 ms the run is over/],
+    [
+      'an entry after the end',
+      `${SMALL}end: 5 s\ntimeline:\n  - {at: 6 s, crash: ann}`,
+      /^8: at 6000 ms the run is over/,
+    ],
     [
       'a workload without an end',
       'nodes: 3\ntopology: ring\nworkload: {every: 1 s}',
       '3: it never ends: say messages or until, or end of the run',
     ],
-    ['a text that fits no message', 'nodes: 3\ntopology: ring\nworkload: {once: 0, size: 9000}', /9000 bytes are too many for a text/],
+    [
+      'a text that fits no message',
+      'nodes: 3\ntopology: ring\nworkload: {once: 0, size: 9000}',
+      /9000 bytes are too many for a text/,
+    ],
     [
       'an assertion of nothing',
       'nodes: 3\ntopology: ring\nassert: [inOrder]',
       '1: nothing is ever published: add a workload, or leave assert out',
     ],
     ['an assertion without its bounds', `${SMALL}assert: [{lost: {}}]`, /it has no bound/],
-    ['a requirement that is none', `${SMALL}assert: [{keeps: {requirement: G55}}]`, /traffic shows no requirement "G55": name one of W2, /],
+    [
+      'a requirement that is none',
+      `${SMALL}assert: [{keeps: {requirement: G55}}]`,
+      /traffic shows no requirement "G55": name one of W2, /,
+    ],
     [
       'a requirement of nodes by another protocol',
       `${SMALL}programs: {node: cat, interface: lines, holds: x}\nassert: [{keeps: {requirement: G5}}]`,
       /only nodes that speak the protocol of Peerster have requirements/,
     ],
-    ['bounds that contradict one another', `${SMALL}assert: [{residue: {atLeast: 0.5, atMost: 0.1}}]`, /nothing is both/],
+    [
+      'bounds that contradict one another',
+      `${SMALL}assert: [{residue: {atLeast: 0.5, atMost: 0.1}}]`,
+      /nothing is both/,
+    ],
     [
       'churn of a node that the timeline crashes too',
       `${SMALL}timeline: [{at: 1 s, crash: ann}]\nchurn: {sessions: {session: 5 s, absence: 1 s}, until: 9 s}`,
@@ -187,7 +239,8 @@ function countSteps(work: Incremental<unknown>): number {
   return steps;
 }
 
-const ringOf = (nodes: number) => `nodes: [${Array.from({ length: nodes }, (_, at) => `name${at}`).join(', ')}]\ntopology: ring\n`;
+const ringOf = (nodes: number) =>
+  `nodes: [${Array.from({ length: nodes }, (_, at) => `name${at}`).join(', ')}]\ntopology: ring\n`;
 const graphml = (nodes: number) =>
   `<graphml><graph>${Array.from({ length: nodes }, (_, at) => `<node id="n${at}"/><edge source="n${at}" target="n0"/>`).join('')}</graph></graphml>`;
 
@@ -203,8 +256,16 @@ describe('what comes in', () => {
 
   test.each([
     ['lists in lists', `nodes: ${'['.repeat(50_000)}`, '1: more than 64 lists and maps are inside one another'],
-    ['lists in lists without brackets', `nodes:\n  ${'- '.repeat(50_000)}`, '2: more than 64 lists and maps are inside one another'],
-    ['more names than anybody writes', ringOf(150_000), /^1: there is too much in this file: say how many nodes there are/],
+    [
+      'lists in lists without brackets',
+      `nodes:\n  ${'- '.repeat(50_000)}`,
+      '2: more than 64 lists and maps are inside one another',
+    ],
+    [
+      'more names than anybody writes',
+      ringOf(150_000),
+      /^1: there is too much in this file: say how many nodes there are/,
+    ],
     ['aliases of aliases', billionNames(), /^1: aliases repeat too much of this file/],
     [
       'more patterns than names',
@@ -230,7 +291,9 @@ describe('what comes in', () => {
   });
 
   test('churn that finds nobody up takes no time until somebody is back', () => {
-    const { churn } = read('nodes: 2\ntopology: line\nend: 1 s\nchurn: {crashes: {every: 1 ms, absence: 9000000 h}, until: 9000000 h}');
+    const { churn } = read(
+      'nodes: 2\ntopology: line\nend: 1 s\nchurn: {crashes: {every: 1 ms, absence: 9000000 h}, until: 9000000 h}',
+    );
     expect(churn).toHaveLength(1);
   });
 });

@@ -32,7 +32,9 @@ assert: {coverage: {at: 1 s, atLeast: 1, to: [007]}}`);
   });
 
   test('quantities may be copied from a page, with its blanks, dashes and digits', () => {
-    const written = ['20\u00a0ms', '20\u202fms', '\uff12\uff10 ms'].map((delay) => read(`${SMALL}links: {delay: ${delay}}`).links);
+    const written = ['20\u00a0ms', '20\u202fms', '\uff12\uff10 ms'].map(
+      (delay) => read(`${SMALL}links: {delay: ${delay}}`).links,
+    );
     expect(new Set(written.map((links) => JSON.stringify(links))).size).toBe(1);
     expect(read(`${SMALL}links: {delay: 20\u201350 ms}`).links).toEqual(read(`${SMALL}links: {delay: 20-50 ms}`).links);
     expect(problemsOf('nodes: [\u201cann\u201d, bob]\ntopology: line')).toEqual([
@@ -46,10 +48,13 @@ assert: {coverage: {at: 1 s, atLeast: 1, to: [007]}}`);
       expect.stringMatching(/has no effect, for no link leads between ann and eve$/),
     ]);
     expect(notes('links: {loss: 20%, on: {between: [ann, bob]}}')).toEqual([]);
-    const own = 'spreading: mongering\noverrides: { nodes: ann, spreading: tree, settings: { fanOut: 3 } }\nsettings: { coin: 0.1 }';
+    const own =
+      'spreading: mongering\noverrides: { nodes: ann, spreading: tree, settings: { fanOut: 3 } }\nsettings: { coin: 0.1 }';
     expect(notesOf(read(`${SMALL}${own}`))).toEqual(['fanOut is a setting of mongering, and nodes spread by tree']);
     const idle = (end: string) => notesOf(read(`nodes: 2\ntopology: line\nspreading: ./my-rule.ts\n${end}`));
-    expect(idle('workload: { once: 0 }')).toEqual([expect.stringContaining('and with it what the rule sends and records')]);
+    expect(idle('workload: { once: 0 }')).toEqual([
+      expect.stringContaining('and with it what the rule sends and records'),
+    ]);
     expect([idle(''), idle('end: 10 s')]).toEqual([[expect.stringContaining('a run ends with its warm-up')], []]);
     const files: Record<string, string> = {
       'places.txt': 'time_s node x y\n1700000000 a 0 0\n1700000030 a 9 0\n1700000090 a 5 0\n1700000120 a 6 0',
@@ -73,7 +78,9 @@ assert: {coverage: {at: 1 s, atLeast: 1, to: [007]}}`);
       return parseNetworkFile(text, 'net.yaml', (path) => files[path] as string).churn;
     };
     expect(read(1_700_000_300)).toMatchObject([{ entries: [{ at: 300_000 }] }]);
-    expect(() => read(1_699_999_999)).toThrow('line 2: "1699999999 b down" is 1000 ms before another trace of this file begins');
+    expect(() => read(1_699_999_999)).toThrow(
+      'line 2: "1699999999 b down" is 1000 ms before another trace of this file begins',
+    );
   });
 
   test('a topology may be given link by link', () => {
@@ -84,7 +91,9 @@ assert: {coverage: {at: 1 s, atLeast: 1, to: [007]}}`);
   });
 
   test('settings take numbers, and durations where they are ms', () => {
-    expect(read(`${SMALL}spreading: mongering\nsettings: {antiEntropy: 2.5 s, coin: 0.75, ackTimeout: 300}`).settings).toEqual({
+    expect(
+      read(`${SMALL}spreading: mongering\nsettings: {antiEntropy: 2.5 s, coin: 0.75, ackTimeout: 300}`).settings,
+    ).toEqual({
       antiEntropy: 2_500,
       coin: 0.75,
       ackTimeout: 300,
@@ -92,7 +101,10 @@ assert: {coverage: {at: 1 s, atLeast: 1, to: [007]}}`);
   });
 
   test('settings win over those of a year of the course', () => {
-    expect(read(`${SMALL}profile: 2019\nsettings: {ackTimeout: 300}`).settings).toMatchObject({ antiEntropy: 10_000, ackTimeout: 300 });
+    expect(read(`${SMALL}profile: 2019\nsettings: {ackTimeout: 300}`).settings).toMatchObject({
+      antiEntropy: 10_000,
+      ackTimeout: 300,
+    });
   });
 
   test('links do all that is said of them', () => {
@@ -104,11 +116,25 @@ assert: {coverage: {at: 1 s, atLeast: 1, to: [007]}}`);
   });
 
   test('nodes have no disks, disks that do what they should, or disks that fail', () => {
-    const reliable = { sync: { min: 1, max: 1 }, powerLoss: 0, bitFlips: 0, syncErrors: 0, space: Number.POSITIVE_INFINITY };
+    const reliable = {
+      sync: { min: 1, max: 1 },
+      powerLoss: 0,
+      bitFlips: 0,
+      syncErrors: 0,
+      space: Number.POSITIVE_INFINITY,
+    };
     expect([read(SMALL).data, read(`${SMALL}data: false`).data]).toEqual([undefined, undefined]);
     expect(read(`${SMALL}data: true`).data).toEqual(reliable);
-    const failing = read(`${SMALL}data: {sync: 2-10 ms, powerLoss: 50%, bitFlips: 0.1, syncErrors: 1%, space: 64 KiB}`).data;
-    expect(failing).toEqual({ sync: { min: 2, max: 10 }, powerLoss: 0.5, bitFlips: 0.1, syncErrors: 0.01, space: 65_536 });
+    const failing = read(
+      `${SMALL}data: {sync: 2-10 ms, powerLoss: 50%, bitFlips: 0.1, syncErrors: 1%, space: 64 KiB}`,
+    ).data;
+    expect(failing).toEqual({
+      sync: { min: 2, max: 10 },
+      powerLoss: 0.5,
+      bitFlips: 0.1,
+      syncErrors: 0.01,
+      space: 65_536,
+    });
   });
 
   test('a list of links says different things of different ones', () => {
@@ -224,13 +250,22 @@ overrides:
   });
 
   test('churn and positions come from traces', () => {
-    const files: Readonly<Record<string, string>> = { 'seen.txt': '5 ann down\n9 ann up', 'road.txt': '0 bob 0 0\n10 bob 5 5' };
+    const files: Readonly<Record<string, string>> = {
+      'seen.txt': '5 ann down\n9 ann up',
+      'road.txt': '0 bob 0 0\n10 bob 5 5',
+    };
     const { churn, mobility } = parseNetworkFile(
       'nodes: [ann, bob]\ntopology: []\nchurn: {trace: seen.txt, until: 1 s}\nmobility: {range: 9, until: 1 s, move: {positions: road.txt}}',
       'net.yaml',
       (path) => files[path] ?? '',
     );
-    expect(churn[0]).toMatchObject({ kind: 'trace', from: 0, until: 1_000, nodes: ['ann'], entries: [{ at: 5 }, { at: 9 }] });
+    expect(churn[0]).toMatchObject({
+      kind: 'trace',
+      from: 0,
+      until: 1_000,
+      nodes: ['ann'],
+      entries: [{ at: 5 }, { at: 9 }],
+    });
     expect(mobility?.movements).toMatchObject([
       { kind: 'scripted', paths: [{ node: 'bob', waypoints: [{ at: 0 }, { at: 10, x: 5, y: 5 }] }] },
     ]);
@@ -279,15 +314,27 @@ timeline:
   - {at: 1 s, add: {name: cid, neighbours: ann, spreading: ./my-rule.ts}}
 `);
     expect(rulesOf(scenario)).toEqual(['tree', 'mongering', './my-rule.ts']);
-    expect(rulesOf(mapRules(scenario, (path) => `/rules/${path.slice(2)}`))).toEqual(['tree', 'mongering', '/rules/my-rule.ts']);
+    expect(rulesOf(mapRules(scenario, (path) => `/rules/${path.slice(2)}`))).toEqual([
+      'tree',
+      'mongering',
+      '/rules/my-rule.ts',
+    ]);
   });
 
   const ADVICE = 'is a setting of mongering, and nodes spread by tree unless told otherwise: add spreading: mongering';
   test.each([
-    ['a rule that does not exist', 'spreading: mongring', '6: there is no spreading rule "mongring"; did you mean mongering?'],
+    [
+      'a rule that does not exist',
+      'spreading: mongring',
+      '6: there is no spreading rule "mongring"; did you mean mongering?',
+    ],
     ['a setting that does nothing without its rule', 'settings: {coin: 0.8}', `6: coin ${ADVICE}`],
     ['one of some nodes', 'overrides:\n  - nodes: ann\n    settings: {fanOut: 2}', `8: fanOut ${ADVICE}`],
-    ['one of a node that joins', 'timeline: {at: 0, add: {name: cid, neighbours: ann, settings: {coin: 1}}}', `6: coin ${ADVICE}`],
+    [
+      'one of a node that joins',
+      'timeline: {at: 0, add: {name: cid, neighbours: ann, settings: {coin: 1}}}',
+      `6: coin ${ADVICE}`,
+    ],
   ])('%s is a problem of its line', (_what, more, problem) => {
     expect(problemsOf(SMALL + more)).toEqual([problem]);
   });
@@ -301,7 +348,9 @@ timeline:
   test('a setting of mongering does nothing with a rule of one’s own, also where some nodes give that other parameters', () => {
     const own = `${SMALL}spreading: ./my-rule.ts\noverrides: {nodes: ann, spreading: './my-rule.ts?fanOut=0'}\n`;
     expect(problemsOf(`${own}settings: {fanOut: 1}\n`)).toEqual([
-      expect.stringMatching(/^8: fanOut is a setting of mongering, and nodes spread by .\/my-rule.ts; .* spreading.parameters.fanOut/),
+      expect.stringMatching(
+        /^8: fanOut is a setting of mongering, and nodes spread by .\/my-rule.ts; .* spreading.parameters.fanOut/,
+      ),
     ]);
     expect(problemsOf(`${own}settings: {antiEntropy: 0}\n`)).toEqual([]);
   });
@@ -313,7 +362,9 @@ test('a spreading rule is a name or a module, which may have parameters', () => 
   expect(written('tree')).toBe('tree');
   expect(written('./my-rule.ts')).toBe('./my-rule.ts');
   expect(written('{ rule: ./my-rule.ts }')).toBe('./my-rule.ts');
-  expect(written("{ rule: './my-rule.ts?fanOut=1&eager=true', parameters: { fanOut: 3 } }")).toBe('./my-rule.ts?fanOut=3&eager=true');
+  expect(written("{ rule: './my-rule.ts?fanOut=1&eager=true', parameters: { fanOut: 3 } }")).toBe(
+    './my-rule.ts?fanOut=3&eager=true',
+  );
   expect(written('{ rule: ./my-rule.ts, parameters: { fanOut: 3, eager: true, label: a b } }')).toBe(
     './my-rule.ts?fanOut=3&eager=true&label=a+b',
   );
@@ -355,8 +406,17 @@ describe('external programs in a network file', () => {
     ${NODE}
 `;
     const [first, second] = parseNetworkFile(text, 'file').programs;
-    expect(first).toMatchObject({ nodes: ['n1'], program: { directory: '../submission', build: ['go build', 'cd client && go build'] } });
-    expect(first?.program.limits).toEqual({ ...DEFAULT_PROGRAM_LIMITS, start: 3_000, memory: 200 * 2 ** 20, output: 1_000, files: 64 });
+    expect(first).toMatchObject({
+      nodes: ['n1'],
+      program: { directory: '../submission', build: ['go build', 'cd client && go build'] },
+    });
+    expect(first?.program.limits).toEqual({
+      ...DEFAULT_PROGRAM_LIMITS,
+      start: 3_000,
+      memory: 200 * 2 ** 20,
+      output: 1_000,
+      files: 64,
+    });
     expect(second).toMatchObject({ nodes: ['n2'], program: { isShared: true, ready: undefined } });
   });
 
@@ -390,8 +450,16 @@ describe('external programs in a network file', () => {
       /^5: external programs run as processes: take the engine processes/,
     ],
     ['a limit without a unit', `programs:\n  ${NODE}\n  limits: {start: 5}`, /^5: 5 must be a duration/],
-    ['a limit that is no number of bytes', `programs:\n  ${NODE}\n  limits: {memory: 5 MB}`, /^5: "5 MB" must be a number of bytes/],
-    ['a rule that nobody takes', `spreading: ./flood.ts\nprograms:\n  ${NODE}`, /^5: no node is ours, so nobody spreads by this rule/],
+    [
+      'a limit that is no number of bytes',
+      `programs:\n  ${NODE}\n  limits: {memory: 5 MB}`,
+      /^5: "5 MB" must be a number of bytes/,
+    ],
+    [
+      'a rule that nobody takes',
+      `spreading: ./flood.ts\nprograms:\n  ${NODE}`,
+      /^5: no node is ours, so nobody spreads by this rule/,
+    ],
   ])('%s is told with its line', (_what, more, problem) => {
     const problems = problemsOf(`${GRAPH}${more}\n`);
     expect(problems).toHaveLength(1);

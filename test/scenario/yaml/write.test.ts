@@ -16,7 +16,9 @@ const folder = join(ROOT, 'examples/networks');
 describe('a network file that is written from a scenario', () => {
   test.each(readdirSync(folder).filter((name) => name.endsWith('.yaml')))('says what %s says', (name) => {
     const path = join(folder, name);
-    const scenario = parseNetworkFile(readFileSync(path, 'utf8'), name, (file) => readFileSync(resolve(dirname(path), file), 'utf8'));
+    const scenario = parseNetworkFile(readFileSync(path, 'utf8'), name, (file) =>
+      readFileSync(resolve(dirname(path), file), 'utf8'),
+    );
     expect(read(formatNetworkFile(scenario))).toEqual({ ...scenario, notes: [] });
   });
 

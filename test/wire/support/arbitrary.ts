@@ -22,12 +22,29 @@ import {
 import type { Bundle } from '../../../src/wire/codec.js';
 
 /** Around every length at which something changes: hand-written and platform UTF-8, one and two bytes of length. */
-const unit = fc.constantFrom('a', 'Z', '0', '\u0000', '\u007f', '\u0080', 'é', '\u07ff', '\u0800', '€', '\ufeff', '\ufffd', '😀');
+const unit = fc.constantFrom(
+  'a',
+  'Z',
+  '0',
+  '\u0000',
+  '\u007f',
+  '\u0080',
+  'é',
+  '\u07ff',
+  '\u0800',
+  '€',
+  '\ufeff',
+  '\ufffd',
+  '😀',
+);
 const lengths = fc.constantFrom(0, 1, 5, 12, 13, 24, 25, 32, 33, 63, 64, 126, 127, 128, 129, 300);
 const ascii = fc.tuple(lengths, fc.constantFrom('x', '~', ' ')).map(([length, filler]) => filler.repeat(length));
 const text: fc.Arbitrary<string> = fc.oneof(ascii, fc.string({ unit, maxLength: 60 }), fc.string({ unit: 'grapheme' }));
 const name = fc.oneof(fc.constantFrom('A', 'B', 'nodeA', 'node-3', '127.0.0.1:5000'), text);
-const uint32 = fc.oneof(fc.constantFrom(0, 1, 127, 128, 300, 16_383, 16_384, 2 ** 31 - 1, 2 ** 31, 2 ** 32 - 1), fc.nat());
+const uint32 = fc.oneof(
+  fc.constantFrom(0, 1, 127, 128, 300, 16_383, 16_384, 2 ** 31 - 1, 2 ** 31, 2 ** 32 - 1),
+  fc.nat(),
+);
 const uint53 = fc.oneof(uint32, fc.constantFrom(2 ** 32, 2 ** 49 - 1, Number.MAX_SAFE_INTEGER), fc.maxSafeNat());
 const bytes = fc.uint8Array({ maxLength: 200 });
 
@@ -49,7 +66,9 @@ const results = fc.array(
 const plainPacket: fc.Arbitrary<Packet> = fc.oneof(
   fc.tuple(name, name, text).map((fields) => simple(...fields)),
   rumors,
-  fc.tuple(wants, fc.option(name, { nil: undefined })).map(([entries, route]) => status(entries, ALL_ORIGINS, 0, route)),
+  fc
+    .tuple(wants, fc.option(name, { nil: undefined }))
+    .map(([entries, route]) => status(entries, ALL_ORIGINS, 0, route)),
   fc.tuple(name, uint32, text, name, uint32).map((fields) => privateMessage(...fields)),
   fc.tuple(name, name, uint32, bytes).map((fields) => dataRequest(...fields)),
   fc.tuple(name, name, uint32, bytes, bytes).map((fields) => dataReply(...fields)),
@@ -66,14 +85,18 @@ const fingerprints = fc
   .tuple(fc.record({ salt: uint32, ranges: fc.array(range, { maxLength: 20 }) }), uint32)
   .map((fields) => fingerprintStatus(...fields));
 
-const extendedReply: fc.Arbitrary<Packet> = fc.tuple(name, name, uint32, results, results).map((fields) => searchReply(...fields));
+const extendedReply: fc.Arbitrary<Packet> = fc
+  .tuple(name, name, uint32, results, results)
+  .map((fields) => searchReply(...fields));
 
 const extendedRequest: fc.Arbitrary<Packet> = fc
   .tuple(name, name, uint32, bytes, fc.array(bytes, { maxLength: 40 }), uint32)
   .map((fields) => dataRequest(...fields));
 
 const blocks = fc.array(fc.record({ hashValue: bytes, data: bytes }), { maxLength: 8 });
-const answerOfSeveral: fc.Arbitrary<Packet> = fc.tuple(name, name, uint32, bytes, bytes, blocks).map((fields) => dataReply(...fields));
+const answerOfSeveral: fc.Arbitrary<Packet> = fc
+  .tuple(name, name, uint32, bytes, bytes, blocks)
+  .map((fields) => dataReply(...fields));
 
 const entry = fc.record({ origin: name, nextId: uint32, age: uint32, isWanted: fc.boolean(), hops: uint32 });
 const tree = fc.array(entry, { maxLength: 20 }).map(treeStatus);

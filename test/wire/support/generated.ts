@@ -1,5 +1,10 @@
 import type { Dialect, Packet, Rumor } from '../../../src/core/protocol/packet.js';
-import { GossipPacket, type RumorMessage, type StatusPacket, type TreeStatus } from '../../../src/gen/peerster/v1/gossip.js';
+import {
+  GossipPacket,
+  type RumorMessage,
+  type StatusPacket,
+  type TreeStatus,
+} from '../../../src/gen/peerster/v1/gossip.js';
 import type { Bundle } from '../../../src/wire/codec.js';
 import { nextHashBytes, readRumorSignature, signatureBytes } from '../../../src/wire/rumor-signatures.js';
 
@@ -23,18 +28,31 @@ export function generatedOf(packet: Packet | Bundle, dialect: Dialect): GossipPa
     case 'private':
       return {
         ...empty,
-        private: dialect === 'course' ? without(packet) : { ...without(packet), text: packet.destination, destination: packet.text },
+        private:
+          dialect === 'course'
+            ? without(packet)
+            : { ...without(packet), text: packet.destination, destination: packet.text },
       };
     case 'searchRequest':
-      return { ...empty, searchRequest: { origin: packet.origin, budget: BigInt(packet.budget), keywords: [...packet.keywords] } };
+      return {
+        ...empty,
+        searchRequest: { origin: packet.origin, budget: BigInt(packet.budget), keywords: [...packet.keywords] },
+      };
     case 'searchReply':
-      return { ...empty, searchReply: { ...without(packet), results: packet.results.map(resultOf), trees: packet.trees.map(resultOf) } };
+      return {
+        ...empty,
+        searchReply: { ...without(packet), results: packet.results.map(resultOf), trees: packet.trees.map(resultOf) },
+      };
     case 'tree':
       return { ...empty, tree: treeOf(packet) };
     case 'ruleMessage':
       return packet.greeting === undefined
         ? { ...empty, ruleMessage: { rule: packet.rule, content: packet.content } }
-        : { ...empty, status: statusOf(packet.greeting), greetedRuleMessage: { rule: packet.rule, content: packet.content } };
+        : {
+            ...empty,
+            status: statusOf(packet.greeting),
+            greetedRuleMessage: { rule: packet.rule, content: packet.content },
+          };
     case 'bundle':
     default:
       return {
@@ -71,7 +89,13 @@ function without<T extends { readonly kind: string }>(packet: T): Omit<T, 'kind'
 }
 
 function treeOf({ entries }: Extract<Packet, { kind: 'tree' }>): TreeStatus {
-  return { entries: entries.map(({ isWanted, hops, ...entry }) => ({ ...entry, wanted: isWanted || undefined, hops: hops || undefined })) };
+  return {
+    entries: entries.map(({ isWanted, hops, ...entry }) => ({
+      ...entry,
+      wanted: isWanted || undefined,
+      hops: hops || undefined,
+    })),
+  };
 }
 
 function statusOf(packet: Extract<Packet, { kind: 'status' }>): StatusPacket {

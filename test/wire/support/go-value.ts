@@ -8,11 +8,15 @@ type GoValue = { [name: string]: unknown };
 export function goValueOf(packet: Packet | Bundle, dialect: Dialect): GoValue {
   switch (packet.kind) {
     case 'simple':
-      return { Simple: { OriginalName: packet.originalName, RelayPeerAddr: packet.relayPeerAddr, Contents: packet.contents } };
+      return {
+        Simple: { OriginalName: packet.originalName, RelayPeerAddr: packet.relayPeerAddr, Contents: packet.contents },
+      };
     case 'rumor':
       return { Rumor: { Origin: packet.origin, ID: packet.id, Text: packet.text } };
     case 'status':
-      return { Status: { Want: wants(packet.want), ...(dialect === 'reference' ? { Route: packet.route ?? '' } : {}) } };
+      return {
+        Status: { Want: wants(packet.want), ...(dialect === 'reference' ? { Route: packet.route ?? '' } : {}) },
+      };
     case 'private':
       return { Private: { ...addressed(packet), ID: packet.id, Text: packet.text } };
     case 'dataRequest':
@@ -22,7 +26,9 @@ export function goValueOf(packet: Packet | Bundle, dialect: Dialect): GoValue {
     case 'searchRequest':
       return { SearchRequest: { Origin: packet.origin, Budget: packet.budget, Keywords: [...packet.keywords] } };
     case 'searchReply':
-      return { SearchReply: { ...addressed(packet), Results: packet.results.length === 0 ? null : packet.results.map(result) } };
+      return {
+        SearchReply: { ...addressed(packet), Results: packet.results.length === 0 ? null : packet.results.map(result) },
+      };
     case 'bundle':
     default:
       return {};
@@ -33,7 +39,11 @@ function wants(want: readonly Want[]): GoValue[] | null {
   return want.length === 0 ? null : want.map((entry) => ({ Identifier: entry.identifier, NextID: entry.nextId }));
 }
 
-function addressed(packet: { readonly origin: string; readonly destination: string; readonly hopLimit: number }): GoValue {
+function addressed(packet: {
+  readonly origin: string;
+  readonly destination: string;
+  readonly hopLimit: number;
+}): GoValue {
   return { Origin: packet.origin, Destination: packet.destination, HopLimit: packet.hopLimit };
 }
 

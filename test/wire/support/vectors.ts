@@ -22,7 +22,10 @@ function read(file: string): unknown {
 }
 
 /** The bytes of the Go codec, as the documentation ships them. */
-const vectors = read('wire-vectors.json') as { readonly encode: readonly EncodeVector[]; readonly decode: readonly DecodeVector[] };
+const vectors = read('wire-vectors.json') as {
+  readonly encode: readonly EncodeVector[];
+  readonly decode: readonly DecodeVector[];
+};
 const extensions = read('extension-vectors.json') as { readonly encode: readonly Omit<EncodeVector, 'dialect'>[] };
 
 export const encodeVectors = vectors.encode;
@@ -34,6 +37,6 @@ export function dialectOf(vector: Written): Dialect {
 }
 
 /** Every datagram of the vectors. */
-export const datagrams: readonly Uint8Array[] = [...vectors.encode, ...vectors.decode, ...extensions.encode].map((vector) =>
-  fromHex(vector.hex),
+export const datagrams: readonly Uint8Array[] = [...vectors.encode, ...vectors.decode, ...extensions.encode].map(
+  (vector) => fromHex(vector.hex),
 );

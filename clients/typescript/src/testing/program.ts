@@ -47,11 +47,17 @@ export class Program implements AsyncDisposable {
     this.folder = folder;
     const env = { ...defaults, ...process.env, PEERSTER_UNTIL_CLOSED: '1' };
     // A group of its own, so that Ctrl-C in a terminal reaches the test runner only, which then ends it in order.
-    this.child = spawn(process.execPath, [programPath(), ...argv], { env, cwd, stdio: ['pipe', 'pipe', 'pipe'], detached: true });
+    this.child = spawn(process.execPath, [programPath(), ...argv], {
+      env,
+      cwd,
+      stdio: ['pipe', 'pipe', 'pipe'],
+      detached: true,
+    });
     this.child.once('error', ({ message }) => this.note(message)); // it did not even start: `close` follows
     this.ended = new Promise((resolve) => this.child.once('close', () => resolve('ended')));
     void this.ended.then(() => remove(folder));
-    for (const stream of [this.child.stdout, this.child.stderr]) if (stream) createInterface(stream).on('line', (line) => this.note(line));
+    for (const stream of [this.child.stdout, this.child.stderr])
+      if (stream) createInterface(stream).on('line', (line) => this.note(line));
   }
 
   /** What it says once it is up. Throws if it ends before that or takes too long, with what it said. */
@@ -105,7 +111,8 @@ function programPath(): string {
   const named = process.env['PEERSTER_PROGRAM'];
   const places = named ? [resolve(named)] : PLACES.map((place) => fileURLToPath(new URL(place, import.meta.url)));
   const found = places.find((place) => existsSync(place));
-  if (found === undefined) throw new Error(`there is no ${places[0]}: build Peerster, or set PEERSTER_PROGRAM to its dist/peerster.cjs`);
+  if (found === undefined)
+    throw new Error(`there is no ${places[0]}: build Peerster, or set PEERSTER_PROGRAM to its dist/peerster.cjs`);
   return found;
 }
 

@@ -29,9 +29,18 @@ export interface StartNodeOptions {
 export type Started<Driver> = Driver & { readonly program: Program };
 
 /** Starts `peerster node` on ports that the system chooses: `await using node = await startNode()`. Throws if it does not start. */
-export async function startNode({ name, peers = [], spreading, data, tls, flags = [] }: StartNodeOptions = {}): Promise<Started<Node>> {
+export async function startNode({
+  name,
+  peers = [],
+  spreading,
+  data,
+  tls,
+  flags = [],
+}: StartNodeOptions = {}): Promise<Started<Node>> {
   const named = name === undefined ? [] : [`-name=${name}`];
-  const addresses = await Promise.all(peers.map(async (peer) => (typeof peer === 'string' ? peer : (await peer.info()).gossipAddress)));
+  const addresses = await Promise.all(
+    peers.map(async (peer) => (typeof peer === 'string' ? peer : (await peer.info()).gossipAddress)),
+  );
   const known = addresses.length === 0 ? [] : [`-peers=${addresses.join(',')}`];
   const chosen = spreading === undefined ? [] : [`-spreading=${spreading}`];
   const kept = data === undefined ? [] : [`-data=${data}`];

@@ -41,7 +41,12 @@ export class Api {
 /** Shares files of the user, and returns links to those of a node. */
 export interface FileTransfer {
   /** Rejects with a ConnectError. `signal`: ends it; nothing is shared then. */
-  upload(file: File, to: NodeName | undefined, onProgress: (share: number) => void, signal?: AbortSignal): Promise<void>;
+  upload(
+    file: File,
+    to: NodeName | undefined,
+    onProgress: (share: number) => void,
+    signal?: AbortSignal,
+  ): Promise<void>;
   linkTo(metahash: string, name: string, at: NodeName | undefined): string;
 }
 
@@ -54,8 +59,10 @@ function withNode(transport: Transport, { network, node }: NodeName): Transport 
     return all;
   };
   return {
-    unary: (method, signal, timeout, headers, ...rest) => transport.unary(method, signal, timeout, named(headers), ...rest),
-    stream: (method, signal, timeout, headers, ...rest) => transport.stream(method, signal, timeout, named(headers), ...rest),
+    unary: (method, signal, timeout, headers, ...rest) =>
+      transport.unary(method, signal, timeout, named(headers), ...rest),
+    stream: (method, signal, timeout, headers, ...rest) =>
+      transport.stream(method, signal, timeout, named(headers), ...rest),
   };
 }
 

@@ -14,11 +14,16 @@ export function createHttpApi(): Api {
   };
   const port = services.find((each) => /^\d+$/.test(each)) ?? location.port;
   const interceptors = [asStream, noteCalls(port)];
-  const transport = createConnectTransport({ baseUrl: new URL('.', location.href).href, useBinaryFormat: true, interceptors }); // it may be behind a proxy, in a folder
+  const transport = createConnectTransport({
+    baseUrl: new URL('.', location.href).href,
+    useBinaryFormat: true,
+    interceptors,
+  }); // it may be behind a proxy, in a folder
   return new Api(transport, { upload, linkTo }, { hasNetworks: services.includes(NetworkService.typeName) });
 }
 
-const linkTo: FileTransfer['linkTo'] = (metahash, name, at) => `files/${metahash}/${encodeURIComponent(name)}${queryOf(at)}`;
+const linkTo: FileTransfer['linkTo'] = (metahash, name, at) =>
+  `files/${metahash}/${encodeURIComponent(name)}${queryOf(at)}`;
 
 /** By XMLHttpRequest, because fetch reports no progress. */
 const upload: FileTransfer['upload'] = (file, to, onProgress, signal) =>

@@ -26,9 +26,21 @@ interface ApiCall {
 /** How a call is written, by the language. */
 const FORMS: Readonly<Record<string, (call: ApiCall) => string>> = {
   peerster: ({ path, json, address, names }) =>
-    ['peerster call --address', address, ...names.map(([option, name]) => `--${option} ${quote(name)}`), path, `'${json}'`].join(' '),
+    [
+      'peerster call --address',
+      address,
+      ...names.map(([option, name]) => `--${option} ${quote(name)}`),
+      path,
+      `'${json}'`,
+    ].join(' '),
   grpcurl: ({ path, json, address, metadata }) =>
-    ['grpcurl -plaintext', ...metadata.map((each) => `-H ${quote(each.join(': '))}`), `-d '${json}'`, address, path].join(' '),
+    [
+      'grpcurl -plaintext',
+      ...metadata.map((each) => `-H ${quote(each.join(': '))}`),
+      `-d '${json}'`,
+      address,
+      path,
+    ].join(' '),
   Python: ({ method: { name, input, parent }, json, address, metadata }) => {
     const [, version, file] = parent.file.name.split('/');
     return `import grpc
@@ -64,7 +76,12 @@ func main() {
 	ctx := metadata.AppendToOutgoingContext(${['context.Background()', ...metadata.flat().map((text) => `"${text}"`)].join(', ')})
 	fmt.Println(pb.New${parent.name}Client(connection).${name}(ctx, request))
 }`,
-  TypeScript: ({ method: { localName, input, parent }, json, address, names }) => `import * as peerster from 'peerster/client';
+  TypeScript: ({
+    method: { localName, input, parent },
+    json,
+    address,
+    names,
+  }) => `import * as peerster from 'peerster/client';
 
 const server = peerster.${parent.name.replace('Service', '')}.connect('${address}'${names.length > 0 ? `, ${JSON.stringify(Object.fromEntries(names))}` : ''});
 const request = peerster.${parent.name === 'NetworkService' ? 'network.' : ''}${input.name}.fromJSON(${json});
@@ -82,10 +99,13 @@ type Fields = Readonly<Record<string, unknown>>;
 
 /** A message in proto3 JSON, without defaults. The library's own way there would take a twentieth of the page. */
 function toJson(desc: DescMessage, message: Fields): unknown {
-  if (desc.typeName === 'google.protobuf.Duration') return `${Number(message['seconds']) + Number(message['nanos']) / 1e9}s`;
+  if (desc.typeName === 'google.protobuf.Duration')
+    return `${Number(message['seconds']) + Number(message['nanos']) / 1e9}s`;
   const entries = desc.fields.map((field) => {
-    const chosen = field.oneof && (message[field.oneof.localName] as { readonly case?: string; readonly value?: unknown });
-    const value = chosen === undefined ? message[field.localName] : chosen.case === field.localName ? chosen.value : undefined;
+    const chosen =
+      field.oneof && (message[field.oneof.localName] as { readonly case?: string; readonly value?: unknown });
+    const value =
+      chosen === undefined ? message[field.localName] : chosen.case === field.localName ? chosen.value : undefined;
     return [field.jsonName, isLeftOut(field, value) ? undefined : fieldToJson(field, value)];
   });
   return Object.fromEntries(entries.filter(([, value]) => value !== undefined));

@@ -20,7 +20,8 @@ export function LessonCard({ story }: { readonly story: Story }) {
   const hasPast = (toMs(model.about.value?.time) ?? 0) >= (lesson.past ?? Number.POSITIVE_INFINITY);
   useEffect(() => void (hasPast && story.findLies().catch(() => {})), [story, hasPast]); // the view says that the connection is lost
   useEffect(() => {
-    if (isAtEnd && !reachedLessons.value.includes(lesson.id)) reachedLessons.value = [...reachedLessons.value, lesson.id];
+    if (isAtEnd && !reachedLessons.value.includes(lesson.id))
+      reachedLessons.value = [...reachedLessons.value, lesson.id];
   }, [isAtEnd, lesson]);
   return (
     <section class="caption" aria-label={lesson.title}>
@@ -91,7 +92,13 @@ export function LessonList({ api, shown }: { readonly api: Api; readonly shown: 
       {waysFor(api).map(({ title, href, lesson }, place) => {
         const isDone = lesson !== undefined && reachedLessons.value.includes(lesson.id);
         return (
-          <a key={title} href={href} title={title} aria-current={lesson !== undefined && lesson === shown} class={isDone ? 'done' : ''}>
+          <a
+            key={title}
+            href={href}
+            title={title}
+            aria-current={lesson !== undefined && lesson === shown}
+            class={isDone ? 'done' : ''}
+          >
             {place + 1}
             <span class="unseen">
               : {title}

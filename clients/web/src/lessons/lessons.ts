@@ -17,7 +17,10 @@ links: { delay: 80-120 ms }
 warmUp: 0
 `,
   steps: [
-    { say: 'Nobody here knows everybody. Press a node to start a rumor.', isOver: ({ model }) => model.rumors.newest.length > 0 },
+    {
+      say: 'Nobody here knows everybody. Press a node to start a rumor.',
+      isOver: ({ model }) => model.rumors.newest.length > 0,
+    },
     {
       say: 'It told one neighbour. Whoever hears it tells the next.',
       isOver: ({ model }) => model.rumors.newest.some((rumor) => isEverywhere(rumor, model)),
@@ -32,9 +35,14 @@ warmUp: 0
     {
       say: 'Nothing gets over a red link. Press a node: does everybody hear its rumor now?',
       isOver: ({ model }) =>
-        model.rumors.newest.some((rumor) => model.changes.at(rumor.publishedAt).faults.size > 0 && isEverywhere(rumor, model)),
+        model.rumors.newest.some(
+          (rumor) => model.changes.at(rumor.publishedAt).faults.size > 0 && isEverywhere(rumor, model),
+        ),
     },
-    { say: 'It went another way. Press the red link to heal it.', isOver: ({ model }) => model.changes.faults.size === 0 },
+    {
+      say: 'It went another way. Press the red link to heal it.',
+      isOver: ({ model }) => model.changes.faults.size === 0,
+    },
     { say: 'That is gossip: no centre, no list, and hard to stop.' },
   ],
 };
@@ -117,7 +125,8 @@ timeline:
       isOver: ({ model }) => isEverywhere(model.rumors.newest[0], model),
     },
     {
-      say: (story) => `${story.guess(2)}Everybody heard it: neighbours compare what they hold, and so find what was missed.`,
+      say: (story) =>
+        `${story.guess(2)}Everybody heard it: neighbours compare what they hold, and so find what was missed.`,
     },
   ],
 };
@@ -136,7 +145,10 @@ warmUp: 0
 workload: { from: ann, once: 500 ms, text: remember me }
 `,
   steps: [
-    { say: 'ann tells her neighbours something, once.', isOver: ({ model }) => isEverywhere(model.rumors.newest[0], model) },
+    {
+      say: 'ann tells her neighbours something, once.',
+      isOver: ({ model }) => isEverywhere(model.rumors.newest[0], model),
+    },
     {
       say: 'Now ann crashes, and her memory is lost. What will she know after her restart?',
       answers: ['Nothing', 'Her own words'],
@@ -145,13 +157,17 @@ workload: { from: ann, once: 500 ms, text: remember me }
         await api.networks.crashNodes({ network, nodes });
         await api.networks.restartNodes({ network, nodes, memory: NodeMemory.LOST });
       },
-      isOver: ({ model }) => model.changes.changes.some((change) => change.kind === 'node' && change.change === 'reborn'),
+      isOver: ({ model }) =>
+        model.changes.changes.some((change) => change.kind === 'node' && change.change === 'reborn'),
     },
     {
       say: 'ann is back, and knows nothing. She compares with her neighbours.',
       isOver: ({ model }) => isEverywhere(model.rumors.newest[0], model),
     },
-    { say: (story) => `${story.guess(1)}Her neighbours told her what she once said: what all keep, no single one can lose.` },
+    {
+      say: (story) =>
+        `${story.guess(1)}Her neighbours told her what she once said: what all keep, no single one can lose.`,
+    },
   ],
 };
 
@@ -162,7 +178,10 @@ const traffic: Lesson = {
   speed: 0.4,
   writeFile: () => trafficFile(0),
   steps: [
-    { say: 'n1 says something, once. Here neighbours never compare what they hold.', isOver: ({ model }) => isQuiet(model) },
+    {
+      say: 'n1 says something, once. Here neighbours never compare what they hold.',
+      isOver: ({ model }) => isQuiet(model),
+    },
     {
       say: 'Comparing finds what was missed, but each time costs datagrams. How often should neighbours compare?',
       answers: ['Never', 'Once a second', '20 times a second'],
@@ -260,7 +279,13 @@ export function drawSeed(): number {
 /** Makes the network of a lesson, which is there only for who knows its name; one that is there already stays as it is. */
 export async function openLesson({ networks }: Api, lesson: Lesson, seed: number): Promise<void> {
   const shape = { case: 'file', value: lesson.writeFile(seed) } as const;
-  await networks.createNetwork({ name: nameLesson(lesson, seed), seed: BigInt(seed), shape, temporary: true, openExisting: true });
+  await networks.createNetwork({
+    name: nameLesson(lesson, seed),
+    seed: BigInt(seed),
+    shape,
+    temporary: true,
+    openExisting: true,
+  });
 }
 
 /** The nodes that are up and hold the newest rumor in the picture, which is a little later than the network. */
@@ -277,5 +302,7 @@ const QUIET = 600;
 
 function isQuiet({ packets, playback, rumors }: NetworkModel): boolean {
   const since = playback.end - QUIET;
-  return (rumors.newest[0]?.publishedAt ?? since) < since && packets.countBetween(since, Number.POSITIVE_INFINITY) === 0;
+  return (
+    (rumors.newest[0]?.publishedAt ?? since) < since && packets.countBetween(since, Number.POSITIVE_INFINITY) === 0
+  );
 }

@@ -154,7 +154,11 @@ export class Story {
 
   private async play({ label, file }: Trial): Promise<TrialResult> {
     const { networks } = this.session.api;
-    const made = await networks.createNetwork({ seed: BigInt(this.seed), temporary: true, shape: { case: 'file', value: file } });
+    const made = await networks.createNetwork({
+      seed: BigInt(this.seed),
+      temporary: true,
+      shape: { case: 'file', value: file },
+    });
     const network = made.network?.name ?? '';
     await networks.advance({ network, duration: toDuration(TRIAL) });
     const { report } = await networks.getReport({ network });
@@ -170,13 +174,18 @@ export class Story {
     const { nodes, rumors } = this.model;
     const lists = await Promise.all(nodes.names.map((node) => api.node({ network, node }).listMessages({})));
     this.lies = rumors.newest.flatMap((rumor) => {
-      const texts = lists.map(({ messages }) => messages.find(({ origin, id }) => origin === rumor.origin && id === rumor.id)?.text);
+      const texts = lists.map(
+        ({ messages }) => messages.find(({ origin, id }) => origin === rumor.origin && id === rumor.id)?.text,
+      );
       const isTrue = new Map(
-        texts.flatMap((text, node) => (text === undefined ? [] : [[node, text === texts[rumor.source ?? -1]] as const])),
+        texts.flatMap((text, node) =>
+          text === undefined ? [] : [[node, text === texts[rumor.source ?? -1]] as const],
+        ),
       );
       return rumor.source !== undefined && [...isTrue.values()].includes(false) ? [{ rumor, isTrue }] : [];
     });
-    const unevenness = ({ isTrue }: KnownTexts): number => Math.abs([...isTrue.values()].filter(Boolean).length - isTrue.size / 2);
+    const unevenness = ({ isTrue }: KnownTexts): number =>
+      Math.abs([...isTrue.values()].filter(Boolean).length - isTrue.size / 2);
     this.lies.sort((a, b) => unevenness(a) - unevenness(b)); // most is seen where half of the nodes are misled
     this.showLie();
   }

@@ -1,9 +1,22 @@
 import { formatShare } from '../../../../src/checker/format.js';
 import { bisect } from '../../../../src/scenario/topology/measures.js';
-import { type Fault, type LinkSelection, NodeMemory, type NodeSelection } from '../../gen/peerster/v1alpha/network_pb.js';
+import {
+  type Fault,
+  type LinkSelection,
+  NodeMemory,
+  type NodeSelection,
+} from '../../gen/peerster/v1alpha/network_pb.js';
 import { type Api, toDuration, toMs } from '../api/api.js';
 import { wait } from '../ui/browser.js';
-import { afterAdding, afterHealing, afterParting, afterPartition, type Effect, type KnownNetwork, NODE_EFFECTS } from './effects.js';
+import {
+  afterAdding,
+  afterHealing,
+  afterParting,
+  afterPartition,
+  type Effect,
+  type KnownNetwork,
+  NODE_EFFECTS,
+} from './effects.js';
 import { faultyLinks, linkEnds, type NodeState } from './model/changes.js';
 import type { NetworkSession } from './session.js';
 
@@ -15,7 +28,11 @@ const PERIOD = 20;
 let lastCommand: unknown;
 
 /** Gives a command, and says what it did once the page knows of the change. */
-export async function giveCommand(session: NetworkSession, command: () => Promise<unknown>, effect: Effect): Promise<void> {
+export async function giveCommand(
+  session: NetworkSession,
+  command: () => Promise<unknown>,
+  effect: Effect,
+): Promise<void> {
   const { changes, faultsById, playback } = session.model;
   const { revision } = changes;
   const isKnown = (): boolean => changes.revision !== revision && [...changes.faults].every((id) => faultsById.has(id));
@@ -37,7 +54,8 @@ export async function speak(session: NetworkSession, node: string, text = `hello
 export function pressNode(session: NetworkSession, node: number): Promise<void> {
   const { nodes, changes } = session.model;
   const state = changes.states[node];
-  if (state === 'down' || state === 'paused') return commandNodes(session, state === 'down' ? 'restart' : 'resume', [node]);
+  if (state === 'down' || state === 'paused')
+    return commandNodes(session, state === 'down' ? 'restart' : 'resume', [node]);
   return speak(session, nodes.nameOf(node));
 }
 
@@ -45,7 +63,9 @@ export function pressNode(session: NetworkSession, node: number): Promise<void> 
 export function pressLink(session: NetworkSession, link: string): Promise<void> {
   const { model } = session;
   const { states, faults } = model.changes;
-  const own = [...faults].filter((id) => faultyLinks(model, { states, links: new Set([link]), faults: new Set([id]) }).size > 0);
+  const own = [...faults].filter(
+    (id) => faultyLinks(model, { states, links: new Set([link]), faults: new Set([id]) }).size > 0,
+  );
   if (own.length > 0) return healFaults(session, own);
   const cut = cutLink(session, model.nodes.namesOf(linkEnds(link)) as [string, string]);
   return cut.then(() => void (session.effect.value += ' Press the link again to heal it.'));
@@ -69,7 +89,12 @@ export const NODE_COMMANDS: readonly NodeCommand[] = [
   { name: 'pause', label: 'Pause', about: 'It does nothing until it is resumed', from: ['up'] },
   { name: 'resume', label: 'Resume', about: 'It goes on with what has waited', from: ['paused'] },
   { name: 'restart', label: 'Restart', about: 'It comes back with all that it held', from: ['down'] },
-  { name: 'forget', label: 'Restart without memory', about: 'It comes back as a new node under its old name', from: ['down'] },
+  {
+    name: 'forget',
+    label: 'Restart without memory',
+    about: 'It comes back as a new node under its old name',
+    from: ['down'],
+  },
   {
     name: 'remove',
     label: 'Remove',
@@ -89,17 +114,27 @@ const CALLS: Readonly<Record<NodeCommand['name'], Call>> = {
 };
 
 /** Gives a command to those of the nodes that take it as they are. */
-export function commandNodes(session: NetworkSession, command: NodeCommand['name'], nodes: readonly number[]): Promise<void> {
+export function commandNodes(
+  session: NetworkSession,
+  command: NodeCommand['name'],
+  nodes: readonly number[],
+): Promise<void> {
   const { api, model, name: network } = session;
   const from = NODE_COMMANDS.find(({ name }) => name === command)?.from ?? [];
   const names = model.nodes.namesOf(nodes.filter((node) => from.includes(model.changes.states[node] ?? 'gone')));
-  return giveCommand(session, () => CALLS[command](api.networks, { network, nodes: { names } }), NODE_EFFECTS[command](names));
+  return giveCommand(
+    session,
+    () => CALLS[command](api.networks, { network, nodes: { names } }),
+    NODE_EFFECTS[command](names),
+  );
 }
 
 /** Adds nodes, each with so many random neighbours that are up. */
 export async function addNodes(session: NetworkSession, count: number, neighbours: number): Promise<void> {
   const { model, api, name: network } = session;
-  const nodes = Array.from({ length: count }, () => ({ neighbours: model.nodes.namesOf(drawNodes(session, neighbours)) }));
+  const nodes = Array.from({ length: count }, () => ({
+    neighbours: model.nodes.namesOf(drawNodes(session, neighbours)),
+  }));
   let added: string[] = [];
   const add = async (): Promise<void> => {
     added = (await api.networks.addNodes({ network, nodes })).nodes.map(({ name }) => name);
@@ -109,7 +144,10 @@ export async function addNodes(session: NetworkSession, count: number, neighbour
 
 function drawNodes({ model }: NetworkSession, count: number): readonly number[] {
   const free = model.changes.states.flatMap((state, node) => (state === 'up' ? [node] : []));
-  return Array.from({ length: Math.min(count, free.length) }, () => free.splice(Math.floor(Math.random() * free.length), 1)[0] as number);
+  return Array.from(
+    { length: Math.min(count, free.length) },
+    () => free.splice(Math.floor(Math.random() * free.length), 1)[0] as number,
+  );
 }
 
 export function linkNodes(session: NetworkSession, a: string, b: string): Promise<void> {
@@ -143,7 +181,8 @@ export function readQuality(network: KnownNetwork, between: Between): LinkQualit
   let [loss, delay] = [0, 0];
   for (const { kind } of findFaults(network, between)) {
     if (kind.case === 'loss') loss = kind.value;
-    else if (kind.case === 'delay' && kind.value.distribution.case === 'constant') delay = toMs(kind.value.distribution.value);
+    else if (kind.case === 'delay' && kind.value.distribution.case === 'constant')
+      delay = toMs(kind.value.distribution.value);
   }
   return { loss, delay };
 }
@@ -151,7 +190,9 @@ export function readQuality(network: KnownNetwork, between: Between): LinkQualit
 /** Replaces loss and delay as they were set before. */
 export function setQuality(session: NetworkSession, between: Between, quality: LinkQuality): Promise<void> {
   const { api, name: network, model } = session;
-  const ids = findFaults(model, between).flatMap(({ id, kind }) => (kind.case === 'loss' || kind.case === 'delay' ? [id] : []));
+  const ids = findFaults(model, between).flatMap(({ id, kind }) =>
+    kind.case === 'loss' || kind.case === 'delay' ? [id] : [],
+  );
   const faults = toFaults(quality).map((kind) => ({ kind, selection: toSelection(between) }));
   const replace = async (): Promise<void> => {
     if (faults.length > 0) await api.networks.addFaults({ network, faults });
@@ -169,7 +210,11 @@ export function cutLink(session: NetworkSession, [a, b]: readonly [string, strin
 
 /** No ids: all faults. */
 export function healFaults(session: NetworkSession, ids: readonly string[]): Promise<void> {
-  return giveCommand(session, () => session.api.networks.healFaults({ network: session.name, ids: [...ids] }), afterHealing);
+  return giveCommand(
+    session,
+    () => session.api.networks.healFaults({ network: session.name, ids: [...ids] }),
+    afterHealing,
+  );
 }
 
 function toFaults({ loss, delay }: LinkQuality) {
@@ -184,7 +229,8 @@ function describeQuality({ loss, delay }: LinkQuality, between: Between): string
   const where = between === undefined ? 'on all links' : `between ${between.join(' and ')}`;
   const lost = `${formatShare(loss)} of what is sent ${where} gets lost: nodes send it again, so messages take longer.`;
   const late = `What is sent ${where} takes ${delay} ms longer.`;
-  if (loss === 0 && delay === 0) return `Nothing is lost or delayed ${where} any more, but for what the network began with.`;
+  if (loss === 0 && delay === 0)
+    return `Nothing is lost or delayed ${where} any more, but for what the network began with.`;
   return [...(loss === 0 ? [] : [lost]), ...(delay === 0 ? [] : [late])].join(' ');
 }
 
@@ -221,8 +267,15 @@ export function findHalves({ changes: { states, links } }: KnownNetwork): Sides 
 /** Lets nothing through from one side to the other. */
 export function partition(session: NetworkSession, sides: Sides): Promise<void> {
   const names = sides.map((side) => session.model.nodes.namesOf(side));
-  const fault = { kind: { case: 'cut' as const, value: {} }, selection: { groups: names.map((group) => ({ names: group })) } };
-  return giveCommand(session, () => session.api.networks.addFaults({ network: session.name, faults: [fault] }), afterPartition(names));
+  const fault = {
+    kind: { case: 'cut' as const, value: {} },
+    selection: { groups: names.map((group) => ({ names: group })) },
+  };
+  return giveCommand(
+    session,
+    () => session.api.networks.addFaults({ network: session.name, faults: [fault] }),
+    afterPartition(names),
+  );
 }
 
 function presentNodes(states: KnownNetwork['changes']['states']): number[] {

@@ -16,12 +16,14 @@ export const NODE_EFFECTS = {
     const does = choose(names, 'does nothing until you resume it', 'do nothing until you resume them');
     return `${listNames(names)} ${does}; what is sent there waits. ${describeParts(network)}`;
   },
-  resume: (names) => () => `${listNames(names)} ${choose(names, 'goes on and reads', 'go on and read')} what has waited.`,
+  resume: (names) => () =>
+    `${listNames(names)} ${choose(names, 'goes on and reads', 'go on and read')} what has waited.`,
   restart: (names) => () =>
     `${listNames(names)} ${choose(names, 'is back with what it knew, and asks', 'are back with what they knew, and ask')} for what is new.`,
   forget: (names) => () =>
     `${listNames(names)} ${choose(names, 'is back and knows', 'are back and know')} nothing: the neighbours send everything again.`,
-  remove: (names) => (network) => `${listNames(names)} ${choose(names, 'is', 'are')} gone for good. ${describeParts(network)}`,
+  remove: (names) => (network) =>
+    `${listNames(names)} ${choose(names, 'is', 'are')} gone for good. ${describeParts(network)}`,
 } as const satisfies Readonly<Record<string, (names: readonly string[]) => Effect>>;
 
 /** `did`: why two nodes do not hear one another any more. */
@@ -45,7 +47,8 @@ export function afterHealing(): string {
 
 export function afterAdding(names: readonly string[], neighbours: readonly string[]): string {
   const is = `${listNames(names)} ${choose(names, 'is', 'are')} new`;
-  if (neighbours.length === 0) return `${is}, without a neighbour yet: link ${choose(names, 'it', 'them')} with others.`;
+  if (neighbours.length === 0)
+    return `${is}, without a neighbour yet: link ${choose(names, 'it', 'them')} with others.`;
   return `${is}. ${listNames(neighbours)} ${choose(neighbours, 'sends', 'send')} what was said before.`;
 }
 
@@ -53,7 +56,8 @@ export function afterAdding(names: readonly string[], neighbours: readonly strin
 export function describeParts(network: KnownNetwork): string {
   const [largest, second, ...more] = findParts(findReach(network));
   if (largest === undefined) return 'No node is up.';
-  if (second === undefined) return largest.length === 1 ? 'Only one node is up.' : 'All others still reach one another.';
+  if (second === undefined)
+    return largest.length === 1 ? 'Only one node is up.' : 'All others still reach one another.';
   const stays = 'a message stays in its part until there is a way again.';
   if (more.length > 0) return `The network is in ${more.length + 2} parts: ${stays}`;
   return `No way leads from ${listNames(network.nodes.namesOf(second))} to the others: ${stays}`;
@@ -101,14 +105,16 @@ function findWay(reach: Reach, from: number, to: number): readonly number[] | un
   const before = findWays(reach, from);
   if (!before.has(to)) return undefined;
   const way: number[] = [];
-  for (let node = before.get(to) as number; node !== from && node !== to; node = before.get(node) as number) way.unshift(node);
+  for (let node = before.get(to) as number; node !== from && node !== to; node = before.get(node) as number)
+    way.unshift(node);
   return way;
 }
 
 /** All nodes that one reaches, each with the one before it on a shortest way. */
 function findWays(reach: Reach, from: number): ReadonlyMap<number, number> {
   const before = new Map([[from, from]]);
-  for (const node of before.keys()) for (const next of reach.get(node) ?? []) if (!before.has(next)) before.set(next, node);
+  for (const node of before.keys())
+    for (const next of reach.get(node) ?? []) if (!before.has(next)) before.set(next, node);
   return before;
 }
 

@@ -87,7 +87,9 @@ function describeChanges(changes: readonly [Change, ...Change[]], { nodes, fault
     return `${listNames(names)} ${NODE_CHANGES[first.change][names.length === 1 ? 0 : 1]}`;
   }
   if (first.kind === 'link') {
-    const pairs = changes.flatMap((change) => (change.kind === 'link' ? [`${name(change.a)} and ${name(change.b)}`] : []));
+    const pairs = changes.flatMap((change) =>
+      change.kind === 'link' ? [`${name(change.a)} and ${name(change.b)}`] : [],
+    );
     return `${formatNames(pairs, 3)} ${first.isUp ? 'are linked' : 'are linked no more'}`;
   }
   const faults = changes.flatMap((change) => (change.kind === 'fault' ? [faultsById.get(change.id)] : []));

@@ -24,7 +24,11 @@ export function NetworkList({ api, networks }: { readonly api: Api; readonly net
             <span class="quiet">
               {network.nodes} nodes, {network.links.toLocaleString('en')} links
             </span>{' '}
-            <Question question={`Delete ${network.name} with everything in it?`} answer="Delete" onCommand={() => remove(network)}>
+            <Question
+              question={`Delete ${network.name} with everything in it?`}
+              answer="Delete"
+              onCommand={() => remove(network)}
+            >
               Delete …
             </Question>
           </li>

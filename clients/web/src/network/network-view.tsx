@@ -68,10 +68,13 @@ function Caption({ session: { effect } }: { readonly session: NetworkSession }) 
 /** Beside the panels a press selects what they are about; else it acts at once. */
 function pressOf(session: NetworkSession, story: Story | undefined): Press {
   const { selection, model, effect } = session;
-  if (areToolsOpen.value) return { onNode: (node) => selection.selectNode(node), onLink: (link) => selection.selectLink(link) };
-  const act = (command: Promise<void>): void => void command.catch((error: unknown) => (effect.value = describeError(error)));
+  if (areToolsOpen.value)
+    return { onNode: (node) => selection.selectNode(node), onLink: (link) => selection.selectLink(link) };
+  const act = (command: Promise<void>): void =>
+    void command.catch((error: unknown) => (effect.value = describeError(error)));
   return {
-    onNode: (node) => (story?.lesson.past !== undefined ? story.accuse(model.nodes.nameOf(node)) : act(pressNode(session, node))),
+    onNode: (node) =>
+      story?.lesson.past !== undefined ? story.accuse(model.nodes.nameOf(node)) : act(pressNode(session, node)),
     onLink: (link) => act(pressLink(session, link)),
   };
 }

@@ -57,7 +57,12 @@ function writeFileFor({ name, bytes }: GivenFile): string {
 /** Each file goes by the paths by which the text names it. */
 export function toFileRequest({ text, others }: FileDraft): NetworkRequest {
   const files = [...others].flatMap(([name, bytes]) => pathsTo(text, name).map((path) => [path, bytes] as const));
-  return { shape: { case: 'file', value: text }, files: Object.fromEntries(files), digest: true, keepLines: KEPT_LINES };
+  return {
+    shape: { case: 'file', value: text },
+    files: Object.fromEntries(files),
+    digest: true,
+    keepLines: KEPT_LINES,
+  };
 }
 
 function pathsTo(text: string, name: string): readonly string[] {

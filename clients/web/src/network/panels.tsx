@@ -1,7 +1,16 @@
 import { useSignal } from '@preact/signals';
 import { LastCalls } from '../calls/calls.js';
 import { ALL_NETWORKS } from '../route.js';
-import { CommandButton, CommandForm, isFound, MoreButton, NumberField, SearchField, Table, TextField } from '../ui/controls.js';
+import {
+  CommandButton,
+  CommandForm,
+  isFound,
+  MoreButton,
+  NumberField,
+  SearchField,
+  Table,
+  TextField,
+} from '../ui/controls.js';
 import { formatTime } from '../ui/text.js';
 import { addNodes, findHalves, healFaults, partition, speak } from './commands.js';
 import { describeHappening, type Happening, happeningsOf } from './happenings.js';
@@ -77,7 +86,9 @@ function RumorList({ session }: { readonly session: NetworkSession }) {
   void session.model.version.value;
   if (rumors.newest.length === 0) return <p class="quiet">No messages yet.</p>;
   const found =
-    words.value === '' ? rumors.newest : rumors.newest.filter(({ origin, id, text }) => isFound(`${origin} ${id} ${text}`, words.value));
+    words.value === ''
+      ? rumors.newest
+      : rumors.newest.filter(({ origin, id, text }) => isFound(`${origin} ${id} ${text}`, words.value));
   const up = shownShape.states.filter((state) => state === 'up').length;
   return (
     <>
@@ -238,7 +249,14 @@ function NewNodes({ session }: { readonly session: NetworkSession }) {
   const add = (): Promise<void> => addNodes(session, Number(count.value), Number(choice.value));
   return (
     <CommandForm class="fields" label="Add" onCommand={add}>
-      <NumberField label="New nodes" value={count.value} min={1} max={MOST} required onValue={(value) => (count.value = value)} />
+      <NumberField
+        label="New nodes"
+        value={count.value}
+        min={1}
+        max={MOST}
+        required
+        onValue={(value) => (count.value = value)}
+      />
       <label>
         Neighbours of each
         <select value={choice.value} onChange={({ currentTarget }) => (choice.value = currentTarget.value)}>

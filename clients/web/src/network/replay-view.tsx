@@ -31,7 +31,9 @@ export function ReplayView({ api, fragment }: ReplayViewProps) {
     <section class="start" aria-labelledby="replay">
       <h1 id="replay">Playing a run again</h1>
       <Failure of={reading} />
-      {replay.value !== undefined && !isAgreed.value && <Question replay={replay.value} onAgreed={() => (isAgreed.value = true)} />}
+      {replay.value !== undefined && !isAgreed.value && (
+        <Question replay={replay.value} onAgreed={() => (isAgreed.value = true)} />
+      )}
       {replay.value !== undefined && isAgreed.value && <PlayingReplay api={api} replay={replay.value} />}
       <p>
         <a href={ALL_NETWORKS}>All networks</a>
@@ -44,8 +46,8 @@ function Question({ replay, onAgreed }: { readonly replay: Replay; readonly onAg
   return (
     <>
       <p>
-        This link creates an emulated network on {location.host} and plays {formatTime(toMs(replay.end) ?? 0)} of it with{' '}
-        {replay.commands.filter(({ command }) => command.case !== 'settle').length} commands.
+        This link creates an emulated network on {location.host} and plays {formatTime(toMs(replay.end) ?? 0)} of it
+        with {replay.commands.filter(({ command }) => command.case !== 'settle').length} commands.
       </p>
       <button type="button" onClick={onAgreed}>
         Play it
@@ -100,7 +102,9 @@ export function ShareRun({ session: { api, name: network } }: { readonly session
   return (
     <div class="replay">
       <h3>Share this run</h3>
-      <p class="quiet">A link that plays the same network again, up to now, in any Peerster page: everything stands behind its #.</p>
+      <p class="quiet">
+        A link that plays the same network again, up to now, in any Peerster page: everything stands behind its #.
+      </p>
       <CommandButton onCommand={make}>Make a link</CommandButton>
       {link.value !== undefined && <LinkFacts link={link.value} />}
     </div>
@@ -111,7 +115,12 @@ function LinkFacts({ link: { address, replay, omitted } }: { readonly link: Made
   return (
     <>
       <p>
-        <input readOnly aria-label="Link to this run" value={address} onFocus={({ currentTarget }) => currentTarget.select()} />{' '}
+        <input
+          readOnly
+          aria-label="Link to this run"
+          value={address}
+          onFocus={({ currentTarget }) => currentTarget.select()}
+        />{' '}
         <CopyButton text={address} what="the link" />
       </p>
       {replay.digest !== '' && (

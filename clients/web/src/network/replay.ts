@@ -49,7 +49,8 @@ async function play(
   onProgress: (share: number) => void,
 ): Promise<PlayedReplay> {
   await keepEvents(networks, name);
-  if (replay.commands.length > 0) await networks.playTimeline({ network: name, entries: replay.commands, checkWhenDue: true });
+  if (replay.commands.length > 0)
+    await networks.playTimeline({ network: name, entries: replay.commands, checkWhenDue: true });
   const end = toMs(replay.end) ?? 0;
   let from = 0;
   for (let part = 1; part <= PARTS; part++) {
@@ -59,7 +60,11 @@ async function play(
     onProgress(part / PARTS);
   }
   const { digest, result } = await networks.getReport({ network: name });
-  return { network: name, isSame: replay.digest === '' ? undefined : digest === replay.digest, broken: result?.reasons ?? [] };
+  return {
+    network: name,
+    isSame: replay.digest === '' ? undefined : digest === replay.digest,
+    broken: result?.reasons ?? [],
+  };
 }
 
 /** A network keeps its events from the first watch on. */
@@ -78,7 +83,10 @@ export const REPLAY_FRAGMENT = '#replay=';
  * CompressionStream, which browsers and Node have. `beginning`: of a fragment with something else.
  */
 export async function encodeReplay(replay: Uint8Array, beginning = REPLAY_FRAGMENT): Promise<string> {
-  const packed = await collect(toStream(replay).pipeThrough(new CompressionStream('deflate-raw')), Number.POSITIVE_INFINITY);
+  const packed = await collect(
+    toStream(replay).pipeThrough(new CompressionStream('deflate-raw')),
+    Number.POSITIVE_INFINITY,
+  );
   const characters = Array.from(packed, (byte) => String.fromCharCode(byte)).join('');
   return beginning + btoa(characters).replaceAll('+', '-').replaceAll('/', '_').replace(/=+$/, '');
 }

@@ -85,7 +85,9 @@ function NewLink({ session, node }: NewLinkProps) {
   const { nodes, changes } = session.model;
   const chosen = useSignal('');
   const known = new Set([node, ...neighboursOf(changes, node)]);
-  const others = changes.states.flatMap((state, other) => (state === 'gone' || known.has(other) ? [] : [nodes.nameOf(other)]));
+  const others = changes.states.flatMap((state, other) =>
+    state === 'gone' || known.has(other) ? [] : [nodes.nameOf(other)],
+  );
   const other = others.includes(chosen.value) ? chosen.value : others[0];
   if (other === undefined) return null;
   return (
@@ -124,20 +126,30 @@ function SelectedLink({ session, ends }: SelectedLinkProps) {
         <LinkCommands session={session} between={[a, b]} />
       ) : (
         <p>
-          It is not there any more. <CommandButton onCommand={() => linkNodes(session, a, b)}>Link them again</CommandButton>
+          It is not there any more.{' '}
+          <CommandButton onCommand={() => linkNodes(session, a, b)}>Link them again</CommandButton>
         </p>
       )}
     </section>
   );
 }
 
-function LinkCommands({ session, between }: { readonly session: NetworkSession; readonly between: readonly [string, string] }) {
+function LinkCommands({
+  session,
+  between,
+}: {
+  readonly session: NetworkSession;
+  readonly between: readonly [string, string];
+}) {
   const cuts = findFaults(session.model, between).filter(isCut);
   return (
     <>
       <div class="buttons">
         {cuts.length === 0 ? (
-          <CommandButton title="Let nothing through. Both stay neighbours and go on trying" onCommand={() => cutLink(session, between)}>
+          <CommandButton
+            title="Let nothing through. Both stay neighbours and go on trying"
+            onCommand={() => cutLink(session, between)}
+          >
             Cut
           </CommandButton>
         ) : (
@@ -157,7 +169,8 @@ function LinkCommands({ session, between }: { readonly session: NetworkSession; 
         </CommandButton>
       </div>
       <p class="quiet">
-        Over a cut link the two still try to reach one another, as over a broken cable. Without the link they are no neighbours.
+        Over a cut link the two still try to reach one another, as over a broken cable. Without the link they are no
+        neighbours.
       </p>
       <QualityForm session={session} between={between} />
     </>
@@ -194,7 +207,10 @@ function NodeButtons({ session, node }: SelectedNodeProps) {
  * Who pressed a button that is gone after its command goes on with the others. `content`: says which buttons there are. `isPressed`: to be set with each
  * press.
  */
-function useFocusKeeper(content: string): { readonly group: { current: HTMLDivElement | null }; readonly isPressed: { current: boolean } } {
+function useFocusKeeper(content: string): {
+  readonly group: { current: HTMLDivElement | null };
+  readonly isPressed: { current: boolean };
+} {
   const [group, isPressed] = [useRef<HTMLDivElement>(null), useRef(false)];
   useEffect(() => {
     if (isPressed.current && document.activeElement === document.body)

@@ -83,7 +83,10 @@ export function describeCoverage({ nodes, others, arrivals, bound }: Coverage, a
     const possible = bound === undefined ? '' : ` Without faults it could have reached ${reachedBy(bound, age)}.`;
     return `${reached} of ${all} have it ${formatNumber(age)} ms after its publication.${possible}`;
   }
-  const possible = bound?.times.length === nodes ? ` Without faults it takes ${formatNumber(bound.times.at(-1) ?? 0)} ms at least.` : '';
+  const possible =
+    bound?.times.length === nodes
+      ? ` Without faults it takes ${formatNumber(bound.times.at(-1) ?? 0)} ms at least.`
+      : '';
   return `All ${all} have it. The last one got it after ${formatNumber(arrivals.times.at(-1) ?? 0)} ms.${possible}`;
 }
 
@@ -113,7 +116,8 @@ function CoverageChart({ coverage: { nodes, arrivals, bound }, age, onSeek }: Co
   const x = createScale(end, CHART_EDGE.left, CHART_SIZE.width - CHART_EDGE.right);
   const y = createScale(1, CHART_SIZE.height - CHART_EDGE.bottom, CHART_EDGE.top);
   const seek = (event: MouseEvent): void => {
-    if (event.buttons === 1) onSeek((Math.max(0, chartPoint(event, CHART_SIZE.width).x - x(0)) / (x(end) - x(0))) * end);
+    if (event.buttons === 1)
+      onSeek((Math.max(0, chartPoint(event, CHART_SIZE.width).x - x(0)) / (x(end) - x(0))) * end);
   };
   return (
     <figure>

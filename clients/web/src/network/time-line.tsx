@@ -20,7 +20,11 @@ export function TimeLine({ session }: { readonly session: NetworkSession }) {
         <button type="button" aria-label="Go to the event before" onClick={() => goToNeighbour(session, 'before')}>
           <Icon shape="back" />
         </button>
-        <button type="button" aria-label={playback.isPlaying.value ? 'Pause the picture' : 'Play'} onClick={() => playback.toggle()}>
+        <button
+          type="button"
+          aria-label={playback.isPlaying.value ? 'Pause the picture' : 'Play'}
+          onClick={() => playback.toggle()}
+        >
           <Icon shape={playback.isPlaying.value ? 'pause' : 'play'} />
         </button>
         <button type="button" aria-label="Go to the next event" onClick={() => goToNeighbour(session, 'after')}>
@@ -33,8 +37,9 @@ export function TimeLine({ session }: { readonly session: NetworkSession }) {
         {about.value?.engine === NetworkEngine.EMULATED && <VirtualTimeControls session={session} />}
         <details>
           <summary>Keys</summary>
-          Space stops the picture or lets it go on. Arrows go a little back or forward, with Shift to the next event, Home and End to the
-          beginning and to the present. In the picture arrows move it, plus and minus change its size, and 0 shows all of it.
+          Space stops the picture or lets it go on. Arrows go a little back or forward, with Shift to the next event,
+          Home and End to the beginning and to the present. In the picture arrows move it, plus and minus change its
+          size, and 0 shows all of it.
         </details>
       </div>
     </div>
@@ -77,7 +82,9 @@ function Track({ session }: { readonly session: NetworkSession }) {
         onPointerDown={() => (held.value = span)}
         onPointerUp={release}
         onPointerCancel={release}
-        onInput={({ currentTarget: { valueAsNumber } }) => (valueAsNumber >= span.end ? playback.goLive() : playback.seek(valueAsNumber))}
+        onInput={({ currentTarget: { valueAsNumber } }) =>
+          valueAsNumber >= span.end ? playback.goLive() : playback.seek(valueAsNumber)
+        }
       />
     </div>
   );
@@ -109,7 +116,15 @@ function useKeys(session: NetworkSession): void {
     const onKey = (event: KeyboardEvent): void => {
       const name = `${event.shiftKey ? 'Shift+' : ''}${event.key}`;
       const found = KEYS.find(({ key }) => key === name);
-      if (found === undefined || event.defaultPrevented || event.ctrlKey || event.altKey || event.metaKey || isKeyTaken(event)) return;
+      if (
+        found === undefined ||
+        event.defaultPrevented ||
+        event.ctrlKey ||
+        event.altKey ||
+        event.metaKey ||
+        isKeyTaken(event)
+      )
+        return;
       event.preventDefault();
       found.act(session);
     };
@@ -144,7 +159,10 @@ function VirtualTimeControls({ session }: { readonly session: NetworkSession }) 
     <fieldset class="virtual-time" aria-label="Time of the network">
       <label>
         Network{' '}
-        <select value={speed} onChange={({ currentTarget }) => void command.run(() => setSpeed(session, Number(currentTarget.value)))}>
+        <select
+          value={speed}
+          onChange={({ currentTarget }) => void command.run(() => setSpeed(session, Number(currentTarget.value)))}
+        >
           {[...new Set([...SPEEDS, speed])]
             .toSorted((a, b) => a - b)
             .map((choice) => (
@@ -156,7 +174,12 @@ function VirtualTimeControls({ session }: { readonly session: NetworkSession }) 
       </label>
       <Failure of={command} />
       {STEPS.map(([ms, label]) => (
-        <CommandButton key={ms} isRepeatable title={`Let ${label} pass, then stand still`} onCommand={() => advance(session, ms)}>
+        <CommandButton
+          key={ms}
+          isRepeatable
+          title={`Let ${label} pass, then stand still`}
+          onCommand={() => advance(session, ms)}
+        >
           +{label}
         </CommandButton>
       ))}

@@ -142,7 +142,13 @@ function FileTableRow({ session, row }: { readonly session: NodeSession; readonl
   );
 }
 
-function FileActions({ session: { api, name: node, downloads }, row }: { readonly session: NodeSession; readonly row: FileRow }) {
+function FileActions({
+  session: { api, name: node, downloads },
+  row,
+}: {
+  readonly session: NodeSession;
+  readonly row: FileRow;
+}) {
   const { name, metahash, download } = row;
   if (isComplete(row))
     return (
@@ -237,7 +243,14 @@ function SearchPanel({ session, rows }: SearchPanelProps) {
         <TextField label="Find files of other nodes" text={text} placeholder="words in the name, * for anything" />
         <button disabled={readKeywords(text.value).length === 0}>Search</button>
       </form>
-      {search.value && <SearchResults session={session} rows={rows} search={search.value} onMore={(keywords) => start(keywords, WIDE)} />}
+      {search.value && (
+        <SearchResults
+          session={session}
+          rows={rows}
+          search={search.value}
+          onMore={(keywords) => start(keywords, WIDE)}
+        />
+      )}
     </>
   );
 }
@@ -283,7 +296,11 @@ function FoundItem({ session: { downloads }, rows, file }: SearchPanelProps & { 
       {row !== undefined && isComplete(row) ? (
         <span class="quiet">This node has it.</span>
       ) : (
-        <button type="button" disabled={isComing} onClick={() => downloads.start({ metahash: file.metahash, name, sources: [] })}>
+        <button
+          type="button"
+          disabled={isComing}
+          onClick={() => downloads.start({ metahash: file.metahash, name, sources: [] })}
+        >
           {isComing ? 'Downloading' : 'Download'}
         </button>
       )}
@@ -306,7 +323,11 @@ function DownloadForm({ session: { downloads }, names }: DownloadFormProps) {
   const [metahash, name, nodes] = [useSignal(''), useSignal(''), useSignal('')];
   const start = (): void => {
     const sources = nodes.value.split(',').flatMap((node) => node.trim() || []);
-    downloads.start({ metahash: metahash.value.trim().toLowerCase(), name: freeName(name.value.trim(), names), sources });
+    downloads.start({
+      metahash: metahash.value.trim().toLowerCase(),
+      name: freeName(name.value.trim(), names),
+      sources,
+    });
     metahash.value = name.value = '';
   };
   return (

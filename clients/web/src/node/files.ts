@@ -95,7 +95,8 @@ export class Downloads {
 
   private async followAll(): Promise<void> {
     this.isFollowing = true;
-    for (let next = this.nextWaiting; next !== undefined && !this.stop.aborted; next = this.nextWaiting) await this.follow(next);
+    for (let next = this.nextWaiting; next !== undefined && !this.stop.aborted; next = this.nextWaiting)
+      await this.follow(next);
     this.isFollowing = false;
   }
 
@@ -341,12 +342,18 @@ export interface FoundFile {
 }
 
 /** The files with a match added. A newer match of a node takes the place of its older one. */
-export function addMatch(files: readonly FoundFile[], { fileName, metahash, node, chunks, chunkCount }: SearchMatch): readonly FoundFile[] {
+export function addMatch(
+  files: readonly FoundFile[],
+  { fileName, metahash, node, chunks, chunkCount }: SearchMatch,
+): readonly FoundFile[] {
   const holder = { node, chunks };
   const known = files.find((file) => file.metahash === metahash);
-  if (known === undefined) return [...files, { metahash, name: fileName, chunkCount: Number(chunkCount), holders: [holder] }];
+  if (known === undefined)
+    return [...files, { metahash, name: fileName, chunkCount: Number(chunkCount), holders: [holder] }];
   const isKnown = known.holders.some((other) => other.node === node);
-  const holders = isKnown ? known.holders.map((other) => (other.node === node ? holder : other)) : [...known.holders, holder];
+  const holders = isKnown
+    ? known.holders.map((other) => (other.node === node ? holder : other))
+    : [...known.holders, holder];
   return files.map((file) => (file === known ? { ...known, holders } : file));
 }
 

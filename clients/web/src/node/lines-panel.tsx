@@ -10,8 +10,18 @@ const MOST_LINES = 500;
 const PERIOD = 1_000;
 
 /** The last lines that a node of a network has printed, as far as the network keeps them. */
-export function LinesPanel({ session: { api }, name: { network, node } }: { readonly session: NodeSession; readonly name: NodeName }) {
-  const { answer, error } = usePoll((signal) => api.networks.listLines({ network, node, limit: MOST_LINES }, { signal }), PERIOD, node);
+export function LinesPanel({
+  session: { api },
+  name: { network, node },
+}: {
+  readonly session: NodeSession;
+  readonly name: NodeName;
+}) {
+  const { answer, error } = usePoll(
+    (signal) => api.networks.listLines({ network, node, limit: MOST_LINES }, { signal }),
+    PERIOD,
+    node,
+  );
   const words = useSignal('');
   const found = answer.value?.lines.filter((line) => isFound(line, words.value)).toReversed();
   return (

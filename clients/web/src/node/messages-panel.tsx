@@ -12,7 +12,13 @@ import type { Conversation } from './messages.js';
 import type { NodeSession } from './node-session.js';
 
 /** The conversations of a node, and one of them to read and to write. */
-export function MessagesPanel({ session, routes }: { readonly session: NodeSession; readonly routes: readonly Route[] }) {
+export function MessagesPanel({
+  session,
+  routes,
+}: {
+  readonly session: NodeSession;
+  readonly routes: readonly Route[];
+}) {
   const { inbox } = session;
   const partner = inbox.shown.value;
   const conversation = inbox.with(partner);
@@ -37,7 +43,9 @@ function ConversationList({ session, routes }: { readonly session: NodeSession; 
   void inbox.changes.version.value;
   const filter = useSignal('');
   const begun = inbox.privateConversations.map(({ partner }) => partner as string);
-  const others = routes.map(({ destination }) => destination).sort((a, b) => a.localeCompare(b, undefined, { numeric: true }));
+  const others = routes
+    .map(({ destination }) => destination)
+    .sort((a, b) => a.localeCompare(b, undefined, { numeric: true }));
   const partners = [...new Set([...begun, ...others])];
   const found = partners.filter((partner) => isFound(partner, filter.value));
   return (
@@ -50,7 +58,9 @@ function ConversationList({ session, routes }: { readonly session: NodeSession; 
         ))}
       </ul>
       {partners.length === 0 && <p class="quiet">Other nodes appear here once something has come from them.</p>}
-      {found.length > MOST_PARTNERS && <p class="quiet">{found.length - MOST_PARTNERS} more: write a part of the name.</p>}
+      {found.length > MOST_PARTNERS && (
+        <p class="quiet">{found.length - MOST_PARTNERS} more: write a part of the name.</p>
+      )}
     </nav>
   );
 }
@@ -137,7 +147,12 @@ function Messages({ session: { inbox, names }, conversation: { messages, hasEarl
   return (
     <ol>
       {messages.map((message) => (
-        <MessageRow key={message.number} message={message} isOwn={message.origin === inbox.ownName} via={names.of(message.receivedFrom)} />
+        <MessageRow
+          key={message.number}
+          message={message}
+          isOwn={message.origin === inbox.ownName}
+          via={names.of(message.receivedFrom)}
+        />
       ))}
     </ol>
   );
@@ -152,7 +167,10 @@ interface EarlierMessagesProps extends MessageListProps {
 function EarlierMessages({ session, conversation, first }: EarlierMessagesProps) {
   const command = useCommand();
   const button = useRef<HTMLButtonElement>(null);
-  const read = useCallback(() => void command.run(() => session.readEarlier(conversation)), [command, session, conversation]);
+  const read = useCallback(
+    () => void command.run(() => session.readEarlier(conversation)),
+    [command, session, conversation],
+  );
   useEffect(() => {
     const observer = new IntersectionObserver(([entry]) => entry?.isIntersecting === true && read());
     if (button.current !== null) observer.observe(button.current);
@@ -186,7 +204,8 @@ class MessageRow extends Component<MessageRowProps> {
     return (
       <li class={isOwn ? 'message own' : 'message'}>
         <p class="about">
-          <bdi class="author">{origin}</bdi> {kind === MessageKind.RUMOR && <span title={`Message ${id} of ${origin}`}>#{id}</span>}{' '}
+          <bdi class="author">{origin}</bdi>{' '}
+          {kind === MessageKind.RUMOR && <span title={`Message ${id} of ${origin}`}>#{id}</span>}{' '}
           {acceptTime && <time>{formatMoment(acceptTime)}</time>}{' '}
           {via !== '' && (
             <span>
@@ -236,7 +255,13 @@ export function splitLinks(text: string): readonly TextPart[] {
 const FEW = 500;
 
 /** Writes to everybody or to one node. Enter sends, with Shift it begins a new line. */
-function MessageForm({ session, conversation }: { readonly session: NodeSession; readonly conversation: Conversation }) {
+function MessageForm({
+  session,
+  conversation,
+}: {
+  readonly session: NodeSession;
+  readonly conversation: Conversation;
+}) {
   const { partner, draft } = conversation;
   const command = useCommand();
   const request = useRef({ text: '', id: '' });
@@ -283,7 +308,8 @@ function Room({ left }: { readonly left: number }) {
     <p class="quiet">{left} bytes left</p>
   ) : (
     <p class="failure" role="alert">
-      This text is {(-left).toLocaleString('en')} bytes too long: a message has at most {limit}. Send it in parts, or as a file.
+      This text is {(-left).toLocaleString('en')} bytes too long: a message has at most {limit}. Send it in parts, or as
+      a file.
     </p>
   );
 }

@@ -1,6 +1,11 @@
 import { type Client, Code, ConnectError } from '@connectrpc/connect';
 import { type ReadonlySignal, type Signal, signal } from '@preact/signals';
-import { MessageKind, type NodeMessage, type NodeService, type WatchRumorsResponse } from '../../gen/peerster/v1/node_pb.js';
+import {
+  MessageKind,
+  type NodeMessage,
+  type NodeService,
+  type WatchRumorsResponse,
+} from '../../gen/peerster/v1/node_pb.js';
 import { type ConnectionState, describeError, isFinal, noAnswer, toDuration } from '../api/api.js';
 import { ChangeSignal, type Release, readStored, wait, writeStored } from '../ui/browser.js';
 
@@ -229,13 +234,19 @@ class SeenMarks {
 
   /** Undefined at the first visit since the node's start. */
   read(): ReadonlyMap<string, bigint> | undefined {
-    const marks = this.readAll().find(({ node, incarnation }) => node === this.node && incarnation === this.incarnation);
+    const marks = this.readAll().find(
+      ({ node, incarnation }) => node === this.node && incarnation === this.incarnation,
+    );
     return marks && new Map(marks.seen.map(([partner, number]) => [partner, BigInt(number)]));
   }
 
   write(seen: ReadonlyMap<string, bigint>): void {
     const { node, incarnation } = this;
-    const marks: NodeMarks = { node, incarnation, seen: [...seen].map(([partner, number]) => [partner, String(number)]) };
+    const marks: NodeMarks = {
+      node,
+      incarnation,
+      seen: [...seen].map(([partner, number]) => [partner, String(number)]),
+    };
     const others = this.readAll().filter((other) => other.node !== node);
     writeStored(KEY, [marks, ...others].slice(0, MOST_NODES));
   }
@@ -299,7 +310,9 @@ export class MessageFollower {
   private async connect(next: string): Promise<void> {
     const release = this.isSeen ? await this.browser.takeStreamSlot() : undefined;
     const call = new AbortController();
-    const unsubscribe = this.browser.isPageSeen.subscribe((isSeen) => (isSeen || release === undefined ? undefined : call.abort()));
+    const unsubscribe = this.browser.isPageSeen.subscribe((isSeen) =>
+      isSeen || release === undefined ? undefined : call.abort(),
+    );
     try {
       await this.watch(next, release !== undefined, call);
     } catch (error) {
@@ -317,7 +330,9 @@ export class MessageFollower {
     const hangUp = (): void => call.abort(noAnswer());
     let silence = setTimeout(hangUp, SILENCE);
     try {
-      for await (const response of this.client.watchRumors(request, { signal: AbortSignal.any([this.stop, call.signal]) })) {
+      for await (const response of this.client.watchRumors(request, {
+        signal: AbortSignal.any([this.stop, call.signal]),
+      })) {
         clearTimeout(silence);
         silence = setTimeout(hangUp, SILENCE);
         this.take(response);
@@ -345,6 +360,7 @@ export class MessageFollower {
   /** Waits, but not longer than until the page is seen again. */
   private async pause(ms: number): Promise<void> {
     const wasSeen = this.isSeen;
-    for (let waited = 0; waited < ms && !this.stop.aborted && (wasSeen || !this.isSeen); waited += STEP) await wait(STEP);
+    for (let waited = 0; waited < ms && !this.stop.aborted && (wasSeen || !this.isSeen); waited += STEP)
+      await wait(STEP);
   }
 }

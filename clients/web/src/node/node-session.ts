@@ -93,11 +93,18 @@ export class PeerNames {
   private async read({ network, node }: NodeName): Promise<void> {
     const { links } = await this.api.networks.getNetwork({ network });
     const known = new Set(this.names.value.values());
-    const neighbours = links.flatMap(({ a, b }) => (a === node ? [b] : b === node ? [a] : [])).filter((name) => !known.has(name));
+    const neighbours = links
+      .flatMap(({ a, b }) => (a === node ? [b] : b === node ? [a] : []))
+      .filter((name) => !known.has(name));
     const answers = await Promise.allSettled(
       neighbours.slice(0, MOST_ASKED).map((name) => this.api.node({ network, node: name }).getNode({})),
     );
-    const found = answers.flatMap((answer) => (answer.status === 'fulfilled' && answer.value.node ? [answer.value.node] : []));
-    this.names.value = new Map([...this.names.value, ...found.map(({ gossipAddress, name }) => [gossipAddress, name] as const)]);
+    const found = answers.flatMap((answer) =>
+      answer.status === 'fulfilled' && answer.value.node ? [answer.value.node] : [],
+    );
+    this.names.value = new Map([
+      ...this.names.value,
+      ...found.map(({ gossipAddress, name }) => [gossipAddress, name] as const),
+    ]);
   }
 }

@@ -90,7 +90,11 @@ function NodeHeader({ session, about }: { readonly session: NodeSession; readonl
       {about && <Facts about={about} />}
       {name === undefined && about && <StartCommand peer={about.gossipAddress} />}
       {name === undefined && (
-        <Question question="Shut this node down? Its page ends with it." answer="Shut down" onCommand={() => session.shutDown()}>
+        <Question
+          question="Shut this node down? Its page ends with it."
+          answer="Shut down"
+          onCommand={() => session.shutDown()}
+        >
           Shut down
         </Question>
       )}
@@ -148,8 +152,18 @@ function StartCommand({ peer }: { readonly peer: string }) {
 const STATE_PERIOD = 2_000;
 
 /** Brings a node of a network back that is paused or has crashed. For a node that does not answer. */
-function RestartButtons({ api: { networks }, name: { network, node } }: { readonly api: Api; readonly name: NodeName }) {
-  const { answer } = usePoll((signal) => networks.getNetwork({ network }, { signal }), STATE_PERIOD, `${network}/${node}`);
+function RestartButtons({
+  api: { networks },
+  name: { network, node },
+}: {
+  readonly api: Api;
+  readonly name: NodeName;
+}) {
+  const { answer } = usePoll(
+    (signal) => networks.getNetwork({ network }, { signal }),
+    STATE_PERIOD,
+    `${network}/${node}`,
+  );
   const state = answer.value?.nodes.find(({ name }) => name === node)?.state;
   const request = { network, nodes: { names: [node] } };
   if (state === NodeState.PAUSED)
@@ -164,7 +178,9 @@ function RestartButtons({ api: { networks }, name: { network, node } }: { readon
       <CommandButton onCommand={() => networks.restartNodes({ ...request, memory: NodeMemory.KEPT })}>
         Restart with what it knew
       </CommandButton>{' '}
-      <CommandButton onCommand={() => networks.restartNodes({ ...request, memory: NodeMemory.LOST })}>Restart with nothing</CommandButton>
+      <CommandButton onCommand={() => networks.restartNodes({ ...request, memory: NodeMemory.LOST })}>
+        Restart with nothing
+      </CommandButton>
     </p>
   );
 }

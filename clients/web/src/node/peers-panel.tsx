@@ -48,7 +48,15 @@ export function PeersPanel({ session, routes }: { readonly session: NodeSession;
   );
 }
 
-function PeerRow({ session, peer, onRemoved }: { readonly session: NodeSession; readonly peer: Peer; readonly onRemoved: () => void }) {
+function PeerRow({
+  session,
+  peer,
+  onRemoved,
+}: {
+  readonly session: NodeSession;
+  readonly peer: Peer;
+  readonly onRemoved: () => void;
+}) {
   const { address, configured, lastHeardTime, dialect } = peer;
   const remove = (): Promise<void> => session.client.removePeer({ address }).then(onRemoved);
   return (
@@ -67,7 +75,13 @@ function PeerRow({ session, peer, onRemoved }: { readonly session: NodeSession; 
 }
 
 /** Makes the node write to another one by its address. */
-function AddPeer({ session: { client, name }, onAdded }: { readonly session: NodeSession; readonly onAdded: () => void }) {
+function AddPeer({
+  session: { client, name },
+  onAdded,
+}: {
+  readonly session: NodeSession;
+  readonly onAdded: () => void;
+}) {
   const address = useSignal('');
   const note = useSignal('');
   const add = async (): Promise<void> => {
@@ -96,8 +110,15 @@ function AddPeer({ session: { client, name }, onAdded }: { readonly session: Nod
 const MOST_ROUTES = 200;
 
 /** The neighbour to which a node gives what is for another one. */
-function RouteTable({ session: { names, inbox }, routes }: { readonly session: NodeSession; readonly routes: readonly Route[] }) {
-  if (routes.length === 0) return <p class="quiet">No next hops yet: the way to a node is learnt from what comes from it.</p>;
+function RouteTable({
+  session: { names, inbox },
+  routes,
+}: {
+  readonly session: NodeSession;
+  readonly routes: readonly Route[];
+}) {
+  if (routes.length === 0)
+    return <p class="quiet">No next hops yet: the way to a node is learnt from what comes from it.</p>;
   return (
     <Table caption="Next hops" columns={['To', 'By', 'Newest message']} more={routes.length - MOST_ROUTES}>
       {routes.slice(0, MOST_ROUTES).map(({ destination, nextHop, id }) => (

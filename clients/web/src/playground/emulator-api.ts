@@ -14,7 +14,12 @@ export function createEmulatorApi(): Api {
   const worker = new Worker(URL.createObjectURL(new Blob([EMULATOR_PROGRAM], { type: 'text/javascript' })));
   const broken = new AbortController();
   worker.addEventListener('error', ({ message }) =>
-    broken.abort(new ConnectError(`the emulator in this page has stopped: ${message}. Reload the page to begin again`, Code.Internal)),
+    broken.abort(
+      new ConnectError(
+        `the emulator in this page has stopped: ${message}. Reload the page to begin again`,
+        Code.Internal,
+      ),
+    ),
   );
   const api: Api = new Api(
     new WorkerTransport(worker, broken.signal),
@@ -38,11 +43,19 @@ function createEmulatorFiles(findNode: FindNode): FileTransfer {
     const link = event.target instanceof Element ? event.target.closest('a') : null;
     if (link?.hash.startsWith(LINK) !== true) return;
     event.preventDefault();
-    const { network = '', node = '', metahash = '', name = '' } = Object.fromEntries(new URLSearchParams(link.hash.slice(LINK.length)));
-    save(findNode({ network, node }), metahash, name).catch((error: unknown) => alert(`${name}: ${describeError(error)}`));
+    const {
+      network = '',
+      node = '',
+      metahash = '',
+      name = '',
+    } = Object.fromEntries(new URLSearchParams(link.hash.slice(LINK.length)));
+    save(findNode({ network, node }), metahash, name).catch((error: unknown) =>
+      alert(`${name}: ${describeError(error)}`),
+    );
   });
   return {
-    upload: async (file, to, onProgress, signal) => void (await findNode(to).shareFile(toRequests(file, onProgress), signal && { signal })),
+    upload: async (file, to, onProgress, signal) =>
+      void (await findNode(to).shareFile(toRequests(file, onProgress), signal && { signal })),
     linkTo: (metahash, name, at) => `${LINK}${new URLSearchParams({ ...at, metahash, name }).toString()}`,
   };
 }
@@ -50,7 +63,9 @@ function createEmulatorFiles(findNode: FindNode): FileTransfer {
 async function* toRequests(file: File, onProgress: (share: number) => void) {
   yield { content: { case: 'name' as const, value: file.name } };
   for (let at = 0; at < file.size; at += PIECE_BYTES) {
-    yield { content: { case: 'data' as const, value: new Uint8Array(await file.slice(at, at + PIECE_BYTES).arrayBuffer()) } };
+    yield {
+      content: { case: 'data' as const, value: new Uint8Array(await file.slice(at, at + PIECE_BYTES).arrayBuffer()) },
+    };
     onProgress(Math.min(1, (at + PIECE_BYTES) / file.size));
   }
 }

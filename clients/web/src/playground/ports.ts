@@ -67,7 +67,11 @@ async function answer(iterator: AsyncIterator<Uint8Array>, toFailure: Source['to
  * The stream that is written at the other end of a port. Throws what `toError` makes of a failure there, and the reason of `signal`, which ends the
  * stream.
  */
-export async function* readPort(port: Port, signal: AbortSignal, toError: (failure: unknown) => Error): AsyncGenerator<Uint8Array, void> {
+export async function* readPort(
+  port: Port,
+  signal: AbortSignal,
+  toError: (failure: unknown) => Error,
+): AsyncGenerator<Uint8Array, void> {
   const reader = new PortReader(port);
   signal.addEventListener('abort', reader.leave, { once: true });
   try {

@@ -1,4 +1,10 @@
-import { type DescMessage, type DescMethodStreaming, type DescMethodUnary, fromBinary, toBinary } from '@bufbuild/protobuf';
+import {
+  type DescMessage,
+  type DescMethodStreaming,
+  type DescMethodUnary,
+  fromBinary,
+  toBinary,
+} from '@bufbuild/protobuf';
 import { base64Encode } from '@bufbuild/protobuf/wire';
 import {
   Code,
@@ -30,18 +36,33 @@ export class WorkerTransport implements Transport {
   unary: Transport['unary'] = (method, signal, timeout, headers, message, contextValues) =>
     runUnaryCall({
       ...this.callOptions(signal, timeout),
-      req: { stream: false, method, message, ...describeCall(method, headers), contextValues: contextValues ?? createContextValues() },
+      req: {
+        stream: false,
+        method,
+        message,
+        ...describeCall(method, headers),
+        contextValues: contextValues ?? createContextValues(),
+      },
       next: (request) => this.callUnary(request, timeout),
     });
 
   stream: Transport['stream'] = (method, signal, timeout, headers, message, contextValues) =>
     runStreamingCall({
       ...this.callOptions(signal, timeout),
-      req: { stream: true, method, message, ...describeCall(method, headers), contextValues: contextValues ?? createContextValues() },
+      req: {
+        stream: true,
+        method,
+        message,
+        ...describeCall(method, headers),
+        contextValues: contextValues ?? createContextValues(),
+      },
       next: (request) => this.callStream(request, timeout),
     });
 
-  private callOptions(signal: AbortSignal | undefined, timeout: number | undefined): { signal: AbortSignal; timeoutMs?: number } {
+  private callOptions(
+    signal: AbortSignal | undefined,
+    timeout: number | undefined,
+  ): { signal: AbortSignal; timeoutMs?: number } {
     const ending = signal === undefined ? this.broken : AbortSignal.any([signal, this.broken]);
     return { signal: ending, ...(timeout !== undefined && timeout > 0 && { timeoutMs: timeout }) };
   }
@@ -96,7 +117,12 @@ function describeCall<I extends DescMessage, O extends DescMessage>(
   method: DescMethodUnary<I, O> | DescMethodStreaming<I, O>,
   headers: HeadersInit | undefined,
 ): Pick<UnaryRequest<I, O>, 'service' | 'requestMethod' | 'url' | 'header'> {
-  return { service: method.parent, requestMethod: 'POST', url: createMethodUrl('', method), header: new Headers(headers) };
+  return {
+    service: method.parent,
+    requestMethod: 'POST',
+    url: createMethodUrl('', method),
+    header: new Headers(headers),
+  };
 }
 
 /** Returns the port from which the worker reads the requests. `failed`: is aborted with an error of theirs. */

@@ -1,5 +1,10 @@
 // Plays a spreading rule in the network of a challenge, beside the built-in rules, and finds its first wrong step. It runs in a worker that reaches nothing.
-import type { CreateRule, RuleNode, RuleParameters, SpreadingRule } from '../../../../src/core/dissemination/spreading-rule.js';
+import type {
+  CreateRule,
+  RuleNode,
+  RuleParameters,
+  SpreadingRule,
+} from '../../../../src/core/dissemination/spreading-rule.js';
 import { SPREADING_RULES } from '../../../../src/core/dissemination/spreading-rules.js';
 import { checkRule, userRuleFactory } from '../../../../src/core/dissemination/user-rule.js';
 import type { Rumor } from '../../../../src/core/protocol/packet.js';
@@ -59,12 +64,18 @@ export function serveJudge(load: (exports: RuleExports) => void): void {
 
 /** `lines`: of the rule, with which the program begins. */
 function describeMistake(error: unknown, lines: number): RuleMistake {
-  const places = [...((error as Error | undefined)?.stack ?? '').matchAll(/:(\d+):\d+\)?$/gm)].map(([, line]) => Number(line));
+  const places = [...((error as Error | undefined)?.stack ?? '').matchAll(/:(\d+):\d+\)?$/gm)].map(([, line]) =>
+    Number(line),
+  );
   return { message: String(error).replace(/^(Peerster)?Error: /, ''), line: places.find((line) => line <= lines) };
 }
 
 /** Throws what the rule throws. `goOn`: called again and again while calls of the rule return. */
-export async function judge(module: RuleExports, challenge: Challenge, goOn: () => void = () => {}): Promise<Judgement> {
+export async function judge(
+  module: RuleExports,
+  challenge: Challenge,
+  goOn: () => void = () => {},
+): Promise<Judgement> {
   const log = new SendLog();
   const own = await play(challenge, ruleOf(module, log), goOn, log);
   const tree = await play(challenge, SPREADING_RULES.tree, goOn);
@@ -73,7 +84,12 @@ export async function judge(module: RuleExports, challenge: Challenge, goOn: () 
 }
 
 /** Plays the network of a challenge to its end. What was recorded can be read afterwards. */
-async function play({ file }: Challenge, rule: NamedSpreadingRule, goOn: () => void, observer: NetworkObserver = {}): Promise<Network> {
+async function play(
+  { file }: Challenge,
+  rule: NamedSpreadingRule,
+  goOn: () => void,
+  observer: NetworkObserver = {},
+): Promise<Network> {
   const network = await openNetwork(parseNetworkFile(file, 'challenge'), { rule });
   network.engine.observe(observer);
   await network.play(() => goOn() === undefined && false);
@@ -82,12 +98,17 @@ async function play({ file }: Challenge, rule: NamedSpreadingRule, goOn: () => v
 }
 
 function ruleOf({ default: create, parameters = {} }: RuleExports, log: SendLog): NamedSpreadingRule {
-  if (typeof create !== 'function') throw new Error('there is no rule: write "export default (node) => ({ onRumor(rumor, from) { … } })"');
+  if (typeof create !== 'function')
+    throw new Error('there is no rule: write "export default (node) => ({ onRumor(rumor, from) { … } })"');
   const run = (act: () => unknown): void => {
-    if (act() instanceof Promise) throw new Error('a function of the rule is async: write it with node.after for what comes later');
+    if (act() instanceof Promise)
+      throw new Error('a function of the rule is async: write it with node.after for what comes later');
   };
   const createWatched = (node: RuleNode): SpreadingRule => checkRule(create(log.watch(node)), 'the rule');
-  return { name: 'yours', ...userRuleFactory({ create: createWatched, hash: 1, parameters, takesAnyOrder: true, run }) };
+  return {
+    name: 'yours',
+    ...userRuleFactory({ create: createWatched, hash: 1, parameters, takesAnyOrder: true, run }),
+  };
 }
 
 /** A datagram with a rumor. Nodes are numbers, times ms of the network; the delay DROP says that it was lost. */
@@ -157,7 +178,8 @@ class Way {
   /** The first node whose neighbour got it so many ms later, or never. */
   findGap(least: number): WrongStep | undefined {
     for (const from of [...this.engine.names.keys()].sort((a, b) => this.ageAt(a) - this.ageAt(b)))
-      for (const to of this.engine.neighbours(from)) if (this.ageAt(to) - this.ageAt(from) >= least) return this.describeGap(from, to);
+      for (const to of this.engine.neighbours(from))
+        if (this.ageAt(to) - this.ageAt(from) >= least) return this.describeGap(from, to);
     return undefined;
   }
 
@@ -165,15 +187,22 @@ class Way {
     const tries = this.sent.filter((each) => each.from === from && each.to === to);
     const arrived = tries.find(({ delay }) => delay !== DROP);
     const late = arrived && `sent it there only after ${this.age(arrived.at)} ms`;
-    const did = late ?? (tries.length === 0 ? 'did not send it there' : 'sent it there, but it was lost, and not sent again');
+    const did =
+      late ?? (tries.length === 0 ? 'did not send it there' : 'sent it there, but it was lost, and not sent again');
     const got = this.message.holds(to) ? `got ${this.title} too late` : `never got ${this.title}`;
-    return this.step({ from, to }, (neighbour, node) => `${node} ${got}. Its neighbour ${neighbour} had it, and ${did}.`);
+    return this.step(
+      { from, to },
+      (neighbour, node) => `${node} ${got}. Its neighbour ${neighbour} had it, and ${did}.`,
+    );
   }
 
   /** The first datagram to a node that got the message from another one. */
   findNeedless(): WrongStep | undefined {
     const needless = this.sent.find(({ from, to, delay }) => delay !== DROP && this.message.deliveredBy(to) !== from);
-    return needless && this.step(needless, (from, to) => `${from} sent ${this.title} to ${to}, which got it from another node.`);
+    return (
+      needless &&
+      this.step(needless, (from, to) => `${from} sent ${this.title} to ${to}, which got it from another node.`)
+    );
   }
 
   private get title(): string {
@@ -182,9 +211,12 @@ class Way {
 
   private step({ from, to }: Pick<Sent, 'from' | 'to'>, describe: (from?: string, to?: string) => string): WrongStep {
     const { names } = this.engine;
-    const near = this.sent.filter((each) => each.to === from || each.from === from || each.to === to).slice(0, MOST_SHOWN);
+    const near = this.sent
+      .filter((each) => each.to === from || each.from === from || each.to === to)
+      .slice(0, MOST_SHOWN);
     const datagrams = near.map(
-      (each) => `${this.age(each.at)} ms: ${names[each.from]} → ${names[each.to]}${each.delay === DROP ? ', lost' : ''}`,
+      (each) =>
+        `${this.age(each.at)} ms: ${names[each.from]} → ${names[each.to]}${each.delay === DROP ? ', lost' : ''}`,
     );
     return { text: describe(names[from], names[to]), datagrams };
   }

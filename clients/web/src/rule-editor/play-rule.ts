@@ -33,17 +33,24 @@ export async function playRule(source: string, challenge: Challenge): Promise<Ju
 }
 
 /** The answer of the worker, or of the frame where the rule cannot be read. */
-function awaitAnswer(port: MessagePort, frame: HTMLIFrameElement, { signal }: AbortController): Promise<Judgement | RuleMistake> {
+function awaitAnswer(
+  port: MessagePort,
+  frame: HTMLIFrameElement,
+  { signal }: AbortController,
+): Promise<Judgement | RuleMistake> {
   return new Promise((resolve) => {
     let timer: ReturnType<typeof setTimeout>;
-    const tooLong = (): void => resolve({ message: `a call of the rule does not return: it has taken ${LONGEST_CALL / 1_000} s` });
+    const tooLong = (): void =>
+      resolve({ message: `a call of the rule does not return: it has taken ${LONGEST_CALL / 1_000} s` });
     port.addEventListener('message', ({ data }: MessageEvent<RuleAnswer>) => {
       clearTimeout(timer);
       if (data === 'going on') timer = setTimeout(tooLong, LONGEST_CALL);
       else resolve(data);
     });
     port.start();
-    addEventListener('message', ({ source, data }) => source === frame.contentWindow && resolve(data as RuleMistake), { signal });
+    addEventListener('message', ({ source, data }) => source === frame.contentWindow && resolve(data as RuleMistake), {
+      signal,
+    });
   });
 }
 

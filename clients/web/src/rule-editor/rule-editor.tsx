@@ -31,19 +31,26 @@ export function RuleEditor({ fragment }: { readonly fragment: string }) {
   return (
     <>
       <header>
-        <a href={document.querySelector<HTMLMetaElement>('meta[name="services"]')?.content === '' ? '#/' : './'}>Peerster</a>
+        <a href={document.querySelector<HTMLMetaElement>('meta[name="services"]')?.content === '' ? '#/' : './'}>
+          Peerster
+        </a>
       </header>
       <main class="rule">
         <div onInput={() => (answer.value = undefined)}>
           <h1>Your own rule</h1>
           <p>
             25 nodes have four neighbours each. This rule runs at every node, and decides to whom a message goes.{' '}
-            {isGiven ? 'It came with the link, and runs when you press Play, in this page only.' : 'Change it, and press Play.'}
+            {isGiven
+              ? 'It came with the link, and runs when you press Play, in this page only.'
+              : 'Change it, and press Play.'}
           </p>
           <CommandForm class="fields" label="Play" onCommand={play}>
             <label>
               The goal
-              <select value={CHALLENGES[place.value]?.title} onChange={({ currentTarget }) => (place.value = currentTarget.selectedIndex)}>
+              <select
+                value={CHALLENGES[place.value]?.title}
+                onChange={({ currentTarget }) => (place.value = currentTarget.selectedIndex)}
+              >
                 {CHALLENGES.map(({ title }) => (
                   <option key={title}>{title}</option>
                 ))}
@@ -52,7 +59,12 @@ export function RuleEditor({ fragment }: { readonly fragment: string }) {
             <CodeField source={source} field={field} />
           </CommandForm>
           <Details title="What a rule can use">
-            <dl>{Object.entries(WORDS).map(([word, meaning]) => [<dt key={word}>{word}</dt>, <dd key={meaning}>{meaning}</dd>])}</dl>
+            <dl>
+              {Object.entries(WORDS).map(([word, meaning]) => [
+                <dt key={word}>{word}</dt>,
+                <dd key={meaning}>{meaning}</dd>,
+              ])}
+            </dl>
           </Details>
         </div>
         <section aria-live="polite">
@@ -179,7 +191,8 @@ function AnswerView({ answer, next }: { readonly answer: RuleAnswer; readonly ne
         </>
       )}
       <p>
-        <CopyButton text={location.href} what="a link to this rule" /> a link to this rule: its reader decides whether it is played.
+        <CopyButton text={location.href} what="a link to this rule" /> a link to this rule: its reader decides whether
+        it is played.
       </p>
     </>
   );
@@ -188,7 +201,9 @@ function AnswerView({ answer, next }: { readonly answer: RuleAnswer; readonly ne
 function FigureTable({ reports }: Pick<Judgement, 'reports'>) {
   const rows = reports.map((report, place) => {
     const arrived =
-      report.residue > 0 ? `never: ${formatShare(1 - report.residue)} arrive` : formatValue(report.coverage.at(-1)?.ms ?? 0, ' ms');
+      report.residue > 0
+        ? `never: ${formatShare(1 - report.residue)} arrive`
+        : formatValue(report.coverage.at(-1)?.ms ?? 0, ' ms');
     return [['yours', 'tree', 'mongering'][place], arrived, formatNumber(datagramsOf(report))];
   });
   const [{ lowerBounds, rumors }] = reports;
@@ -217,7 +232,12 @@ function Curves({ reports }: Pick<Judgement, 'reports'>) {
   const pathOf = ({ step, shares }: NetworkReport['curve']): string =>
     curvePath({ times: shares.map((_, at) => (at + 1) * step), mean: shares }, x, y, end);
   return (
-    <svg class="chart" viewBox={`0 0 ${CHART_SIZE.width} ${CHART_SIZE.height}`} role="img" aria-label="Share of the deliveries over time">
+    <svg
+      class="chart"
+      viewBox={`0 0 ${CHART_SIZE.width} ${CHART_SIZE.height}`}
+      role="img"
+      aria-label="Share of the deliveries over time"
+    >
       <CoverageAxes x={x} y={y} />
       <path class="bound" d={`M${x(reports[0].lowerBounds.ms)},${y(0)}V${y(1)}`} />
       {reports.map(({ curve }, place) => (

@@ -61,7 +61,13 @@ interface CommandButtonProps {
  * A button that does something on the server. While it does, a press does nothing, and the button keeps the focus of the keyboard; if it fails, the reason
  * stands beside it.
  */
-export function CommandButton({ children, onCommand, disabled = false, isRepeatable = false, title }: CommandButtonProps) {
+export function CommandButton({
+  children,
+  onCommand,
+  disabled = false,
+  isRepeatable = false,
+  title,
+}: CommandButtonProps) {
   const command = useCommand();
   const press = (): void => void command.run(onCommand);
   return (
@@ -141,7 +147,8 @@ export function Question({ question, answer, onCommand, children }: QuestionProp
     );
   return (
     <span ref={place} class="question" role="alertdialog" aria-label={question}>
-      {question} <CommandButton onCommand={() => onCommand().then(() => (isAsked.value = false))}>{answer}</CommandButton>{' '}
+      {question}{' '}
+      <CommandButton onCommand={() => onCommand().then(() => (isAsked.value = false))}>{answer}</CommandButton>{' '}
       <button type="button" onClick={singlePress(() => (isAsked.value = false))}>
         No
       </button>

@@ -106,7 +106,9 @@ interface ScrollPlace<T extends HTMLElement> {
  */
 export function useScrollPlace<T extends HTMLElement>(onEnd: (isAtEnd: boolean) => void): ScrollPlace<T> {
   const ref = useRef<T>(null);
-  const place = useRef<{ readonly isAtEnd: boolean; readonly element?: HTMLElement; readonly top?: number }>({ isAtEnd: true });
+  const place = useRef<{ readonly isAtEnd: boolean; readonly element?: HTMLElement; readonly top?: number }>({
+    isAtEnd: true,
+  });
   const onScroll = useCallback(() => {
     const list = ref.current;
     if (list === null) return;
@@ -135,7 +137,9 @@ export function useScrollPlace<T extends HTMLElement>(onEnd: (isAtEnd: boolean) 
 
 /** The first entry that is in view. */
 function firstSeen(list: HTMLElement): HTMLElement | undefined {
-  return [...list.querySelectorAll<HTMLElement>('li')].find(({ offsetTop, offsetHeight }) => offsetTop + offsetHeight > list.scrollTop);
+  return [...list.querySelectorAll<HTMLElement>('li')].find(
+    ({ offsetTop, offsetHeight }) => offsetTop + offsetHeight > list.scrollTop,
+  );
 }
 
 interface FileDrop<T extends HTMLElement> {
@@ -146,7 +150,9 @@ interface FileDrop<T extends HTMLElement> {
 }
 
 /** Takes files that are dropped on an element. `onDrop`: with the number of folders among them, which browsers do not read as files. */
-export function useFileDrop<T extends HTMLElement>(onDrop: (files: readonly File[], folders: number) => void): FileDrop<T> {
+export function useFileDrop<T extends HTMLElement>(
+  onDrop: (files: readonly File[], folders: number) => void,
+): FileDrop<T> {
   const ref = useRef<T>(null);
   const isOver = useSignal(false);
   const latest = useRef(onDrop);

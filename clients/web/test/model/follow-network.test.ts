@@ -79,7 +79,13 @@ export class FakeServer {
     return {
       getNetwork: async () => {
         const { nodes, links, events } = await this.find();
-        const about = { name: 'net', speed: 1, time: toDuration(events.length), nodes: nodes.length, links: BigInt(links.length) };
+        const about = {
+          name: 'net',
+          speed: 1,
+          time: toDuration(events.length),
+          nodes: nodes.length,
+          links: BigInt(links.length),
+        };
         return { network: about, nodes: nodes.slice(0, LISTED), links: links.slice(0, LISTED) };
       },
       listNodes: async ({ pageToken }) => {
@@ -90,7 +96,9 @@ export class FakeServer {
         const { links } = await this.find();
         return { links: pageAt(links, pageToken), nextPageToken: tokenAfter(links, pageToken) };
       },
-      listNetworks: async () => ({ networks: [{ name: 'net', speed: 1, time: toDuration((await this.find()).events.length) }] }),
+      listNetworks: async () => ({
+        networks: [{ name: 'net', speed: 1, time: toDuration((await this.find()).events.length) }],
+      }),
       listRumors: async () => (await this.find(), {}),
       listFaults: async () => (await this.find(), {}),
       watchNetwork: ({ next }) => this.watch(next),
@@ -181,7 +189,8 @@ const following = async (server: FakeServer, act: (page: Follower) => Promise<vo
 };
 
 function send(server: FakeServer, count: number): void {
-  for (let sent = 0; sent < count; sent++) server.network?.add('a', { case: 'packet', value: { receiver: 'b', kind: 'rumor' } });
+  for (let sent = 0; sent < count; sent++)
+    server.network?.add('a', { case: 'packet', value: { receiver: 'b', kind: 'rumor' } });
   server.notify();
 }
 

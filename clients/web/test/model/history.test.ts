@@ -1,7 +1,20 @@
 import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
-import { type Change, ChangeHistory, linkKey, type NodeChange, type NodeState, type Shape } from '../../src/network/model/changes.js';
-import { PACKET_COLOURS, PACKET_FIELDS, type Packet, PacketHistory, type Range } from '../../src/network/model/packet-history.js';
+import {
+  type Change,
+  ChangeHistory,
+  linkKey,
+  type NodeChange,
+  type NodeState,
+  type Shape,
+} from '../../src/network/model/changes.js';
+import {
+  PACKET_COLOURS,
+  PACKET_FIELDS,
+  type Packet,
+  PacketHistory,
+  type Range,
+} from '../../src/network/model/packet-history.js';
 
 const NODES = 4;
 const NEXT: Readonly<Record<NodeState, Readonly<Partial<Record<NodeChange, NodeState>>>>> = {
@@ -25,7 +38,9 @@ class Replay {
     const [node, other] = [dice % NODES, (dice + 1) % NODES];
     if (dice % 3 === 0) {
       const isUp = toggle(links, linkKey(node, other));
-      return dice % 2 === 0 ? { kind: 'link', at, a: node, b: other, isUp } : { kind: 'link', at, a: other, b: node, isUp };
+      return dice % 2 === 0
+        ? { kind: 'link', at, a: node, b: other, isUp }
+        : { kind: 'link', at, a: other, b: node, isUp };
     }
     if (dice % 3 === 1) return { kind: 'fault', at, id: `f${node}`, isInForce: toggle(faults, `f${node}`) };
     const possible = Object.entries(NEXT[states[node] as NodeState]) as [NodeChange, NodeState][];
@@ -99,7 +114,10 @@ describe('the shape at a time is that of a replay from the start', () => {
   test('before and after changes that were missed', () => {
     fc.assert(
       fc.property(runs, fc.nat(), fc.nat(), (run, one, other) => {
-        const [first, end] = [one % run.shapes.length, other % run.shapes.length].toSorted((a, b) => a - b) as [number, number];
+        const [first, end] = [one % run.shapes.length, other % run.shapes.length].toSorted((a, b) => a - b) as [
+          number,
+          number,
+        ];
         const history = new ChangeHistory();
         for (const change of run.changes.slice(0, first)) history.add(change);
         history.addGap(first * 10 - 5);
@@ -163,7 +181,9 @@ describe('the datagrams under way at a time', () => {
     const [wrap] = [history.data.length / PACKET_FIELDS];
     const begin = Math.floor(MANY / wrap) * wrap;
     expect(history.underWay(begin + 5, 0)).toHaveLength(2);
-    expect(timesIn(history, history.underWay(begin + 5, 0))).toEqual(Array.from({ length: 10 }, (_, index) => begin - 5 + index));
+    expect(timesIn(history, history.underWay(begin + 5, 0))).toEqual(
+      Array.from({ length: 10 }, (_, index) => begin - 5 + index),
+    );
   });
 
   test('are shown for the shortest time at least', () => {
@@ -180,7 +200,9 @@ test('after a day the times of the last half hour are exact to half a ms', () =>
   const period = 288;
   const history = fill(MANY, period);
   const late = history.end - 1_800_000 / period;
-  const errors = timesIn(history, history.toRanges(late, history.end)).map((time, index) => Math.abs(time - (late + index) * period));
+  const errors = timesIn(history, history.toRanges(late, history.end)).map((time, index) =>
+    Math.abs(time - (late + index) * period),
+  );
   expect(Math.max(...errors)).toBeLessThanOrEqual(0.5);
 });
 

@@ -32,7 +32,13 @@ describe('how far a rumor has come', () => {
     expect(rumor.countHolders(UP)).toBe(3);
     rumor.arrive(B, 2_050, C);
     expect(rumor.countHolders(UP)).toBe(4);
-    expect([1_020, 1_999, 2_000, 2_049, 2_050].map((at) => rumor.isHeldBy(B, at))).toEqual([true, true, false, false, true]);
+    expect([1_020, 1_999, 2_000, 2_049, 2_050].map((at) => rumor.isHeldBy(B, at))).toEqual([
+      true,
+      true,
+      false,
+      false,
+      true,
+    ]);
   });
 
   test('does not count a node that was restarted without its memory', () => {

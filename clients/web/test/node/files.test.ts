@@ -31,7 +31,12 @@ import { formatBytes } from '../../src/ui/text.js';
 
 describe('the files of a node', () => {
   function file(name: string, chunksHeld: number, chunkCount: number): ApiFile {
-    return create(NodeFileSchema, { name, metahash: `hash of ${name}`, chunksHeld: BigInt(chunksHeld), chunkCount: BigInt(chunkCount) });
+    return create(NodeFileSchema, {
+      name,
+      metahash: `hash of ${name}`,
+      chunksHeld: BigInt(chunksHeld),
+      chunkCount: BigInt(chunkCount),
+    });
   }
 
   function download(name: string): FollowedDownload {
@@ -49,11 +54,20 @@ describe('the files of a node', () => {
   });
 
   function match(node: string, chunks: number[], chunkCount = 3) {
-    return create(SearchMatchSchema, { fileName: `${node}.txt`, metahash: 'm', node, chunks, chunkCount: BigInt(chunkCount) });
+    return create(SearchMatchSchema, {
+      fileName: `${node}.txt`,
+      metahash: 'm',
+      node,
+      chunks,
+      chunkCount: BigInt(chunkCount),
+    });
   }
 
   test('matches of one file are one result with all who have it; a newer match of a node replaces its older one', () => {
-    const files = [match('bob', [1]), match('cid', [1, 2, 3]), match('bob', [1, 2])].reduce(addMatch, [] as readonly FoundFile[]);
+    const files = [match('bob', [1]), match('cid', [1, 2, 3]), match('bob', [1, 2])].reduce(
+      addMatch,
+      [] as readonly FoundFile[],
+    );
     expect(files).toHaveLength(1);
     expect(files[0]).toMatchObject({ name: 'bob.txt', chunkCount: 3 });
     expect(describeHolders(files[0] as FoundFile)).toBe('whole at cid; 2 of 3 chunks at bob');
@@ -116,7 +130,10 @@ describe('uploads', () => {
     Object.defineProperty(huge, 'size', { value: 3 * 1_024 ** 3 });
     const uploads = uploadsWith(send);
     uploads.add([huge], NONE);
-    expect(uploads.all.value[0]?.state.value).toMatchObject({ kind: 'failed', why: expect.stringContaining('at most 1.0 GiB') as string });
+    expect(uploads.all.value[0]?.state.value).toMatchObject({
+      kind: 'failed',
+      why: expect.stringContaining('at most 1.0 GiB') as string,
+    });
     expect(send).not.toHaveBeenCalled();
   });
 
@@ -153,12 +170,16 @@ describe('uploads', () => {
     ['.profile', '.profile (2)'],
     ['a.tar.gz', 'a.tar (2).gz'],
   ])('%s is free as %s', (name, free) => {
-    expect(freeName(name, new Set(['notes.txt', 'twice.txt', 'twice (2).txt', 'README', '.profile', 'a.tar.gz']))).toBe(free);
+    expect(freeName(name, new Set(['notes.txt', 'twice.txt', 'twice (2).txt', 'README', '.profile', 'a.tar.gz']))).toBe(
+      free,
+    );
   });
 });
 
 describe('downloads', () => {
-  type EventInit = NonNullable<Exclude<MessageInitShape<typeof DownloadFileResponseSchema>, DownloadFileResponse>['event']>;
+  type EventInit = NonNullable<
+    Exclude<MessageInitShape<typeof DownloadFileResponseSchema>, DownloadFileResponse>['event']
+  >;
   type Follow = (name: string, signal: AbortSignal) => AsyncGenerator<EventInit>;
 
   let stop = new AbortController();
@@ -172,7 +193,11 @@ describe('downloads', () => {
   const STARTED: EventInit = { case: 'started', value: {} };
   const DONE: EventInit = { case: 'file', value: {} };
 
-  function downloadsOf(follow: Follow): { readonly downloads: Downloads; readonly calls: string[]; readonly cancelled: string[] } {
+  function downloadsOf(follow: Follow): {
+    readonly downloads: Downloads;
+    readonly calls: string[];
+    readonly cancelled: string[];
+  } {
     const [calls, cancelled]: [string[], string[]] = [[], []];
     const client = {
       async *downloadFile({ name = '' }: { readonly name?: string }, { signal }: { readonly signal: AbortSignal }) {
@@ -224,7 +249,10 @@ describe('downloads', () => {
     });
     downloads.start(order('notes'));
     await vi.advanceTimersByTimeAsync(0);
-    expect(downloads.all.value[0]?.state.value).toEqual({ kind: 'stopped', why: 'nobody is known to have it: search for it first' });
+    expect(downloads.all.value[0]?.state.value).toEqual({
+      kind: 'stopped',
+      why: 'nobody is known to have it: search for it first',
+    });
     isKnown = true;
     downloads.start(order('notes'));
     await vi.advanceTimersByTimeAsync(0);
@@ -258,17 +286,25 @@ describe('a search', () => {
   beforeEach(() => void vi.useFakeTimers());
   afterEach(() => void vi.useRealTimers());
 
-  type EventInit = NonNullable<Exclude<MessageInitShape<typeof SearchFilesResponseSchema>, SearchFilesResponse>['event']>;
+  type EventInit = NonNullable<
+    Exclude<MessageInitShape<typeof SearchFilesResponseSchema>, SearchFilesResponse>['event']
+  >;
 
   const STARTED: EventInit = { case: 'started', value: { searchId: 7 } };
   const ENDED: EventInit = { case: 'ended', value: { reason: SearchEndReason.FOUND } };
 
   function found(name: string): EventInit {
-    return { case: 'found', value: { fileName: name, metahash: `hash of ${name}`, node: 'bob', chunks: [1], chunkCount: 1n } };
+    return {
+      case: 'found',
+      value: { fileName: name, metahash: `hash of ${name}`, node: 'bob', chunks: [1], chunkCount: 1n },
+    };
   }
 
   /** A search whose calls are answered in turn. `ids`: which search each call asked for; 0: a new one. */
-  function searchWith(calls: (readonly (EventInit | Error)[])[]): { readonly search: FileSearch; readonly ids: number[] } {
+  function searchWith(calls: (readonly (EventInit | Error)[])[]): {
+    readonly search: FileSearch;
+    readonly ids: number[];
+  } {
     const ids: number[] = [];
     const client = {
       async *searchFiles({ searchId = 0 }: { readonly searchId?: number }) {

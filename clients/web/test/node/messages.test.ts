@@ -45,14 +45,17 @@ export class FakeLog {
   readonly getNode = (): Promise<GetNodeResponse> =>
     Promise.resolve(create(GetNodeResponseSchema, { node: { name: 'ann', incarnation: this.incarnation } }));
 
-  readonly listMessages = (request: MessageInitShape<typeof ListMessagesRequestSchema>): Promise<ListMessagesResponse> => {
+  readonly listMessages = (
+    request: MessageInitShape<typeof ListMessagesRequestSchema>,
+  ): Promise<ListMessagesResponse> => {
     const { pageSize, pageToken, newestFirst, filter } = create(ListMessagesRequestSchema, request);
     if (!newestFirst) throw new Error('the page reads the newest messages first');
     const { conversation = '', kind = MessageKind.UNSPECIFIED } = filter ?? {};
     const end = pageToken === '' ? this.messages.length : Number(pageToken);
     const isWanted = (message: NodeMessage): boolean =>
       (kind === MessageKind.UNSPECIFIED || message.kind === kind) &&
-      (conversation === '' || (message.kind === MessageKind.PRIVATE && [message.origin, message.destination].includes(conversation)));
+      (conversation === '' ||
+        (message.kind === MessageKind.PRIVATE && [message.origin, message.destination].includes(conversation)));
     const wanted = this.messages.slice(0, end).filter(isWanted);
     const page = wanted.slice(-(pageSize || 100));
     return Promise.resolve(
@@ -114,7 +117,10 @@ describe('a conversation', () => {
     conversation.onNew(message(0));
     conversation.isAtEnd = false;
     for (let position = 1; position < 5_000; position++) conversation.onNew(message(position));
-    expect({ first: texts(conversation)[0], isBehind: conversation.isBehind }).toEqual({ first: 'text 0', isBehind: true });
+    expect({ first: texts(conversation)[0], isBehind: conversation.isBehind }).toEqual({
+      first: 'text 0',
+      isBehind: true,
+    });
     conversation.clear();
     await conversation.readEarlier(log, signal);
     expect(texts(conversation)).toEqual(log.texts(4_900, 5_000));
@@ -156,7 +162,10 @@ describe('the messages of a node', () => {
   test('private messages are in the conversation with their partner, the newest conversation first', async () => {
     const inbox = new Inbox('net/ann');
     await inbox.open(someLog(), signal);
-    const conversations = inbox.privateConversations.map(({ partner, messages }) => [partner, messages.map(({ text }) => text)]);
+    const conversations = inbox.privateConversations.map(({ partner, messages }) => [
+      partner,
+      messages.map(({ text }) => text),
+    ]);
     expect(conversations).toEqual([
       ['cid', ['text 3', 'text 4']],
       ['bob', ['text 2']],
@@ -233,7 +242,9 @@ describe('a page that follows a node', () => {
     for (const stop of stops.splice(0)) stop.abort();
   });
 
-  type EventInit = NonNullable<Exclude<MessageInitShape<typeof WatchRumorsResponseSchema>, WatchRumorsResponse>['event']>;
+  type EventInit = NonNullable<
+    Exclude<MessageInitShape<typeof WatchRumorsResponseSchema>, WatchRumorsResponse>['event']
+  >;
   type Step = Error | { readonly count: number } | 'progress' | 'restarted' | 'hang';
 
   /** A node whose watches do as they are told: `steps` of each call in turn. */
@@ -257,14 +268,17 @@ describe('a page that follows a node', () => {
       let next = Number(request.next);
       this.starts.push(next);
       this.open++;
-      const respond = (event: EventInit): WatchRumorsResponse => create(WatchRumorsResponseSchema, { event, next: String(next) });
+      const respond = (event: EventInit): WatchRumorsResponse =>
+        create(WatchRumorsResponseSchema, { event, next: String(next) });
       try {
         for (const step of this.calls.shift() ?? ['hang']) {
           if (step instanceof Error) throw step;
           if (step === 'progress') yield respond({ case: 'progress', value: {} });
           else if (step === 'restarted') yield respond({ case: 'subscribed', value: { restarted: true } });
           else if (step === 'hang')
-            await new Promise((_, reject) => stop.addEventListener('abort', () => reject(new ConnectError('', Code.Canceled))));
+            await new Promise((_, reject) =>
+              stop.addEventListener('abort', () => reject(new ConnectError('', Code.Canceled))),
+            );
           else {
             for (let added = 0; added < step.count; added++) this.add({ origin: 'bob' });
             const messages = this.messages.slice(next);
@@ -376,7 +390,9 @@ describe('a page that follows a node', () => {
   });
 
   test('a node that is not there any more is shown as ended', async () => {
-    const { follower } = follow(new ScriptedNode(1, [[new ConnectError('ann has been removed from the network', Code.NotFound)]]));
+    const { follower } = follow(
+      new ScriptedNode(1, [[new ConnectError('ann has been removed from the network', Code.NotFound)]]),
+    );
     await aMoment();
     expect(follower.state.value).toEqual({ kind: 'ended', why: 'ann has been removed from the network' });
   });

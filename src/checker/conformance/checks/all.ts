@@ -56,7 +56,9 @@ const BY_REASON: Readonly<Record<string, string>> = {
 
 /** The same the other way round: the reason for each requirement. */
 export const UNCHECKED_REQUIREMENTS: Readonly<Record<Requirement, string>> = Object.fromEntries(
-  Object.entries(BY_REASON).flatMap(([reason, requirements]) => requirements.split(' ').map((requirement) => [requirement, reason])),
+  Object.entries(BY_REASON).flatMap(([reason, requirements]) =>
+    requirements.split(' ').map((requirement) => [requirement, reason]),
+  ),
 );
 
 /** Every requirement of docs/protocol.md, in its order. */
@@ -76,7 +78,9 @@ function positionOf(requirement: string): number {
 export function requirementsNamed(name: string): readonly Requirement[] {
   const chapter = CHAPTERS.find((each) => each.name === name);
   if (chapter !== undefined) return chapter.requirements;
-  return REQUIREMENTS.filter((requirement) => (name.length === 1 ? requirement.startsWith(name) : requirement === name));
+  return REQUIREMENTS.filter((requirement) =>
+    name.length === 1 ? requirement.startsWith(name) : requirement === name,
+  );
 }
 
 /** What a node does that keeps a requirement, as far as these checks can observe it; '' if none covers it. */

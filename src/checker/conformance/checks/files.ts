@@ -109,13 +109,23 @@ const downloading: Check = {
 async function download(harness: Harness, ann: ScriptedPeer, name: string, file: ChunkedFile): Promise<void> {
   ann.onPacket = (packet) => packet.kind === 'dataRequest' && answerRequest(ann, packet, file);
   const mark = ann.received.length;
-  const hasUnknownRequest = () => ann.packetsOf('dataRequest', mark).some(({ hashValue }) => file.block(hashValue) === undefined);
+  const hasUnknownRequest = () =>
+    ann.packetsOf('dataRequest', mark).some(({ hashValue }) => file.block(hashValue) === undefined);
   await harness.runClient({ file: name, request: file.metahashHex, dest: 'Ann' });
   const isAsked = () => ann.packetsOf('dataRequest', mark).length > 0;
   await harness.expect('F10', 'a DataRequest to the neighbour that leads to Ann', isAsked);
-  const result = await waitForDownload(harness, join(harness.folder, '_Downloads', name), file.bytes.length, hasUnknownRequest);
+  const result = await waitForDownload(
+    harness,
+    join(harness.folder, '_Downloads', name),
+    file.bytes.length,
+    hasUnknownRequest,
+  );
   if (hasUnknownRequest())
-    throw new ViolationError('F4', 'requests for the hashes of the metafile', 'a hash out of a metafile that is not the one asked for');
+    throw new ViolationError(
+      'F4',
+      'requests for the hashes of the metafile',
+      'a hash out of a metafile that is not the one asked for',
+    );
   if (result === undefined) throw new InconclusiveError('the download did not come to its end');
   if (!areEqual(result, file.bytes))
     throw new ViolationError('F4', 'the file as it is shared', 'another one, made of data with another hash');
@@ -129,7 +139,12 @@ function answerRequest(ann: ScriptedPeer, { origin, destination, hashValue }: Da
 }
 
 /** The finished file; undefined if there is none in time. Repeats are after 5 s in the course. */
-async function waitForDownload(harness: Harness, path: string, length: number, isHopeless: () => boolean): Promise<Uint8Array | undefined> {
+async function waitForDownload(
+  harness: Harness,
+  path: string,
+  length: number,
+  isHopeless: () => boolean,
+): Promise<Uint8Array | undefined> {
   const end = harness.now + DOWNLOAD_LIMIT;
   while (harness.now < end && !isHopeless()) {
     const bytes = await readFile(path).catch(() => undefined);
@@ -193,7 +208,8 @@ function checkResult({ destination, hopLimit, results }: SearchReply, right: Sea
     throw new ViolationError('Q2', ['destination Ann and hop limit 9', right], `${destination}, ${hopLimit}`);
   if (result?.fileName !== 'reading-list.txt')
     throw new ViolationError('Q2', ['the name reading-list.txt', right], result?.fileName ?? 'no result');
-  if (Buffer.compare(result.metafileHash, ODD.metahash) !== 0) throw new ViolationError('Q2', ['the metahash of the file', right]);
+  if (Buffer.compare(result.metafileHash, ODD.metahash) !== 0)
+    throw new ViolationError('Q2', ['the metahash of the file', right]);
   if (map !== '1,2,3' || result.chunkCount !== 3)
     throw new ViolationError('Q2', ['chunks 1,2,3 of 3', right], `chunks ${map} of ${result.chunkCount}`);
 }
@@ -203,7 +219,8 @@ function checkPackedMaps(ann: ScriptedPeer): void {
   const reply = ann.received.find(({ packet }) => packet?.kind === 'searchReply');
   if (reply === undefined) return;
   const message = explain(reply.bytes, 'course').fields[0]?.value;
-  const results = message !== undefined && 'message' in message ? message.fields.filter(({ name }) => name === 'results') : [];
+  const results =
+    message !== undefined && 'message' in message ? message.fields.filter(({ name }) => name === 'results') : [];
   for (const { value } of results) {
     const maps = 'message' in value ? value.fields.filter(({ name }) => name === 'chunk_map') : [];
     if (maps.length !== 1 || maps[0]?.wireType !== 'bytes')
@@ -213,14 +230,20 @@ function checkPackedMaps(ann: ScriptedPeer): void {
 
 /** Waits for the shares of the first round, in ascending order, at some neighbours. `right`: the possible ones. */
 async function checkBudgets(harness: Harness, peers: readonly ScriptedPeer[], right: readonly string[]): Promise<void> {
-  const budgets = () => peers.flatMap((peer) => peer.packetsOf('searchRequest').slice(0, 1)).map(({ budget }) => budget);
+  const budgets = () =>
+    peers.flatMap((peer) => peer.packetsOf('searchRequest').slice(0, 1)).map(({ budget }) => budget);
   await harness.waitFor(() => budgets().length === peers.length);
   const got = budgets()
     .toSorted((one, other) => one - other)
     .join(', ');
   if (got === '') throw new InconclusiveError('the node does not search');
   if (!right.includes(got))
-    throw timingViolation('Q3', `budgets ${right.join(' or ')} at ${peers.length} neighbours`, harness.deadlines.reply, got);
+    throw timingViolation(
+      'Q3',
+      `budgets ${right.join(' or ')} at ${peers.length} neighbours`,
+      harness.deadlines.reply,
+      got,
+    );
 }
 
 async function checkDuplicates(harness: Harness, ann: ScriptedPeer, other: ScriptedPeer): Promise<void> {
@@ -228,7 +251,8 @@ async function checkDuplicates(harness: Harness, ann: ScriptedPeer, other: Scrip
   for (let i = 0; i < 2; i++) ann.send(searchRequest('Ann', 5, ['twice']));
   await harness.expect('Q2', 'that the request is forwarded', () => forwarded() > 0);
   await harness.wait(SETTLING);
-  if (forwarded() > 1) throw timingViolation('Q6', 'that a copy of a request is dropped', DUPLICATE_TIME, `${forwarded()} forwarded`);
+  if (forwarded() > 1)
+    throw timingViolation('Q6', 'that a copy of a request is dropped', DUPLICATE_TIME, `${forwarded()} forwarded`);
 }
 
 async function checkPatterns(harness: Harness, ann: ScriptedPeer): Promise<void> {
@@ -283,7 +307,9 @@ async function checkFoundLines(harness: Harness): Promise<void> {
 
 /** How often the node has printed a line. What it also writes to a log counts once. */
 function countLines({ transcript }: Harness, form: RegExp): number {
-  const lines = transcript.flatMap((entry) => (entry.kind === 'line' && form.test(bareLine(entry.text)) ? entry.text : []));
+  const lines = transcript.flatMap((entry) =>
+    entry.kind === 'line' && form.test(bareLine(entry.text)) ? entry.text : [],
+  );
   const plain = lines.filter((line) => form.test(line)).length;
   return Math.max(plain, lines.length - plain);
 }
@@ -295,7 +321,8 @@ const ring: Check = {
     const only = harness.peer(0);
     await harness.runClient({ keywords: 'list' });
     const budgets = () => only.packetsOf('searchRequest').map(({ budget }) => budget);
-    if ((await harness.waitFor(() => budgets().length > 0)) === undefined) throw new InconclusiveError('the node does not search');
+    if ((await harness.waitFor(() => budgets().length > 0)) === undefined)
+      throw new InconclusiveError('the node does not search');
     await harness.waitFor(() => budgets().length > 2, 2 * harness.deadlines.reply);
     const right = harness.deadlines.course.countsOwnStep ? ['1, 3, 7'] : ['1, 3, 7', '2, 4, 8'];
     if (!right.includes(budgets().slice(0, 3).join(', ')))

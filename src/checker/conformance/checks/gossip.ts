@@ -5,7 +5,9 @@ import { type Check, type Harness, nextIdIn, SyncedPeers } from '../harness/harn
 import { hiddenBy, InconclusiveError, timingViolation, ViolationError } from '../requirement.js';
 
 const ids: Check = {
-  requirements: { G1: "gives a client's texts the ids 1, 2, 3 of its own name, as far as its route rumors do not use them" },
+  requirements: {
+    G1: "gives a client's texts the ids 1, 2, 3 of its own name, as far as its route rumors do not use them",
+  },
   brokenByCrash: 'G1',
   async run(harness) {
     const syncedPeers = new SyncedPeers(harness);
@@ -14,17 +16,26 @@ const ids: Check = {
       await harness.runClient({ text });
       const published = () => own().find((each) => each.text === text);
       // Where not even the first one comes, the client may be at fault.
-      const seen = text === 'first' ? await harness.waitFor(published) : await harness.expect('G1', `a rumor with "${text}"`, published);
+      const seen =
+        text === 'first'
+          ? await harness.waitFor(published)
+          : await harness.expect('G1', `a rumor with "${text}"`, published);
       if (seen === undefined) throw new InconclusiveError("no rumor came of the client's text");
       const right = 1 + Math.max(0, ...own().flatMap(({ id }) => (id < seen.id ? id : [])));
       if (seen.id !== right)
-        throw new ViolationError('G1', [`id ${right} for "${text}"`, rumor(harness.name, right, text)], `id ${seen.id}`);
+        throw new ViolationError(
+          'G1',
+          [`id ${right} for "${text}"`, rumor(harness.name, right, text)],
+          `id ${seen.id}`,
+        );
     }
   },
 };
 
 const vector: Check = {
-  requirements: { G2: 'tells in a Status for each origin the id after the last one that it holds, and names no other origin' },
+  requirements: {
+    G2: 'tells in a Status for each origin the id after the last one that it holds, and names no other origin',
+  },
   async run(harness) {
     const a = harness.peer(0);
     const mark = a.received.length;
@@ -35,8 +46,11 @@ const vector: Check = {
     await harness.expect('G2', expected, right).catch((error: Error) => {
       throw error instanceof ViolationError && a.statuses(mark).length === 0 ? hiddenBy('G5') : error;
     });
-    const strange = a.statuses(mark).find((told) => told.want.some((each) => !['Ann', harness.name].includes(each.identifier)));
-    if (strange !== undefined) throw new ViolationError('G2', 'no origin in a Status but the one of which it holds rumors');
+    const strange = a
+      .statuses(mark)
+      .find((told) => told.want.some((each) => !['Ann', harness.name].includes(each.identifier)));
+    if (strange !== undefined)
+      throw new ViolationError('G2', 'no origin in a Status but the one of which it holds rumors');
   },
 };
 
@@ -52,7 +66,8 @@ const spreading: Check = {
     for (let id = 1; id <= STEPS; id++) {
       const sent = rumor('Ann', id, `${LONG_TEXT} ${id}`);
       harness.peer(0).send(sent);
-      const holders = () => peers.filter((peer) => peer.rumors().some((each) => each.origin === 'Ann' && each.id === id));
+      const holders = () =>
+        peers.filter((peer) => peer.rumors().some((each) => each.origin === 'Ann' && each.id === id));
       const expected = [`rumor ${id} at a peer`, sent] as const;
       receivers.add(await harness.expect('G3', expected, () => holders()[0], harness.deadlines.afterAckTimeout));
       if (id > 1) continue;
@@ -61,7 +76,8 @@ const spreading: Check = {
       if (holders().length > 1) throw timingViolation('G3', 'that a new rumor is sent to one peer alone', alone);
     }
     const texts = peers.flatMap((peer) => peer.rumors().flatMap(({ origin, text }) => (origin === 'Ann' ? text : [])));
-    if (!texts.every((text) => text.startsWith(LONG_TEXT))) throw new ViolationError('G3', 'the whole text of each rumor, as it came');
+    if (!texts.every((text) => text.startsWith(LONG_TEXT)))
+      throw new ViolationError('G3', 'the whole text of each rumor, as it came');
     if (receivers.size === 1 && receivers.has(peers[0]))
       throw new ViolationError('G3', `that not each of ${STEPS} rumors goes back to the peer that it came from`);
   },
@@ -75,9 +91,13 @@ const drawing: Check = {
   async run(harness) {
     const syncedPeers = new SyncedPeers(harness);
     const drawn = new Set<unknown>();
-    for (let id = 1; id <= DRAWS && drawn.size < 2; id++) drawn.add(await syncedPeers.spread(rumor('Ann', id, `text ${id}`)));
+    for (let id = 1; id <= DRAWS && drawn.size < 2; id++)
+      drawn.add(await syncedPeers.spread(rumor('Ann', id, `text ${id}`)));
     if (drawn.size < 2)
-      throw new ViolationError('P6', `that of ${DRAWS} rumors some go first to the one and some to the other of two peers`);
+      throw new ViolationError(
+        'P6',
+        `that of ${DRAWS} rumors some go first to the one and some to the other of two peers`,
+      );
   },
 };
 
@@ -108,7 +128,10 @@ const acknowledgement: Check = {
     for (const [i, id] of ids.entries()) {
       const mark = a.received.length;
       a.send(rumor('Ann', id, `text ${id}`));
-      const expected = ['a Status to the sender of a rumor', status([want('Ann', Math.max(...ids.slice(0, i + 1)) + 1)])] as const;
+      const expected = [
+        'a Status to the sender of a rumor',
+        status([want('Ann', Math.max(...ids.slice(0, i + 1)) + 1)]),
+      ] as const;
       const { reply, promptReply } = harness.deadlines;
       await harness.expect('G5', expected, () => a.statuses(mark).length > 0, i === 0 ? reply : promptReply);
     }
@@ -136,7 +159,9 @@ const missing: Check = {
       const asking = harness.peer(3 + i);
       // The node may send rumors of its own first, one for each Status.
       asking.onPacket = (packet) =>
-        packet.kind === 'rumor' && packet.origin !== 'Ann' && asking.send(status([...vector, want(packet.origin, packet.id + 1)]));
+        packet.kind === 'rumor' &&
+        packet.origin !== 'Ann' &&
+        asking.send(status([...vector, want(packet.origin, packet.id + 1)]));
       asking.send(status(vector));
       const expected = [`rumor ${first} of Ann first`, ANN[first - 1] as Rumor] as const;
       const ofAnn = () => asking.rumors().find(({ origin }) => origin === 'Ann');
@@ -186,7 +211,11 @@ const ending: Check = {
     const answers = other.statuses(mark).filter((told) => nextIdIn(told, 'Ann') === 4).length;
     const antiEntropyStatuses = 1 + Math.ceil((harness.now - began) / harness.deadlines.profile.antiEntropy);
     if (answers > antiEntropyStatuses)
-      throw new ViolationError('G14', 'no Status in answer to one that shows nothing new', `${answers} in answer to ${SAME}`);
+      throw new ViolationError(
+        'G14',
+        'no Status in answer to one that shows nothing new',
+        `${answers} in answer to ${SAME}`,
+      );
   },
 };
 
@@ -219,7 +248,8 @@ const listing: Check = {
   setup: { ownAddress: true },
   async run(harness) {
     const line = await waitForPeersLine(harness);
-    if (line.includes(harness.address)) throw new ViolationError('P3', `peers without ${harness.address}, the node's own`, line);
+    if (line.includes(harness.address))
+      throw new ViolationError('P3', `peers without ${harness.address}, the node's own`, line);
     harness.markKept('P3');
     const wanted = [0, 1, 2, 3].map((number) => harness.peer(number).address).join(',');
     if (line !== `PEERS ${wanted}`) throw new ViolationError('P2', `PEERS ${wanted}`, line);
@@ -245,11 +275,21 @@ const bounds: Check = {
   },
   async run(harness) {
     const a = harness.peer(0);
-    for (const bad of [rumor('', 1, 'x'), rumor('n'.repeat(256), 1, 'x'), rumor('Bob', 0, 'x'), rumor('Cat', LAST, 'x')]) a.send(bad);
+    for (const bad of [
+      rumor('', 1, 'x'),
+      rumor('n'.repeat(256), 1, 'x'),
+      rumor('Bob', 0, 'x'),
+      rumor('Cat', LAST, 'x'),
+    ])
+      a.send(bad);
     const mark = a.received.length;
     a.send(rumor('Ann', 1, ''));
     const held = () => a.statuses(mark).find((told) => nextIdIn(told, 'Ann') === 2);
-    const told = await harness.expect('I4', ['a Status with next id 2 for the origin of a route rumor', status([want('Ann', 2)])], held);
+    const told = await harness.expect(
+      'I4',
+      ['a Status with next id 2 for the origin of a route rumor', status([want('Ann', 2)])],
+      held,
+    );
     harness.markKept('I4');
     const bad = told.want.find(({ identifier }) => identifier !== 'Ann' && identifier !== harness.name);
     const expected = ['no other origin in its Status than that of the good rumor', status([want('Ann', 2)])] as const;
@@ -262,7 +302,8 @@ const restart: Check = {
   async run(harness) {
     const peers = [0, 1, 2].map((number) => harness.peer(number));
     peers[0]?.send(status([want(harness.name, EARLIER_NEXT_ID)]));
-    for (let id = 1; id < EARLIER_NEXT_ID; id++) peers[0]?.send(rumor(harness.name, id, `text ${id} of an earlier life`));
+    for (let id = 1; id < EARLIER_NEXT_ID; id++)
+      peers[0]?.send(rumor(harness.name, id, `text ${id} of an earlier life`));
     await harness.sendUntilHeld(harness.peer(0), rumor('Ann', 1, 'what comes after them'));
     await harness.runClient({ text: 'after a restart' });
     const published = () => peers.flatMap((peer) => peer.rumors()).find(({ text }) => text === 'after a restart');
@@ -290,7 +331,8 @@ const collision: Check = {
     const first = () => asking.rumors().find(({ id }) => id === 1);
     const right = rumor('Ann', 1, 'the first text');
     const came = await harness.expect('I6', ['rumor 1 for a peer that lacks it', right], first);
-    if (came.text !== 'the first text') throw new ViolationError('I6', ['the first text', right], JSON.stringify(came.text));
+    if (came.text !== 'the first text')
+      throw new ViolationError('I6', ['the first text', right], JSON.stringify(came.text));
   },
 };
 

@@ -37,7 +37,8 @@ const routes: Check = {
     await harness.sendUntilHeld(b, rumor('Bob', 1, 'hello Bob')); // its line comes after those of the route rumor
     await expectLine(harness, 'O12', `DSDV Bob ${b.address}`);
     const line = `DSDV Ann ${b.address}`;
-    if (harness.lines().some((each) => each.trimEnd() === line)) throw new ViolationError('O12', 'no line DSDV for a route rumor', line);
+    if (harness.lines().some((each) => each.trimEnd() === line))
+      throw new ViolationError('O12', 'no line DSDV for a route rumor', line);
     await harness.sendUntilHeld(b, rumor('Ann', 3, 'again'));
     await expectLine(harness, 'O12', line);
   },
@@ -94,7 +95,8 @@ async function expectInOrder(harness: Harness, starts: readonly string[]): Promi
   if (all === undefined) throw new InconclusiveError(`not all of these lines are printed: ${starts.join(', ')}`);
   const places = starts.map(after);
   const seen = starts.toSorted((one, other) => after(one) - after(other));
-  if (places.some((place, i) => place < (places[i - 1] ?? 0))) throw new ViolationError('O18', starts.join(', '), seen.join(', '));
+  if (places.some((place, i) => place < (places[i - 1] ?? 0)))
+    throw new ViolationError('O18', starts.join(', '), seen.join(', '));
 }
 
 const texts: Check = {
@@ -157,9 +159,21 @@ const client: Check = {
       const { status, lines, why } = await harness.tryClient(clientArguments);
       const texts = lines.map(({ text }) => text.trim());
       const isRight = status === 1 && texts.includes(line);
-      if (!isRight) throw new ViolationError('C5', `${line} and exit status 1`, `${texts.join(' / ') || 'nothing'}, and ${why}`);
+      if (!isRight)
+        throw new ViolationError('C5', `${line} and exit status 1`, `${texts.join(' / ') || 'nothing'}, and ${why}`);
     }
   },
 };
 
-export const LINES_CHECKS: readonly Check[] = [gossip, routes, statuses, coin, order, texts, privates, simples, flags, client];
+export const LINES_CHECKS: readonly Check[] = [
+  gossip,
+  routes,
+  statuses,
+  coin,
+  order,
+  texts,
+  privates,
+  simples,
+  flags,
+  client,
+];

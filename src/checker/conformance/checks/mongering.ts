@@ -10,7 +10,9 @@ const THROWS = 24;
 const TOO_MANY = THROWS * 5;
 
 const coin: Check = {
-  requirements: { G12: 'flips a fair coin for a rumor that was acknowledged: heads, it goes to another peer; tails, it goes no further' },
+  requirements: {
+    G12: 'flips a fair coin for a rumor that was acknowledged: heads, it goes to another peer; tails, it goes no further',
+  },
   async run(harness) {
     const syncedPeers = new SyncedPeers(harness);
     const first: ScriptedPeer[] = [];
@@ -25,7 +27,11 @@ const coin: Check = {
       );
     const wentOn = syncedPeers.deliveries.some(({ peer, rumor: { id } }) => peer !== first[id - 1]);
     if (!wentOn)
-      throw timingViolation('G12', `heads now and then: some of ${THROWS} acknowledged rumors at another peer`, harness.deadlines.reply);
+      throw timingViolation(
+        'G12',
+        `heads now and then: some of ${THROWS} acknowledged rumors at another peer`,
+        harness.deadlines.reply,
+      );
   },
 };
 
@@ -76,7 +82,8 @@ const together: Check = {
     const receivers = RECEIVERS.map((number) => harness.peer(number));
     for (let id = 1; id <= TOGETHER; id++) sender.send(rumor('Ann', id, `text ${id}`));
     const holdsAll = (told: Status) => nextIdIn(told, 'Ann') > TOGETHER;
-    if ((await harness.waitFor(() => sender.statuses().find(holdsAll))) === undefined) throw harness.unacknowledged(sender, 0);
+    if ((await harness.waitFor(() => sender.statuses().find(holdsAll))) === undefined)
+      throw harness.unacknowledged(sender, 0);
     const arrived = () => receivers.reduce((sum, peer) => sum + peer.rumors().length, 0);
     await harness.waitFor(() => arrived() >= TOGETHER, harness.deadlines.profile.ack / 2);
     if (arrived() < TOGETHER / 2) throw hiddenBy('G3');
@@ -116,7 +123,12 @@ const periods: Check = {
   async run(harness) {
     const only = harness.peer(0);
     const { deadlines } = harness;
-    await harness.expect('A1', ['a Status without being asked', status([])], () => only.statuses().length > 0, deadlines.afterPeriods(1));
+    await harness.expect(
+      'A1',
+      ['a Status without being asked', status([])],
+      () => only.statuses().length > 0,
+      deadlines.afterPeriods(1),
+    );
     harness.markKept('A1');
     await harness.sendUntilHeld(only, rumor('Ann', 1, 'something else'));
     await harness.wait(deadlines.profile.ack / 4);
@@ -158,7 +170,8 @@ const own: Check = {
     for (const peer of firstThree(harness)) {
       const expected = ['a SimpleMessage at every peer', simple(harness.name, harness.address, 'simply')] as const;
       const came = await harness.expect('S1', expected, () => peer.packetsOf('simple')[0]);
-      const isRight = came.originalName === harness.name && came.relayPeerAddr === harness.address && came.contents === 'simply';
+      const isRight =
+        came.originalName === harness.name && came.relayPeerAddr === harness.address && came.contents === 'simply';
       if (!isRight) throw new ViolationError('S1', expected);
     }
   },
@@ -180,13 +193,16 @@ const forwarding: Check = {
       const came = await harness.expect('S2', ['the message at every peer but its sender', message], forwarded);
       if (came.relayPeerAddr !== harness.address)
         throw new ViolationError('S2', ["the node's own address as relay_peer_addr", message], came.relayPeerAddr);
-      if (came.originalName !== 'Ann') throw new ViolationError('S2', ['the same original_name', message], came.originalName);
+      if (came.originalName !== 'Ann')
+        throw new ViolationError('S2', ['the same original_name', message], came.originalName);
     }
     await harness.wait(SETTLING);
     if (a.packetsOf('simple').some(({ contents }) => contents === LONG_TEXT))
       throw new ViolationError('S2', 'that the message does not go back to its sender');
     harness.markKept('S2');
-    const goesRound = [a, b, c].some((peer) => peer.packetsOf('simple').some(({ contents }) => contents === 'round the ring'));
+    const goesRound = [a, b, c].some((peer) =>
+      peer.packetsOf('simple').some(({ contents }) => contents === 'round the ring'),
+    );
     if (goesRound) throw new ViolationError('S3', 'that its own message is not sent on');
   },
 };

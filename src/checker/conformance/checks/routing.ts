@@ -16,18 +16,26 @@ const routeRumors: Check = {
     const syncedPeers = new SyncedPeers(harness);
     const own = () => syncedPeers.deliveries.filter(({ rumor }) => rumor.origin === harness.name && rumor.text === '');
     const ids = () => [...new Set(own().map(({ rumor }) => rumor.id))].sort((one, other) => one - other);
-    await harness.expect('R2', 'a route rumor after the start', () => ids().length > 0, PERIOD + harness.deadlines.reply);
+    await harness.expect(
+      'R2',
+      'a route rumor after the start',
+      () => ids().length > 0,
+      PERIOD + harness.deadlines.reply,
+    );
     const began = harness.now;
     const more = await harness.waitFor(() => ids().length > 2, 3 * harness.deadlines.reply);
     if (more === undefined && ids().length === 1 && own().length > 2)
       throw new ViolationError('R1', 'a new id in every route rumor', `${ids()[0]} each time`);
-    if (more === undefined) throw timingViolation('R2', 'two more route rumors, one a second', PERIOD, `${ids().length} in all`);
+    if (more === undefined)
+      throw timingViolation('R2', 'two more route rumors, one a second', PERIOD, `${ids().length} in all`);
     harness.markKept('R2');
-    if (ids()[0] !== 1 || ids().some((id, i) => id !== i + 1)) throw new ViolationError('R1', 'ids 1, 2, 3', `ids ${ids().join(', ')}`);
+    if (ids()[0] !== 1 || ids().some((id, i) => id !== i + 1))
+      throw new ViolationError('R1', 'ids 1, 2, 3', `ids ${ids().join(', ')}`);
     harness.markKept('R1');
     await harness.wait(PERIOD);
     const most = 3 + (harness.now - began) / PERIOD;
-    if (ids().length > most) throw timingViolation('B7', `at most ${Math.floor(most)} route rumors by now`, PERIOD, `${ids().length}`);
+    if (ids().length > most)
+      throw timingViolation('B7', `at most ${Math.floor(most)} route rumors by now`, PERIOD, `${ids().length}`);
   },
 };
 
@@ -54,12 +62,21 @@ async function sendRumorOfAnn(harness: Harness, from: ScriptedPeer, id: number):
 }
 
 /** A peer sends a private message for Ann; it must come to `nextHop` with one hop less. */
-async function expectForwarded(harness: Harness, requirement: 'R3' | 'M1', nextHop: ScriptedPeer, text: string): Promise<void> {
+async function expectForwarded(
+  harness: Harness,
+  requirement: 'R3' | 'M1',
+  nextHop: ScriptedPeer,
+  text: string,
+): Promise<void> {
   harness.peer(4).send(privateMessage('Zoe', 0, text, 'Ann', 7));
   const onward = privateMessage('Zoe', 0, text, 'Ann', 6);
-  const expected = [`the private message at ${nextHop.address}, from where the newest rumor of Ann came,`, onward] as const;
+  const expected = [
+    `the private message at ${nextHop.address}, from where the newest rumor of Ann came,`,
+    onward,
+  ] as const;
   const came = await harness.expect(requirement, expected, () => findPrivateMessage(nextHop, text));
-  if (came.hopLimit !== 6) throw new ViolationError('M2', ['hop limit 6 where 7 came', onward], `hop limit ${came.hopLimit}`);
+  if (came.hopLimit !== 6)
+    throw new ViolationError('M2', ['hop limit 6 where 7 came', onward], `hop limit ${came.hopLimit}`);
 }
 
 function findPrivateMessage(peer: ScriptedPeer, text: string): PrivateMessage | undefined {
@@ -87,7 +104,8 @@ export const HOP_LIMIT_CHECK: Check = {
     await harness.wait(SETTLING);
     const everywhere = [0, 1, 2, 3, 4, 5].map((number) => harness.peer(number));
     const isSent = (text: string) => everywhere.some((peer) => findPrivateMessage(peer, text) !== undefined);
-    if (isSent('no hops left')) throw new ViolationError('M3', 'that a private message with hop limit 0 is not sent on');
+    if (isSent('no hops left'))
+      throw new ViolationError('M3', 'that a private message with hop limit 0 is not sent on');
     if (last.hopLimit !== 1)
       throw new ViolationError(
         'M2',
@@ -97,7 +115,8 @@ export const HOP_LIMIT_CHECK: Check = {
     harness.markKept('M3');
     if (isSent('for the node') || isSent('with hops left'))
       throw new ViolationError('M6', 'that what is for the node itself is not sent on');
-    const printed = () => ['for the node', 'with hops left'].every((text) => harness.lines().some((line) => line.includes(text)));
+    const printed = () =>
+      ['for the node', 'with hops left'].every((text) => harness.lines().some((line) => line.includes(text)));
     await harness.expect('M6', 'both texts printed', printed);
   },
 };

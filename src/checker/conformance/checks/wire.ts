@@ -117,7 +117,11 @@ const survival: Check = {
     if (empty) throw new ViolationError('B3', 'that no empty message is sent');
     harness.markKept('B3');
     if (nextIdIn(answer, 'Ann') !== 2)
-      throw new ViolationError('B6', ['next id 2 for Ann', status([want('Ann', 2)])], `next id ${nextIdIn(answer, 'Ann')}`);
+      throw new ViolationError(
+        'B6',
+        ['next id 2 for Ann', status([want('Ann', 2)])],
+        `next id ${nextIdIn(answer, 'Ann')}`,
+      );
   },
 };
 
@@ -138,11 +142,19 @@ async function waitForSignOfLife(harness: Harness) {
   // The datagram may be lost in the node's socket after so many others, so it is repeated.
   for (let attempt = 0; attempt < 5; attempt++) {
     a.send(rumor('Ann', 1, 'still there?'));
-    const answer = await harness.waitFor(() => a.statuses(mark).find((each) => nextIdIn(each, 'Ann') >= 2), harness.deadlines.reply / 2);
+    const answer = await harness.waitFor(
+      () => a.statuses(mark).find((each) => nextIdIn(each, 'Ann') >= 2),
+      harness.deadlines.reply / 2,
+    );
     if (answer !== undefined) return answer;
   }
   if (a.statuses(mark).length > 0 || hasTaken(harness, 'still there?')) throw harness.unacknowledged(a, mark);
-  throw timingViolation('B1', 'that the node answers after malformed datagrams', harness.deadlines.reply, 'nothing came');
+  throw timingViolation(
+    'B1',
+    'that the node answers after malformed datagrams',
+    harness.deadlines.reply,
+    'nothing came',
+  );
 }
 
 /** Whether the node shows in any other way than by an answer that it has read a text: it prints it, or sends it on. */

@@ -7,7 +7,12 @@ import type { ProcessExit } from '../../../network/processes/supervisor/protocol
 import { bareLine } from '../../../node/logging/line-reader.js';
 import type { Course } from '../../../scenario/courses/course.js';
 import { type CourseYear, YEARS } from '../../../scenario/courses/years.js';
-import { type ClientCall, type CommandTemplate, parseClientWords, parseNodeWords } from '../../../scenario/programs/commands.js';
+import {
+  type ClientCall,
+  type CommandTemplate,
+  parseClientWords,
+  parseNodeWords,
+} from '../../../scenario/programs/commands.js';
 import type { ExternalProgram } from '../../../scenario/programs/external-program.js';
 import { type Bundle, decode, encode } from '../../../wire/codec.js';
 import { type Expectation, hiddenBy, InconclusiveError, type Requirement, timingViolation } from '../requirement.js';
@@ -71,7 +76,11 @@ export function harnessOptionsFor(program: ExternalProgram, profile: Profile, si
 }
 
 /** The peers with which the node is configured, of all that are around it. */
-export function configuredPeers<T>({ configuredPeers = 3, ownAddress = false }: CheckSetup, own: T, peers: readonly T[]): readonly T[] {
+export function configuredPeers<T>(
+  { configuredPeers = 3, ownAddress = false }: CheckSetup,
+  own: T,
+  peers: readonly T[],
+): readonly T[] {
   const configured = peers.slice(0, configuredPeers);
   return ownAddress ? configured.toSpliced(1, 0, own) : configured;
 }
@@ -212,7 +221,9 @@ export abstract class Harness {
   async sendUntilHeld(peer: ScriptedPeer, rumor: Rumor): Promise<Status> {
     const from = peer.received.length;
     peer.send(rumor);
-    const status = await this.waitFor(() => peer.statuses(from).find((each) => nextIdIn(each, rumor.origin) === rumor.id + 1));
+    const status = await this.waitFor(() =>
+      peer.statuses(from).find((each) => nextIdIn(each, rumor.origin) === rumor.id + 1),
+    );
     if (status === undefined) throw this.unacknowledged(peer, from);
     return status;
   }
@@ -222,10 +233,13 @@ export abstract class Harness {
     const exit = await this.tryClient(call);
     if (exit.status === 0) return;
     const { checkedClient } = this;
-    if (checkedClient !== undefined && Object.keys(call).join() === 'text') this.failures.push(programFailed(checkedClient, exit).message);
+    if (checkedClient !== undefined && Object.keys(call).join() === 'text')
+      this.failures.push(programFailed(checkedClient, exit).message);
     const reason = exit.lines.at(-1)?.text ?? exit.why;
     throw new InconclusiveError(
-      checkedClient === 'the node' ? `the node refuses it: ${reason}` : `the client failed: ${reason}; --client "…" says how it is called`,
+      checkedClient === 'the node'
+        ? `the node refuses it: ${reason}`
+        : `the client failed: ${reason}; --client "…" says how it is called`,
     );
   }
 
@@ -421,7 +435,8 @@ export class SyncedPeers {
     const from = this.deliveries.length;
     this.recordNextId(rumor);
     await this.harness.sendUntilHeld(this.harness.peer(0), rumor);
-    const arrived = () => this.deliveries.slice(from).find((each) => each.rumor.id === rumor.id && each.rumor.origin === rumor.origin);
+    const arrived = () =>
+      this.deliveries.slice(from).find((each) => each.rumor.id === rumor.id && each.rumor.origin === rumor.origin);
     const first = await this.harness.waitFor(arrived);
     if (first === undefined) throw hiddenBy('G3');
     return first.peer;
@@ -480,5 +495,6 @@ export async function expectLineAndPeers(harness: Harness, requirement: `O${numb
   await expectLine(harness, requirement, line);
   const at = harness.lines().findIndex((each) => each.includes(line));
   const peers = () => harness.lines(at + 1).some((each) => each.includes('PEERS'));
-  if ((await harness.waitFor(peers)) === undefined) throw timingViolation(requirement, `PEERS after ${line}`, harness.deadlines.reply);
+  if ((await harness.waitFor(peers)) === undefined)
+    throw timingViolation(requirement, `PEERS after ${line}`, harness.deadlines.reply);
 }

@@ -65,7 +65,13 @@ class LineHarness extends Harness {
         this.onEnd(splitFailure(failure).title, failure);
       },
     };
-    const facts = { name: NAME, address, seed, simple, settings: settings({ ackTimeout, antiEntropy, routeRumors: 1_000 * rtimer }) };
+    const facts = {
+      name: NAME,
+      address,
+      seed,
+      simple,
+      settings: settings({ ackTimeout, antiEntropy, routeRumors: 1_000 * rtimer }),
+    };
     const peers = configuredPeers(setup, 0, NUMBERS).map((number) => new VirtualPeer(number));
     this.node = new ProgramNode(pool.start(options.program), host, facts, peers);
   }

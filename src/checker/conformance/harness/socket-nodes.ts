@@ -2,7 +2,12 @@
 import { createSocket, type Socket } from 'node:dgram';
 import { once } from 'node:events';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { areFree, ExternalPrograms, isPortOpen, surroundingsOf } from '../../../network/processes/external/external-programs.js';
+import {
+  areFree,
+  ExternalPrograms,
+  isPortOpen,
+  surroundingsOf,
+} from '../../../network/processes/external/external-programs.js';
 import { nodeEnded, type ProcessHandle } from '../../../network/processes/supervisor/process-handle.js';
 import type { ProcessExit } from '../../../network/processes/supervisor/protocol.js';
 import type { ClientCall } from '../../../scenario/programs/commands.js';
@@ -26,7 +31,10 @@ export class SocketNodes {
     const { freePorts } = this.programs;
     const ports = [await freePorts.take(), await freePorts.take()] as const;
     const sockets = await Promise.all(Array.from({ length: PEERS }, openSocket));
-    const folder = await this.programs.createFolder({ ...this.program, files: setup.sharesFiles === true ? SHARED_FILES : {} });
+    const folder = await this.programs.createFolder({
+      ...this.program,
+      files: setup.sharesFiles === true ? SHARED_FILES : {},
+    });
     return new SocketHarness(this, { setup, seed, ports, sockets, folder });
   }
 
@@ -96,10 +104,12 @@ class SocketHarness extends Harness {
     const { folder } = this;
     const { client } = this.options;
     const missing = Object.keys(call).find((placeholder) => !client.has(placeholder));
-    if (missing !== undefined) throw new InconclusiveError(`the command of the client has no {${missing}}`, { kind: 'no-placeholder' });
+    if (missing !== undefined)
+      throw new InconclusiveError(`the command of the client has no {${missing}}`, { kind: 'no-placeholder' });
     const argv = client.expand({ ui: String(this.place.ports[1]), name: NAME, ...call });
     this.record({ kind: 'client', text: argv.slice(1).join(' ') });
-    if (this.checkedClient === undefined) return programs.supervisor.launch({ argv, folder }).exitWithin(program.limits.client);
+    if (this.checkedClient === undefined)
+      return programs.supervisor.launch({ argv, folder }).exitWithin(program.limits.client);
     return programs.supervisor.runClient({ argv, ...surroundingsOf(program, folder) }, program.limits.client);
   }
 
@@ -131,7 +141,10 @@ class SocketHarness extends Harness {
     );
     this.process = process;
     void process.exited.then((exit) => {
-      this.onEnd(process.hasStarted ? exit.why : `it cannot be started: ${exit.why}`, nodeEnded('the node', exit).message);
+      this.onEnd(
+        process.hasStarted ? exit.why : `it cannot be started: ${exit.why}`,
+        nodeEnded('the node', exit).message,
+      );
       this.wake();
     });
     await this.waitUntilStarted();
@@ -184,7 +197,8 @@ class SocketHarness extends Harness {
       // Without a UIPort only the checks that need a client are inconclusive.
       const isWhole = isUp && (!this.options.node.has('ui') || (await isPortOpen(ports[1], 'any')) !== false);
       if (isWhole || (isUp && this.now > start)) return;
-      if (this.now > start) throw new InconclusiveError(`the node has not opened its gossip address ${this.address} in ${start} ms`);
+      if (this.now > start)
+        throw new InconclusiveError(`the node has not opened its gossip address ${this.address} in ${start} ms`);
       await this.pass(POLL_INTERVAL);
     }
   }

@@ -41,7 +41,12 @@ type Answer = readonly [json: unknown, text: string] | undefined;
 export type Handler<Options = object> = (context: Context<Options>, words: readonly string[]) => Promise<Answer | void>;
 
 /** Calls a server of networks, and prints its answer. Throws an Error of one line, with a remedy, for an error of the server. */
-export async function callServer(flags: NetworkClientFlags, io: Io, handler: Handler, words: readonly string[]): Promise<void> {
+export async function callServer(
+  flags: NetworkClientFlags,
+  io: Io,
+  handler: Handler,
+  words: readonly string[],
+): Promise<void> {
   let server: ServerConnection | undefined;
   try {
     server = connectToServer(flags.address, await readCredentials(flags));
@@ -77,7 +82,12 @@ function formatJsonLine(message: unknown): string {
 }
 
 function formatJsonDuration(value: unknown): unknown {
-  if (typeof value !== 'object' || value === null || Object.keys(value).some((key) => key !== 'seconds' && key !== 'nanos')) return value;
+  if (
+    typeof value !== 'object' ||
+    value === null ||
+    Object.keys(value).some((key) => key !== 'seconds' && key !== 'nanos')
+  )
+    return value;
   const { seconds = '0', nanos = 0 } = value as { seconds?: string; nanos?: number };
   return `${Number(seconds) + nanos / 1e9}s`;
 }
@@ -93,11 +103,17 @@ interface CreateFlags {
 }
 
 /** Creates a network from a file or a topology by name, with the name of `--network`. */
-export async function create({ networks, network, flags, io }: Context<CreateFlags>, [file]: readonly string[]): Promise<Answer> {
+export async function create(
+  { networks, network, flags, io }: Context<CreateFlags>,
+  [file]: readonly string[],
+): Promise<Answer> {
   const { engine = 'unspecified', topology, nodes, seed, spreading = '' } = flags;
-  if ((file === undefined) === (topology === undefined)) throw new UsageError('give a network file, or --topology and --nodes');
-  if (file !== undefined && nodes !== undefined) throw new UsageError(`${file} says how many nodes there are; leave out --nodes`);
-  if (file !== undefined && flags.data) throw new UsageError(`${file} says whether nodes keep their data ("data: true"); leave out --data`);
+  if ((file === undefined) === (topology === undefined))
+    throw new UsageError('give a network file, or --topology and --nodes');
+  if (file !== undefined && nodes !== undefined)
+    throw new UsageError(`${file} says how many nodes there are; leave out --nodes`);
+  if (file !== undefined && flags.data)
+    throw new UsageError(`${file} says whether nodes keep their data ("data: true"); leave out --data`);
   const answer = await networks.createNetwork({
     name: network,
     engine: toEnum(api.NetworkEngine, engine),
@@ -111,7 +127,11 @@ export async function create({ networks, network, flags, io }: Context<CreateFla
   });
   for (const note of answer.notes) io.err(`note: ${note}\n`);
   const created = answer.network as api.Network;
-  const facts = [formatCount(created.nodes, 'node'), formatCount(Number(created.links), 'link'), toWord(api.NetworkEngine, created.engine)];
+  const facts = [
+    formatCount(created.nodes, 'node'),
+    formatCount(Number(created.links), 'link'),
+    toWord(api.NetworkEngine, created.engine),
+  ];
   return [api.Network.toJSON(created), `${created.name}: ${facts.join(', ')}, seed ${created.seed}`];
 }
 
@@ -123,7 +143,10 @@ async function readShape(file: string, io: Io): Promise<Pick<api.CreateNetworkRe
 }
 
 /** Deletes a network, or cancels one that is being set up. */
-export async function remove({ networks, network, flags, io }: Context, [name = network]: readonly string[]): Promise<void> {
+export async function remove(
+  { networks, network, flags, io }: Context,
+  [name = network]: readonly string[],
+): Promise<void> {
   await networks.deleteNetwork({ network: name });
   if (!flags.json) io.out(`deleted${name === '' ? '' : ` ${name}`}\n`);
 }
@@ -142,7 +165,11 @@ export async function restart(
   { networks, network, flags }: Context<{ readonly memory: 'kept' | 'lost' }>,
   words: readonly string[],
 ): Promise<Answer> {
-  const { nodes } = await networks.restartNodes({ network, nodes: named(words), memory: toEnum(api.NodeMemory, flags.memory) });
+  const { nodes } = await networks.restartNodes({
+    network,
+    nodes: named(words),
+    memory: toEnum(api.NodeMemory, flags.memory),
+  });
   const restarted = nodes.map(({ name, state }) => `${name} (${toWord(api.NodeState, state)})`);
   return [nodes.map(({ name }) => name), `restarted, memory ${flags.memory}: ${formatNames(restarted, MAX_LISTED)}`];
 }
@@ -151,7 +178,10 @@ const MAX_LISTED = 20;
 
 /** Lets time pass. */
 export async function advance({ networks, network, io }: Context, [duration = '']: readonly string[]): Promise<Answer> {
-  const answer = await networks.advance({ network, duration: toDuration(parseMs(duration, 'the time')) }, { signal: io.stopSignal() });
+  const answer = await networks.advance(
+    { network, duration: toDuration(parseMs(duration, 'the time')) },
+    { signal: io.stopSignal() },
+  );
   return [api.AdvanceResponse.toJSON(answer), `${formatMs(answer.time)} old`];
 }
 
@@ -188,7 +218,9 @@ type Condition =
 function readCondition([kind, origin, id = '']: readonly string[], at: string | undefined): Condition {
   if (kind === 'converged' && origin === undefined) return { $case: 'converged', value: {} };
   if (kind !== 'rumor' || origin === undefined || !/^[1-9]\d{0,9}$/.test(id))
-    throw new UsageError('give a condition: run-until converged, or run-until rumor ORIGIN NUMBER, as run-until rumor alice 1');
+    throw new UsageError(
+      'give a condition: run-until converged, or run-until rumor ORIGIN NUMBER, as run-until rumor alice 1',
+    );
   const nodes = at === undefined ? {} : { nodes: named(at.split(',')) };
   return { $case: 'vector', value: { ...nodes, origins: [{ origin, lastId: Number(id) }] } };
 }
@@ -212,9 +244,15 @@ export function fault(context: Context<FaultFlags>, [kind = '', value]: readonly
 }
 
 /** Cuts groups of nodes off from one another, a single group from all other nodes. */
-export function partition(context: Context<CommonFaultFlags & { readonly oneWay?: boolean }>, words: readonly string[]): Promise<Answer> {
+export function partition(
+  context: Context<CommonFaultFlags & { readonly oneWay?: boolean }>,
+  words: readonly string[],
+): Promise<Answer> {
   const groups = [...words.map(readNodes), ...(words.length === 1 ? [{ all: true }] : [])];
-  return addFault(context, { kind: { $case: 'cut', value: {} }, selection: { groups, oneWay: context.flags.oneWay === true } });
+  return addFault(context, {
+    kind: { $case: 'cut', value: {} },
+    selection: { groups, oneWay: context.flags.oneWay === true },
+  });
 }
 
 /** Heals some faults, or all. */
@@ -308,7 +346,12 @@ async function listNodes({ networks, network, flags, io }: Context): Promise<und
     gossipAddress || '-',
     uiAddress || '-',
   ]);
-  printList(['NAME', 'STATE', 'LINKS', 'GOSSIPS AT', 'UIPORT'], rows, 'no nodes yet; add some with peerster call AddNodes', io);
+  printList(
+    ['NAME', 'STATE', 'LINKS', 'GOSSIPS AT', 'UIPORT'],
+    rows,
+    'no nodes yet; add some with peerster call AddNodes',
+    io,
+  );
 }
 
 /** Prints why a node lacks a rumor, or which rumors all nodes lack. */
@@ -331,14 +374,22 @@ function formatReport(networkReport: api.NetworkReport): string {
   const rows = [
     ['nodes up', formatNumber(networkReport.nodes), ''],
     ['rumors', formatNumber(Number(networkReport.rumors)), ''],
-    ['deliveries', formatNumber(Number(networkReport.deliveries)), `lower bound ${formatNumber(Number(networkReport.lowerBoundPayloads))}`],
+    [
+      'deliveries',
+      formatNumber(Number(networkReport.deliveries)),
+      `lower bound ${formatNumber(Number(networkReport.lowerBoundPayloads))}`,
+    ],
     ...networkReport.coverage.map(({ share, time }) => [
       `time to ${formatPercent(share)}`,
       time === undefined ? 'not yet' : formatMs(time),
       '',
     ]),
     ['residue', formatPercent(networkReport.residue), ''],
-    ['last delivery hop', formatNumber(networkReport.maxHops), `lower bound ${formatNumber(networkReport.lowerBoundHops)}`],
+    [
+      'last delivery hop',
+      formatNumber(networkReport.maxHops),
+      `lower bound ${formatNumber(networkReport.lowerBoundHops)}`,
+    ],
     ['rumors per delivery', formatDecimal(networkReport.rumorsPerDelivery), 'lower bound 1'],
     ['datagrams per delivery', formatDecimal(networkReport.packetsPerDelivery), ''],
     [
@@ -402,7 +453,8 @@ function formatJson({ item }: api.WatchNetworkResponse): string[] {
 }
 
 function formatText({ item }: api.WatchNetworkResponse): string[] {
-  if (item?.$case === 'events') return item.value.events.map((event) => `${formatTime(event.time)}  ${formatEvent(event)}\n`);
+  if (item?.$case === 'events')
+    return item.value.events.map((event) => `${formatTime(event.time)}  ${formatEvent(event)}\n`);
   if (item?.$case === 'aggregate') return [`${formatTime(item.value.end)}  ${formatAggregate(item.value)}\n`];
   return item?.$case === 'missed' ? [`${' '.repeat(11)}  ${item.value} events came too fast\n`] : [];
 }

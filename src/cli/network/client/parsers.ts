@@ -35,14 +35,20 @@ const COMMANDS: readonly CommandDefinition[] = [
       new Option('--topology <topology>', 'topology, as ring or regular:4; peerster network up --help lists them'),
       new Option('--nodes <number>', 'number of nodes (default: 10)').argParser(integerParser(1, 10_000_000)),
       new Option('--engine <name>', 'what runs the nodes').choices(ENGINE_KINDS),
-      new Option('--data', 'the nodes keep their messages when they restart, and when their server does if it has --data'),
+      new Option(
+        '--data',
+        'the nodes keep their messages when they restart, and when their server does if it has --data',
+      ),
       attachOption(', as the server reaches them'),
       new Option('--seed <number>', "seed of all random choices (default: the file's, or a random one)").argParser(
         integerParser(0, Number.MAX_SAFE_INTEGER),
       ),
       spreadingOption(', which takes a server with --rules (default: as the file says, or tree)'),
     ],
-    examples: ['create examples/networks/broadcast.yaml --seed 7', 'create --topology regular:8 --nodes 100000 --network large'],
+    examples: [
+      'create examples/networks/broadcast.yaml --seed 7',
+      'create --topology regular:8 --nodes 100000 --network large',
+    ],
     loadHandler: async () => (await loadCommands()).create,
   },
   {
@@ -77,9 +83,10 @@ const COMMANDS: readonly CommandDefinition[] = [
     about: 'let time pass until a condition holds',
     args: [['<condition...>', 'converged: all nodes hold all rumors; or rumor ORIGIN NUMBER: nodes hold this one']],
     options: [
-      new Option('--within <duration>', "limit in the network's time; exit status 1 if the condition does not hold by then").default(
-        '1min',
-      ),
+      new Option(
+        '--within <duration>',
+        "limit in the network's time; exit status 1 if the condition does not hold by then",
+      ).default('1min'),
       new Option('--at <nodes>', 'with rumor: which nodes (default: all that are up)'),
     ],
     examples: ['run-until converged', 'run-until rumor n1 1 --at n7,n8 --within 10s'],
@@ -118,7 +125,10 @@ const COMMANDS: readonly CommandDefinition[] = [
       ['[value]', 'as in a network file (docs/network-file.md): 20%, 20-80ms, "{ worsens: 3%, recovers: 20% }"'],
     ],
     options: [
-      new Option('--on <nodes>', 'only links of these nodes, as a,b or n*; or other links as in a network file: "{ between: [a, b] }"'),
+      new Option(
+        '--on <nodes>',
+        'only links of these nodes, as a,b or n*; or other links as in a network file: "{ between: [a, b] }"',
+      ),
       new Option('--into <nodes>', 'only datagrams to these nodes'),
       new Option('--out-of <nodes>', 'only datagrams from these nodes'),
       ...FAULT_OPTIONS,
@@ -134,7 +144,12 @@ const COMMANDS: readonly CommandDefinition[] = [
   {
     name: 'partition',
     about: 'partition a network into groups of nodes',
-    args: [['<groups...>', 'each as a,b or n1..n5; they are cut off from one another, and a single one from all other nodes']],
+    args: [
+      [
+        '<groups...>',
+        'each as a,b or n1..n5; they are cut off from one another, and a single one from all other nodes',
+      ],
+    ],
     options: [new Option('--one-way', 'cut only what earlier groups send to later ones'), ...FAULT_OPTIONS],
     examples: ['partition n1..n5', 'partition n1 n2', 'partition n1,n2 n3,n4 --for 10s'],
     loadHandler: async () => (await loadCommands()).partition,
@@ -157,7 +172,9 @@ const COMMANDS: readonly CommandDefinition[] = [
     name: 'restart',
     about: 'restart crashed nodes',
     args: NODES_ARGUMENT,
-    options: [new Option('--memory <what>', 'whether the nodes keep what they held').choices(['kept', 'lost']).default('kept')],
+    options: [
+      new Option('--memory <what>', 'whether the nodes keep what they held').choices(['kept', 'lost']).default('kept'),
+    ],
     examples: ['restart n3 --memory lost'],
     loadHandler: async () => (await loadCommands()).restart,
   },

@@ -5,8 +5,22 @@ import type { MachineReport } from '../../../checker/machine/machine-monitor.js'
 import { evidenceItems, type Violation } from '../../../checker/result.js';
 import { brokenAssertions } from '../../../experiment/run-all.js';
 import type { NetworkReport } from '../../../network/metrics/network-report.js';
-import { boundOf, type ComparisonRow, compareRules, curveEnd, formatMeasure, type RuleRuns } from '../../../report/comparison.js';
-import { comparisonToJson, comparisonToJunit, runsToJson, runsToJunit, unstartedJson, unstartedJunit } from '../../../report/exports.js';
+import {
+  boundOf,
+  type ComparisonRow,
+  compareRules,
+  curveEnd,
+  formatMeasure,
+  type RuleRuns,
+} from '../../../report/comparison.js';
+import {
+  comparisonToJson,
+  comparisonToJunit,
+  runsToJson,
+  runsToJunit,
+  unstartedJson,
+  unstartedJunit,
+} from '../../../report/exports.js';
 import { formatCount, formatNumber, formatValue } from '../../../report/format.js';
 import { unstartedPage } from '../../../report/html/page.js';
 import { type Provenance, provenanceInWords } from '../../../report/provenance.js';
@@ -43,7 +57,8 @@ export async function writeReports(rules: AllRules, provenance: Provenance, flag
   const [first] = rules;
   const isOne = compare === undefined;
   if (json !== '-') io.out(isOne ? formatRuns(first, provenance) : formatComparison(rules, provenance));
-  if (json !== undefined) writeOutput(json, isOne ? runsToJson(first, provenance) : comparisonToJson(rules, provenance), io);
+  if (json !== undefined)
+    writeOutput(json, isOne ? runsToJson(first, provenance) : comparisonToJson(rules, provenance), io);
   if (junit !== undefined) writeOutput(junit, isOne ? runsToJunit(first) : comparisonToJunit(rules), io);
   if (html !== undefined) writeOutput(html, await formatPage(rules, provenance, isOne), io);
 }
@@ -54,7 +69,13 @@ async function formatPage(rules: AllRules, provenance: Provenance, isOne: boolea
 }
 
 /** The same for external programs that do not build or start. */
-export function writeUnstarted(scenario: Scenario, reason: string, provenance: Provenance, { json, junit, html }: RunFlags, io: Io): void {
+export function writeUnstarted(
+  scenario: Scenario,
+  reason: string,
+  provenance: Provenance,
+  { json, junit, html }: RunFlags,
+  io: Io,
+): void {
   if (json !== '-') io.out(`outcome  FAIL\n  ${reason.replaceAll('\n', '\n    ')}\n`);
   if (json !== undefined) writeOutput(json, unstartedJson(scenario, reason, provenance), io);
   if (junit !== undefined) writeOutput(junit, unstartedJunit(scenario, reason), io);
@@ -73,7 +94,9 @@ function formatRuns(rule: RuleRuns, provenance: Provenance): string {
     '',
     ...formatTraffic(rule),
     '',
-    ...(courseOfAll(scenario.programs) === MAELSTROM && runs.every(({ report }) => report.rumors > 0) ? formatMaelstromNumbers(rule) : []),
+    ...(courseOfAll(scenario.programs) === MAELSTROM && runs.every(({ report }) => report.rumors > 0)
+      ? formatMaelstromNumbers(rule)
+      : []),
     formatCoverage(rule),
     ...formatClocks(rule),
     ...remarksOnOrder(runs),
@@ -118,11 +141,18 @@ function formatNumbers(rule: ScenarioRuns): string[] {
   ];
   return [
     formatRow('', heads),
-    ...lines.map(([name, quantity, format, bound]) => formatRow(name, formatCells(rule, quantity, format, boundOf(bound, rule)))),
+    ...lines.map(([name, quantity, format, bound]) =>
+      formatRow(name, formatCells(rule, quantity, format, boundOf(bound, rule))),
+    ),
   ];
 }
 
-function formatCells({ runs, summary }: ScenarioRuns, quantity: SummaryNumber, format: FormatValue, bound: number | undefined): string[] {
+function formatCells(
+  { runs, summary }: ScenarioRuns,
+  quantity: SummaryNumber,
+  format: FormatValue,
+  bound: number | undefined,
+): string[] {
   const over = summary.numbers[quantity];
   const last = bound === undefined ? '' : format(bound);
   const none = formatValue(numberOf(runs[0].report, quantity));
@@ -154,14 +184,18 @@ function formatCoverage({ runs, summary: { curve } }: ScenarioRuns): string {
 /** How exact times are where each node has a clock of its own. */
 function formatClocks({ runs }: ScenarioRuns): string[] {
   const errors = runs.flatMap(({ report }) => report.clockError ?? []);
-  return errors.length === 0 ? [] : [`the clocks of the nodes were compared: times are exact to ${Math.max(...errors).toFixed(1)} ms`];
+  return errors.length === 0
+    ? []
+    : [`the clocks of the nodes were compared: times are exact to ${Math.max(...errors).toFixed(1)} ms`];
 }
 
 /** What stands in the place of a curve of coverage that would have no width. */
 function explainNoCurve(runs: Reports): string {
   if (runs.some(({ report }) => report.deliveries > 0))
     return 'all deliveries came in the moment of publication: links take no time unless told otherwise, as links: { delay: 20-50 ms }';
-  const isSimple = runs.some(({ report }) => report.traffic.some(({ kind, packets }) => kind === 'simple' && packets > 0));
+  const isSimple = runs.some(({ report }) =>
+    report.traffic.some(({ kind, packets }) => kind === 'simple' && packets > 0),
+  );
   return isSimple
     ? 'in simple mode texts have no ids, by which a report follows them: only datagrams are counted'
     : 'nothing was delivered';
@@ -212,7 +246,8 @@ export function formatResults({ runs, rate }: ScenarioRuns): string[] {
 function adviseToAssert(runs: readonly ScenarioRun[]): string[] {
   const incomplete = runs.filter(({ report }) => report.residue > 0).length;
   if (incomplete === 0) return [];
-  const which = runs.length === 1 ? 'not everything arrived' : `in ${incomplete} of ${runs.length} runs not everything arrived`;
+  const which =
+    runs.length === 1 ? 'not everything arrived' : `in ${incomplete} of ${runs.length} runs not everything arrived`;
   return [`${which}, and the file asserts nothing: with "assert: noneLost" that is a FAIL`, ''];
 }
 
@@ -226,7 +261,8 @@ function formatRate({ passed, failed, invalid, share, low, high }: PassRate): st
 function formatChecked(runs: readonly ScenarioRun[]): string[] {
   const all = new Map<string, number>();
   for (const { result } of runs)
-    for (const [requirement, times] of Object.entries(result.checked)) all.set(requirement, (all.get(requirement) ?? 0) + times);
+    for (const [requirement, times] of Object.entries(result.checked))
+      all.set(requirement, (all.get(requirement) ?? 0) + times);
   const counts = [...all].map(([requirement, times]) => `${requirement} ${formatNumber(times)}`);
   return counts.length === 0 ? [] : [`  requirements kept, by times seen: ${counts.join(', ')}`];
 }
@@ -238,19 +274,26 @@ function formatMachine(runs: readonly ScenarioRun[]): string[] {
   const late = Math.round(most(({ late: { most: longest } }) => longest));
   const slow = most(({ slowdown: { p90 } }) => p90).toFixed(1);
   const starved = formatShare(most((machine) => machine.starved));
-  const drops = most(({ drops: { proxy, nodes } }) => proxy + Object.values(nodes).reduce((sum, each) => sum + each, 0));
+  const drops = most(
+    ({ drops: { proxy, nodes } }) => proxy + Object.values(nodes).reduce((sum, each) => sum + each, 0),
+  );
   return [
     `  machine: longest standstill ${late} ms, work took ${slow} times its shortest time, others kept a processor from nodes for ${starved} of the time, lost ${formatNumber(drops)} datagrams`,
   ];
 }
 
-function formatRun({ seed, result: { outcome, reasons, failures, violations } }: ScenarioRun, isOneOfSeveral: boolean): string[] {
+function formatRun(
+  { seed, result: { outcome, reasons, failures, violations } }: ScenarioRun,
+  isOneOfSeveral: boolean,
+): string[] {
   const head = isOneOfSeveral ? [`  ${outcome}  seed ${seed}`] : [];
   const plain = reasons.toSpliced(failures.length, violations.length);
   return [
     ...head,
     ...plain.map((reason) => `  ${reason.replaceAll('\n', '\n    ')}`),
-    ...violations.flatMap((violation, at) => formatViolation(violation, isFirstOfRequirement(violation, at, violations))),
+    ...violations.flatMap((violation, at) =>
+      formatViolation(violation, isFirstOfRequirement(violation, at, violations)),
+    ),
   ];
 }
 
@@ -264,7 +307,9 @@ export function formatViolation(violation: Violation, isDetailed: boolean): stri
   const { requirement, statement, node, at, description, count } = violation;
   const head = `  ${requirement}  ${node} ${description} (${formatSeconds(at)}, seen ${count} times)`;
   if (!isDetailed) return [head];
-  const shown = evidenceItems(violation, MAX_EVIDENCE).map(({ at: when, who, says }) => `      ${formatSeconds(when)}  ${who}  ${says}`);
+  const shown = evidenceItems(violation, MAX_EVIDENCE).map(
+    ({ at: when, who, says }) => `      ${formatSeconds(when)}  ${who}  ${says}`,
+  );
   return [head, `      docs/protocol.md ${requirement}: ${statement}`, ...shown];
 }
 

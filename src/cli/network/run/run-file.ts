@@ -65,7 +65,8 @@ export async function runFile(file: string, given: RunFlags, io: Io): Promise<vo
     if (flags.sandbox === true && readIsolated(io) === undefined) return await runWithWalls(scenario, source, io);
     rules = await playAll(variants, flags, io);
   } catch (error) {
-    if (error instanceof PeersterError && error.code === 'PROGRAM_FAILED') writeUnstarted(scenario, error.message, provenance, flags, io);
+    if (error instanceof PeersterError && error.code === 'PROGRAM_FAILED')
+      writeUnstarted(scenario, error.message, provenance, flags, io);
     throw error;
   }
   await writeReports(rules, provenance, flags, io);
@@ -78,13 +79,18 @@ export async function runFile(file: string, given: RunFlags, io: Io): Promise<vo
 }
 
 /** Plays the scenario by each rule. */
-async function playAll(variants: Variants, flags: ResolvedRunFlags, io: Io): Promise<readonly [RuleRuns, ...RuleRuns[]]> {
+async function playAll(
+  variants: Variants,
+  flags: ResolvedRunFlags,
+  io: Io,
+): Promise<readonly [RuleRuns, ...RuleRuns[]]> {
   const [first, ...others] = variants;
   const rows: string[] = [];
   const trafficFiles = await openTrafficFiles(first.scenario, flags);
   try {
     const programs = showRecipes(first.scenario.programs, io);
-    const play = ({ title, scenario }: Variant) => playRuns({ title, scenario: { ...scenario, programs } }, flags, rows, trafficFiles, io);
+    const play = ({ title, scenario }: Variant) =>
+      playRuns({ title, scenario: { ...scenario, programs } }, flags, rows, trafficFiles, io);
     const rules: [RuleRuns, ...RuleRuns[]] = [await play(first)];
     for (const variant of others) rules.push(await play(variant));
     return rules;
@@ -134,7 +140,8 @@ async function playRuns(
     });
     return { title, scenario, ...runs, chartData: gathered[0], samples };
   } catch (error) {
-    if (io.stopSignal().aborted) throw new Error(`${scenario.name}: stopped before its runs were over`, { cause: error });
+    if (io.stopSignal().aborted)
+      throw new Error(`${scenario.name}: stopped before its runs were over`, { cause: error });
     throw error instanceof PeersterError && error.code === 'UNSUPPORTED' ? new UsageError(error.message) : error;
   } finally {
     progressLine.clear();
@@ -155,19 +162,25 @@ export async function checkOutcome(
   { file, sources }: Omit<NetworkFileText, 'text'>,
   io: Io,
 ): Promise<void> {
-  const nameOf = ({ title, scenario }: RuleRuns): string => (flags.compare === undefined ? scenario.name : `${scenario.name} by ${title}`);
+  const nameOf = ({ title, scenario }: RuleRuns): string =>
+    flags.compare === undefined ? scenario.name : `${scenario.name} by ${title}`;
   const failed = rules.filter(({ rate }) => outcomeOf(rate) === 'FAIL');
   const [first] = failed;
   if (first !== undefined) {
     const failures = failed.map((each) => `${nameOf(each)}: ${describeFailure(each)}`);
     const message = [...failures, formatReplayCommand(file, first, flags)].join('; ');
-    const explanation = [flags.set === undefined ? await explainFailure(first, sources) : '', adviseToShrink(file, first, flags)];
+    const explanation = [
+      flags.set === undefined ? await explainFailure(first, sources) : '',
+      adviseToShrink(file, first, flags),
+    ];
     throw new ExplainedError(message, explanation.filter((line) => line !== '').join('\n'));
   }
   const invalid = rules.find(({ rate }) => outcomeOf(rate) === 'INVALID');
   if (invalid === undefined) return;
   const isUnfit = invalid.runs.some(({ result }) => (result.machine?.unfit.length ?? 0) > 0);
-  const why = isUnfit ? `the machine was not fit to decide; ${adviseAfterInvalid(invalid)}` : 'what it asserts is not known here';
+  const why = isUnfit
+    ? `the machine was not fit to decide; ${adviseAfterInvalid(invalid)}`
+    : 'what it asserts is not known here';
   io.err(`peerster network: ${nameOf(invalid)}: INVALID: ${why}\n`);
   throw new ExitError(INVALID_STATUS);
 }
@@ -181,10 +194,15 @@ async function explainFailure(rule: RuleRuns, sources: readonly ReadFile[]): Pro
 }
 
 /** For a program that failed only in a later run: a reusable one is the same process there, and the command for one seed starts another. */
-const IF_IT_PASSES = 'if that seed passes alone, the program may still have something from the runs before when it gets "start"';
+const IF_IT_PASSES =
+  'if that seed passes alone, the program may still have something from the runs before when it gets "start"';
 
 /** The command that finds the smallest case of the first failed run. Empty where it cannot: only virtual time goes the same way again, and it has no walls. */
-function adviseToShrink(file: string, rule: RuleRuns, { engine, compare, sandbox, ...flags }: ResolvedRunFlags): string {
+function adviseToShrink(
+  file: string,
+  rule: RuleRuns,
+  { engine, compare, sandbox, ...flags }: ResolvedRunFlags,
+): string {
   if (engine !== 'emulated' || sandbox === true || file === '-') return '';
   const isLater = rule.runs[0] !== firstFailed(rule);
   if (flags.sameSeed && isLater) return ''; // a program does not do the same again
@@ -200,7 +218,9 @@ function firstFailed({ runs }: ScenarioRuns): ScenarioRun {
 function describeFailure({ scenario, runs }: RuleRuns): string {
   const failed = brokenAssertions(runs).length;
   const requirements = [
-    ...new Set(runs.flatMap(({ result }) => result.violations.map(({ requirement, node }) => `${requirement} by ${node}`))),
+    ...new Set(
+      runs.flatMap(({ result }) => result.violations.map(({ requirement, node }) => `${requirement} by ${node}`)),
+    ),
   ];
   const asserted = failed === 0 ? [] : [`${failed} of ${scenario.assertions.length} assertions broken`];
   const failures = runs.flatMap(({ result }) => result.failures).slice(0, 1);
@@ -269,13 +289,17 @@ function withWalls(scenario: Scenario, { sandbox, directory, node }: RunFlags, i
   if (sandbox !== true) return scenario;
   const built = readIsolated(io) as readonly ProgramAssignment[] | undefined;
   if (built !== undefined) return { ...scenario, programs: built };
-  if (scenario.programs.length === 0) throw new UsageError('--sandbox is for external programs: name one with --directory');
+  if (scenario.programs.length === 0)
+    throw new UsageError('--sandbox is for external programs: name one with --directory');
   if (node !== undefined && directory === undefined)
     throw new UsageError('--sandbox shows a program only its own folder: name that with --directory');
   if (scenario.programs.some(({ program }) => program.isShared))
     throw new UsageError('--sandbox gives each node a copy of the folder: leave out --shared, or shared in the file');
   checkWalls();
-  return { ...scenario, programs: scenario.programs.map(({ nodes, program }) => ({ nodes, program: { ...program, isSandboxed: true } })) };
+  return {
+    ...scenario,
+    programs: scenario.programs.map(({ nodes, program }) => ({ nodes, program: { ...program, isSandboxed: true } })),
+  };
 }
 
 /** Builds the programs, which may need a network for that, and runs this command again without one. Throws PROGRAM_FAILED, ExitError. */
@@ -344,7 +368,8 @@ async function openTrafficFiles(
 }
 
 async function openClockLog(path: string, nodes: number): Promise<ClockLog> {
-  if (path === '-') throw new UsageError('--shiviz writes a file while the run lasts, not to standard output: name one');
+  if (path === '-')
+    throw new UsageError('--shiviz writes a file while the run lasts, not to standard output: name one');
   if (nodes > MOST_LOGGED_NODES)
     throw new UsageError(
       `--shiviz is for at most ${formatNumber(MOST_LOGGED_NODES)} nodes, of which it draws a column each: take fewer, or --pcap`,

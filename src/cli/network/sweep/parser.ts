@@ -40,7 +40,11 @@ export function sweepParser(io: Io): Parser {
     )
     .argument('<file>', 'a network file, or - for standard input')
     .option('--vary <name=values>', 'what is varied, as loss=0,5%; may be repeated', addText)
-    .option('--runs <number>', 'number of runs of each combination (default: 10; with --until at most 1000)', integerParser(1, 10_000_000))
+    .option(
+      '--runs <number>',
+      'number of runs of each combination (default: 10; with --until at most 1000)',
+      integerParser(1, 10_000_000),
+    )
     .option(
       '--until <ci=share>',
       'end a combination before that once it is precise: ci=5% is when half the width of the 95 % interval of the median time to all deliveries is at most ' +
@@ -50,13 +54,16 @@ export function sweepParser(io: Io): Parser {
     .addOption(FIRST_SEED_OPTION)
     .option('--to <folder>', 'folder for the results', 'sweep')
     .option('--part <part/parts>', 'play only this share of the runs, as 3/20', parsePart)
-    .option('--jobs <number>', 'runs that are played at the same time (default: one for each processor)', integerParser(1, 1_000))
+    .option(
+      '--jobs <number>',
+      'runs that are played at the same time (default: one for each processor)',
+      integerParser(1, 1_000),
+    )
     .addOption(
-      new Option('--engine <name>', "what runs the nodes (default: the file's); real ones run one network at a time").choices([
-        'emulated',
-        'local',
-        'processes',
-      ]),
+      new Option(
+        '--engine <name>',
+        "what runs the nodes (default: the file's); real ones run one network at a time",
+      ).choices(['emulated', 'local', 'processes']),
     )
     .addHelpText('after', EXAMPLES)
     .action(async (file: string, flags: SweepFlags) => (await import('./sweep.js')).sweep(file, flags, io))
@@ -68,7 +75,10 @@ function mergeParser(io: Io): Parser {
     .summary('make one table of all parts')
     .description('Makes one table of all parts of a sweep, or says which of them are missing and how to play them.')
     .argument('<folder>', 'the folder of the sweep')
-    .addHelpText('after', '\nExit status: 0 for a complete table, 1 where runs are missing, 2 for parts that do not belong together.')
+    .addHelpText(
+      'after',
+      '\nExit status: 0 for a complete table, 1 where runs are missing, 2 for parts that do not belong together.',
+    )
     .action(async (folder: string) => (await import('./sweep.js')).merge(folder, io));
 }
 

@@ -74,7 +74,9 @@ export async function sweep(file: string, flags: SweepFlags, io: Io): Promise<vo
   const missing = needed.filter(({ number }) => !finished.has(number));
   const subject = `${read.sweep.title}${parts > 1 ? `, part ${part} of ${parts}` : ''}`;
   const most = read.sweep.until === undefined ? '' : 'at most ';
-  io.err(`${subject}: ${most}${formatCount(needed.length, 'run')}, ${formatNumber(missing.length)} of them to be played\n`);
+  io.err(
+    `${subject}: ${most}${formatCount(needed.length, 'run')}, ${formatNumber(missing.length)} of them to be played\n`,
+  );
   if (missing.length > 0) {
     const recorder = withUsageErrors(() => new PartRecorder(folder.pathOf({ part, parts }), folder.header));
     await play({ needed, missing, finished }, recorder, read, flags, io);
@@ -113,7 +115,9 @@ async function play(runs: PartRuns, recorder: PartRecorder, read: ReadSweep, fla
     recorder.save();
   }
   if (signal.aborted)
-    throw new Error(`stopped after ${formatCount(display.done, 'run')}, which are kept: the same command plays the others`);
+    throw new Error(
+      `stopped after ${formatCount(display.done, 'run')}, which are kept: the same command plays the others`,
+    );
   throwFirst(errors, read.sweep, flags.to);
 }
 
@@ -129,7 +133,11 @@ function throwFirst({ first, count }: RunErrors, sweep: SweepProvenance, folder:
 }
 
 /** Each run by itself; where it depends on the runs before it whether it is needed, each combination. `onEnd`: called with how many of it were not. */
-function jobsOf({ needed, missing, finished }: PartRuns, until: number | undefined, onEnd: (unplayed: number) => void): SweepJob[] {
+function jobsOf(
+  { needed, missing, finished }: PartRuns,
+  until: number | undefined,
+  onEnd: (unplayed: number) => void,
+): SweepJob[] {
   if (until === undefined) return missing.map((run) => [run]);
   return byCombination(needed).map(function* (runs) {
     yield* runsUntil(runs, until, finished);
@@ -141,7 +149,12 @@ function jobsOf({ needed, missing, finished }: PartRuns, until: number | undefin
  * A process for each processor, or so many as `jobs` says. Networks on real sockets are played one after another in this process, because they would
  * take each other's time; `signal` ends them.
  */
-function openPlayers(read: ReadSweep, runs: number, jobs = availableParallelism(), signal: AbortSignal): readonly RunPlayer[] {
+function openPlayers(
+  read: ReadSweep,
+  runs: number,
+  jobs = availableParallelism(),
+  signal: AbortSignal,
+): readonly RunPlayer[] {
   const { scenarios } = read;
   const { engine } = read.sweep;
   const requestOf = ({ combination, seed }: PlannedRun): SweepRunRequest => ({
@@ -216,7 +229,9 @@ function describeMissing({ sweep, parts, path }: SweepFolder, finished: Finished
   const command = `${sweep.command} --to ${formatShellWord(path)}`;
   return {
     summary: `missing: ${sweep.until === undefined ? '' : 'at most '}${formatCount(missing.length, 'run')}${names}`,
-    commands: incomplete.slice(0, MOST_COMMANDS).map((part) => (parts === 1 ? command : `${command} --part ${part}/${parts}`)),
+    commands: incomplete
+      .slice(0, MOST_COMMANDS)
+      .map((part) => (parts === 1 ? command : `${command} --part ${part}/${parts}`)),
   };
 }
 
@@ -265,22 +280,40 @@ function formatMedians(sweep: SweepMedians): string {
   const { parameters, combinations } = sweep;
   const shown = { ...SHOWN, ...Object.fromEntries(sweep.recorded.map(({ column }) => [column, column])) };
   const measures = shownMeasures(sweep).filter(({ column }) => shown[column] !== undefined);
-  const heads = [...parameters.map(({ name }) => name), 'runs', ...measures.map(({ column }) => shown[column] as string)];
+  const heads = [
+    ...parameters.map(({ name }) => name),
+    'runs',
+    ...measures.map(({ column }) => shown[column] as string),
+  ];
   const rows = combinations.slice(0, MOST_ROWS).map((combination) => {
     const cells = measures.map(({ estimateOf, unit }) => {
       const estimate = estimateOf(combination);
-      return Number.isNaN(estimate.value) ? 'none' : `${formatValue(estimate.value, unit)} (${formatInterval(estimate) || 'too few runs'})`;
+      return Number.isNaN(estimate.value)
+        ? 'none'
+        : `${formatValue(estimate.value, unit)} (${formatInterval(estimate) || 'too few runs'})`;
     });
     return [...combination.values, String(combination.runs), ...cells];
   });
   const rest = combinations.length - rows.length;
   const more = rest > 0 ? [`and ${rest} more combinations`] : [];
-  return [...formatColumns([heads, ...rows], parameters.length), ...more, 'Medians, with their 95 % confidence intervals.', ''].join('\n');
+  return [
+    ...formatColumns([heads, ...rows], parameters.length),
+    ...more,
+    'Medians, with their 95 % confidence intervals.',
+    '',
+  ].join('\n');
 }
 
 /** The command that plays a run of a sweep alone. `values`: of its parameters. */
-function formatSweepRun({ parameters, files, engine }: SweepProvenance, values: readonly string[], seed: number): string {
-  return formatRunCommand(files[0]?.path ?? '-', seed, { engine, set: changesOf(parameters, values).map(formatChange) });
+function formatSweepRun(
+  { parameters, files, engine }: SweepProvenance,
+  values: readonly string[],
+  seed: number,
+): string {
+  return formatRunCommand(files[0]?.path ?? '-', seed, {
+    engine,
+    set: changesOf(parameters, values).map(formatChange),
+  });
 }
 
 /** More would not fit into memory. */
@@ -328,7 +361,9 @@ async function readScenarios(
   try {
     for (const values of combinations) {
       if (progress.isDue())
-        progress.show(`${formatNumber(scenarios.length)} of ${formatNumber(combinations.length)} combinations are checked`);
+        progress.show(
+          `${formatNumber(scenarios.length)} of ${formatNumber(combinations.length)} combinations are checked`,
+        );
       const scenario = await parseScenario(source, changesOf(parameters, values), io);
       await checkPlayable(scenario, flags);
       scenarios.push(scenario);
@@ -343,7 +378,9 @@ async function readScenarios(
 function chooseRuns({ runs, until }: SweepFlags): number {
   if (until === undefined) return runs ?? DEFAULT_RUNS;
   if (runs !== undefined && runs < LEAST_RUNS)
-    throw new UsageError(`--until ends no combination before ${LEAST_RUNS} runs: let --runs be at least that, or leave it out`);
+    throw new UsageError(
+      `--until ends no combination before ${LEAST_RUNS} runs: let --runs be at least that, or leave it out`,
+    );
   return runs ?? DEFAULT_RUNS_UNTIL;
 }
 
@@ -352,13 +389,17 @@ function parseParameters(vary: readonly string[] = [], runs: number): readonly S
   withUsageErrors(() => checkParameters(parameters));
   const count = countCombinations(parameters) * runs;
   if (count > MOST_RUNS)
-    throw new UsageError(`these are ${formatNumber(count)} runs, and a sweep has at most ${formatNumber(MOST_RUNS)}: vary less`);
+    throw new UsageError(
+      `these are ${formatNumber(count)} runs, and a sweep has at most ${formatNumber(MOST_RUNS)}: vary less`,
+    );
   return parameters;
 }
 
 async function checkPlayable(scenario: Scenario, flags: SweepFlags): Promise<void> {
   if (scenario.programs.length > 0)
-    throw new UsageError('a sweep plays nodes of Peerster only: for external programs take peerster network run --runs');
+    throw new UsageError(
+      'a sweep plays nodes of Peerster only: for external programs take peerster network run --runs',
+    );
   const { engine } = resolveFlags({ ...flags, runs: 1 }, scenario);
   if (engine === 'attached')
     throw new UsageError('a sweep starts its own nodes: for those that run already take peerster network run --runs');

@@ -13,7 +13,11 @@ import { drawNodes, nodeNumber, selectNodes } from '../select-nodes.js';
 import type { ServedNetwork } from '../served-network.js';
 
 /** Adds nodes and links them. Throws NAME_TAKEN, UNKNOWN_NODE, INVALID_NAME, INVALID_SETTING and MISSING_SCOPE, before anything is added. */
-export function addNodes(served: ServedNetwork, requests: readonly api.NewNode[], policy: ProgramPolicy): Promise<api.AddNodesResponse> {
+export function addNodes(
+  served: ServedNetwork,
+  requests: readonly api.NewNode[],
+  policy: ProgramPolicy,
+): Promise<api.AddNodesResponse> {
   return served.runExclusively(async () => {
     const { engine } = served;
     const names = assignNames(served, requests);
@@ -34,7 +38,8 @@ export function addNodes(served: ServedNetwork, requests: readonly api.NewNode[]
       }
     });
     const nodes: number[] = [];
-    for (const [at, node] of requests.entries()) nodes.push(await engine.add(readScenarioNode(node, names[at] as string, programs[at])));
+    for (const [at, node] of requests.entries())
+      nodes.push(await engine.add(readScenarioNode(node, names[at] as string, programs[at])));
     for (const [at, node] of requests.entries()) {
       const value = { ...node, name: names[at] as string, neighbours: [] };
       served.added.set(value.name, value);
@@ -132,7 +137,8 @@ export function restartNodes(
     const { selected, changing } = selectToChange(served, selection, RESTART);
     const memoryKind = readMemory(memory);
     await Promise.all(changing.map((node) => engine.restart(node, memoryKind)));
-    if (changing.length > 0) served.commands.add(toCommand({ do: 'restart', nodes: namesOf(engine, changing), memory: memoryKind }));
+    if (changing.length > 0)
+      served.commands.add(toCommand({ do: 'restart', nodes: namesOf(engine, changing), memory: memoryKind }));
     return { nodes: selected.map((node) => toNodeMessage(engine, node)) };
   });
 }
@@ -175,8 +181,10 @@ function selectToChange(
   selection: api.NodeSelection | undefined,
   { to, from, advice }: Change,
 ): { readonly selected: readonly number[]; readonly changing: readonly number[] } {
-  const names = selection?.names.filter((name) => to !== 'gone' || !name.split('..').every((end) => isGone(engine, end))) ?? [];
-  if (selection?.all === false && selection.names.length > 0 && names.length === 0) return { selected: [], changing: [] };
+  const names =
+    selection?.names.filter((name) => to !== 'gone' || !name.split('..').every((end) => isGone(engine, end))) ?? [];
+  if (selection?.all === false && selection.names.length > 0 && names.length === 0)
+    return { selected: [], changing: [] };
   const count = selection?.count ?? 0;
   const found = selectNodes(engine, selection && { ...selection, names, count: 0 }, random);
   const able = found.filter((node) => from.includes(engine.state(node)));
@@ -185,7 +193,8 @@ function selectToChange(
   const fitting = selected.filter(fits);
   const named = new Set(names.map((name) => engine.find(name)));
   const misfit = selected.find((node) => !fits(node) && (named.has(node) || fitting.length === 0));
-  if (misfit !== undefined) throw apiError('WRONG_STATE', (say) => `${engine.names[misfit]} is ${engine.state(misfit)}; ${advice(say)}`);
+  if (misfit !== undefined)
+    throw apiError('WRONG_STATE', (say) => `${engine.names[misfit]} is ${engine.state(misfit)}; ${advice(say)}`);
   return { selected: fitting, changing: fitting.filter((node) => engine.state(node) !== to) };
 }
 

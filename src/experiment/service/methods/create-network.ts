@@ -13,7 +13,11 @@ import { sizeProblem } from '../../../scenario/checks/scenario.js';
 import { decodeText } from '../../../scenario/decode-text.js';
 import { RELIABLE_DISK } from '../../../scenario/disk-behaviour.js';
 import type { LinkFault } from '../../../scenario/faults/fault.js';
-import { ENGINE_FOR, type ExternalProgram, type ProgramAssignment } from '../../../scenario/programs/external-program.js';
+import {
+  ENGINE_FOR,
+  type ExternalProgram,
+  type ProgramAssignment,
+} from '../../../scenario/programs/external-program.js';
 import { checkEngine } from '../../../scenario/programs/program-check.js';
 import { EMPTY_SCENARIO, type Scenario } from '../../../scenario/scenario.js';
 import type { EngineKind, ScenarioNode } from '../../../scenario/scenario-node.js';
@@ -29,7 +33,14 @@ import { keepNetwork, returningFaults, saveNetwork, withSavedLinks } from '../ke
 import { NetworkFolder } from '../network-folder.js';
 import { checkServedRule, readAttachedMessage, readLinkSettings, readSpreading } from '../network-messages.js';
 import type { Networks } from '../networks.js';
-import { checkDirectory, checkProgramsAllowed, checkWalls, type ProgramPolicy, policyFor, readProgram } from '../program-messages.js';
+import {
+  checkDirectory,
+  checkProgramsAllowed,
+  checkWalls,
+  type ProgramPolicy,
+  policyFor,
+  readProgram,
+} from '../program-messages.js';
 import type { ScenarioWithFiles } from '../sent-rules.js';
 import { ServedNetwork } from '../served-network.js';
 import { addNodes, readScenarioNode } from './commands.js';
@@ -92,13 +103,23 @@ async function openServed(
     throw error;
   });
   const { programs } = networks;
-  const served = new ServedNetwork(scenario.name, network, { spreading: spreadingOf(requested), programs, digest, request });
+  const served = new ServedNetwork(scenario.name, network, {
+    spreading: spreadingOf(requested),
+    programs,
+    digest,
+    request,
+  });
   served.closing.addEventListener('abort', remove);
   return served;
 }
 
 /** Adds the nodes without links, and begins with what is planned, after the warm-up, if that is wanted. */
-async function begin(served: ServedNetwork, policy: ProgramPolicy, signal: AbortSignal, hasPlan: boolean): Promise<void> {
+async function begin(
+  served: ServedNetwork,
+  policy: ProgramPolicy,
+  signal: AbortSignal,
+  hasPlan: boolean,
+): Promise<void> {
   const { network, commands, request } = served;
   signal.throwIfAborted();
   await addUnlinkedNodes(served, request as CreateNetworkRequest, policy, hasPlan);
@@ -124,7 +145,8 @@ export async function openOrCreate(
   try {
     return { served: await createNetwork(networks, request, call), existed: false };
   } catch (error) {
-    const taken = error instanceof PeersterError && error.code === 'NAME_TAKEN' ? await findExisting(networks, request) : undefined;
+    const taken =
+      error instanceof PeersterError && error.code === 'NAME_TAKEN' ? await findExisting(networks, request) : undefined;
     if (taken === undefined) throw error;
     return { served: taken, existed: true }; // another caller was quicker
   }
@@ -141,7 +163,9 @@ async function findExisting(networks: Networks, request: CreateNetworkRequest): 
   if (found?.request === undefined) return found;
   const made = CreateNetworkRequest.toJSON(found.request) as Record<string, unknown>;
   const asked = CreateNetworkRequest.toJSON({ ...request, openExisting: false }) as Record<string, unknown>;
-  const other = Object.keys(asked).filter((field) => ![toSortedJson(made[field]), '{}'].includes(toSortedJson(asked[field])));
+  const other = Object.keys(asked).filter(
+    (field) => ![toSortedJson(made[field]), '{}'].includes(toSortedJson(asked[field])),
+  );
   if (other.length === 0) return found;
   throw new PeersterError(
     'NAME_TAKEN',
@@ -159,7 +183,8 @@ export function notesOnOpening(
   const empty = isEmpty ? [`there was no network "${name}": this one is new and has no nodes`] : [];
   const expectsMore = openExisting || (hasData && !engine.time.isVirtual); // an emulated one has data to test disks that fail
   if (!expectsMore || hasData === (folder !== undefined)) return empty;
-  if (folder !== undefined) return [...empty, 'the network comes back with its server, and its messages do not: open it with "data"'];
+  if (folder !== undefined)
+    return [...empty, 'the network comes back with its server, and its messages do not: open it with "data"'];
   return [
     ...empty,
     'this network ends with its server, and its data with it: those on "local" and "processes" come back, of a server with --data FOLDER',
@@ -209,7 +234,11 @@ function defaultEngine(program: ExternalProgram | undefined, attached: readonly 
 }
 
 /** The programs of single nodes, assigned to none: a network in virtual time takes no program in later that it has not begun with. */
-function programsToPrepare({ nodes }: CreateNetworkRequest, engine: EngineKind, policy: ProgramPolicy): ProgramAssignment[] {
+function programsToPrepare(
+  { nodes }: CreateNetworkRequest,
+  engine: EngineKind,
+  policy: ProgramPolicy,
+): ProgramAssignment[] {
   if (engine !== 'emulated') return [];
   return nodes.flatMap(({ program }) => readProgram(program, policy) ?? []).map((program) => ({ nodes: [], program }));
 }
@@ -225,16 +254,30 @@ function defaultProgramFor(engine: EngineKind, { defaultProgram }: ProgramPolicy
   return defaultProgram !== undefined && ENGINE_FOR[defaultProgram.interface] === engine ? defaultProgram : undefined;
 }
 
-function* scenarioFromFile(request: CreateNetworkRequest, text: string, name: string, policy: ProgramPolicy): Incremental<Scenario> {
+function* scenarioFromFile(
+  request: CreateNetworkRequest,
+  text: string,
+  name: string,
+  policy: ProgramPolicy,
+): Incremental<Scenario> {
   const { names, nodes, settings, links, program } = request;
-  if (program !== undefined || names.length > 0 || nodes.length > 0 || Object.keys(settings).length > 0 || links !== undefined)
+  if (
+    program !== undefined ||
+    names.length > 0 ||
+    nodes.length > 0 ||
+    Object.keys(settings).length > 0 ||
+    links !== undefined
+  )
     throw invalidRequest('a file says everything but name, engine, seed and spreading; leave the rest out');
   const scenario = yield* parseNetworkFileIncrementally(text, 'file', (path) => readSentFile(request, path));
   const spreading = readSpreading(request.spreading, policy) ?? scenario.spreading;
   for (const each of rulesOf({ ...scenario, spreading })) checkServedRule(each, policy);
   if (scenario.programs.length > 0) checkProgramsAllowed(policy);
   if (scenario.pcap !== undefined)
-    throw new PeersterError('UNSUPPORTED', 'a server writes captures for nobody; play the file with peerster network run --pcap');
+    throw new PeersterError(
+      'UNSUPPORTED',
+      'a server writes captures for nobody; play the file with peerster network run --pcap',
+    );
   for (const { program: each } of scenario.programs) checkDirectory(each);
   if (scenario.attached.length > 0) policy.checkCaller?.('attaching nodes');
   const seed = readSeed(request.seed) ?? scenario.seed ?? randomInt(2 ** 48 - 1);
@@ -261,7 +304,10 @@ function readSentFile({ files }: CreateNetworkRequest, path: string): string {
 
 function readEngine(requested: NetworkEngine): EngineKind | undefined {
   const kind = toWord(NetworkEngine, requested);
-  if (kind === '') throw invalidRequest(`engine ${requested} does not exist; use 1 (emulated), 2 (local), 3 (processes) or 4 (attached)`);
+  if (kind === '')
+    throw invalidRequest(
+      `engine ${requested} does not exist; use 1 (emulated), 2 (local), 3 (processes) or 4 (attached)`,
+    );
   return kind === 'unspecified' ? undefined : (kind as EngineKind);
 }
 
@@ -297,7 +343,11 @@ function* readNamedGraph(shape: CreateNetworkRequest['shape'], addNote: AddNote)
   return { names: [...new Set(links.flat())], links };
 }
 
-function scenarioNodesFor({ nodes }: CreateNetworkRequest, names: readonly string[], policy: ProgramPolicy): ScenarioNode[] {
+function scenarioNodesFor(
+  { nodes }: CreateNetworkRequest,
+  names: readonly string[],
+  policy: ProgramPolicy,
+): ScenarioNode[] {
   const byName = new Map(nodes.map((node) => [node.name, node]));
   return names.map((name) => {
     const own = byName.get(name);

@@ -5,7 +5,13 @@ import type { NetworkReport } from '../../../network/metrics/network-report.js';
 import { NO_NODE, type RumorRecord } from '../../../network/metrics/recorder.js';
 import { toDuration } from '../../../node/grpc/messages/durations.js';
 import { toEnum } from '../../../node/grpc/messages/enums.js';
-import { type PageBounds, type PageRequest, pageSizeOf, readPageToken, writePageToken } from '../../../node/grpc/messages/pages.js';
+import {
+  type PageBounds,
+  type PageRequest,
+  pageSizeOf,
+  readPageToken,
+  writePageToken,
+} from '../../../node/grpc/messages/pages.js';
 import { VERSION } from '../../../version.js';
 import { isNotable, nameNeighbour } from '../kept-lines.js';
 import { toLinkMessages, toNodeMessage, toResultMessage } from '../network-messages.js';
@@ -43,7 +49,8 @@ export function listLinks({ engine, name }: ServedNetwork, request: PageRequest)
     const from = node === first ? skipped : 0;
     const page = all.slice(from, from + size - links.length);
     for (const link of page) links.push(link);
-    if (from + page.length < all.length) return { links, nextPageToken: writePageToken(what, node, from + page.length) };
+    if (from + page.length < all.length)
+      return { links, nextPageToken: writePageToken(what, node, from + page.length) };
   }
   return { links, nextPageToken: '' };
 }
@@ -68,7 +75,10 @@ export const listRumors: NetworkMethod<'listRumors'> = ({ engine, name, network 
   const [end = published.length] = readPageToken(request, what);
   const begin = Math.max(0, end - pageSizeOf(request, PAGE));
   const rumors = published.slice(begin, end).toReversed();
-  return { rumors: rumors.map((rumor) => toMessage(engine, rumor)), nextPageToken: begin === 0 ? '' : writePageToken(what, begin) };
+  return {
+    rumors: rumors.map((rumor) => toMessage(engine, rumor)),
+    nextPageToken: begin === 0 ? '' : writePageToken(what, begin),
+  };
 };
 
 /** How a rumor spread, to a page of the nodes. Throws INVALID_REQUEST, also for an unknown rumor. */
@@ -95,7 +105,8 @@ function toMessage(engine: Engine, rumor: RumorRecord): api.NetworkRumor {
   const { origin, id, source, publishedAt } = rumor;
   const publishTime = source === NO_NODE ? undefined : toDuration(publishedAt);
   let holders = 0;
-  for (let node = 0; node < engine.names.length; node++) if (rumor.holds(node) && engine.state(node) === 'up') holders++;
+  for (let node = 0; node < engine.names.length; node++)
+    if (rumor.holds(node) && engine.state(node) === 'up') holders++;
   return { origin, id, node: engine.names[source] ?? '', text: textOf(engine, rumor), publishTime, holders };
 }
 
@@ -136,7 +147,11 @@ function toReportMessage(report: NetworkReport): api.NetworkReport {
     deliveries: BigInt(report.deliveries),
     coverage: report.coverage.map(({ share, ms }) => ({ share, time: ms === undefined ? undefined : toDuration(ms) })),
     residue: report.residue,
-    packets: report.traffic.map(({ kind, packets, bytes }) => ({ kind, packets: BigInt(packets), bytes: BigInt(bytes) })),
+    packets: report.traffic.map(({ kind, packets, bytes }) => ({
+      kind,
+      packets: BigInt(packets),
+      bytes: BigInt(bytes),
+    })),
     lost: BigInt(report.lost),
     packetsPerDelivery: perDelivery.packets,
     bytesPerDelivery: perDelivery.bytes,

@@ -56,7 +56,11 @@ export const runUntil: NetworkMethod<'runUntil'> = async (served, request, { sig
 export const awaitConverged: NetworkMethod<'awaitConverged'> = async (served, { timeout }, call) => {
   const { engine, network } = served;
   const limit =
-    timeout === undefined ? (engine.time.isVirtual ? DEFAULT_LIMIT : Number.POSITIVE_INFINITY) : toMilliseconds(timeout, 'timeout');
+    timeout === undefined
+      ? engine.time.isVirtual
+        ? DEFAULT_LIMIT
+        : Number.POSITIVE_INFINITY
+      : toMilliseconds(timeout, 'timeout');
   const holds = makeConvergenceCheck(engine, network.texts);
   const deadline = new AbortController();
   const cancelDeadline = beforeDeadline(call, () => deadline.abort());
@@ -75,7 +79,12 @@ export const awaitConverged: NetworkMethod<'awaitConverged'> = async (served, { 
 };
 
 /** Throws CLOSED when the network closes meanwhile, and the signal's reason when the caller leaves. */
-async function wait(served: ServedNetwork, condition: WaitCondition, limit: number, signal: AbortSignal): Promise<boolean> {
+async function wait(
+  served: ServedNetwork,
+  condition: WaitCondition,
+  limit: number,
+  signal: AbortSignal,
+): Promise<boolean> {
   const { closing, engine } = served;
   try {
     served.checkOpen();
@@ -135,13 +144,18 @@ const [LEAST_TIMEOUT, REPORT_TIMEOUT] = [1_000, 5_000];
  */
 async function waitForReportedVectors(engine: Engine, limit: number, signal: AbortSignal): Promise<void> {
   if (engine.time.isVirtual) return; // all of them are here, and a control of each would take memory
-  const remoteNodes = [...engine.names.keys()].filter((node) => engine.state(node) === 'up' && engine.control(node) === undefined);
+  const remoteNodes = [...engine.names.keys()].filter(
+    (node) => engine.state(node) === 'up' && engine.control(node) === undefined,
+  );
   if (remoteNodes.length === 0) return;
   const until = AbortSignal.any([signal, timeoutSignal(Math.min(Math.max(limit, LEAST_TIMEOUT), REPORT_TIMEOUT))]);
-  const vectors = await Promise.all(remoteNodes.map(async (node) => ({ node, origins: await readVector(engine, node, until) })));
+  const vectors = await Promise.all(
+    remoteNodes.map(async (node) => ({ node, origins: await readVector(engine, node, until) })),
+  );
   const isReported = (): boolean =>
     vectors.every(
-      ({ node, origins }) => engine.state(node) !== 'up' || origins.every(({ origin, lastId }) => engine.nextId(node, origin) > lastId),
+      ({ node, origins }) =>
+        engine.state(node) !== 'up' || origins.every(({ origin, lastId }) => engine.nextId(node, origin) > lastId),
     );
   await engine.time.until(isReported, REPORT_TIMEOUT, signal);
 }
@@ -192,7 +206,12 @@ function explainRumor(served: ServedNetwork, { origin, id, node: name }: api.Rum
   const noHolder = `no living node holds rumor ${id} of ${origin}: ${lastKnown === 0 ? 'they hold none' : `they hold up to ${lastKnown}`}`;
   const first = network.recorder.countsArrivals ? id : engine.nextId(node, origin);
   const messages = toMessages(served, [{ node, origin, first, last: id }]);
-  return { converged: false, text: isHeld ? formatMissing(messages, 1) : noHolder, missing: messages, totalMissing: 1n };
+  return {
+    converged: false,
+    text: isHeld ? formatMissing(messages, 1) : noHolder,
+    missing: messages,
+    totalMissing: 1n,
+  };
 }
 
 function toMessages({ engine, network }: ServedNetwork, missing: readonly MissingRumor[]): api.MissingRumors[] {
@@ -249,7 +268,8 @@ function formatMissing(missing: readonly api.MissingRumors[], total: number): st
 
 function toGroup({ node, origin, first, last, obstacles }: api.MissingRumors): Group {
   const reasons = new Map<string, string[]>();
-  for (const { kind, fault, text } of obstacles) reasons.set(`${kind} ${fault}`, [...(reasons.get(`${kind} ${fault}`) ?? []), text]);
+  for (const { kind, fault, text } of obstacles)
+    reasons.set(`${kind} ${fault}`, [...(reasons.get(`${kind} ${fault}`) ?? []), text]);
   return { nodes: [node], rumors: [formatRumors(origin, first, last)], reasons };
 }
 

@@ -80,7 +80,9 @@ export class RunAttachment {
     if (run === this.options.run) return;
     const seconds = Math.max(1, Math.ceil((this.expiresAt - performance.now()) / 1_000));
     const advice = `end that one, or wait; it lasts ${seconds} s more unless it is renewed`;
-    throw nodeError('WRONG_STATE', this.name, `takes part in a run of ${this.options.holder}: ${advice}`, { seconds: String(seconds) });
+    throw nodeError('WRONG_STATE', this.name, `takes part in a run of ${this.options.holder}: ${advice}`, {
+      seconds: String(seconds),
+    });
   }
 
   renew(): void {
@@ -133,7 +135,11 @@ function makeFolder(node: string): string {
     return makeTemporaryFolder('run');
   } catch (error) {
     const { message } = error as Error;
-    throw nodeError('WRONG_STATE', node, `has no place for the log and the keys of a run (TMPDIR says where): ${message}`);
+    throw nodeError(
+      'WRONG_STATE',
+      node,
+      `has no place for the log and the keys of a run (TMPDIR says where): ${message}`,
+    );
   }
 }
 
@@ -298,7 +304,10 @@ export class AttachableNode {
   private checkHoldsNothing(): void {
     const { info, storage } = this.current;
     if (storage !== undefined) return;
-    const [messages, files] = this.current.query((core) => [core.log.end - core.log.oldest, [...core.files.own].length]);
+    const [messages, files] = this.current.query((core) => [
+      core.log.end - core.log.oldest,
+      [...core.files.own].length,
+    ]);
     if (messages === 0 && files === 0) return;
     const held = messages > 0 ? formatCount(messages, 'message') : formatCount(files, 'file');
     const advice = 'start it again, or with -data, where they are kept';

@@ -54,7 +54,8 @@ const LEASE = { min: 1_000, max: 600_000 };
 function attach(node: AttachableNode, request: AttachRequest) {
   const lease = request.lease === undefined ? 0 : toMilliseconds(request.lease, 'lease');
   if (request.run === '') throw invalidRequest('run is empty: give the run an id of its own');
-  if (lease < LEASE.min || lease > LEASE.max) throw invalidRequest(`lease is ${lease} ms; it must be from 1 s to 10 min`);
+  if (lease < LEASE.min || lease > LEASE.max)
+    throw invalidRequest(`lease is ${lease} ms; it must be from 1 s to 10 min`);
   const described = describeNode(node.current, VERSION);
   node.attach({
     run: request.run,
@@ -68,7 +69,10 @@ function attach(node: AttachableNode, request: AttachRequest) {
   return { node: described };
 }
 
-async function update(node: AttachableNode, { run, links }: UpdateAttachmentRequest): Promise<UpdateAttachmentResponse> {
+async function update(
+  node: AttachableNode,
+  { run, links }: UpdateAttachmentRequest,
+): Promise<UpdateAttachmentResponse> {
   const attachment = node.attachmentTo(run);
   const control = node.current;
   if (links !== undefined) await attachment.update(control, await readView(links, node));
@@ -83,10 +87,17 @@ async function update(node: AttachableNode, { run, links }: UpdateAttachmentRequ
 }
 
 async function readView({ names, neighbours, faults }: AttachedLinks, node: AttachableNode): Promise<OwnView> {
-  return { names, neighbours: await Promise.all(neighbours.map((each) => resolve(each, node))), faults: faults.map(readFault) };
+  return {
+    names,
+    neighbours: await Promise.all(neighbours.map((each) => resolve(each, node))),
+    faults: faults.map(readFault),
+  };
 }
 
-async function resolve({ name, address }: AttachedLinks['neighbours'][number], node: AttachableNode): Promise<OwnNeighbour> {
+async function resolve(
+  { name, address }: AttachedLinks['neighbours'][number],
+  node: AttachableNode,
+): Promise<OwnNeighbour> {
   const [parsed, bound] = [parseAddress(address, 'peer'), node.boundAddress];
   return { name, peer: peerAt(await resolveHost(parsed, bound), parsed.port, bound.family === 6 ? 6 : 4) };
 }
@@ -107,7 +118,10 @@ function readState(state: NodeState): RunAttachment['state'] {
   return wanted;
 }
 
-async function* watchDatagrams({ links, ending }: RunAttachment, signal: AbortSignal): AsyncGenerator<WatchDatagramsResponse> {
+async function* watchDatagrams(
+  { links, ending }: RunAttachment,
+  signal: AbortSignal,
+): AsyncGenerator<WatchDatagramsResponse> {
   for await (const datagrams of links.reports.watch(AbortSignal.any([signal, ending.signal])))
     yield { datagrams: datagrams.map(toMessage) };
 }

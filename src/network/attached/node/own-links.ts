@@ -165,7 +165,9 @@ export class OwnLinks {
 
   /** Faults that stay go on where they are: a burst of losses, a full queue. */
   private setFaults(faults: OwnView['faults']): void {
-    const wanted = new Map(faults.map(({ id, on, fault }) => [id, { text: JSON.stringify([on, fault]), fault: { id, on, fault } }]));
+    const wanted = new Map(
+      faults.map(({ id, on, fault }) => [id, { text: JSON.stringify([on, fault]), fault: { id, on, fault } }]),
+    );
     for (const [id, text] of this.playedFaults) {
       if (wanted.get(id)?.text === text) continue;
       this.faults.remove(id);

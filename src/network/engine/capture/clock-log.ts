@@ -130,7 +130,9 @@ type Describe<Kind extends EventKind> = (event: Extract<NodeEvent, { kind: Kind 
 /** In words, the events that no datagram shows. Others say again what the datagrams say that cause them or follow from them. */
 const DESCRIPTIONS: { readonly [Kind in EventKind]?: Describe<Kind> } = {
   client: ({ text, destination }) =>
-    destination === undefined ? `publishes ${JSON.stringify(text)}` : `writes ${JSON.stringify(text)} to ${destination}`,
+    destination === undefined
+      ? `publishes ${JSON.stringify(text)}`
+      : `writes ${JSON.stringify(text)} to ${destination}`,
   coin: ({ heads, rumor: { origin, id } }) => `flips ${heads ? 'heads' : 'tails'} for ${origin} ${id}`,
   collision: ({ rumor: { origin, id } }) => `finds another text under ${origin} ${id}`,
   forked: ({ rumor: { origin, id } }) => `finds that ${origin} has forked at ${id}`,

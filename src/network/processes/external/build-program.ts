@@ -28,7 +28,10 @@ export function applyRecipe(
   try {
     const purpose = { node, client, isShared, mayLackPackages: node === undefined };
     const { folder, steps, ...commands } = findRecipe(readSourceTree(directory), purpose);
-    return { program: { ...program, ...commands, client: client ?? commands.client, directory: join(directory, folder) }, steps };
+    return {
+      program: { ...program, ...commands, client: client ?? commands.client, directory: join(directory, folder) },
+      steps,
+    };
   } catch (error) {
     if (!(error instanceof PeersterError) || error.code !== 'PROGRAM_FAILED') throw error;
     throw new PeersterError('PROGRAM_FAILED', `${directory}: ${error.message}`, error.facts);
@@ -93,7 +96,9 @@ export async function copyFolder(from: string, to: string): Promise<void> {
   } catch (error) {
     if (error instanceof PeersterError) throw error;
     const { code = '', message } = error as NodeJS.ErrnoException;
-    throw new PeersterError('INVALID_REQUEST', `${from} cannot be copied: ${message}; let the nodes share it`, { system: code });
+    throw new PeersterError('INVALID_REQUEST', `${from} cannot be copied: ${message}; let the nodes share it`, {
+      system: code,
+    });
   }
 }
 
@@ -110,7 +115,9 @@ async function copyAll(from: string, to: string): Promise<void> {
       if (!entry.isFile() && !entry.isDirectory() && !entry.isSymbolicLink()) return false; // pipes, sockets and devices have no copies
       if (entry.isFile()) bytes += entry.size;
       if (bytes > MOST_COPIED)
-        throw invalidRequest(`${from} has more than ${MOST_COPIED} bytes, too many for a copy each: let the nodes share it`);
+        throw invalidRequest(
+          `${from} has more than ${MOST_COPIED} bytes, too many for a copy each: let the nodes share it`,
+        );
       return true;
     },
   });
@@ -129,7 +136,13 @@ export async function runBuild(program: ExternalProgram, folder: string, supervi
   const run = async (command: string, kind: CommandKind): Promise<void> => {
     const walls = isSandboxed ? buildWalls(folder, kind, goCache) : undefined;
     const bin = kind === 'fetch' ? undefined : program.bin; // what lies there before is handed in, and would have a network
-    const process = supervisor.launch({ argv: ['/bin/sh', '-c', command], folder, bin, walls, limits: buildLimits(program) });
+    const process = supervisor.launch({
+      argv: ['/bin/sh', '-c', command],
+      folder,
+      bin,
+      walls,
+      limits: buildLimits(program),
+    });
     const exit = await process.exitWithin(program.limits.build);
     const what = kind === 'fetch' ? 'the dependencies' : 'the build';
     const isLate = exit.isLate === true || exit.status === 124 || kind === 'fetch'; // `timeout` ended it, or a network may be the reason
@@ -141,7 +154,11 @@ export async function runBuild(program: ExternalProgram, folder: string, supervi
     throw programFailed(
       `${what} of ${program.directory}`,
       { ...exit, isLate, why: `${first} (${command}: ${exit.why})` },
-      { step: kind, ...(lacking ? { lacking } : exit.isLate === true && { silent: 'yes' }), ...(isMissing && { missing: first }) },
+      {
+        step: kind,
+        ...(lacking ? { lacking } : exit.isLate === true && { silent: 'yes' }),
+        ...(isMissing && { missing: first }),
+      },
     );
   };
   // Links, so that what this build adds is its own. Without them it only takes longer.
@@ -159,7 +176,8 @@ const NOT_FOUND =
 /** What a build lacks that was not to be handed in, in words. */
 function findLacking(output: string, folder: string): string | undefined {
   const name = NOT_FOUND.exec(output)?.slice(1).join(''); // one group has it
-  const isHandedIn = (path: string): boolean => `/${path}`.endsWith(`/${name}`) || basename(path).startsWith(`lib${name}.`);
+  const isHandedIn = (path: string): boolean =>
+    `/${path}`.endsWith(`/${name}`) || basename(path).startsWith(`lib${name}.`);
   if (name === undefined || readSourceTree(folder).paths.some(isHandedIn)) return undefined;
   return `the build finds no ${name}, neither in what was handed in nor on this machine: install it, or say another "build"`;
 }
@@ -183,11 +201,18 @@ export async function writeFiles(folder: string, files: Readonly<Record<string, 
 function buildWalls(folder: string, kind: CommandKind, goCache: string | undefined): Walls {
   const walls = wallsOf(folder, kind === 'fetch' ? 'shared' : 'none');
   const env = kind === 'fetch' ? fetchEnvironment(INSIDE.home) : buildEnvironment(INSIDE.home);
-  return { ...walls, readable: [...walls.readable, ...(goCache === undefined ? [] : [goCache])], env: { ...walls.env, ...env } };
+  return {
+    ...walls,
+    readable: [...walls.readable, ...(goCache === undefined ? [] : [goCache])],
+    env: { ...walls.env, ...env },
+  };
 }
 
 /** A compiler takes more than what it makes. Without walls it runs with the rights of the user, and only its output is limited. */
-function buildLimits({ limits: { output, memory, disk, processes }, isSandboxed }: ExternalProgram): Partial<ProgramLimits> {
+function buildLimits({
+  limits: { output, memory, disk, processes },
+  isSandboxed,
+}: ExternalProgram): Partial<ProgramLimits> {
   if (!isSandboxed) return { output };
   return { output, memory: BUILD_FACTOR * memory, disk: BUILD_FACTOR * disk, processes: BUILD_FACTOR * processes };
 }
@@ -213,13 +238,23 @@ function buildEnvironment(home: string) {
 
 /** Those of commands that fetch dependencies. Go runs no version control: it would run code that a server chose. */
 function fetchEnvironment(home: string): Readonly<Record<string, string>> {
-  const inherited = Object.entries(process.env).filter(([name, value]) => NETWORK_VARIABLES.test(name) && value !== undefined);
-  return { ...buildEnvironment(home), ...(Object.fromEntries(inherited) as Record<string, string>), ...readGoSettings(), GOVCS: '*:off' };
+  const inherited = Object.entries(process.env).filter(
+    ([name, value]) => NETWORK_VARIABLES.test(name) && value !== undefined,
+  );
+  return {
+    ...buildEnvironment(home),
+    ...(Object.fromEntries(inherited) as Record<string, string>),
+    ...readGoSettings(),
+    GOVCS: '*:off',
+  };
 }
 
 function readGoSettings(): Readonly<Record<string, string>> {
   try {
-    const text = execFileSync('go', ['env', '-json', ...GO_SETTINGS], { encoding: 'utf8', stdio: ['ignore', 'pipe', 'ignore'] });
+    const text = execFileSync('go', ['env', '-json', ...GO_SETTINGS], {
+      encoding: 'utf8',
+      stdio: ['ignore', 'pipe', 'ignore'],
+    });
     return JSON.parse(text) as Record<string, string>;
   } catch {
     return {}; // there is no Go
@@ -228,10 +263,53 @@ function readGoSettings(): Readonly<Record<string, string>> {
 
 /** What nodes import of the standard library, directly or not. The rest is compiled where a program needs it. */
 const PACKAGES = [
-  ...['bufio', 'bytes', 'container/heap', 'container/list', 'crypto/aes', 'crypto/cipher', 'crypto/ecdsa', 'crypto/md5', 'crypto/rand'],
-  ...['crypto/rsa', 'crypto/sha1', 'crypto/sha256', 'crypto/x509', 'encoding/base64', 'encoding/binary', 'encoding/gob', 'encoding/hex'],
-  ...['encoding/json', 'encoding/pem', 'errors', 'flag', 'fmt', 'hash/fnv', 'html/template', 'io/ioutil', 'log', 'math/big', 'math/rand'],
-  ...['net', 'net/http', 'net/url', 'os/exec', 'os/signal', 'path/filepath', 'reflect', 'regexp', 'runtime/debug', 'sort', 'strconv'],
+  ...[
+    'bufio',
+    'bytes',
+    'container/heap',
+    'container/list',
+    'crypto/aes',
+    'crypto/cipher',
+    'crypto/ecdsa',
+    'crypto/md5',
+    'crypto/rand',
+  ],
+  ...[
+    'crypto/rsa',
+    'crypto/sha1',
+    'crypto/sha256',
+    'crypto/x509',
+    'encoding/base64',
+    'encoding/binary',
+    'encoding/gob',
+    'encoding/hex',
+  ],
+  ...[
+    'encoding/json',
+    'encoding/pem',
+    'errors',
+    'flag',
+    'fmt',
+    'hash/fnv',
+    'html/template',
+    'io/ioutil',
+    'log',
+    'math/big',
+    'math/rand',
+  ],
+  ...[
+    'net',
+    'net/http',
+    'net/url',
+    'os/exec',
+    'os/signal',
+    'path/filepath',
+    'reflect',
+    'regexp',
+    'runtime/debug',
+    'sort',
+    'strconv',
+  ],
   ...['strings', 'sync/atomic', 'text/tabwriter', 'text/template', 'time', 'unicode/utf8'],
 ];
 
@@ -267,6 +345,8 @@ async function warmGoCache(supervisor: SupervisorClient): Promise<string | undef
   await writeFile(join(folder, 'main.go'), `package main\n\n${imports}\nfunc main() {}\n`);
   const env = { ...process.env, ...buildEnvironment(folder), GOCACHE: cache };
   // It compiles what is not there yet. Several at the same time do one another no harm.
-  const exit = await supervisor.launch({ argv: ['go', 'build', '-o', '/dev/null', 'main.go'], folder, env }).exitWithin(MOST_TIME);
+  const exit = await supervisor
+    .launch({ argv: ['go', 'build', '-o', '/dev/null', 'main.go'], folder, env })
+    .exitWithin(MOST_TIME);
   return exit.status === 0 ? cache : undefined;
 }

@@ -24,9 +24,14 @@ const HOST = '127.0.0.1';
 const POLL_INTERVAL = 25;
 
 /** Starts an external node. Resolves once it is ready. Throws PROGRAM_FAILED, INVALID_REQUEST, UNSUPPORTED; nothing is left of it then. */
-export async function launchExternalNode(init: NodeInit, given: ExternalProgram, programs: ExternalPrograms): Promise<SupervisedInstance> {
+export async function launchExternalNode(
+  init: NodeInit,
+  given: ExternalProgram,
+  programs: ExternalPrograms,
+): Promise<SupervisedInstance> {
   const program = programs.withRecipe(given);
-  if (program.interface === 'maelstrom') return launchMaelstrom(init, await placeOf(init, program, programs), program, programs);
+  if (program.interface === 'maelstrom')
+    return launchMaelstrom(init, await placeOf(init, program, programs), program, programs);
   for (let start = 1; ; start++) {
     const ports = [await programs.freePorts.take(), await programs.freePorts.take()] as const;
     try {
@@ -37,10 +42,18 @@ export async function launchExternalNode(init: NodeInit, given: ExternalProgram,
   }
 }
 
-async function placeOf(init: NodeInit, program: ExternalProgram, programs: ExternalPrograms): Promise<ExternalNodePlace> {
+async function placeOf(
+  init: NodeInit,
+  program: ExternalProgram,
+  programs: ExternalPrograms,
+): Promise<ExternalNodePlace> {
   const folder = await programs.folderOf(init.node, program);
   const configured = init.peers.map((address) => parseAddress(address, 'peer'));
-  return { folder, clientTimeout: program.limits.client, record: new ExternalNodeRecord(init.rule.isSimple === true, configured) };
+  return {
+    folder,
+    clientTimeout: program.limits.client,
+    record: new ExternalNodeRecord(init.rule.isSimple === true, configured),
+  };
 }
 
 async function launchOnce(
@@ -52,7 +65,9 @@ async function launchOnce(
   const { supervisor } = programs;
   const facts = { ...(await placeOf(init, program, programs)), gossipAddress: `${HOST}:${gossip}` };
   const isHttp = program.interface === 'http';
-  const instance = isHttp ? new HttpInstance(init, facts, `${HOST}:${ui}`) : new ExternalInstance(init, facts, program, supervisor, ui);
+  const instance = isHttp
+    ? new HttpInstance(init, facts, `${HOST}:${ui}`)
+    : new ExternalInstance(init, facts, program, supervisor, ui);
   const reports = program.holds === undefined ? 'known' : 'all';
   const process = supervisor.launch(
     {
@@ -74,21 +89,37 @@ async function launchOnce(
   );
 }
 
-function argvOf({ name, peers, settings, rule, seed }: NodeInit, program: ExternalProgram, gossip: number, ui: number): readonly string[] {
+function argvOf(
+  { name, peers, settings, rule, seed }: NodeInit,
+  program: ExternalProgram,
+  gossip: number,
+  ui: number,
+): readonly string[] {
   const template = parseNodeCommand(program.node, courseOf(program).programs);
   if (rule.isSimple && !template.has('simple'))
     throw new PeersterError(
       'UNSUPPORTED',
       `${name} is to be in simple mode, and its node command has no {simple}: say there where it goes`,
     );
-  return template.forNode({ name, gossip: `${HOST}:${gossip}`, peers, ui, seed, isSimple: rule.isSimple === true, ...settings });
+  return template.forNode({
+    name,
+    gossip: `${HOST}:${gossip}`,
+    peers,
+    ui,
+    seed,
+    isSimple: rule.isSimple === true,
+    ...settings,
+  });
 }
 
 async function waitForPorts(name: string, [gossip, ui]: readonly number[], signal: AbortSignal): Promise<void> {
   for (;;) {
     const isGossipOpen = await isPortOpen(gossip as number, 'udp');
     if (isGossipOpen === undefined)
-      throw new PeersterError('UNSUPPORTED', `this system does not show which ports are open: give the program of ${name} a ready pattern`);
+      throw new PeersterError(
+        'UNSUPPORTED',
+        `this system does not show which ports are open: give the program of ${name} a ready pattern`,
+      );
     if (isGossipOpen && (ui === undefined || (await isPortOpen(ui, 'any')))) return;
     await setTimeout(POLL_INTERVAL, undefined, { signal });
   }
@@ -158,10 +189,16 @@ class ExternalInstance extends SupervisedInstance {
   private argumentsOf(call: ClientCall): readonly string[] {
     const { name, template, uiPort } = this;
     if (template === undefined)
-      throw new PeersterError('UNSUPPORTED', `the program of ${name} has no client: add one, as ./client/client -UIPort={ui} -msg={text}`);
+      throw new PeersterError(
+        'UNSUPPORTED',
+        `the program of ${name} has no client: add one, as ./client/client -UIPort={ui} -msg={text}`,
+      );
     for (const [placeholder, value] of Object.entries(call)) {
       if (value !== undefined && !template.has(placeholder))
-        throw new PeersterError('UNSUPPORTED', `the client of ${name} has no {${placeholder}}: say in its command where it goes`);
+        throw new PeersterError(
+          'UNSUPPORTED',
+          `the client of ${name} has no {${placeholder}}: say in its command where it goes`,
+        );
     }
     return template.expand({ ...call, ui: String(uiPort), name });
   }

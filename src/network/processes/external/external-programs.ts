@@ -10,7 +10,12 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { invalidRequest, type PeersterError } from '../../../core/protocol/errors.js';
 import { ensureFolder } from '../../../node/disk/ensure-folder.js';
-import { courseOf, type ExternalProgram, hasSockets, type ProgramAssignment } from '../../../scenario/programs/external-program.js';
+import {
+  courseOf,
+  type ExternalProgram,
+  hasSockets,
+  type ProgramAssignment,
+} from '../../../scenario/programs/external-program.js';
 import { findBuiltProgram } from '../supervisor/built-program.js';
 import { SupervisorClient, splitFailure } from '../supervisor/process-handle.js';
 import type { LaunchOptions } from '../supervisor/protocol.js';
@@ -53,7 +58,9 @@ export class ExternalPrograms {
 
   /** A new folder: with a copy of the built program, or empty. Throws PROGRAM_FAILED, INVALID_REQUEST. */
   async createFolder(program?: ExternalProgram): Promise<string> {
-    return program === undefined ? mkdtemp(join(await this.rootFolder(), 'new-')) : this.folderOf(`copy-${this.created++}`, program);
+    return program === undefined
+      ? mkdtemp(join(await this.rootFolder(), 'new-'))
+      : this.folderOf(`copy-${this.created++}`, program);
   }
 
   /** Removes such a folder, whose programs are gone. */
@@ -74,7 +81,10 @@ export class ExternalPrograms {
     const built: ProgramAssignment[] = [];
     for (const { nodes, program: given } of programs) {
       const program = this.withRecipe(given);
-      built.push({ nodes, program: { ...program, directory: await this.build(program), files: {}, fetch: [], build: [] } });
+      built.push({
+        nodes,
+        program: { ...program, directory: await this.build(program), files: {}, fetch: [], build: [] },
+      });
     }
     return built;
   }
@@ -93,8 +103,12 @@ export class ExternalPrograms {
     const { trial = [], fetchTrial, fetch = [], build, node, client = '' } = program;
     const isFetching = facts['step'] === 'fetch';
     if (isFetching && fetchTrial === undefined) return message;
-    const tools = [...fetch, ...build, node, client].flatMap((each) => /(?<=^(?:env \S+ )?)(?!env )[\w.+-]+(?=\s|$)/.exec(each) ?? []);
-    const needed = [...new Set(tools)].map((tool) => `command -v ${tool} || { echo 'this machine has no ${tool}'; exit 1; }`);
+    const tools = [...fetch, ...build, node, client].flatMap(
+      (each) => /(?<=^(?:env \S+ )?)(?!env )[\w.+-]+(?=\s|$)/.exec(each) ?? [],
+    );
+    const needed = [...new Set(tools)].map(
+      (tool) => `command -v ${tool} || { echo 'this machine has no ${tool}'; exit 1; }`,
+    );
     const commands = [ROOM, ...needed, ...trial, ...(isFetching ? (fetchTrial ?? []) : [])];
     try {
       const directory = await this.createFolder();
@@ -119,7 +133,9 @@ export class ExternalPrograms {
     if (!(await stat(directory).catch(() => undefined))?.isDirectory())
       throw invalidRequest(`there is no folder ${directory}: name the one with the program`);
     if (isShared && Object.keys(files).length > 0)
-      throw invalidRequest(`${directory} is built with ${Object.keys(files).join(', ')}, so it needs a copy: do not share it`);
+      throw invalidRequest(
+        `${directory} is built with ${Object.keys(files).join(', ')}, so it needs a copy: do not share it`,
+      );
     const folder = isShared ? directory : join(await this.rootFolder(), `build-${number}`);
     if (!isShared) {
       await copyFolder(directory, folder);
@@ -185,7 +201,8 @@ export class FreePorts {
 export async function areFree(ports: readonly number[]): Promise<boolean> {
   for (const port of ports) {
     const at = { port, exclusive: true };
-    if (!(await canListen(createSocket('udp4').bind(at))) || !(await canListen(createServer().listen(at)))) return false;
+    if (!(await canListen(createSocket('udp4').bind(at))) || !(await canListen(createServer().listen(at))))
+      return false;
   }
   return true;
 }

@@ -23,7 +23,9 @@ export abstract class SupervisedInstance extends ExternalNode implements NodeIns
   ) {
     super(init.network, init.node, { ...facts, name: init.name, incarnationId: randomUUID(), startTime: Date.now() });
     const { ending } = this;
-    this.ended = new Promise((_, reject) => ending.addEventListener('abort', () => reject(ending.reason as Error), { once: true }));
+    this.ended = new Promise((_, reject) =>
+      ending.addEventListener('abort', () => reject(ending.reason as Error), { once: true }),
+    );
     this.ended.catch(() => {}); // it may have no caller
   }
 

@@ -16,7 +16,11 @@ export function findRunningProgram(script: string | undefined = process.argv[1])
 export function findBuiltProgram(script: string | undefined = process.argv[1]): string {
   const running = findRunningProgram(script);
   if (running !== undefined) return running;
-  for (let folder = script === undefined || !existsSync(script) ? process.cwd() : realpathSync(script); ; folder = dirname(folder)) {
+  for (
+    let folder = script === undefined || !existsSync(script) ? process.cwd() : realpathSync(script);
+    ;
+    folder = dirname(folder)
+  ) {
     const built = join(folder, 'dist', 'peerster.cjs');
     if (existsSync(built)) return built;
     if (folder === dirname(folder)) break;
@@ -28,6 +32,8 @@ export function findBuiltProgram(script: string | undefined = process.argv[1]): 
 export function formatChangedSettings(requested: Settings): string {
   const defaults = settings({});
   const names = Object.keys(requested) as (keyof Settings)[];
-  const differing = names.filter((name) => requested[name] !== defaults[name] || name === 'antiEntropy' || name === 'routeRumors');
+  const differing = names.filter(
+    (name) => requested[name] !== defaults[name] || name === 'antiEntropy' || name === 'routeRumors',
+  );
   return differing.map((name) => `${name}=${requested[name]}`).join(',');
 }

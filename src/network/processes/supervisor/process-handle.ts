@@ -104,7 +104,11 @@ export class ProcessHandle {
   abandon(): void {
     if (this.exit !== undefined) return;
     killGroup(this.pid, 'SIGKILL');
-    this.finish({ why: 'its supervisor was ended, and all programs with it: start the network again', status: undefined, lines: [] });
+    this.finish({
+      why: 'its supervisor was ended, and all programs with it: start the network again',
+      status: undefined,
+      lines: [],
+    });
   }
 
   private request(command: SupervisorCommand): Promise<readonly OutputLine[]> {
@@ -192,7 +196,8 @@ export class SupervisorClient {
     return this.clientTurns.run(async () => {
       for (let tries = 1; ; tries++) {
         const exit = await this.launch(options).exitWithin(timeout);
-        const isPortTaken = exit.status !== 0 && exit.lines.some(({ text }) => /address already in use|EADDRINUSE/i.test(text));
+        const isPortTaken =
+          exit.status !== 0 && exit.lines.some(({ text }) => /address already in use|EADDRINUSE/i.test(text));
         if (!isPortTaken || tries === MOST_TRIES) return exit;
         await sleep(PORT_WAIT);
       }
@@ -238,7 +243,10 @@ export function makePipesAtOnce(paths: readonly string[]): void {
 }
 
 function refusePipes({ message }: Error): never {
-  throw new PeersterError('UNSUPPORTED', `programs that are driven by lines need named pipes, which this system does not make: ${message}`);
+  throw new PeersterError(
+    'UNSUPPORTED',
+    `programs that are driven by lines need named pipes, which this system does not make: ${message}`,
+  );
 }
 
 /** Last lines of a program's output in an error message, and characters of each. */
@@ -258,7 +266,8 @@ export function nodeEnded(name: string, exit: ExitSummary): PeersterError {
 }
 
 /** The first line of what the run-time of a language prints when a program crashes; its own traces follow, often many. */
-const CRASH = /^(panic: |.*http: panic serving |fatal error: |Traceback |thread '.*' panicked|Exception in thread |terminate called )/;
+const CRASH =
+  /^(panic: |.*http: panic serving |fatal error: |Traceback |thread '.*' panicked|Exception in thread |terminate called )/;
 
 /** The last lines, and of a long crash its beginning, too. */
 function lastLines(lines: ExitSummary['lines']): ExitSummary['lines'] {

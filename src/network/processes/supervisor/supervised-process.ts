@@ -46,7 +46,9 @@ export class SupervisedProcess {
     this.pipes = launch.pipes === undefined ? undefined : new ProcessPipes(launch.pipes);
     const { input = 'ignore', output = 'pipe' } = this.pipes ?? {};
     const stdio = [input, output, 'pipe'] as const;
-    this.child = startAtOrdinaryPriority(() => spawn(program as string, args, { detached: true, stdio: [...stdio], ...options }));
+    this.child = startAtOrdinaryPriority(() =>
+      spawn(program as string, args, { detached: true, stdio: [...stdio], ...options }),
+    );
     this.pipes?.onStarted(this.child.pid);
     for (const stream of [this.child.stdout, this.child.stderr]) if (stream !== null) this.readOutput(stream);
     const watching = this.watchUsage();
@@ -55,7 +57,9 @@ export class SupervisedProcess {
       clearInterval(watching);
       const killer = signal ?? (launch.walls === undefined ? undefined : signalOf(code));
       const isKilled = killer === 'SIGKILL' && !this.isKilledHere;
-      const why = isKilled ? 'it was ended by SIGKILL, as when memory is short: it may take too much' : describeEnd(code, killer);
+      const why = isKilled
+        ? 'it was ended by SIGKILL, as when memory is short: it may take too much'
+        : describeEnd(code, killer);
       const notStarted = code === 126 || code === 127 ? explainStart(launch) : undefined; // of a shell
       this.end(notStarted === undefined ? why : `${why}: ${notStarted}`, code ?? undefined, isKilled);
     });
@@ -205,7 +209,8 @@ function explainStart({ argv, folder = '.' }: LaunchOptions): string | undefined
     const [line = ''] = readFileSync(file, 'latin1').split('\n', 1);
     const [, interpreter] = /^#! *(\S+)/.exec(line) ?? [];
     if (interpreter === undefined) return undefined;
-    if (line.endsWith('\r')) return `the first line of ${program} ends as on Windows: sed -i 's/\\r$//' ${program} mends it`;
+    if (line.endsWith('\r'))
+      return `the first line of ${program} ends as on Windows: sed -i 's/\\r$//' ${program} mends it`;
     return existsSync(interpreter) ? undefined : `${program} needs ${interpreter}, which is not on this machine`;
   } catch {
     return undefined; // it has gone, or may not be read
@@ -223,14 +228,26 @@ interface SpawnOptions {
 }
 
 /** What `spawn` needs to start a program, inside its walls where it has some. */
-function toSpawn({ argv: given, folder, bin, env = process.env, limits = {}, walls, pipes }: LaunchOptions): SpawnOptions {
+function toSpawn({
+  argv: given,
+  folder,
+  bin,
+  env = process.env,
+  limits = {},
+  walls,
+  pipes,
+}: LaunchOptions): SpawnOptions {
   // The shell is inside the walls: by such a PATH around them the program would choose what makes them.
   const argv = bin === undefined ? given : ['/bin/sh', '-c', 'PATH="$PWD/$0:$PATH"; exec "$@"', bin, ...given];
   // Python holds back what it prints to a pipe until there is much of it. Programs that answer by pipes of their own flush them.
   const unbuffered = pipes === undefined ? { PYTHONUNBUFFERED: '1' } : {};
   // Where no language is set, programs in Java lose the letters of their arguments that are not in ASCII.
-  if (walls === undefined) return { argv: withFileLimit(argv, limits.files), env: { LANG: 'C.UTF-8', ...env, ...unbuffered }, cwd: folder };
-  return { argv: commandInWalls(argv, folder as string, walls, limits), env: { ...environmentInWalls(walls), ...unbuffered } };
+  if (walls === undefined)
+    return { argv: withFileLimit(argv, limits.files), env: { LANG: 'C.UTF-8', ...env, ...unbuffered }, cwd: folder };
+  return {
+    argv: commandInWalls(argv, folder as string, walls, limits),
+    env: { ...environmentInWalls(walls), ...unbuffered },
+  };
 }
 
 /** The limit of open files is inherited: a shell sets it and then becomes the program. */
@@ -274,7 +291,10 @@ class ProcessPipes {
     let room = MOST_REPORTED;
     const last = lines.findLastIndex(({ text }) => (room -= text.length) < 0);
     try {
-      writeSync(this.report, `\n${JSON.stringify({ ended: why, lines: lines.slice(last + 1).map(({ text }) => text) })}\n`);
+      writeSync(
+        this.report,
+        `\n${JSON.stringify({ ended: why, lines: lines.slice(last + 1).map(({ text }) => text) })}\n`,
+      );
     } catch {
       // Nobody reads it any more.
     }

@@ -8,7 +8,12 @@ interface ParentProcess {
   on(event: 'message', listener: (command: SupervisorCommand) => void): unknown;
   once(event: 'disconnect' | 'exit' | 'SIGTERM' | 'SIGINT' | 'SIGHUP', listener: () => void): unknown;
   readonly connected?: boolean;
-  send?(message: SupervisorMessage, handle: undefined, options: undefined, done: (error: Error | null) => void): unknown;
+  send?(
+    message: SupervisorMessage,
+    handle: undefined,
+    options: undefined,
+    done: (error: Error | null) => void,
+  ): unknown;
 }
 
 /**
@@ -67,5 +72,6 @@ export async function removeFolder(folder: string): Promise<void> {
 
 async function openUp(folder: string): Promise<void> {
   await chmod(folder, 0o700);
-  for (const entry of await readdir(folder, { withFileTypes: true })) if (entry.isDirectory()) await openUp(join(folder, entry.name));
+  for (const entry of await readdir(folder, { withFileTypes: true }))
+    if (entry.isDirectory()) await openUp(join(folder, entry.name));
 }

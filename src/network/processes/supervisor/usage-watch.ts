@@ -11,13 +11,16 @@ import type { LaunchOptions } from './protocol.js';
 export function watchUsage(pid: number, { folder, walls, limits = {} }: LaunchOptions): () => string | undefined {
   const { memory = Number.POSITIVE_INFINITY, processes = Number.POSITIVE_INFINITY, disk } = limits;
   const watch =
-    disk === undefined || folder === undefined ? undefined : new DiskWatch(walls === undefined ? [folder] : [folder, walls.home], disk);
+    disk === undefined || folder === undefined
+      ? undefined
+      : new DiskWatch(walls === undefined ? [folder] : [folder, walls.home], disk);
   return () => {
     const tooMany = `it started more than the ${processes} processes and threads that it may`;
     if (walls !== undefined && countInWalls(pid) > processes) return tooMany;
     const tree = readProcessTree(pid);
     if (sum(tree.map(({ threads }) => threads)) > processes) return tooMany;
-    if (sum(tree.map((each) => each.memory)) > memory) return `it took more than the ${memory} bytes of memory that it may`;
+    if (sum(tree.map((each) => each.memory)) > memory)
+      return `it took more than the ${memory} bytes of memory that it may`;
     return watch?.isExceeded() ? `it filled more than the ${disk} bytes of the disk that it may` : undefined;
   };
 }
@@ -131,7 +134,9 @@ function readNumber(status: string, name: string): number {
 
 /** The processes that a process has started. The system lists those of each thread apart. */
 export function readChildren(pid: number, threads: readonly number[]): readonly number[] {
-  return threads.flatMap((thread) => (readProcFile(`/proc/${pid}/task/${thread}/children`).match(/\d+/g) ?? []).map(Number));
+  return threads.flatMap((thread) =>
+    (readProcFile(`/proc/${pid}/task/${thread}/children`).match(/\d+/g) ?? []).map(Number),
+  );
 }
 
 /** The threads of a process; none once it has ended. */

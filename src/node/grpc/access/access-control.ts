@@ -88,7 +88,10 @@ export class AccessControl {
     const scope = this.identify(call);
     const method = call.path.slice(call.path.lastIndexOf('/') + 1);
     if (needed === undefined)
-      throw new PeersterError('MISSING_SCOPE', `no scope allows ${method}: it is no method, or a new one that lacks a scope`);
+      throw new PeersterError(
+        'MISSING_SCOPE',
+        `no scope allows ${method}: it is no method, or a new one that lacks a scope`,
+      );
     if (!includesScope(scope, needed)) throw missingScope(method, needed, scope);
     return scope;
   }
@@ -102,7 +105,8 @@ export class AccessControl {
     const ofToken = tokens?.find((authorization as string).replace(/^Bearer +/i, ''));
     const ofCertificate = this.speaksTls ? this.checkCertificate(connection, socket) : { problem: NO_TOKEN };
     if ('problem' in ofCertificate) {
-      if (ofToken === undefined) throw new PeersterError('UNAUTHENTICATED', tokens === undefined ? ofCertificate.problem : UNKNOWN_TOKEN);
+      if (ofToken === undefined)
+        throw new PeersterError('UNAUTHENTICATED', tokens === undefined ? ofCertificate.problem : UNKNOWN_TOKEN);
       return ofToken;
     }
     return ofToken !== undefined && includesScope(ofToken, ofCertificate.scope) ? ofToken : ofCertificate.scope;
@@ -135,7 +139,8 @@ function identifyCaller(socket: Socket | TLSSocket): Caller | string {
   if (certificate === undefined) return NO_CERTIFICATE;
   const [name, scope] = [subjectOf(certificate, 'CN'), subjectOf(certificate, 'OU')];
   if (!socket.authorized) return describeProblem(String(socket.authorizationError), name, certificate);
-  if (!isScope(scope)) return `the certificate of ${name} has no scope: its subject needs OU=read, OU=write or OU=admin`;
+  if (!isScope(scope))
+    return `the certificate of ${name} has no scope: its subject needs OU=read, OU=write or OU=admin`;
   return { scope, expiresAt: Date.parse(certificate.validTo) };
 }
 
@@ -153,7 +158,8 @@ function describeProblem(code: string, name: string, { validFrom, validTo }: X50
   if (code === 'CERT_HAS_EXPIRED') return expiredCertificate(Date.parse(validTo));
   if (code === 'CERT_NOT_YET_VALID')
     return `the certificate of ${name} is valid only from ${validFrom}: compare the clocks of the two machines`;
-  if (code === 'INVALID_PURPOSE') return `the certificate of ${name} is none for clients: take client.pem and client-key.pem`;
+  if (code === 'INVALID_PURPOSE')
+    return `the certificate of ${name} is none for clients: take client.pem and client-key.pem`;
   return `the certificate of ${name} is of another authority: copy ${THREE_FILES} (${code})`;
 }
 

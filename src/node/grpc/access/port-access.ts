@@ -1,6 +1,12 @@
 // A port that asks who calls. Calls that are not allowed are answered before the gRPC library sees them.
 import { X509Certificate } from 'node:crypto';
-import { constants, type Http2Server, type IncomingHttpHeaders, type OutgoingHttpHeaders, type ServerHttp2Stream } from 'node:http2';
+import {
+  constants,
+  type Http2Server,
+  type IncomingHttpHeaders,
+  type OutgoingHttpHeaders,
+  type ServerHttp2Stream,
+} from 'node:http2';
 import type { Server, Socket } from 'node:net';
 import { PeersterError } from '../../../core/protocol/errors.js';
 import { CertificateFolder } from '../../tls/certificate-folder.js';
@@ -42,27 +48,39 @@ export async function openPortAccess({ tls, tokenFile, onAdvice = () => {} }: Ac
   const control = new AccessControl(folder !== undefined, tokens);
   let port: SharedPort | undefined;
   const secure = folder && createSecureServer(folder, () => port?.speaksHttp === true);
-  const protect = (bound: Omit<SharedPortOptions, 'secure'>): SharedPort => (port = takeOver({ ...bound, secure }, control));
+  const protect = (bound: Omit<SharedPortOptions, 'secure'>): SharedPort =>
+    (port = takeOver({ ...bound, secure }, control));
   return { control, tls: folder?.path, tokenFile: tokens?.path, protect };
 }
 
 function adviceOn(folder: CertificateFolder, isNew: boolean): string[] {
-  const copy = 'who calls from another machine needs a copy of ca.pem, client.pem and client-key.pem, and adds --tls COPY';
+  const copy =
+    'who calls from another machine needs a copy of ca.pem, client.pem and client-key.pem, and adds --tls COPY';
   if (isNew) return [`the certificates in ${folder.path} are new: ${copy}`];
   const { validTo } = new X509Certificate(folder.read('server.pem'));
   return Date.parse(validTo) > Date.now()
     ? []
-    : [`server.pem in ${folder.path} has expired, so clients refuse it: peerster tls renew FOLDER, where ca-key.pem is`];
+    : [
+        `server.pem in ${folder.path} has expired, so clients refuse it: peerster tls renew FOLDER, where ca-key.pem is`,
+      ];
 }
 
 function takeOver(options: SharedPortOptions, control: AccessControl): SharedPort {
   if (options.listeners.length === 0)
-    throw new PeersterError('UNSUPPORTED', 'certificates and tokens need Node.js 20.16 or later (22.3 or later of version 22)');
+    throw new PeersterError(
+      'UNSUPPORTED',
+      'certificates and tokens need Node.js 20.16 or later (22.3 or later of version 22)',
+    );
   for (const listener of options.listeners) protectGrpc(listener, control);
   return new SharedPort(options);
 }
 
-type OnStream = (this: Http2Server, stream: ServerHttp2Stream, headers: IncomingHttpHeaders, ...more: unknown[]) => void;
+type OnStream = (
+  this: Http2Server,
+  stream: ServerHttp2Stream,
+  headers: IncomingHttpHeaders,
+  ...more: unknown[]
+) => void;
 
 /**
  * Lets the server of a gRPC library have only the calls that are allowed, each with the scope of its caller. The others are answered before a byte of
@@ -89,14 +107,24 @@ function admit(
 ): AccessScope | undefined {
   const { session } = stream;
   const end = (reason: PeersterError): void => (stream.headersSent ? breakOff(stream, reason) : refuse(stream, reason));
-  return access.admit({ path, connection: session as object, socket: session?.socket as Socket, authorization, answer: stream, end });
+  return access.admit({
+    path,
+    connection: session as object,
+    socket: session?.socket as Socket,
+    authorization,
+    answer: stream,
+    end,
+  });
 }
 
 /** Answers a call as the library does where a method throws. */
 function refuse(stream: ServerHttp2Stream, error: PeersterError): void {
   stream.on('error', () => {}); // the caller is gone
   if (stream.destroyed || stream.closed) return;
-  stream.respond({ ':status': 200, 'content-type': 'application/grpc+proto', ...statusHeaders(error) }, { endStream: true });
+  stream.respond(
+    { ':status': 200, 'content-type': 'application/grpc+proto', ...statusHeaders(error) },
+    { endStream: true },
+  );
   stream.close(constants.NGHTTP2_NO_ERROR);
 }
 

@@ -36,9 +36,13 @@ export function hasAccessControl({ metadata }: CallContext): boolean {
  */
 export function requireScope({ metadata }: CallContext, needed: AccessScope, action: string): void {
   const scope = metadata.get(SCOPE_KEY);
-  if (scope !== undefined && !(isScope(scope) && includesScope(scope, needed))) throw missingScope(action, needed, scope);
+  if (scope !== undefined && !(isScope(scope) && includesScope(scope, needed)))
+    throw missingScope(action, needed, scope);
 }
 
 export function missingScope(action: string, needed: AccessScope, scope: string): PeersterError {
-  return new PeersterError('MISSING_SCOPE', `${action} needs the scope ${needed}, and yours is ${scope}`, { needed, scope });
+  return new PeersterError('MISSING_SCOPE', `${action} needs the scope ${needed}, and yours is ${scope}`, {
+    needed,
+    scope,
+  });
 }

@@ -23,7 +23,10 @@ export class TokenFile {
   constructor(path: string) {
     this.path = resolve(path);
     try {
-      createFile(this.path, `# Tokens, one a line, with their scopes: ${SCOPES.join(', ')}.\nadmin ${randomBytes(32).toString('hex')}\n`);
+      createFile(
+        this.path,
+        `# Tokens, one a line, with their scopes: ${SCOPES.join(', ')}.\nadmin ${randomBytes(32).toString('hex')}\n`,
+      );
       this.scopes = parseTokens(readFileSync(this.path, 'utf8'));
     } catch (error) {
       throw invalidSetting(`the token file ${path} cannot be used: ${(error as Error).message}`);
@@ -46,7 +49,8 @@ export class TokenFile {
       this.version = version;
       this.replaceTokens(text);
     } catch (error) {
-      if (this.scopes.size > 0) this.onFault(`no token counts until the token file can be read: ${(error as Error).message}`);
+      if (this.scopes.size > 0)
+        this.onFault(`no token counts until the token file can be read: ${(error as Error).message}`);
       [this.scopes, this.version] = [new Map(), ''];
     }
   }
@@ -56,7 +60,9 @@ export class TokenFile {
     try {
       this.scopes = parseTokens(text);
     } catch (error) {
-      this.onFault(`the token file ${this.path} has changed, and its old tokens count until it is mended: ${(error as Error).message}`);
+      this.onFault(
+        `the token file ${this.path} has changed, and its old tokens count until it is mended: ${(error as Error).message}`,
+      );
     }
   }
 }

@@ -1,6 +1,12 @@
 import { formatAddress } from '../../../core/protocol/address.js';
 import { invalidRequest } from '../../../core/protocol/errors.js';
-import { EVENT_KINDS, type EventKind, type Match, type NodeEvent, type SearchVerdict } from '../../../core/protocol/events.js';
+import {
+  EVENT_KINDS,
+  type EventKind,
+  type Match,
+  type NodeEvent,
+  type SearchVerdict,
+} from '../../../core/protocol/events.js';
 import type { Rumor, Want } from '../../../core/protocol/packet.js';
 import {
   EventKind as ApiKind,
@@ -38,7 +44,11 @@ const DETAILS: { readonly [K in EventKind]: (event: Extract<NodeEvent, { kind: K
   namesake: (event) => ({ peer: formatAddress(event.from), ...rumorDetails(event) }),
   forked: (event) => ({ peer: formatAddress(event.from), ...rumorDetails(event) }),
   mongering: (event) => ({ peer: formatAddress(event.to), ...rumorDetails(event) }),
-  coin: (event) => ({ peer: event.to === undefined ? '' : formatAddress(event.to), ...rumorDetails(event), heads: event.heads }),
+  coin: (event) => ({
+    peer: event.to === undefined ? '' : formatAddress(event.to),
+    ...rumorDetails(event),
+    heads: event.heads,
+  }),
   status: ({ from, status }) => ({ peer: formatAddress(from), status: status.want.map(toOriginStatus) }),
   'in-sync': (event) => ({ peer: formatAddress(event.with) }),
   route: (event) => ({ peer: formatAddress(event.nextHop), ...rumorDetails(event) }),

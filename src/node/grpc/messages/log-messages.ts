@@ -15,7 +15,13 @@ const KINDS: Readonly<Record<EntryKind, MessageKind>> = {
  * The API's message for the entry at a position of the log. `wallTime`: from the node's clock to ms since 1970. `next`: for whoever goes on after it.
  * `numbering`: of its id.
  */
-export function toMessage(entry: Entry, position: number, wallTime: (at: number) => number, next: string, numbering?: number): NodeMessage {
+export function toMessage(
+  entry: Entry,
+  position: number,
+  wallTime: (at: number) => number,
+  next: string,
+  numbering?: number,
+): NodeMessage {
   return {
     kind: KINDS[entry.kind],
     origin: entry.origin,
@@ -50,7 +56,11 @@ export function toEntryFilter(filter: MessageFilter | undefined): EntryFilter {
   const kind = toKind(number);
   if (conversation !== '' && kind !== undefined && kind !== 'private')
     throw invalidRequest('filter.conversation is about private messages: leave filter.kind empty, or 3');
-  return { kind: conversation === '' ? kind : 'private', origin: origin || undefined, conversation: conversation || undefined };
+  return {
+    kind: conversation === '' ? kind : 'private',
+    origin: origin || undefined,
+    conversation: conversation || undefined,
+  };
 }
 
 export function matchesFilter(entry: Entry, { kind, origin, conversation }: EntryFilter): boolean {
@@ -61,6 +71,7 @@ export function matchesFilter(entry: Entry, { kind, origin, conversation }: Entr
 
 function toKind(wanted: MessageKind): EntryKind | undefined {
   const kind = toWord(MessageKind, wanted);
-  if (kind === '') throw invalidRequest(`filter.kind ${wanted} does not exist; use 1 (rumor), 2 (simple) or 3 (private)`);
+  if (kind === '')
+    throw invalidRequest(`filter.kind ${wanted} does not exist; use 1 (rumor), 2 (simple) or 3 (private)`);
   return kind === 'unspecified' ? undefined : (kind as EntryKind);
 }

@@ -49,7 +49,10 @@ function write(value: number, from: number, to: number): void {
 export const positionOf = (next: string): number => read(next, 0, POSITION);
 
 function read(next: string, from: number, to: number): number {
-  return Array.from(next.slice(from, to), (digit) => DIGITS.indexOf(digit)).reduce((value, digit) => 64 * value + digit, 0);
+  return Array.from(next.slice(from, to), (digit) => DIGITS.indexOf(digit)).reduce(
+    (value, digit) => 64 * value + digit,
+    0,
+  );
 }
 
 /** Where `next` leads. Throws INVALID_REQUEST for a text that nobody returned, and POSITION_GONE. */
@@ -65,10 +68,12 @@ export function readNext(next: string, log: NumberedLog, incarnation: string): S
  * backup.
  */
 export function findNext(next: string, log: NumberedLog, incarnation: string, field = 'next'): StartPosition {
-  if (!/^[\w~]{17}$/.test(next)) throw invalidRequest(`${field} is not a text that this API has returned: leave it out to begin anew`);
+  if (!/^[\w~]{17}$/.test(next))
+    throw invalidRequest(`${field} is not a text that this API has returned: leave it out to begin anew`);
   const number = positionOf(next);
   const checksum = read(next, POSITION, CHECKSUM);
-  if (read(next, CHECKSUM, INCARNATION) !== idOf(incarnation) || number > log.end) return { number: log.oldest, restarted: true };
+  if (read(next, CHECKSUM, INCARNATION) !== idOf(incarnation) || number > log.end)
+    return { number: log.oldest, restarted: true };
   const isOther = checksum !== NOT_KEPT && number > log.oldest && checksum !== checksumAt(log, number - 1);
   return isOther ? { number: log.oldest, restarted: true } : { number, restarted: false };
 }

@@ -20,7 +20,10 @@ export interface PageBounds {
 const SMALL_ITEMS: PageBounds = { fallback: 1_000, most: 10_000 };
 
 /** Throws INVALID_REQUEST for a negative size. */
-export function pageSizeOf({ pageSize }: Pick<PageRequest, 'pageSize'>, { fallback, most }: PageBounds = SMALL_ITEMS): number {
+export function pageSizeOf(
+  { pageSize }: Pick<PageRequest, 'pageSize'>,
+  { fallback, most }: PageBounds = SMALL_ITEMS,
+): number {
   if (pageSize < 0) throw invalidRequest(`page_size is ${pageSize}; it must be 0 (${fallback}) to ${most}`);
   return pageSize === 0 ? fallback : Math.min(pageSize, most);
 }
@@ -47,5 +50,7 @@ export function readPageToken({ pageToken }: Pick<PageRequest, 'pageToken'>, wha
   if (pageToken === '') return [];
   const place = pageToken.split('.').slice(0, -1).map(Number);
   if (writePageToken(what, ...place) === pageToken) return place;
-  throw invalidRequest('page_token is of another list or filter, or not one that this API has returned; leave it empty to begin');
+  throw invalidRequest(
+    'page_token is of another list or filter, or not one that this API has returned; leave it empty to begin',
+  );
 }

@@ -49,15 +49,24 @@ export function describeSettings(settings: Settings): Setting[] {
 }
 
 /** A node's name, incarnation and addresses. */
-export function identityOf({ info }: ReadonlyNodeControl): Pick<Node, 'name' | 'incarnation' | 'gossipAddress' | 'uiAddress'> {
-  return { name: info.name, incarnation: info.incarnation, gossipAddress: info.gossipAddress, uiAddress: info.uiAddress };
+export function identityOf({
+  info,
+}: ReadonlyNodeControl): Pick<Node, 'name' | 'incarnation' | 'gossipAddress' | 'uiAddress'> {
+  return {
+    name: info.name,
+    incarnation: info.incarnation,
+    gossipAddress: info.gossipAddress,
+    uiAddress: info.uiAddress,
+  };
 }
 
 /** The API's counters. `lost`: datagrams lost in the machine's receive buffers. */
 export function countersOf(counters: PacketCounters, sendErrors: number, lost: number | undefined): Counters {
   return {
     packets: packetCounts(counters),
-    drops: DROP_REASONS.map((reason) => ({ reason, count: BigInt(counters.drops[reason]) })).filter(({ count }) => count > 0n),
+    drops: DROP_REASONS.map((reason) => ({ reason, count: BigInt(counters.drops[reason]) })).filter(
+      ({ count }) => count > 0n,
+    ),
     sendErrors: BigInt(sendErrors),
     receiveBufferErrors: lost === undefined ? undefined : BigInt(lost),
   };

@@ -27,7 +27,8 @@ export const shareFile: NodeMethod<'shareFile'> = async ({ control }, requests, 
   const first = contentOf(await stream.next());
   checkPathScope(first, call);
   if (first?.$case === 'path') return { file: toFile(await control.files.share(first.value)) };
-  if (first?.$case === 'name') return { file: toFile(await control.files.shareBytes(first.value, dataOf(stream, call.signal))) };
+  if (first?.$case === 'name')
+    return { file: toFile(await control.files.shareBytes(first.value, dataOf(stream, call.signal))) };
   throw invalidRequest('begin with the path of a file, or with the name of one whose data follow');
 };
 
@@ -47,7 +48,10 @@ export const readFile: NodeMethod<'readFile'> = async function* ({ control }, { 
 };
 
 /** What follows a name. `signal`: of the call. Throws INVALID_REQUEST. */
-export async function* dataOf(stream: AsyncIterator<ShareFileRequest>, signal: AbortSignal): AsyncGenerator<Uint8Array> {
+export async function* dataOf(
+  stream: AsyncIterator<ShareFileRequest>,
+  signal: AbortSignal,
+): AsyncGenerator<Uint8Array> {
   for (;;) {
     const next = await stream.next();
     if (next.done === true) return signal.throwIfAborted(); // a call that breaks off ends its stream too
@@ -111,6 +115,7 @@ function begin({ control }: ServiceContext, { keywords, budget, searchId }: Sear
 
 function findSearch(control: ServiceContext['control'], id: number): Search {
   const known = control.query(({ services }) => services.searches.find(id));
-  if (known === undefined) throw new PeersterError('UNKNOWN_SEARCH', `there is no search ${id}, or it is forgotten by now`);
+  if (known === undefined)
+    throw new PeersterError('UNKNOWN_SEARCH', `there is no search ${id}, or it is forgotten by now`);
   return known;
 }

@@ -51,7 +51,8 @@ function pageOf(context: ReadonlyServiceContext, request: ListMessagesRequest): 
   const { newestFirst, pageToken } = request;
   const filter = toEntryFilter(request.filter);
   const most = { messages: pageSizeOf(request, PAGE), bytes: BOUNDS.pageBytes, entries: PAGE_SCAN };
-  const start = pageToken === '' ? (newestFirst ? log.end - 1 : log.oldest) : startAfter(pageToken, newestFirst, context);
+  const start =
+    pageToken === '' ? (newestFirst ? log.end - 1 : log.oldest) : startAfter(pageToken, newestFirst, context);
   const { found, position, hasMore } = readLog(log, start, filter, most, newestFirst);
   return {
     messages: found.map(context.messageAt),
@@ -80,7 +81,11 @@ function readLog(
   let bytes = 0;
   let position = seek(start);
   const hasMore = (): boolean => (isBackwards ? position >= log.oldest : position < log.end);
-  for (let looked = 0; hasMore() && looked < most.entries && found.length < most.messages && bytes < most.bytes; looked++) {
+  for (
+    let looked = 0;
+    hasMore() && looked < most.entries && found.length < most.messages && bytes < most.bytes;
+    looked++
+  ) {
     const entry = log.at(position);
     if (matchesFilter(entry, filter)) {
       found.push(position);
@@ -95,7 +100,10 @@ function readLog(
 function startAfter(token: string, isBackwards: boolean, { log, incarnation }: ReadonlyServiceContext): number {
   const { number, restarted } = findNext(token, log, incarnation, 'page_token');
   if (!restarted && (isBackwards || number >= log.oldest)) return isBackwards ? number - 2 : number;
-  throw gone(`what follows page_token is ${restarted ? 'in another log' : 'no longer kept'}; begin again without one`, log);
+  throw gone(
+    `what follows page_token is ${restarted ? 'in another log' : 'no longer kept'}; begin again without one`,
+    log,
+  );
 }
 
 const PROGRESS_INTERVAL = { usual: 10_000, least: 100 };
@@ -103,7 +111,11 @@ const PROGRESS_INTERVAL = { usual: 10_000, least: 100 };
 const PATIENCE = 60_000;
 
 /** The stream ends with the call. Throws CLOSED when the node closes. */
-export const watchRumors: NodeMethod<'watchRumors', ReadonlyServiceContext> = async function* (context, request, { signal }) {
+export const watchRumors: NodeMethod<'watchRumors', ReadonlyServiceContext> = async function* (
+  context,
+  request,
+  { signal },
+) {
   const interval = progressInterval(request);
   const start = startOf(context, request);
   const filter = toEntryFilter(request.filter);
@@ -184,7 +196,10 @@ function readOn(
   const { found, position: next } = readLog(log, position, filter, isLate ? BATCH : ONE);
   const [first] = found;
   if (first === undefined) return { messages: undefined, next };
-  return { messages: isLate ? responseWith(found.map(context.messageAt), context.nextOf(next)) : context.responseAt(first), next };
+  return {
+    messages: isLate ? responseWith(found.map(context.messageAt), context.nextOf(next)) : context.responseAt(first),
+    next,
+  };
 }
 
 /** Returns once the node holds the vector. Throws TIMED_OUT at the timeout or just before the call's deadline, CLOSED, INVALID_REQUEST. */
@@ -193,7 +208,9 @@ export const awaitRumors: NodeMethod<'awaitRumors', ReadonlyServiceContext> = as
   const vector = request.origins.map(({ origin, lastId }) => [origin, lastId + 1] as const);
   await awaitVector(context.control, context.notifier, vector, waitOf(request, call));
   return {
-    origins: context.control.query((node) => vector.map(([origin]) => toOriginStatus({ identifier: origin, nextId: node.nextId(origin) }))),
+    origins: context.control.query((node) =>
+      vector.map(([origin]) => toOriginStatus({ identifier: origin, nextId: node.nextId(origin) })),
+    ),
   };
 };
 
@@ -208,7 +225,8 @@ export function waitOf({ timeout }: { readonly timeout?: Duration | undefined },
 
 function checkVector(origins: readonly OriginStatus[]): void {
   for (const { origin, lastId } of origins) {
-    if (origin === '') throw invalidRequest('an entry of origins has no origin: name the node whose rumors to wait for');
+    if (origin === '')
+      throw invalidRequest('an entry of origins has no origin: name the node whose rumors to wait for');
     if (textSize(origin) > BOUNDS.nameBytes)
       throw invalidRequest(`an origin is longer than ${BOUNDS.nameBytes} bytes: no node has such a name`);
     if (lastId === 0)

@@ -10,7 +10,8 @@ import type { NodeMethod, ReadonlyServiceContext, ServiceContext } from '../serv
 export const addPeer: NodeMethod<'addPeer'> = async (context, { address }) => {
   const peer = await context.control.resolve(address);
   const added = context.control.command((node) => node.addPeer(peer));
-  if (added === undefined) throw new PeersterError('INVALID_ADDRESS', `${address} is the address of this node itself, which is no peer`);
+  if (added === undefined)
+    throw new PeersterError('INVALID_ADDRESS', `${address} is the address of this node itself, which is no peer`);
   await savePeers(context);
   return { peer: toPeer(context, added) };
 };
@@ -39,7 +40,10 @@ export const listPeers: NodeMethod<'listPeers', ReadonlyServiceContext> = (conte
 export const listRoutes: NodeMethod<'listRoutes', ReadonlyServiceContext> = ({ control }, request) => {
   const routes = control.query((node) => node.routes.list());
   const { page, nextPageToken } = pageOf(routes, request, `routes of ${control.info.name}`);
-  return { routes: page.map(({ destination, nextHop, id }) => ({ destination, nextHop: formatAddress(nextHop), id })), nextPageToken };
+  return {
+    routes: page.map(({ destination, nextHop, id }) => ({ destination, nextHop: formatAddress(nextHop), id })),
+    nextPageToken,
+  };
 };
 
 function toPeer(context: ReadonlyServiceContext, { peer, configured, heardAt, dialect, abilities }: PeerInfo): Peer {
@@ -61,7 +65,8 @@ function toDialect(dialect: PeerInfo['dialect'], abilities: number): PeerDialect
 export const announceRoute: NodeMethod<'announceRoute'> = async ({ control }, _, { signal }) => {
   await control.ready(signal);
   control.command((node) => {
-    if (node.simple) throw new PeersterError('WRONG_STATE', 'a node in simple mode has no routes; start it without -simple');
+    if (node.simple)
+      throw new PeersterError('WRONG_STATE', 'a node in simple mode has no routes; start it without -simple');
     node.issueRoute();
   });
   return {};

@@ -52,7 +52,11 @@ const WANT_BYTES = 64;
 const CHUNK_NUMBER_BYTES = 8;
 
 /** Ends with the call; throws CLOSED when the node closes and INVALID_REQUEST for an unknown kind. */
-export const watchEvents: NodeMethod<'watchEvents', ReadonlyServiceContext> = async function* (context, request, { signal }) {
+export const watchEvents: NodeMethod<'watchEvents', ReadonlyServiceContext> = async function* (
+  context,
+  request,
+  { signal },
+) {
   const kinds = toEventKinds(request.kinds);
   const queue = new WatchQueue();
   const waiter = context.notifier.register(signal);

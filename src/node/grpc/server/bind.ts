@@ -40,7 +40,8 @@ export function checkBindHost({ host, insecure, tls, tokenFile, labels = UI_PORT
   const plain = host === 'localhost' ? '127.0.0.1' : host.replace(/^\[(.*)\]$/, '$1');
   if (insecure || tls !== undefined || isLoopback(plain)) return plain;
   const { port, command, hostFlag, tlsFlag, insecureFlag } = labels;
-  const danger = tokenFile === undefined ? 'anybody could send and shut down' : 'anybody on the way could read the tokens';
+  const danger =
+    tokenFile === undefined ? 'anybody could send and shut down' : 'anybody on the way could read the tokens';
   throw new PeersterError(
     'INVALID_ADDRESS',
     `the ${port} would be open to others on ${host}, and ${danger}. Type: ${command} ${hostFlag}=${host} ${tlsFlag}=certificates (a folder, made if it is missing), with your other options; in a laboratory ${insecureFlag} will do`,
@@ -50,7 +51,10 @@ export function checkBindHost({ host, insecure, tls, tokenFile, labels = UI_PORT
 /** Why the gRPC library cannot bind: of the system's error it passes on the text alone, and none where it has found no address. */
 export function toBindError({ message }: Error, { port, labels = UI_PORT }: BindOptions, host: string): PeersterError {
   const reason = reasonOf({ code: /\bE[A-Z]{4,}\b/.exec(message)?.[0] ?? 'ENOTFOUND', message }, labels.portFlag);
-  return new PeersterError('INVALID_ADDRESS', `cannot serve the ${labels.port} on ${formatAddress({ host, port })}: ${reason}`);
+  return new PeersterError(
+    'INVALID_ADDRESS',
+    `cannot serve the ${labels.port} on ${formatAddress({ host, port })}: ${reason}`,
+  );
 }
 
 /** Lets a server listen on a port that nobody else has, 0 for any free one. Returns the port. Rejects with the system's error: see `reasonOf`. */

@@ -17,11 +17,17 @@ export class IdempotencyCache<Answer> {
   /** Throws REQUEST_ID_REUSED where the id came with another question, INVALID_REQUEST for an id too long to remember. */
   answer(id: string, request: string, act: () => Promise<Answer>): Promise<Answer> {
     if (id.length > BOUNDS.requestIdLength)
-      throw apiError('INVALID_REQUEST', (say) => `${say('request_id')} is longer than ${BOUNDS.requestIdLength} characters`);
+      throw apiError(
+        'INVALID_REQUEST',
+        (say) => `${say('request_id')} is longer than ${BOUNDS.requestIdLength} characters`,
+      );
     const cached = this.answers.get(id);
     if (cached === undefined) return this.remember(id, fingerprint(request), act());
     if (cached.request !== fingerprint(request))
-      throw apiError('REQUEST_ID_REUSED', (say) => `${say('request_id')} "${id}" was used for another text; use a new one for each text`);
+      throw apiError(
+        'REQUEST_ID_REUSED',
+        (say) => `${say('request_id')} "${id}" was used for another text; use a new one for each text`,
+      );
     return cached.answer();
   }
 

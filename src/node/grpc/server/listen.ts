@@ -3,7 +3,13 @@ import type { Http2Session, ServerHttp2Stream } from 'node:http2';
 import type { AddressInfo, Server } from 'node:net';
 import { setTimeout } from 'node:timers/promises';
 import { logVerbosity, ServerInterceptingCall, type ServerInterceptor, setLogVerbosity } from '@grpc/grpc-js';
-import { type CallContext, type ChannelOptions, createServer, type Server as GrpcListener, type MethodDefinition } from 'nice-grpc';
+import {
+  type CallContext,
+  type ChannelOptions,
+  createServer,
+  type Server as GrpcListener,
+  type MethodDefinition,
+} from 'nice-grpc';
 import { formatAddress } from '../../../core/protocol/address.js';
 import { BOUNDS } from '../../../core/protocol/bounds.js';
 import type { ErrorCode } from '../../../core/protocol/errors.js';
@@ -72,9 +78,11 @@ export async function listen(options: ListenOptions, handled: readonly Method[])
   const methods = handled.map((method) => answered(method, options));
   for (const method of methods)
     server.add({ call: inBytes(method) }, { call: method.responseStream ? method.call : respondOnce(method) } as never);
-  const bound = await findListeners(() => bindQuietly(server, formatAddress({ host, port: wanted }))).catch((error: Error) => {
-    throw toBindError(error, options, host);
-  });
+  const bound = await findListeners(() => bindQuietly(server, formatAddress({ host, port: wanted }))).catch(
+    (error: Error) => {
+      throw toBindError(error, options, host);
+    },
+  );
   const connections = new ConnectionLimit(BOUNDS.apiConnections);
   for (const listener of bound.listeners) connections.watchGrpc(listener);
   const sharedPort = access?.protect({ ...bound, connections });
@@ -102,14 +110,24 @@ async function bindQuietly(server: GrpcListener, address: string): Promise<numbe
   try {
     return await server.listen(address);
   } finally {
-    if (--binding === 0) setLogVerbosity(logVerbosity[usual.toUpperCase() as keyof typeof logVerbosity] ?? logVerbosity.ERROR);
+    if (--binding === 0)
+      setLogVerbosity(logVerbosity[usual.toUpperCase() as keyof typeof logVerbosity] ?? logVerbosity.ERROR);
   }
 }
 
 /** A method as the gRPC library has it: its messages stay as they are. */
-function inBytes({ path, requestStream, responseStream }: Method): MethodDefinition<Uint8Array, Uint8Array, Uint8Array, Uint8Array> {
+function inBytes({
+  path,
+  requestStream,
+  responseStream,
+}: Method): MethodDefinition<Uint8Array, Uint8Array, Uint8Array, Uint8Array> {
   const keep = (bytes: Uint8Array): Uint8Array => bytes;
-  const codec = { requestSerialize: keep, requestDeserialize: keep, responseSerialize: keep, responseDeserialize: keep };
+  const codec = {
+    requestSerialize: keep,
+    requestDeserialize: keep,
+    responseSerialize: keep,
+    responseDeserialize: keep,
+  };
   return { path, requestStream, responseStream, ...codec, options: {} };
 }
 

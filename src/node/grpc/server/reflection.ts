@@ -17,7 +17,12 @@ export function reflectionMethods(services: readonly string[]): Method[] {
     loaded ??= load(all);
     yield* (await loaded)(requests, context);
   };
-  return reflection.map((service) => ({ path: `/${service}/ServerReflectionInfo`, requestStream: true, responseStream: true, call }));
+  return reflection.map((service) => ({
+    path: `/${service}/ServerReflectionInfo`,
+    requestStream: true,
+    responseStream: true,
+    call,
+  }));
 }
 
 async function load(services: string[]): Promise<Answer> {
@@ -26,7 +31,9 @@ async function load(services: string[]): Promise<Answer> {
   const service = ServerReflection(Buffer.from(DESCRIPTOR_SET, 'base64'), services);
   return async function* (requests, context) {
     const decoded = mapStream(requests as AsyncIterable<Uint8Array>, (bytes) => requestDeserialize(Buffer.from(bytes)));
-    const responses = service.serverReflectionInfo(decoded, context) as AsyncIterable<Parameters<typeof responseSerialize>[0]>;
+    const responses = service.serverReflectionInfo(decoded, context) as AsyncIterable<
+      Parameters<typeof responseSerialize>[0]
+    >;
     yield* mapStream(responses, responseSerialize);
   };
 }

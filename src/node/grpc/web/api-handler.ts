@@ -6,7 +6,11 @@ import { type Any, anyUnpack } from '@bufbuild/protobuf/wkt';
 import { Code, ConnectError, type ConnectRouter, createConnectRouter, type HandlerContext } from '@connectrpc/connect';
 import type { UniversalHandler } from '@connectrpc/connect/protocol';
 import { codeToHttpStatus, errorToJson } from '@connectrpc/connect/protocol-connect';
-import { compressionGzip, universalRequestFromNodeRequest, universalResponseToNodeResponse } from '@connectrpc/connect-node';
+import {
+  compressionGzip,
+  universalRequestFromNodeRequest,
+  universalResponseToNodeResponse,
+} from '@connectrpc/connect-node';
 import { type CallContext, ServerError, Status } from 'nice-grpc-common';
 import { PeersterError } from '../../../core/protocol/errors.js';
 import {
@@ -99,12 +103,14 @@ function createCallHandler(encoded: readonly Method[]): CallHandler {
     const [path = ''] = (request.url ?? '').split('?', 1);
     const [method, connectHandler] = [methods.get(path), connectHandlers.get(path)];
     const type = request.headers['content-type'] ?? '';
-    if (method === undefined || connectHandler === undefined) return refuse(response, 404, 'there is no such page or method');
+    if (method === undefined || connectHandler === undefined)
+      return refuse(response, 404, 'there is no such page or method');
     if (request.method !== 'POST')
       return refuse(response.setHeader('allow', 'POST'), 405, 'call a method by POST, with its request as JSON');
     if (!CONTENT_TYPES.test(type))
       return refuse(response, 415, 'send the request as JSON, with the header "content-type: application/json"');
-    if (JSON_TYPE.test(type) && request.headers['content-encoding'] === undefined) return answerJson(request, response, method, signal);
+    if (JSON_TYPE.test(type) && request.headers['content-encoding'] === undefined)
+      return answerJson(request, response, method, signal);
     return answerByConnect(request, response, connectHandler, signal);
   };
 }
@@ -153,7 +159,12 @@ const TIMEOUT = 'connect-timeout-ms';
  * Answers a call with JSON in JSON. A single response is as the Connect protocol has it, for half of what its library takes. Streams have binary
  * frames there; here they have a line for each response, to be read in a terminal. An error after the first line is the last one, as `{"error": …}`.
  */
-async function answerJson(request: IncomingMessage, response: ServerResponse, method: MessageMethod, signal: AbortSignal): Promise<void> {
+async function answerJson(
+  request: IncomingMessage,
+  response: ServerResponse,
+  method: MessageMethod,
+  signal: AbortSignal,
+): Promise<void> {
   const message = parseRequest(await readMessage(request), method);
   const timeout = Number(request.headers[TIMEOUT]) || undefined;
   const context = createCallContext({ headers: Object.entries(request.headers), signal, timeout });
@@ -200,7 +211,8 @@ class MessageMethod {
   async *call(request: Message, context: CallContext): AsyncGenerator<Message, void> {
     const { input, output } = this.descriptor;
     try {
-      for await (const response of this.method.call(toBinary(input, request), context)) yield fromBinary(output, response);
+      for await (const response of this.method.call(toBinary(input, request), context))
+        yield fromBinary(output, response);
       context.signal.throwIfAborted(); // methods end then as if all were said
     } catch (error) {
       throw toFinalError(error, context);
@@ -213,7 +225,9 @@ function describeMethods(methods: readonly Method[]): ReadonlyMap<string, Messag
   return new Map(
     methods.flatMap((method) => {
       const descriptor = findDescriptor(method.path);
-      return descriptor === undefined || method.requestStream ? [] : [[method.path, new MessageMethod(descriptor, method)]];
+      return descriptor === undefined || method.requestStream
+        ? []
+        : [[method.path, new MessageMethod(descriptor, method)]];
     }),
   );
 }
@@ -232,11 +246,13 @@ function createFileHandler(methods: readonly Method[]): CallHandler {
   return async (request, response, signal) => {
     const { segments, query } = parseUrl(request.url as string);
     const context = createCallContext({ headers: [...Object.entries(request.headers), ...toHeaders(query)], signal });
-    const call: Parameters<typeof clientOf>[1] = (path, requests) => (byPath.get(path) as Method).call(requests, context);
+    const call: Parameters<typeof clientOf>[1] = (path, requests) =>
+      (byPath.get(path) as Method).call(requests, context);
     const node = clientOf(NodeServiceDefinition, call) as NodeServiceClient;
     try {
       if (request.method === 'PUT') await receiveFile(request, response, node, segments.join('/'));
-      else if (request.method === 'GET' || request.method === 'HEAD') await sendFile(response, node, signal, ...segments);
+      else if (request.method === 'GET' || request.method === 'HEAD')
+        await sendFile(response, node, signal, ...segments);
       else refuse(response.setHeader('allow', 'GET, HEAD, PUT'), 405, 'share a file by PUT, read it by GET');
     } catch (error) {
       throw toFinalError(error, context);
@@ -264,7 +280,12 @@ function toHeaders(query: URLSearchParams): [name: string, value: string][] {
 }
 
 /** Shares the body of a request under a name. */
-async function receiveFile(request: IncomingMessage, response: ServerResponse, node: NodeServiceClient, name: string): Promise<void> {
+async function receiveFile(
+  request: IncomingMessage,
+  response: ServerResponse,
+  node: NodeServiceClient,
+  name: string,
+): Promise<void> {
   const requests = toShareRequests(request, name);
   try {
     const answer = ShareFileResponse.toJSON(await node.shareFile(requests));
@@ -338,7 +359,8 @@ async function readMessage(request: IncomingMessage): Promise<Buffer> {
   let length = 0;
   for await (const piece of readPieces(request)) {
     length += piece.length;
-    if (length > MOST_BYTES) throw new ConnectError(`the request has more than ${MOST_BYTES} bytes`, Code.ResourceExhausted);
+    if (length > MOST_BYTES)
+      throw new ConnectError(`the request has more than ${MOST_BYTES} bytes`, Code.ResourceExhausted);
     pieces.push(piece);
   }
   return Buffer.concat(pieces);
@@ -350,7 +372,10 @@ async function startStream<Item>(items: AsyncIterable<Item>): Promise<AsyncGener
   return continueStream(iterator, await iterator.next());
 }
 
-async function* continueStream<Item>(iterator: AsyncIterator<Item>, first: IteratorResult<Item>): AsyncGenerator<Item, void> {
+async function* continueStream<Item>(
+  iterator: AsyncIterator<Item>,
+  first: IteratorResult<Item>,
+): AsyncGenerator<Item, void> {
   try {
     for (let item = first; item.done !== true; item = await iterator.next()) yield item.value;
   } finally {

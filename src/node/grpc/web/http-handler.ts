@@ -7,10 +7,18 @@ export type HttpHandler = (request: IncomingMessage, response: ServerResponse) =
  * Answers a request for the API. `signal`: aborted when the caller is gone, or may not make the call any more: then its reason is the ConnectError to end
  * with.
  */
-export type CallHandler = (request: IncomingMessage, response: ServerResponse, signal: AbortSignal) => void | Promise<void>;
+export type CallHandler = (
+  request: IncomingMessage,
+  response: ServerResponse,
+  signal: AbortSignal,
+) => void | Promise<void>;
 
 /** Errors of the Connect protocol by the HTTP status that means the same. */
-const CODES: Readonly<Record<number, string>> = { 403: 'permission_denied', 404: 'unimplemented', 408: 'deadline_exceeded' };
+const CODES: Readonly<Record<number, string>> = {
+  403: 'permission_denied',
+  404: 'unimplemented',
+  408: 'deadline_exceeded',
+};
 
 /** Answers a request that is none for this server with a line that says what to do; a call of the Connect protocol with an error of that, which its client shows. */
 export function refuse(response: ServerResponse, status: number, reason: string): void {

@@ -54,7 +54,8 @@ function asObject(json: JsonValue, path: string, name: string): Readonly<Record<
 function fieldOf(type: DescMessage, key: string, path: string): DescField {
   const field = type.fields.find(({ name, jsonName }) => key === name || key === jsonName);
   if (field !== undefined) return field;
-  const known = type.fields.length === 0 ? 'it has none' : `it has ${type.fields.map(({ jsonName }) => jsonName).join(', ')}`;
+  const known =
+    type.fields.length === 0 ? 'it has none' : `it has ${type.fields.map(({ jsonName }) => jsonName).join(', ')}`;
   throw invalidRequest(`${formatPath(path)}${type.name} has no field "${key}"; ${known}`);
 }
 
@@ -62,7 +63,8 @@ function fieldOf(type: DescMessage, key: string, path: string): DescField {
 function checkExclusive(claimed: Map<object, string>, field: DescField, key: string, path: string): void {
   const slot = field.oneof ?? field;
   const other = claimed.get(slot);
-  if (other !== undefined) throw invalidRequest(`${formatPath(path)}"${other}" and "${key}" exclude each other; leave one of them out`);
+  if (other !== undefined)
+    throw invalidRequest(`${formatPath(path)}"${other}" and "${key}" exclude each other; leave one of them out`);
   claimed.set(slot, key);
 }
 
@@ -71,7 +73,8 @@ function checkField(field: DescField, json: JsonValue, path: string): void {
     if (!Array.isArray(json)) refuseValue(path, json, 'a list in square brackets');
     json.forEach((item, at) => checkValue(field, item, `${path}[${at}]`, [item]));
   } else if (field.fieldKind === 'map') {
-    for (const [key, value] of Object.entries(asObject(json, path, 'map'))) checkValue(field, value, `${path}.${key}`, { [key]: value });
+    for (const [key, value] of Object.entries(asObject(json, path, 'map')))
+      checkValue(field, value, `${path}.${key}`, { [key]: value });
   } else checkValue(field, json, path, json);
 }
 

@@ -92,7 +92,11 @@ function toLoopback(host: string): string {
 const PLAYGROUND = 'playground.html';
 
 /** Answers every request of the web server: the page at `/`, the page in one file at its name, the API everywhere else. */
-function createWebHandler({ methods, port, access: secured }: ListeningServer, page: string, callers: Callers): RequestListener {
+function createWebHandler(
+  { methods, port, access: secured }: ListeningServer,
+  page: string,
+  callers: Callers,
+): RequestListener {
   const access = secured?.control;
   const services = [String(port), ...new Set(methods.map(({ path }) => path.split('/')[1] as string))];
   const pages = new Map([
@@ -113,7 +117,10 @@ function createWebHandler({ methods, port, access: secured }: ListeningServer, p
   };
 }
 
-function redirectToTls({ headers, socket: { localAddress = '', localPort = 0 } }: IncomingMessage, response: ServerResponse): void {
+function redirectToTls(
+  { headers, socket: { localAddress = '', localPort = 0 } }: IncomingMessage,
+  response: ServerResponse,
+): void {
   const host = headers.host ?? formatAddress({ host: localAddress, port: localPort }); // HTTP/1.0 needs none
   refuse(response.setHeader('location', `https://${host}/`), 308, `this port speaks TLS: open https://${host}/`);
 }
@@ -143,7 +150,11 @@ export function requireProgress(http: Server, limit: number): void {
 function onSilence(request: IncomingMessage, response: ServerResponse, limit: number): void {
   if (request.readableLength > 0) return void request.socket.setTimeout(limit); // it is the server that has not read on
   if (response.headersSent) return void response.destroy();
-  refuse(response.setHeader('connection', 'close'), 408, `the rest of the request has not come within ${limit / 1_000} s: send it again`);
+  refuse(
+    response.setHeader('connection', 'close'),
+    408,
+    `the rest of the request has not come within ${limit / 1_000} s: send it again`,
+  );
 }
 
 /** No name server of the Internet can make such a name lead somewhere. */
@@ -169,7 +180,8 @@ class Callers {
    */
   hostProblem({ headers: { host = '' } }: IncomingMessage): string | undefined {
     const name = parseUrl(`http://${host}`)?.hostname;
-    if (name !== undefined && ((this.isOpen && LOCAL_NAME.test(name)) || isOwnHost(name) || this.hosts.has(name))) return undefined;
+    if (name !== undefined && ((this.isOpen && LOCAL_NAME.test(name)) || isOwnHost(name) || this.hosts.has(name)))
+      return undefined;
     return `the host "${host}" is not this machine: use its address, localhost or ${hostname()}, or start it with the option origin (docs/remote.md)`;
   }
 
@@ -193,7 +205,10 @@ function parseUrl(text: string): URL | undefined {
 /** Whether a name is an address, or one that only this machine has. */
 function isOwnHost(name: string): boolean {
   return (
-    isIP(name.replace(/^\[(.*)\]$/, '$1')) !== 0 || name === 'localhost' || name.endsWith('.localhost') || name === hostname().toLowerCase()
+    isIP(name.replace(/^\[(.*)\]$/, '$1')) !== 0 ||
+    name === 'localhost' ||
+    name.endsWith('.localhost') ||
+    name === hostname().toLowerCase()
   );
 }
 

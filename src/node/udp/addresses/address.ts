@@ -53,8 +53,10 @@ function split(text: string): [host: string, port: string] {
   const colon = text.lastIndexOf(':');
   if (colon < 0) throw invalidAddress(text, missingPart(text));
   const host = text.slice(0, colon);
-  if (host.includes(':')) throw invalidAddress(text, `write IPv6 in brackets, e.g. [${isIPv6(text) ? text : '::1'}]:5000`);
-  if (host === '') throw invalidAddress(text, `the host is missing; write 127.0.0.1${text}, or 0.0.0.0${text} for every interface`);
+  if (host.includes(':'))
+    throw invalidAddress(text, `write IPv6 in brackets, e.g. [${isIPv6(text) ? text : '::1'}]:5000`);
+  if (host === '')
+    throw invalidAddress(text, `the host is missing; write 127.0.0.1${text}, or 0.0.0.0${text} for every interface`);
   return [host, text.slice(colon + 1)];
 }
 
@@ -72,7 +74,8 @@ function missingPart(text: string): string {
 }
 
 function parsePort(digits: string, text: string, use: AddressUse): number {
-  if (!/^\d{1,6}$/.test(digits)) throw invalidAddress(text, digits === '' ? 'the port is missing' : `"${excerpt(digits)}" is not a port`);
+  if (!/^\d{1,6}$/.test(digits))
+    throw invalidAddress(text, digits === '' ? 'the port is missing' : `"${excerpt(digits)}" is not a port`);
   const port = Number(digits);
   if (port > 65_535) throw invalidAddress(text, 'ports end at 65535');
   if (port === 0 && use === 'peer') throw invalidAddress(text, 'nothing can be sent to port 0');
@@ -95,7 +98,8 @@ function isLabel(label: string, index: number, all: readonly string[]): boolean 
 
 function refuseUnreachable(host: string, text: string): void {
   const plain = canonicalHost(host);
-  if (isUnspecified(plain)) throw invalidAddress(text, `${host} stands for every interface of this machine, not for a peer`);
+  if (isUnspecified(plain))
+    throw invalidAddress(text, `${host} stands for every interface of this machine, not for a peer`);
   const group = isIPv4(plain) ? Number(plain.split('.')[0]) >= 224 : /^ff[0-9a-f]{2}:/i.test(plain);
   if (group) throw invalidAddress(text, `${host} is a group or broadcast address, not a peer's`);
 }

@@ -36,7 +36,11 @@ export function parseNumericAddress(text: string, bound: Address): Pick<Address,
 }
 
 /** A name without an answer, now or in time, is undefined: it is tried again later. Other faults throw. */
-export async function tryResolveHost(address: Address, bound: Address, report: DiagnosticReporter): Promise<string | undefined> {
+export async function tryResolveHost(
+  address: Address,
+  bound: Address,
+  report: DiagnosticReporter,
+): Promise<string | undefined> {
   if (address.family !== 0) return resolveHost(address, bound);
   const late = setTimeout(RESOLVE_MS, undefined, { ref: false }).then(() => Promise.reject(new Error('no answer yet')));
   try {
@@ -49,7 +53,10 @@ export async function tryResolveHost(address: Address, bound: Address, report: D
 
 function checkFamily(address: Address, bound: Address): string {
   const mapped = address.host.startsWith('::ffff:');
-  const reachable = bound.family === 4 ? address.family === 4 || mapped : (address.family === 6 && !mapped) || isUnspecified(bound.host);
+  const reachable =
+    bound.family === 4
+      ? address.family === 4 || mapped
+      : (address.family === 6 && !mapped) || isUnspecified(bound.host);
   if (reachable) return address.host;
   const kind = bound.family === 4 ? 'IPv4' : 'IPv6';
   throw invalidAddress(formatAddress(address), `this node gossips over ${kind} only (${formatAddress(bound)})`);
@@ -169,7 +176,8 @@ export async function resolveBound(text: string): Promise<Address> {
 /** The address for other nodes: the bound one where none is configured. Throws INVALID_ADDRESS. */
 export async function resolveAdvertised(bound: Address, configured: Address | undefined): Promise<Address> {
   const family = bound.family === 6 ? 6 : 4;
-  if (configured === undefined) return { ...bound, host: isUnspecified(bound.host) ? routableHost(family) : bound.host };
+  if (configured === undefined)
+    return { ...bound, host: isUnspecified(bound.host) ? routableHost(family) : bound.host };
   const host = await resolveHost(configured, { host: '::', port: 0, family: 6 });
   return { host, port: configured.port === 0 ? bound.port : configured.port, family };
 }
@@ -178,7 +186,9 @@ export async function resolveAdvertised(bound: Address, configured: Address | un
 export function routableHost(family: 4 | 6): string {
   const wanted = family === 4 ? 'IPv4' : 'IPv6';
   for (const list of Object.values(networkInterfaces())) {
-    const routable = list?.find((entry) => !entry.internal && entry.family === wanted && !entry.address.startsWith('fe80:'));
+    const routable = list?.find(
+      (entry) => !entry.internal && entry.family === wanted && !entry.address.startsWith('fe80:'),
+    );
     if (routable !== undefined) return routable.address;
   }
   return family === 4 ? '127.0.0.1' : '::1';

@@ -13,7 +13,11 @@ export const WORDS =
 function findFlag(text: string, name: string): string | undefined {
   if (!text.includes(name)) return undefined;
   const code = text.replace(WORDS, '$1');
-  const [string, key, property] = [`(?<=["'\`]-{0,2}${name})(?==?["'\`])`, `(?<=[{,\\]]\\s*${name})(?=\\s*:)`, `(?<=\\bargv\\.${name})`];
+  const [string, key, property] = [
+    `(?<=["'\`]-{0,2}${name})(?==?["'\`])`,
+    `(?<=[{,\\]]\\s*${name})(?=\\s*:)`,
+    `(?<=\\bargv\\.${name})`,
+  ];
   return new RegExp(`-{0,2}\\b${name}\\b(?:${string}|${key}|${property})`).exec(code)?.[0];
 }
 
@@ -33,11 +37,19 @@ export function usesGossipnode(text: string): boolean {
 
 /** Whether a text has the flags of a client of the course. It may share the definition of its port with the node. */
 export function isClient(text: string): boolean {
-  return !isNode(text) && findFlag(text, 'msg') !== undefined && (findFlag(text, 'UIPort') !== undefined || definesFlag(text, 'msg'));
+  return (
+    !isNode(text) &&
+    findFlag(text, 'msg') !== undefined &&
+    (findFlag(text, 'UIPort') !== undefined || definesFlag(text, 'msg'))
+  );
 }
 
 /** The node among programs: the one with its flags, or the outermost where another source reads them. Throws PROGRAM_FAILED. */
-export function findNode<T extends Source>(programs: readonly T[], sources: readonly Source[], what: string): T | undefined {
+export function findNode<T extends Source>(
+  programs: readonly T[],
+  sources: readonly Source[],
+  what: string,
+): T | undefined {
   const others = programs.filter(({ text }) => !isClient(text));
   const direct = chooseOutermost(others, `${what} with -gossipAddr`, ({ text }) => isNode(text));
   return direct ?? (sources.some(({ text }) => isNode(text)) ? chooseOutermost(others, what) : undefined);
@@ -61,18 +73,26 @@ export function chooseOutermost<T extends Source>(
  * How a built program is started as a node, with the flags that any of its sources defines. Of those with -gossipAddr only the first one counts: others are of other nodes.
  * A client has its own. `dashes`: those before a flag where that source shows none.
  */
-export function nodeCommand(program: string, sources: readonly Pick<Source, 'text'>[], dashes = '-'): Pick<Recipe, 'node' | 'interface'> {
+export function nodeCommand(
+  program: string,
+  sources: readonly Pick<Source, 'text'>[],
+  dashes = '-',
+): Pick<Recipe, 'node' | 'interface'> {
   const { environment, nodeFlags } = COURSE_SINCE_2021.programs;
   const own = sources.find(({ text }) => isNode(text))?.text ?? '';
-  if (isSince2021(own)) return { node: `${environment}${program} ${Object.values(nodeFlags).join(' ')}`, interface: 'http' };
+  if (isSince2021(own))
+    return { node: `${environment}${program} ${Object.values(nodeFlags).join(' ')}`, interface: 'http' };
   const texts = [own, ...sources.map(({ text }) => text).filter((text) => !isNode(text) && !isClient(text))];
   return { node: `${program} ${withDashes(flagsOf(texts), own, dashes)}` };
 }
 
 function flagsOf(texts: readonly string[]): readonly string[] {
   const { ui, ...required } = programs.nodeFlags;
-  const isInOne = (isIn: (text: string) => boolean): boolean => texts.some((text) => usesGossipnode(text) || isIn(text));
-  const optional = Object.entries(programs.optionalFlags).filter(([name]) => isInOne((text) => definesFlag(text, name)));
+  const isInOne = (isIn: (text: string) => boolean): boolean =>
+    texts.some((text) => usesGossipnode(text) || isIn(text));
+  const optional = Object.entries(programs.optionalFlags).filter(([name]) =>
+    isInOne((text) => definesFlag(text, name)),
+  );
   return [
     ...(isInOne((text) => findFlag(text, 'UIPort') !== undefined) ? [ui] : []),
     ...Object.values(required),
@@ -86,7 +106,8 @@ export function clientFlags(text: string, dashes = '-'): string {
 }
 
 function withDashes(flags: readonly string[], text: string, dashes: string): string {
-  const [style = ''] = /^-*/.exec(findFlag(text, 'gossipAddr') ?? findFlag(text, 'UIPort') ?? findFlag(text, 'msg') ?? '') ?? [];
+  const [style = ''] =
+    /^-*/.exec(findFlag(text, 'gossipAddr') ?? findFlag(text, 'UIPort') ?? findFlag(text, 'msg') ?? '') ?? [];
   const isPutBefore = /\b(?:add_argument|add_option|option)\(\s*f?["'`]-(?:["'`]\s*\+|[{$%])/.test(text); // `option("-" + name)` for a list of names
   const usual = /"github\.com\/spf13\/|\bgetopt_long\(/.test(text) ? '--' : dashes; // these take one dash for flags of one letter
   return flags.map((flag) => flag.replace(/^-/, style || (isPutBefore ? '-' : usual))).join(' ');

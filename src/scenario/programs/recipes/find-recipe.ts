@@ -1,7 +1,15 @@
 // How a handed-in program is built and started, as its files show it. Each language is asked in turn; here are those with a compiler or a Makefile.
 import { PeersterError } from '../../../core/protocol/errors.js';
 import { formatShellWord, splitShellWords } from '../commands.js';
-import { chooseOutermost, clientFlags, describePrograms, findNode, isClient, isNode, nodeCommand } from './course-programs.js';
+import {
+  chooseOutermost,
+  clientFlags,
+  describePrograms,
+  findNode,
+  isClient,
+  isNode,
+  nodeCommand,
+} from './course-programs.js';
 import { findGoRecipe, startInside } from './go-recipe.js';
 import { convertLineEnds, noRecipe, OUTPUT, type Purpose, type Recipe } from './recipe.js';
 import { findJavaScriptRecipe, findPythonRecipe, installForPython, isTest } from './script-recipes.js';
@@ -42,14 +50,18 @@ export function findRecipe(tree: SourceTree, purpose: Purpose = {}): Recipe {
   if (tree.paths.length === 0) throw new PeersterError('PROGRAM_FAILED', 'there is no file');
   if (tree.paths.some((path) => path.endsWith('.go'))) throw noRecipe('no main package with -gossipAddr found');
   const node = tree.paths.find((path) => !isTest(path) && isNode(tree.read(path)));
-  throw noRecipe(node === undefined ? 'no program with -gossipAddr found' : `nothing shows how its node is built, ${node}`);
+  throw noRecipe(
+    node === undefined ? 'no program with -gossipAddr found' : `nothing shows how its node is built, ${node}`,
+  );
 }
 
 /** Whether the files of known commands, or the Makefile that may build them, lie outside of its folder. Where they name the node that it builds, they are for that. */
 function isForWhole({ paths }: SourceTree, recipe: Recipe, known: Purpose): boolean {
   const wordsOf = ({ node = '', client = '' }: Purpose): readonly string[] => splitShellWords(`${node} ${client}`);
   const words = wordsOf(known);
-  const isBuilt = wordsOf(known.node ? { node: recipe.node } : recipe).some((word) => word.startsWith('./') && words.includes(word));
+  const isBuilt = wordsOf(known.node ? { node: recipe.node } : recipe).some(
+    (word) => word.startsWith('./') && words.includes(word),
+  );
   const isThere = (path: string): boolean => paths.some((each) => isInside(each, path));
   const files = ['Makefile', ...words].map((word) => joinPath(...word.split('/')));
   return words.length > 0 && !isBuilt && files.some((path) => isThere(path) && !isThere(joinPath(recipe.folder, path)));
@@ -77,12 +89,16 @@ function widen(recipe: Recipe, other: string): Recipe {
 /** The recipe with a client in another language than the node, if there is one: a script, or else what a Makefile builds. */
 function withOtherClient(tree: SourceTree, narrow: Recipe, purpose: Purpose): Recipe {
   const files = sourcesIn(tree, (path) => /\.(?:py|[cm]?js)$|^[^.]+$/.test(nameOf(path)) && !isTest(path));
-  const scripts = files.filter(({ path, text }) => (nameOf(path).includes('.') || /^#!.*python/.test(text)) && isClient(text));
+  const scripts = files.filter(
+    ({ path, text }) => (nameOf(path).includes('.') || /^#!.*python/.test(text)) && isClient(text),
+  );
   const script = scripts.find(({ path }) => isInside(path, narrow.folder)) ?? scripts[0];
   if (script === undefined) return withMadeClient(tree, narrow);
   const recipe = widen(narrow, folderOf(script.path));
   const isPython = !/\.[cm]?js$/.test(script.path);
-  const own = isPython ? installForPython(tree, [script], purpose) : { python: 'node', steps: [], fetch: [], fetchTrial: [] };
+  const own = isPython
+    ? installForPython(tree, [script], purpose)
+    : { python: 'node', steps: [], fetch: [], fetchTrial: [] };
   return {
     ...recipe,
     steps: [...recipe.steps, `took ${script.path} for its client`, ...own.steps],
@@ -97,8 +113,12 @@ function withOtherClient(tree: SourceTree, narrow: Recipe, purpose: Purpose): Re
 function withMadeClient(tree: SourceTree, narrow: Recipe): Recipe {
   const source = sourcesIn(tree, (path) => /\.(?:c|cc|cpp|cxx)$/.test(path)).find(({ text }) => isClient(text));
   const makefiles = sourcesIn(tree, (path) => MAKEFILE.test(nameOf(path)));
-  const built = makefiles.flatMap(({ path, text }) => programsOf(text).map((name) => ({ path, program: joinPath(folderOf(path), name) })));
-  const client = built.find(({ program }) => /client/i.test(nameOf(program)) && !tree.paths.some((path) => path.startsWith(`${program}/`)));
+  const built = makefiles.flatMap(({ path, text }) =>
+    programsOf(text).map((name) => ({ path, program: joinPath(folderOf(path), name) })),
+  );
+  const client = built.find(
+    ({ program }) => /client/i.test(nameOf(program)) && !tree.paths.some((path) => path.startsWith(`${program}/`)),
+  );
   if (source === undefined || client === undefined) return narrow;
   const recipe = widen(narrow, folderOf(client.path));
   const program = formatShellWord(`./${pathFrom(recipe.folder, client.program)}`);
@@ -107,7 +127,10 @@ function withMadeClient(tree: SourceTree, narrow: Recipe): Recipe {
     ...recipe,
     steps: [...recipe.steps, `built its client with make, as ${client.path} says`],
     trial: [...(recipe.trial ?? []), 'cc --version'],
-    build: [`${convertLineEnds(makefile)}; make -i -C ${formatShellWord(`./${folderOf(makefile)}`)}; test -x ${program}`, ...recipe.build],
+    build: [
+      `${convertLineEnds(makefile)}; make -i -C ${formatShellWord(`./${folderOf(makefile)}`)}; test -x ${program}`,
+      ...recipe.build,
+    ],
     client: `${program} ${clientFlags(source.text)}`,
   };
 }
@@ -115,21 +138,32 @@ function withMadeClient(tree: SourceTree, narrow: Recipe): Recipe {
 /** The first bytes of programs, as Latin-1. */
 const SCRIPT = '#!';
 const LINUX = '\u007fELF';
-const OTHER_SYSTEMS = { MZ: 'Windows', '\u00cf\u00fa\u00ed\u00fe': 'macOS', '\u00ca\u00fe\u00ba\u00be': 'macOS' } as const;
+const OTHER_SYSTEMS = {
+  MZ: 'Windows',
+  '\u00cf\u00fa\u00ed\u00fe': 'macOS',
+  '\u00ca\u00fe\u00ba\u00be': 'macOS',
+} as const;
 
 /** The recipe for a node that was handed in built, or as a script; undefined where there is none. Throws PROGRAM_FAILED. */
 function findExecutableRecipe(tree: SourceTree): Recipe | undefined {
   const files = sourcesIn(tree, (path) => /^[^.]+(?:\.(?:exe|sh))?$/.test(nameOf(path)));
   const candidates = files.toSorted((a, b) => depthOf(a.path) - depthOf(b.path));
-  const node = candidates.find(({ path, text }) => isProgram(text) && (text.includes('gossipAddr') || /^peerster$/i.test(nameOf(path))));
+  const node = candidates.find(
+    ({ path, text }) => isProgram(text) && (text.includes('gossipAddr') || /^peerster$/i.test(nameOf(path))),
+  );
   if (node === undefined) return undefined;
   const [, system] = Object.entries(OTHER_SYSTEMS).find(([start]) => node.text.startsWith(start)) ?? [];
   if (system !== undefined)
-    throw new PeersterError('PROGRAM_FAILED', `${node.path} was built for ${system}, and there are no sources of a node`);
+    throw new PeersterError(
+      'PROGRAM_FAILED',
+      `${node.path} was built for ${system}, and there are no sources of a node`,
+    );
   const folder = folderOf(node.path);
   const client = candidates.find(
     ({ path, text }) =>
-      isInside(path, folder) && isProgram(text) && (nameOf(path) === 'client' || (text.includes('UIPort') && !text.includes('gossipAddr'))),
+      isInside(path, folder) &&
+      isProgram(text) &&
+      (nameOf(path) === 'client' || (text.includes('UIPort') && !text.includes('gossipAddr'))),
   );
   const programs = [node, ...(client === undefined ? [] : [client])];
   const scripts = programs.filter(({ text }) => text.startsWith(SCRIPT)).map(({ path }) => pathFrom(folder, path));
@@ -154,28 +188,39 @@ const NO_PROGRAM = /^(?:all|build|clean|default|install|test|run|help|format|lin
 
 /** The recipe for a node with a Makefile; undefined where there is none. Throws PROGRAM_FAILED. */
 function findMakeRecipe(tree: SourceTree): Recipe | undefined {
-  const [makefile] = tree.paths.filter((path) => MAKEFILE.test(nameOf(path))).toSorted((a, b) => depthOf(a) - depthOf(b));
+  const [makefile] = tree.paths
+    .filter((path) => MAKEFILE.test(nameOf(path)))
+    .toSorted((a, b) => depthOf(a) - depthOf(b));
   return makefile === undefined ? undefined : recipeForBuilt(tree, makefile, programsOf(tree.read(makefile)), 'make');
 }
 
 /** The recipe for a node among the programs that a command builds, as a file says; undefined where no source is of one. Throws PROGRAM_FAILED. */
-function recipeForBuilt(tree: SourceTree, file: string, programs: readonly string[], command: string): Recipe | undefined {
+function recipeForBuilt(
+  tree: SourceTree,
+  file: string,
+  programs: readonly string[],
+  command: string,
+): Recipe | undefined {
   const folder = folderOf(file);
   const files = tree.paths.filter((path) => isInside(path, folder) && /\.\w+$/.test(path));
   const sources = files.map((path) => ({ text: tree.read(path) }));
   if (!sources.some(({ text }) => isNode(text))) return undefined;
   const client = programs.find((name) => /client/i.test(name));
   const others = programs.filter((name) => name !== client);
-  const node = others.find((name) => /peerster|gossip|node/i.test(name)) ?? (others.length === 1 ? others[0] : undefined);
+  const node =
+    others.find((name) => /peerster|gossip|node/i.test(name)) ?? (others.length === 1 ? others[0] : undefined);
   if (node === undefined) throw noRecipe(`${file} does not show which program is the node`);
   const make = (name: string): string => `test -x ${formatShellWord(name)} || make ${formatShellWord(name)}`;
   return {
     folder,
-    steps: [`built ${node}${client === undefined ? '' : ` and ${client}`} with ${command.split(' ')[0]}, as ${file} says`],
+    steps: [
+      `built ${node}${client === undefined ? '' : ` and ${client}`} with ${command.split(' ')[0]}, as ${file} says`,
+    ],
     // The first target of a Makefile may be another one, as a help. A client that cannot be built so is no reason to have no node.
     build: [convertLineEnds(nameOf(file)), command, `${client === undefined ? '' : `${make(client)}; `}${make(node)}`],
     ...nodeCommand(`./${formatShellWord(node)}`, sources),
-    client: client && `./${formatShellWord(client)} ${clientFlags(sources.find(({ text }) => isClient(text))?.text ?? '')}`,
+    client:
+      client && `./${formatShellWord(client)} ${clientFlags(sources.find(({ text }) => isClient(text))?.text ?? '')}`,
   };
 }
 
@@ -183,15 +228,20 @@ function recipeForBuilt(tree: SourceTree, file: string, programs: readonly strin
 function programsOf(makefile: string): string[] {
   const lines = makefile.replaceAll('\\\n', ' ');
   const variables = new Map<string, string>();
-  const fill = (part: string): string => part.replaceAll(/\$[({](\w+)[)}]/g, (all, name: string) => variables.get(name) ?? all);
+  const fill = (part: string): string =>
+    part.replaceAll(/\$[({](\w+)[)}]/g, (all, name: string) => variables.get(name) ?? all);
   for (const [, name = '', value = ''] of lines.matchAll(/^(\w+)\s*[:?]?=\s*(.*?)\s*$/gm))
     variables.set(name, fill(value).slice(0, 10_000)); // or a few lines would make endless texts
   const text = fill(lines);
-  const linked = [...text.matchAll(/^\t(?:cd\s+(\S+)\s*&&)?.*\s-o\s*(\S+)/gm)].map(([, folder = '', name = '']) => joinPath(folder, name));
+  const linked = [...text.matchAll(/^\t(?:cd\s+(\S+)\s*&&)?.*\s-o\s*(\S+)/gm)].map(([, folder = '', name = '']) =>
+    joinPath(folder, name),
+  );
   const targets = [...text.matchAll(/^([^\s:#=][^:#=]*)::?(?!:?=)([^#;\n]*)/gm)].flatMap(([, ...names]) =>
     names.join(' ').trim().split(/\s+/),
   );
-  return [...new Set([...linked, ...targets].map((name) => name.replace(/^\.\//, '')))].filter((name) => !NO_PROGRAM.test(name));
+  return [...new Set([...linked, ...targets].map((name) => name.replace(/^\.\//, '')))].filter(
+    (name) => !NO_PROGRAM.test(name),
+  );
 }
 
 /** The recipe for a node that CMake or a script builds; undefined where there is none. Its programs are taken from wherever they are put. Throws PROGRAM_FAILED. */
@@ -227,7 +277,9 @@ const TOOL_SETTINGS = '.cargo rust-toolchain rust-toolchain.toml';
 
 /** The recipe for a node in Rust; undefined where there is none. Throws PROGRAM_FAILED. */
 function findRustRecipe(tree: SourceTree): Recipe | undefined {
-  const manifests = tree.paths.filter((path) => nameOf(path) === 'Cargo.toml').toSorted((a, b) => depthOf(a) - depthOf(b));
+  const manifests = tree.paths
+    .filter((path) => nameOf(path) === 'Cargo.toml')
+    .toSorted((a, b) => depthOf(a) - depthOf(b));
   const [outermost] = manifests;
   if (outermost === undefined) return undefined;
   const folder = folderOf(outermost);
@@ -246,7 +298,9 @@ function findRustRecipe(tree: SourceTree): Recipe | undefined {
       `found a node in Rust, ${node.name}, ${client === undefined ? 'and no client' : `and its client, ${client.name}`}`,
       ...(hasDependencies ? ['fetched the crates of Cargo.toml'] : []),
     ],
-    fetch: hasDependencies ? [`rm -rf ${TOOL_SETTINGS} && mkdir .cargo && cargo vendor ${OUTPUT}/crates > .cargo/config.toml`] : [],
+    fetch: hasDependencies
+      ? [`rm -rf ${TOOL_SETTINGS} && mkdir .cargo && cargo vendor ${OUTPUT}/crates > .cargo/config.toml`]
+      : [],
     fetchTrial: ['cargo init --quiet --vcs none --name trial && cargo add --quiet cfg-if && cargo fetch --quiet'],
     build: [
       `cargo build --release --offline --target-dir ${OUTPUT}/target ${programs.map(({ name }) => `--bin ${name}`).join(' ')}`,
@@ -265,7 +319,8 @@ function binariesOf(tree: SourceTree, manifest: string): Binary[] {
   const named = parts.map((part) => ({ name: valueIn(part, 'name'), path: valueIn(part, 'path') }));
   const found = tree.paths.filter((path) => isInside(path, folder)).map((path) => pathFrom(folder, path));
   const automatic = found.flatMap((path) => {
-    const name = path === 'src/main.rs' ? valueIn(text, 'name') : /^src\/bin\/([^/]+?)(?:\.rs|\/main\.rs)$/.exec(path)?.[1];
+    const name =
+      path === 'src/main.rs' ? valueIn(text, 'name') : /^src\/bin\/([^/]+?)(?:\.rs|\/main\.rs)$/.exec(path)?.[1];
     return name === undefined || named.some((each) => each.path === path) ? [] : [{ name, path }];
   });
   return [...named, ...automatic].flatMap(({ name, path }) => {
@@ -301,7 +356,9 @@ function findJavaRecipe(tree: SourceTree): Recipe | undefined {
   const folder = projectFolder(tree, node);
   const sources = all.filter(({ path }) => isInside(path, folder) && !`/${path}`.includes('/src/test/'));
   const client = chooseOutermost(started, 'class of a client', (each) => sources.includes(each) && isClient(each.text));
-  const jars = tree.paths.filter((path) => path.endsWith('.jar') && isInside(path, folder) && !/(?:^|\/)(?:\.mvn|gradle)\//.test(path));
+  const jars = tree.paths.filter(
+    (path) => path.endsWith('.jar') && isInside(path, folder) && !/(?:^|\/)(?:\.mvn|gradle)\//.test(path),
+  );
   const libraries = jars.map((path) => pathFrom(folder, path));
   const missing = libraries.length > 0 ? [] : importsOfOthers(sources);
   if (missing.length > 0) throw noRecipe(formatMissing(missing));
@@ -318,7 +375,9 @@ function findJavaRecipe(tree: SourceTree): Recipe | undefined {
     files: { [SOURCES]: sources.map(({ path }) => `"${pathFrom(folder, path)}"\n`).join('') },
     build: [
       `javac -encoding UTF-8 -d ${OUTPUT}/classes ${libraries.length === 0 ? '' : `-cp "${libraries.join(':')}" `}@${SOURCES}`,
-      ...(tree.paths.some((path) => isInside(pathFrom(folder, path), RESOURCES)) ? [`cp -r ${RESOURCES}/. ${OUTPUT}/classes`] : []),
+      ...(tree.paths.some((path) => isInside(pathFrom(folder, path), RESOURCES))
+        ? [`cp -r ${RESOURCES}/. ${OUTPUT}/classes`]
+        : []),
     ],
     ...nodeCommand(start(node), [node, ...sources]),
     client: client === undefined ? undefined : `${start(client)} ${clientFlags(client.text)}`,

@@ -3,9 +3,27 @@
 import { PeersterError } from '../../../core/protocol/errors.js';
 import { COURSE_2018 } from '../../courses/peerster.js';
 import { formatShellWord } from '../commands.js';
-import { clientFlags, describePrograms, findNode, isClient, nodeCommand, usesGossipnode, WORDS } from './course-programs.js';
+import {
+  clientFlags,
+  describePrograms,
+  findNode,
+  isClient,
+  nodeCommand,
+  usesGossipnode,
+  WORDS,
+} from './course-programs.js';
 import { type Purpose, type Recipe, SKIPPED } from './recipe.js';
-import { commonFolder, depthOf, folderOf, isInside, joinPath, nameOf, pathFrom, type Source, type SourceTree } from './source-tree.js';
+import {
+  commonFolder,
+  depthOf,
+  folderOf,
+  isInside,
+  joinPath,
+  nameOf,
+  pathFrom,
+  type Source,
+  type SourceTree,
+} from './source-tree.js';
 
 /** A main package, and the module in which it is built. */
 interface GoProgram {
@@ -72,22 +90,31 @@ function freePath(tree: SourceTree, root: string, path: string): string {
 function findClient(packages: readonly GoPackage[], node: GoPackage): GoPackage | undefined {
   const mains = packages.filter((each) => each.isMain && each !== node);
   const whole = mains.map((main) => {
-    const imported = packages.filter(({ path, isMain }) => !isMain && main.imports.some((each) => nameOf(each) === nameOf(path)));
+    const imported = packages.filter(
+      ({ path, isMain }) => !isMain && main.imports.some((each) => nameOf(each) === nameOf(path)),
+    );
     return { ...main, text: [main, ...imported].map(({ text }) => text).join('\n') };
   });
   const clients = [...mains, ...whole].filter(({ text }) => isClient(text));
   return clients.find(({ path }) => nameOf(path) === 'client') ?? clients[0];
 }
 
-function assignModules(tree: SourceTree, packages: readonly GoPackage[], node: GoPackage, client: GoPackage | undefined): GoProgram[] {
+function assignModules(
+  tree: SourceTree,
+  packages: readonly GoPackage[],
+  node: GoPackage,
+  client: GoPackage | undefined,
+): GoProgram[] {
   const folders = client === undefined ? [node.path] : [node.path, client.path];
   const common = withImported(commonFolder(folders), packages);
-  const module = declaredModule(tree, node.path) ?? moduleAt(isImportable(common, node) ? common : node.path, tree, packages);
+  const module =
+    declaredModule(tree, node.path) ?? moduleAt(isImportable(common, node) ? common : node.path, tree, packages);
   const programs = [{ program: node, module }];
   if (client === undefined) return programs;
   const own = declaredModule(tree, client.path);
   const isShared =
-    own?.folder === module.folder || (own === undefined && isInside(client.path, module.folder) && isImportable(module.folder, client));
+    own?.folder === module.folder ||
+    (own === undefined && isInside(client.path, module.folder) && isImportable(module.folder, client));
   const clientModule = isShared ? module : (own ?? { folder: client.path, path: 'client', isDeclared: false });
   return [...programs, { program: client, module: clientModule }];
 }
@@ -113,11 +140,19 @@ function checkOwnPackages({ program, module }: GoProgram, tree: SourceTree, pack
  * What a module needs before its programs can be built: a go.mod, imports that modules allow, and its dependencies. `go list` adds those of the
  * programs to go.mod; other folders may lack theirs, so `go mod vendor` goes on after errors.
  */
-function prepareModule(tree: SourceTree, packages: readonly GoPackage[], module: GoModule, root: string, sources: string) {
+function prepareModule(
+  tree: SourceTree,
+  packages: readonly GoPackage[],
+  module: GoModule,
+  root: string,
+  sources: string,
+) {
   const own = packages.filter(({ path }) => isInside(path, module.folder));
   const rename = (imported: string, from: string) => renamedImport(imported, from, module, packages);
   const renamed = renameAll(tree, module, rename);
-  const dependencies = [...new Set(own.flatMap(({ path, imports }) => imports.filter((each) => rename(each, path) === undefined)))]
+  const dependencies = [
+    ...new Set(own.flatMap(({ path, imports }) => imports.filter((each) => rename(each, path) === undefined))),
+  ]
     .filter((each) => !isStandard(each) && !each.startsWith('.') && !isInside(each, module.path))
     .toSorted();
   const remote = dependencies.filter((path) => /^[^/]+\./.test(path)).map((path) => formatShellWord(currentName(path)));
@@ -132,13 +167,17 @@ function prepareModule(tree: SourceTree, packages: readonly GoPackage[], module:
   const files = Object.entries({ ...renamed, ...written }).map(([path, text]) => [pathFrom(root, path), text] as const);
   return {
     files: Object.fromEntries(files),
-    fetch: needsFetch ? [inFolder(pathFrom(root, module.folder), `go list -mod=mod -deps ${sources} > /dev/null && go mod vendor -e`)] : [],
+    fetch: needsFetch
+      ? [inFolder(pathFrom(root, module.folder), `go list -mod=mod -deps ${sources} > /dev/null && go mod vendor -e`)]
+      : [],
     trial: trialCommand(goMod),
     fetchTrial: remote.length > 0 ? [`go get ${remote.join(' ')}`] : [],
     isVendored: needsFetch || isHandedIn,
     steps: [
       ...(module.isDeclared ? [] : [describeGoMod(tree, module)]),
-      ...(Object.keys(renamed).length === 0 ? [] : [`changed imports to ${module.path}/… in ${Object.keys(renamed).join(', ')}`]),
+      ...(Object.keys(renamed).length === 0
+        ? []
+        : [`changed imports to ${module.path}/… in ${Object.keys(renamed).join(', ')}`]),
       ...moved.map(({ from, to }) => `took ${to} for ${from}, its new name`),
       ...(isHandedIn ? ['took the dependencies that were handed in, in vendor'] : []),
       ...(needsFetch ? [`fetched its dependencies: ${dependencies.join(', ') || 'those of its go.mod'}`] : []),
@@ -152,7 +191,9 @@ function isVendored(tree: SourceTree, { folder, isDeclared }: GoModule, dependen
   const isListed = tree.paths.includes(`${vendor}/modules.txt`);
   const isThere = (path: string): boolean => tree.paths.some((each) => isInside(each, `${vendor}/${path}`));
   if (isDeclared || isListed || dependencies.length === 0) return isDeclared && isListed;
-  const own = tree.paths.filter((path) => isInside(path, vendor) && isBuilt(pathFrom(vendor, path))).map((path) => tree.read(path));
+  const own = tree.paths
+    .filter((path) => isInside(path, vendor) && isBuilt(pathFrom(vendor, path)))
+    .map((path) => tree.read(path));
   const needed = [...dependencies, ...own.filter((text) => !isApart(text)).flatMap(importsOf)];
   return needed.every((path) => isStandard(path) || isThere(path));
 }
@@ -170,14 +211,19 @@ function renameAll(
 ): Readonly<Record<string, string>> {
   const files = tree.paths.filter((path) => isBuilt(path) && isInside(path, module.folder));
   const texts = files.map((path) => [path, tree.read(path)] as const);
-  const changed = texts.map(([path, text]) => [path, text, renameImports(text, (imported) => rename(imported, folderOf(path)))] as const);
-  return Object.fromEntries(changed.filter(([, before, after]) => before !== after).map(([path, , after]) => [path, after]));
+  const changed = texts.map(
+    ([path, text]) => [path, text, renameImports(text, (imported) => rename(imported, folderOf(path)))] as const,
+  );
+  return Object.fromEntries(
+    changed.filter(([, before, after]) => before !== after).map(([path, , after]) => [path, after]),
+  );
 }
 
 function buildCommand(program: GoProgram, root: string, isVendored: boolean, output: string): string {
   const folder = pathFrom(root, program.module.folder);
   const up = '../'.repeat(depthOf(folder));
-  const build = (files: string): string => `go build ${isVendored ? '-mod=vendor ' : ''}-o ${formatShellWord(`${up}${output}`)} ${files}`;
+  const build = (files: string): string =>
+    `go build ${isVendored ? '-mod=vendor ' : ''}-o ${formatShellWord(`${up}${output}`)} ${files}`;
   return inFolder(folder, [...filesOf(program)].map(build).join(' || '));
 }
 
@@ -190,7 +236,9 @@ function sourceOf({ program, module }: GoProgram): string {
 /** What it is built from: the first of these with which it can be. */
 function filesOf(source: GoProgram): ReadonlySet<string> {
   const inside = pathFrom(source.module.folder, source.program.path);
-  const lists = source.program.files?.map((names) => names.map((name) => formatShellWord(joinPath(inside, name))).join(' '));
+  const lists = source.program.files?.map((names) =>
+    names.map((name) => formatShellWord(joinPath(inside, name))).join(' '),
+  );
   return new Set(lists ?? [sourceOf(source)]);
 }
 
@@ -200,7 +248,9 @@ function inFolder(folder: string, command: string): string {
 
 /** With a file that shows why the module has this name. */
 function describeGoMod(tree: SourceTree, { folder, path }: GoModule): string {
-  const importing = tree.paths.find((each) => isBuilt(each) && isInside(each, folder) && tree.read(each).includes(`"${path}/`));
+  const importing = tree.paths.find(
+    (each) => isBuilt(each) && isInside(each, folder) && tree.read(each).includes(`"${path}/`),
+  );
   return `wrote a go.mod for module ${path}${importing === undefined ? '' : `, which ${pathFrom(folder, importing)} imports`}`;
 }
 
@@ -231,7 +281,9 @@ interface GoModule {
 
 /** The module in a folder: the one of the go.mod there or above it, or the one that the imports speak of. */
 function moduleAt(folder: string, tree: SourceTree, packages: readonly GoPackage[]): GoModule {
-  return declaredModule(tree, folder) ?? importedModule(folder, packages) ?? { folder, path: 'Peerster', isDeclared: false };
+  return (
+    declaredModule(tree, folder) ?? importedModule(folder, packages) ?? { folder, path: 'Peerster', isDeclared: false }
+  );
 }
 
 /** The module of the go.mod in a folder or above it. */
@@ -247,11 +299,14 @@ function declaredModule(tree: SourceTree, folder: string): GoModule | undefined 
  * `github.com/ann/Peerster`. Of equals the innermost folder, which is the project and not what is around it.
  */
 function importedModule(around: string, packages: readonly GoPackage[]): GoModule | undefined {
-  const found = [...new Set(packages.flatMap(({ imports }) => imports))].flatMap((path) => modulesFor(path, around, packages));
+  const found = [...new Set(packages.flatMap(({ imports }) => imports))].flatMap((path) =>
+    modulesFor(path, around, packages),
+  );
   const counts = new Map<string, number>();
   const countOf = ({ folder, path }: GoModule): number => counts.get(`${folder}\n${path}`) ?? 0;
   for (const module of found) counts.set(`${module.folder}\n${module.path}`, countOf(module) + 1);
-  const rankOf = (module: GoModule): number => 1e6 * countOf(module) + 1e3 * depthOf(module.folder) + depthOf(module.path);
+  const rankOf = (module: GoModule): number =>
+    1e6 * countOf(module) + 1e3 * depthOf(module.folder) + depthOf(module.path);
   return found.toSorted((a, b) => rankOf(b) - rankOf(a))[0];
 }
 
@@ -263,7 +318,11 @@ function modulesFor(imported: string, around: string, packages: readonly GoPacka
     const [path, inside] = [parts.slice(0, at + 1).join('/'), parts.slice(at + 1).join('/')];
     return packages
       .filter(({ path: folder }) => folder === inside || folder.endsWith(`/${inside}`))
-      .map(({ path: folder }) => ({ folder: folder.slice(0, Math.max(0, folder.length - inside.length - 1)), path, isDeclared: false }))
+      .map(({ path: folder }) => ({
+        folder: folder.slice(0, Math.max(0, folder.length - inside.length - 1)),
+        path,
+        isDeclared: false,
+      }))
       .filter(({ folder }) => isInside(around, folder));
   });
 }
@@ -273,8 +332,15 @@ function modulesFor(imported: string, around: string, packages: readonly GoPacka
  * `github.com/bob/Peerster/gossip` in a program that was copied from there, or `…/Gossip`, which is the same folder on macOS. Undefined: it is
  * right, or belongs to another project.
  */
-function renamedImport(imported: string, from: string, module: GoModule, packages: readonly GoPackage[]): string | undefined {
-  const folder = isStandard(imported) ? undefined : (folderInGopath(imported, packages) ?? folderMeant(imported, from, module));
+function renamedImport(
+  imported: string,
+  from: string,
+  module: GoModule,
+  packages: readonly GoPackage[],
+): string | undefined {
+  const folder = isStandard(imported)
+    ? undefined
+    : (folderInGopath(imported, packages) ?? folderMeant(imported, from, module));
   if (folder === undefined || !isInside(folder, module.folder)) return undefined;
   const alike = packages.filter(({ path }) => path.toLowerCase() === folder.toLowerCase());
   const found = alike.find(({ path }) => path === folder) ?? alike[0];
@@ -362,7 +428,12 @@ function withUsed(files: readonly Source[], others: readonly Source[]): readonly
 
 function toPackage(path: string, files: readonly Source[]): GoPackage {
   const text = files.map((file) => file.text).join('\n');
-  return { path, text, isMain: /^package\s+main\b/m.test(text), imports: [...new Set(files.flatMap((file) => importsOf(file.text)))] };
+  return {
+    path,
+    text,
+    isMain: /^package\s+main\b/m.test(text),
+    imports: [...new Set(files.flatMap((file) => importsOf(file.text)))],
+  };
 }
 
 function isStandard(path: string): boolean {
@@ -381,7 +452,9 @@ function renameImports(text: string, rename: (path: string) => string | undefine
 
 /** As the go command has it: files and folders whose names begin with `_` or `.` do not count. */
 function isBuilt(path: string): boolean {
-  return nameOf(path).endsWith('.go') && !path.endsWith('_test.go') && !/(?:^|\/)(?:[_.]|(?:vendor|testdata)\/)/.test(path);
+  return (
+    nameOf(path).endsWith('.go') && !path.endsWith('_test.go') && !/(?:^|\/)(?:[_.]|(?:vendor|testdata)\/)/.test(path)
+  );
 }
 
 function importsOf(text: string): string[] {
@@ -415,6 +488,8 @@ function currentName(imported: string): string {
 
 /** What a go.mod lacks: a language version, for the go command would add its own, and the new names of moved modules. That command adds the others. */
 function missingInGoMod(text: string, moved: typeof MOVED): string {
-  const requirements = moved.map(({ from, to, version }) => `\nrequire ${from} ${version}\n\nreplace ${from} => ${to} ${version}\n`);
+  const requirements = moved.map(
+    ({ from, to, version }) => `\nrequire ${from} ${version}\n\nreplace ${from} => ${to} ${version}\n`,
+  );
   return [...(/^go\s+\d/m.test(text) ? [] : [`\ngo ${LANGUAGE_VERSION}\n`]), ...requirements].join('');
 }

@@ -54,7 +54,8 @@ export function convertLineEnds(...files: readonly string[]): string {
 }
 
 /** What to do where no recipe fits. */
-const BY_HAND = 'say how it is built and started: --build, --node and --client, or build, node and client in the network file';
+const BY_HAND =
+  'say how it is built and started: --build, --node and --client, or build, node and client in the network file';
 
 /** The error for a program that no recipe fits, though it may be right: a teacher is asked for its commands. */
 export function noRecipe(reason: string): PeersterError {

@@ -1,9 +1,27 @@
 // Nodes in Python, JavaScript and TypeScript: which file is started, and which packages it needs. None of these may run code while they are installed.
 import { PeersterError } from '../../../core/protocol/errors.js';
 import { formatShellWord } from '../commands.js';
-import { chooseOutermost, clientFlags, describePrograms, isClient, isNode, nodeCommand, usesGossipnode } from './course-programs.js';
+import {
+  chooseOutermost,
+  clientFlags,
+  describePrograms,
+  isClient,
+  isNode,
+  nodeCommand,
+  usesGossipnode,
+} from './course-programs.js';
 import { noRecipe, OUTPUT, type Purpose, type Recipe } from './recipe.js';
-import { findFolderWith, folderOf, isInside, joinPath, nameOf, pathFrom, type Source, type SourceTree, sourcesIn } from './source-tree.js';
+import {
+  findFolderWith,
+  folderOf,
+  isInside,
+  joinPath,
+  nameOf,
+  pathFrom,
+  type Source,
+  type SourceTree,
+  sourcesIn,
+} from './source-tree.js';
 
 /** The name of a package on its index, perhaps with extras, versions and a condition; neither an option of pip nor an address or a folder. */
 const REQUIREMENT = /^[A-Za-z0-9][\w.-]*\s*(?:\[[\w\s,.-]*\])?\s*(?:\(?[<>=!~][^;@/]*)?(?:;[^@]*)?$/;
@@ -13,13 +31,21 @@ const LISTS = ['requirements.txt', 'pyproject.toml'];
 
 /** The recipe for a node in Python; undefined where there is none. Throws PROGRAM_FAILED. */
 export function findPythonRecipe(tree: SourceTree, purpose: Purpose): Recipe | undefined {
-  const scripts = sourcesIn(tree, (path) => path.endsWith('.py') && nameOf(folderOf(path)) !== 'gossipnode' && !isTest(path));
+  const scripts = sourcesIn(
+    tree,
+    (path) => path.endsWith('.py') && nameOf(folderOf(path)) !== 'gossipnode' && !isTest(path),
+  );
   const node = findScript(scripts, isNode, 'Python file with -gossipAddr');
   if (node === undefined) return undefined;
-  const client = findScript(scripts, isClient, 'Python file of a client') ?? (usesGossipnode(node.text) ? node : undefined);
+  const client =
+    findScript(scripts, isClient, 'Python file of a client') ?? (usesGossipnode(node.text) ? node : undefined);
   const folder = projectFolder(tree, node.path);
   const inside = client !== undefined && isInside(client.path, folder) ? client : undefined;
-  const { python, steps, ...packages } = installForPython(tree, inside === undefined ? [node] : [node, inside], purpose);
+  const { python, steps, ...packages } = installForPython(
+    tree,
+    inside === undefined ? [node] : [node, inside],
+    purpose,
+  );
   const start = (source: Source): string => startCommand(tree, python, source, folder);
   return {
     folder,
@@ -41,7 +67,9 @@ export function installForPython(tree: SourceTree, scripts: readonly Source[], {
     return lists.find((file) => tree.paths.includes(file)) ?? [];
   });
   const source = [...new Set(files)].join(' or ');
-  const lines = [...new Set(files.flatMap((file) => (file.endsWith('.txt') ? linesOf : dependenciesIn)(tree.read(file))))];
+  const lines = [
+    ...new Set(files.flatMap((file) => (file.endsWith('.txt') ? linesOf : dependenciesIn)(tree.read(file)))),
+  ];
   const packages = lines.filter((line) => REQUIREMENT.test(line));
   const refused = lines.filter((line) => !packages.includes(line)).join(', ');
   const reason = `${source} asks for ${refused}, which pip would have to build: that runs its code`;
@@ -66,7 +94,9 @@ export function installForPython(tree: SourceTree, scripts: readonly Source[], {
 function findScript(scripts: readonly Source[], hasFlags: (text: string) => boolean, what: string): Source | undefined {
   const found = scripts.filter(({ text }) => hasFlags(text));
   const started = found.filter(({ path, text }) => /__name__\s*==/.test(text) || nameOf(path) === '__main__.py');
-  const users = scripts.filter(({ text }) => !isNode(text) && !isClient(text) && found.some(({ path }) => imports(text, path)));
+  const users = scripts.filter(
+    ({ text }) => !isNode(text) && !isClient(text) && found.some(({ path }) => imports(text, path)),
+  );
   const candidates = [started, users, found].find((some) => some.length > 0) ?? [];
   const last = candidates.filter(({ path }) => !candidates.some(({ text }) => imports(text, path))); // as the chapters of the guide build on one another
   return chooseOutermost(last.length > 0 ? last : candidates, what);
@@ -83,10 +113,12 @@ function imports(text: string, path: string): boolean {
 
 /** The files that a text may import, as `gossip/wire.py` or `gossip/__init__.py`. Those relative to its own begin with `/`. */
 function filesImported(text: string): readonly string[] {
-  const modules = [...text.matchAll(/^[ \t]*(?:from\s+([\w.]+)\s+)?import\s+([^#\n]*)/gm)].flatMap(([, from, names = '']) => {
-    const named = names.split(/\s+as\s+\w+|[\s,()]+/).filter((name) => name !== '');
-    return from === undefined ? named : [from, ...named.map((name) => `${from}.${name}`)];
-  });
+  const modules = [...text.matchAll(/^[ \t]*(?:from\s+([\w.]+)\s+)?import\s+([^#\n]*)/gm)].flatMap(
+    ([, from, names = '']) => {
+      const named = names.split(/\s+as\s+\w+|[\s,()]+/).filter((name) => name !== '');
+      return from === undefined ? named : [from, ...named.map((name) => `${from}.${name}`)];
+    },
+  );
   return modules.map((module) => module.replaceAll('.', '/')).flatMap((path) => [`${path}.py`, `${path}/__init__.py`]);
 }
 
@@ -100,9 +132,12 @@ function projectFolder(tree: SourceTree, path: string): string {
 function importFolder(tree: SourceTree, path: string): string {
   const files = filesImported(tree.read(path));
   let whole = path;
-  while (folderOf(whole) !== '' && tree.paths.includes(joinPath(folderOf(whole), '__init__.py'))) whole = folderOf(whole);
+  while (folderOf(whole) !== '' && tree.paths.includes(joinPath(folderOf(whole), '__init__.py')))
+    whole = folderOf(whole);
   const isScript = !files.some((file) => file.startsWith('/'));
-  return findFolderWith(files, tree, whole) ?? (isScript ? findFolderWith(files, tree, path) : undefined) ?? folderOf(whole);
+  return (
+    findFolderWith(files, tree, whole) ?? (isScript ? findFolderWith(files, tree, path) : undefined) ?? folderOf(whole)
+  );
 }
 
 /** A file of a package is started as a module: only so may it import the others relative to itself. */
@@ -146,7 +181,11 @@ export function findJavaScriptRecipe(tree: SourceTree): Recipe | undefined {
   const node = chooseOutermost(sources, 'file with -gossipAddr', ({ text }) => isNode(text));
   if (node === undefined) return undefined;
   const folder = findFolderWith(['package.json'], tree, node.path) ?? folderOf(node.path);
-  const client = chooseOutermost(sources, 'file of a client', ({ path, text }) => isInside(path, folder) && isClient(text));
+  const client = chooseOutermost(
+    sources,
+    'file of a client',
+    ({ path, text }) => isInside(path, folder) && isClient(text),
+  );
   const manifest = readManifest(tree, folder);
   const isTyped = /\.[cm]?ts$/.test(node.path);
   const language = isTyped ? 'TypeScript' : 'JavaScript';
@@ -156,13 +195,16 @@ export function findJavaScriptRecipe(tree: SourceTree): Recipe | undefined {
     folder,
     steps: [
       describePrograms(language, node, client),
-      ...(packages.length === 0 ? [] : [`installed the packages of package.json without their install scripts: ${packages.join(', ')}`]),
+      ...(packages.length === 0
+        ? []
+        : [`installed the packages of package.json without their install scripts: ${packages.join(', ')}`]),
     ],
     fetch: packages.length === 0 ? [] : [fetchCommand(tree, folder)],
     fetchTrial: ['npm view semver version'],
     build: buildCommands(manifest, isTyped),
     ...nodeCommand(`node ${formatShellWord(built(node))}`, [node, ...sources], '--'),
-    client: client === undefined ? undefined : `node ${formatShellWord(built(client))} ${clientFlags(client.text, '--')}`,
+    client:
+      client === undefined ? undefined : `node ${formatShellWord(built(client))} ${clientFlags(client.text, '--')}`,
   };
 }
 
@@ -178,7 +220,9 @@ function readManifest(tree: SourceTree, folder: string): Manifest {
 
 /** Without its .npmrc, which may name programs for npm to run. */
 function fetchCommand(tree: SourceTree, folder: string): string {
-  const isLocked = ['package-lock.json', 'npm-shrinkwrap.json'].some((name) => tree.paths.includes(joinPath(folder, name)));
+  const isLocked = ['package-lock.json', 'npm-shrinkwrap.json'].some((name) =>
+    tree.paths.includes(joinPath(folder, name)),
+  );
   return `rm -f .npmrc && npm ${isLocked ? 'ci' : 'install'} --ignore-scripts --no-audit --no-fund`;
 }
 
@@ -195,7 +239,8 @@ function compiledPath(tree: SourceTree, folder: string, path: string): string {
   if (compiled === path) return path;
   const config = joinPath(folder, 'tsconfig.json');
   const text = tree.paths.includes(config) ? tree.read(config).replaceAll(/^[ \t]*\/\/.*$/gm, '') : '';
-  const option = (name: string): string | undefined => new RegExp(`"${name}"\\s*:\\s*"(?:\\./)?([^"]*?)/?"`).exec(text)?.[1];
+  const option = (name: string): string | undefined =>
+    new RegExp(`"${name}"\\s*:\\s*"(?:\\./)?([^"]*?)/?"`).exec(text)?.[1];
   const [out, root = path.startsWith('src/') ? 'src' : ''] = [option('outDir'), option('rootDir')];
   if (out === undefined) return compiled;
   return joinPath(out, root !== '.' && isInside(compiled, root) ? pathFrom(root, compiled) : compiled);

@@ -29,7 +29,8 @@ const SECOND_END = /^(?:target|to|dst|dest|destination)(?: ?node)?(?: ?id)?$|^no
  */
 function parseEdgeList(text: string, addNote: AddNote = () => {}): NamedGraph {
   const rows = withoutArrows(parseRows(withoutBrackets(text)));
-  if (rows.length > 0 && rows.every((row) => WITH_COLON.test(row.text))) return readAdjacencyList(rows.map(withoutColon), addNote);
+  if (rows.length > 0 && rows.every((row) => WITH_COLON.test(row.text)))
+    return readAdjacencyList(rows.map(withoutColon), addNote);
   checkLinkRows(text, rows, addNote);
   const leader = rows.find(({ fields }) => fields.length > 1);
   if (leader !== undefined) {
@@ -44,9 +45,12 @@ function parseEdgeList(text: string, addNote: AddNote = () => {}): NamedGraph {
       'only the two names in each line are read; begin with a line as source,target,delay_ms to say what else there is, or each line as "NODE: " if all are neighbours',
     );
   if (header === undefined && beginsAlone(rows))
-    addNote(`its first line, "${rows[0]?.text}", is read as a link; if it names the columns, call the two ends source and target`);
+    addNote(
+      `its first line, "${rows[0]?.text}", is read as a link; if it names the columns, call the two ends source and target`,
+    );
   const links = header === undefined ? rows : rows.slice(1);
-  const longer = header && links.find(({ fields }) => fields.slice(rows[0]?.fields.length).some((value) => value !== ''));
+  const longer =
+    header && links.find(({ fields }) => fields.slice(rows[0]?.fields.length).some((value) => value !== ''));
   if (longer !== undefined)
     throw lineError(
       longer.line,
@@ -61,14 +65,18 @@ function parseEdgeList(text: string, addNote: AddNote = () => {}): NamedGraph {
 function noteComments(text: string, { line: first, separator, fields }: TextRow, addNote: AddNote): void {
   const isLike = (line: string): boolean => /^[#%][^\s#%]/.test(line) && line.split(separator).length === fields.length;
   const lines = text.split(/\r\n|[\r\n]/).flatMap((line, at) => (at >= first && isLike(line.trim()) ? [at + 1] : []));
-  if (lines.length > 0) addNote(`left out as comments: ${countLines(lines)}; a name that begins with # or % must be in quotes`);
+  if (lines.length > 0)
+    addNote(`left out as comments: ${countLines(lines)}; a name that begins with # or % must be in quotes`);
 }
 
 /** A node and a list of names, as YAML and Python write them: `a: [b, c]`, `'a': {'b', 'c'}`. No map, as `{b: 5}`, and nothing that begins a comment. */
 const IN_BRACKETS = /^('?)([^\s:"'[\]]+)\1:[ \t]+[[{]((?:(?!: )[^[\]{}#%\r\n])*)[\]}],?(?=[ \t]*(?:#|$))/gm;
 
 function withoutBrackets(text: string): string {
-  return text.replaceAll(IN_BRACKETS, (_, _quote, node, list) => `${node}: ${list.replaceAll(/(?<=^|[\s,])'([^']*)'/g, '"$1"')}`);
+  return text.replaceAll(
+    IN_BRACKETS,
+    (_, _quote, node, list) => `${node}: ${list.replaceAll(/(?<=^|[\s,])'([^']*)'/g, '"$1"')}`,
+  );
 }
 
 /** Links as people write them: `a -> b`, `a -- b`. */
@@ -94,16 +102,26 @@ function neighboursIn(rows: readonly TextRow[]): readonly TextRow[] | undefined 
   const linked = rows.filter(({ fields }) => fields.length > 1);
   const more = linked.flatMap(({ fields }) => fields.slice(2));
   if (more.length === 0) return undefined;
-  const [ends, begins] = [new Set(linked.flatMap(({ fields }) => fields.slice(0, 2))), new Set(rows.map(({ fields }) => fields[0]))];
+  const [ends, begins] = [
+    new Set(linked.flatMap(({ fields }) => fields.slice(0, 2))),
+    new Set(rows.map(({ fields }) => fields[0])),
+  ];
   const isNode = (name: string): boolean => ends.has(name) || begins.has(name);
   const named = linked.find(({ fields }) => fields.slice(2).some((name) => isNode(name) && !isNumber(name)));
   // Links have as many values each. A node without links may stand alone.
   const counted = rows.filter(({ fields: [node = '', other] }) => other !== undefined || ends.has(node));
   const areEven = new Set(counted.map(({ fields }) => fields.length)).size === 1;
   const beginOnce = begins.size === rows.length;
-  if (beginOnce && more.every(isNode) && (named !== undefined || !areEven || areMutual(rows.map(({ fields }) => fields)))) return rows;
-  const areValues = more.some((name) => /^'|^-?\d*\.\d/.test(name)) || (more.every(isNumber) && ![...ends].every(isNumber));
-  const unclear = named ?? (areEven || areValues || !beginOnce ? undefined : linked.find(({ fields }) => fields.length > 3));
+  if (
+    beginOnce &&
+    more.every(isNode) &&
+    (named !== undefined || !areEven || areMutual(rows.map(({ fields }) => fields)))
+  )
+    return rows;
+  const areValues =
+    more.some((name) => /^'|^-?\d*\.\d/.test(name)) || (more.every(isNumber) && ![...ends].every(isNumber));
+  const unclear =
+    named ?? (areEven || areValues || !beginOnce ? undefined : linked.find(({ fields }) => fields.length > 3));
   if (unclear === undefined) return undefined;
   throw lineError(
     unclear.line,
@@ -135,12 +153,20 @@ function addRow(builder: GraphBuilder, { line, text, fields }: TextRow, { ends, 
 /** Undefined where the first line is a link. Throws INVALID_REQUEST where it could be either. */
 function readHeader([first, ...others]: readonly TextRow[]): Columns | undefined {
   const names = new Set(first?.fields.slice(0, 2));
-  if (first === undefined || others.some(({ fields }) => fields.slice(0, 2).some((name) => names.has(name)))) return undefined;
+  if (first === undefined || others.some(({ fields }) => fields.slice(0, 2).some((name) => names.has(name))))
+    return undefined;
   const columns = first.fields.map(wordsOf);
-  const ends = [columns.findIndex((name) => FIRST_END.test(name)), columns.findIndex((name) => SECOND_END.test(name))] as const;
+  const ends = [
+    columns.findIndex((name) => FIRST_END.test(name)),
+    columns.findIndex((name) => SECOND_END.test(name)),
+  ] as const;
   if (!ends.includes(-1))
-    return { ends, attributes: [...first.fields.entries()].flatMap(([at, name]) => (ends.includes(at) ? [] : [[name, at] as const])) };
-  const isHeading = (field: string, column: number): boolean => !isNumber(field) && others.every(({ fields }) => isNumber(fields[column]));
+    return {
+      ends,
+      attributes: [...first.fields.entries()].flatMap(([at, name]) => (ends.includes(at) ? [] : [[name, at] as const])),
+    };
+  const isHeading = (field: string, column: number): boolean =>
+    !isNumber(field) && others.every(({ fields }) => isNumber(fields[column]));
   if (others.length === 0 || !first.fields.some(isHeading)) return undefined;
   throw lineError(
     first.line,
@@ -153,7 +179,9 @@ function readHeader([first, ...others]: readonly TextRow[]): Columns | undefined
  * `n1 n2` with `n3 n4`, it is a link.
  */
 function beginsAlone(rows: readonly TextRow[]): boolean {
-  const [first = [], ...others] = rows.map(({ fields }) => fields.slice(0, 2).map((name) => name.replaceAll(/\d+/g, '')));
+  const [first = [], ...others] = rows.map(({ fields }) =>
+    fields.slice(0, 2).map((name) => name.replaceAll(/\d+/g, '')),
+  );
   return others.some((names) => names.length > 1) && !others.flat().some((name) => first.includes(name));
 }
 
@@ -161,11 +189,16 @@ function beginsAlone(rows: readonly TextRow[]): boolean {
 function checkSeparator({ line, text, separator, fields }: TextRow, leader: TextRow): void {
   if ((separator === ' ') === (leader.separator === ' ')) return;
   if (separator === ' ' ? fields.length < 2 : !fields.some((field) => field.includes(' '))) return;
-  throw lineError(line, `"${text}": its names are not separated as in line ${leader.line}; use tabs, commas or blanks throughout`);
+  throw lineError(
+    line,
+    `"${text}": its names are not separated as in line ${leader.line}; use tabs, commas or blanks throughout`,
+  );
 }
 
 const TOKEN = /\s+|#[^\r\n]*|"([^"]*)"|\[|\]|[^\s[\]"]+/y;
-const ENTITIES: ReadonlyMap<string, string> = new Map(Object.entries({ amp: '&', quot: '"', apos: "'", lt: '<', gt: '>' }));
+const ENTITIES: ReadonlyMap<string, string> = new Map(
+  Object.entries({ amp: '&', quot: '"', apos: "'", lt: '<', gt: '>' }),
+);
 
 /**
  * The graph of a file in the Graph Modelling Language (Himsolt 1996): nodes are called by their labels or ids, edges count in both directions and may have
@@ -206,7 +239,8 @@ class GmlReader {
     if (key === undefined) return;
     if (token === '[') this.begin(key.toLowerCase(), line);
     else if (this.open.length === 1) this.builder.isDirected ||= key === 'directed' && token === '1';
-    else if (this.open.length === 2) this.item?.attributes.set(key, quoted === undefined ? token : decodeEntities(quoted));
+    else if (this.open.length === 2)
+      this.item?.attributes.set(key, quoted === undefined ? token : decodeEntities(quoted));
   }
 
   graph(line: number, addNote: AddNote): NamedGraph {
@@ -215,14 +249,16 @@ class GmlReader {
   }
 
   private begin(list: string, line: number): void {
-    if (list === 'graph' && ++this.graphs > 1) throw lineError(line, 'there is a second graph; keep one, without others inside');
+    if (list === 'graph' && ++this.graphs > 1)
+      throw lineError(line, 'there is a second graph; keep one, without others inside');
     this.open.push(list);
     if (this.open.length === 2 && this.open[0] === 'graph') this.item = { line, attributes: new Map() };
   }
 
   private close(line: number): void {
     const list = this.open.pop();
-    if (list === undefined || this.key !== undefined) throw lineError(line, 'a ] closes nothing, or stands in place of a value');
+    if (list === undefined || this.key !== undefined)
+      throw lineError(line, 'a ] closes nothing, or stands in place of a value');
     if (this.open.length !== 1 || this.item === undefined) return;
     const { attributes, line: from } = this.item;
     this.item = undefined;

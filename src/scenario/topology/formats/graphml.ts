@@ -71,12 +71,16 @@ class GraphmlReader {
   private graphs = 0;
 
   open(tag: SaxesTagNS, line: number): void {
-    if (this.levels === 0 && tag.local !== 'graphml') throw lineError(line, `the document is a <${tag.name}>; it must be a <graphml>`);
-    if (++this.levels > MOST_LEVELS) throw lineError(line, `more than ${MOST_LEVELS} elements are inside one another; GraphML needs fewer`);
+    if (this.levels === 0 && tag.local !== 'graphml')
+      throw lineError(line, `the document is a <${tag.name}>; it must be a <graphml>`);
+    if (++this.levels > MOST_LEVELS)
+      throw lineError(line, `more than ${MOST_LEVELS} elements are inside one another; GraphML needs fewer`);
     const reason = UNSUPPORTED_ELEMENTS[tag.local];
     if (reason !== undefined) throw lineError(line, reason);
-    if (tag.local === 'graph' && ++this.graphs > 1) throw lineError(line, 'there is a second graph; keep one, without others inside');
-    this.builder.isDirected ||= tag.attributes['edgedefault']?.value === 'directed' || tag.attributes['directed']?.value === 'true';
+    if (tag.local === 'graph' && ++this.graphs > 1)
+      throw lineError(line, 'there is a second graph; keep one, without others inside');
+    this.builder.isDirected ||=
+      tag.attributes['edgedefault']?.value === 'directed' || tag.attributes['directed']?.value === 'true';
     if (tag.local === 'key') this.declareKey(tag, line);
     if (tag.local === 'node' || tag.local === 'edge') {
       for (const name of tag.local === 'node' ? ['id'] : ['source', 'target']) attribute(tag, name, line);
@@ -131,7 +135,8 @@ class GraphmlReader {
   private endText(): void {
     const value = this.text.trim();
     const { attribute: name, item } = this;
-    if (name !== undefined && value !== '' && item !== undefined && !item.attributes.has(name)) item.attributes.set(name, value);
+    if (name !== undefined && value !== '' && item !== undefined && !item.attributes.has(name))
+      item.attributes.set(name, value);
     this.attribute = undefined;
   }
 

@@ -79,7 +79,11 @@ export class GraphBuilder {
       return { ...link, ends: [names.get(a) as string, names.get(b) as string] };
     });
     const described = links.filter(isDescribed);
-    return { names: [...names.values()], links: links.map(({ ends }) => ends), ...(described.length > 0 && { described }) };
+    return {
+      names: [...names.values()],
+      links: links.map(({ ends }) => ends),
+      ...(described.length > 0 && { described }),
+    };
   }
 
   private *readLinks(addNote: AddNote): Incremental<DescribedLink[]> {
@@ -90,7 +94,8 @@ export class GraphBuilder {
     for (const [count, { ends, line, attributes }] of this.links.entries()) {
       if (count % LINKS_PER_STEP === 0) yield { made: 'links', count };
       const unknown = ends.find((end) => !labels.has(end));
-      if (unknown !== undefined) throw lineError(line, `an edge names "${unknown}", which is no node; add it to the nodes`);
+      if (unknown !== undefined)
+        throw lineError(line, `an edge names "${unknown}", which is no node; add it to the nodes`);
       const [a, b] = ends.toSorted();
       if (a === b) {
         loops.push(line);
@@ -105,7 +110,9 @@ export class GraphBuilder {
     if (unused.node.size > 0) addNote(`of nodes this is not used: ${[...unused.node].join(', ')}`);
     if (loops.length > 0) addNote(`left out: ${countLines(loops)} that link a node with itself`);
     if (contradictions.length > 0)
-      addNote(`left out: ${countLines(contradictions)} with another delay or bandwidth than an earlier line has for the link`);
+      addNote(
+        `left out: ${countLines(contradictions)} with another delay or bandwidth than an earlier line has for the link`,
+      );
     const read = [...links.values()];
     properties.report(read, addNote);
     return read;
@@ -120,7 +127,9 @@ export function countLines(lines: readonly number[]): string {
 function nameNodes(labels: ReadonlyMap<string, string>, addNote: AddNote): ReadonlyMap<string, string> {
   const counts = new Map<string, number>();
   for (const label of labels.values()) counts.set(label, (counts.get(label) ?? 0) + 1);
-  const named = [...labels].map(([id, label]) => [id, label === '' ? id : counts.get(label) === 1 ? label : `${label} (${id})`] as const);
+  const named = [...labels].map(
+    ([id, label]) => [id, label === '' ? id : counts.get(label) === 1 ? label : `${label} (${id})`] as const,
+  );
   const example = named.find(([id, name]) => id !== name);
   if (example !== undefined && new Set(named.map(([, name]) => name)).size === labels.size) {
     addNote(`nodes are called by their labels: ${example[0]} is ${example[1]}`);
@@ -194,8 +203,12 @@ class LinkAttributes {
       const value = meaning === undefined || text === '' ? undefined : readQuantity(name, text, meaning, line);
       const property = meaning?.quantity.property;
       if (meaning !== undefined && value === undefined && text !== '' && !this.unclear.has(name))
-        this.unclear.set(name, lineError(line, `the ${name} of a link is "${text}"; it must be a number with its unit, as 1.5 Mbps`));
-      if (value === undefined || property === undefined || (this.used.get(property) ?? name) !== name) this.unused.add(name);
+        this.unclear.set(
+          name,
+          lineError(line, `the ${name} of a link is "${text}"; it must be a number with its unit, as 1.5 Mbps`),
+        );
+      if (value === undefined || property === undefined || (this.used.get(property) ?? name) !== name)
+        this.unused.add(name);
       else {
         this.used.set(property, name);
         properties[property] = value;
@@ -212,11 +225,15 @@ class LinkAttributes {
       if (error !== undefined) throw error;
       const lacking = links.filter((link) => link[property] === undefined).length;
       const exception = lacking === 0 ? '' : `; it is missing for ${lacking} of ${links.length}`;
-      addNote(`links have the ${this.meaningOf(name)?.quantity.title} of "${name}", ${this.describeUnit(name)}${exception}`);
+      addNote(
+        `links have the ${this.meaningOf(name)?.quantity.title} of "${name}", ${this.describeUnit(name)}${exception}`,
+      );
     }
     const unused = [...this.unused].filter((name) => !used.includes(name));
     for (const why of new Set(unused.map((name) => this.whyUnused(name)))) {
-      const names = unused.filter((name) => this.whyUnused(name) === why).map((name) => name || 'a column without a name');
+      const names = unused
+        .filter((name) => this.whyUnused(name) === why)
+        .map((name) => name || 'a column without a name');
       addNote(`of links this is not used: ${names.join(', ')}; ${why}`);
     }
   }
@@ -224,7 +241,9 @@ class LinkAttributes {
   private whyUnused(name: string): string {
     const quantity = this.meaningOf(name)?.quantity;
     if (quantity === undefined) return 'only names as delay_ms and bandwidth_mbps have a meaning here';
-    return this.used.has(quantity.property) ? `the ${quantity.title} is taken from another name` : 'no value is a number with a unit';
+    return this.used.has(quantity.property)
+      ? `the ${quantity.title} is taken from another name`
+      : 'no value is a number with a unit';
   }
 
   private describeUnit(name: string): string {
@@ -272,5 +291,8 @@ function readQuantity(name: string, text: string, { quantity, unit }: Meaning, l
   const value = Number(number) * scaleOf(quantity, ownUnit ? shortUnit(ownUnit) : unit);
   if (Number.isFinite(value)) return quantity.property === 'delay' ? exactMs(value) : Math.round(value);
   if (unit === '') return undefined;
-  throw lineError(line, `the ${name} of a link is "${text}"; it must be a number from 0, as 1.5, with a unit or without`);
+  throw lineError(
+    line,
+    `the ${name} of a link is "${text}"; it must be a number from 0, as 1.5, with a unit or without`,
+  );
 }

@@ -37,7 +37,8 @@ function applyChanges(contents: YAMLMap, changes: readonly FileChange[], length:
     end += `\n# ${formatChange(change)}`.length;
     const [{ node: value }] = parseValues(change.value, end - change.value.length) as [WrittenValue];
     const path = findPath(change.name);
-    if (path[0] === 'links' && path.length > 1 && !isIndex(path[1])) setOfLinks(contents, path.slice(1), value, context);
+    if (path[0] === 'links' && path.length > 1 && !isIndex(path[1]))
+      setOfLinks(contents, path.slice(1), value, context);
     else setAt(contents, path, value, context);
     context.findTargets();
   }
@@ -51,7 +52,10 @@ function setOfLinks(contents: YAMLMap, path: readonly string[], value: Node, con
   const [entry] = having;
   if (having.length > 1) {
     const places = entries.flatMap((each, at) => (having.includes(each) ? [`links.${at}.${path.join('.')}`] : []));
-    context.addProblem(value, `links say ${path[0]} more than once: name the one that is meant, as ${places.join(' or ')}`);
+    context.addProblem(
+      value,
+      `links say ${path[0]} more than once: name the one that is meant, as ${places.join(' or ')}`,
+    );
   } else if (entry !== undefined) setAt(entry, path, value, context);
   else {
     const list = placed(new YAMLSeq<Node>(), value);

@@ -1,4 +1,10 @@
-import { CONSTANTS, type Constant, SETTING_NAMES, type SettingName, type Settings } from '../../../core/protocol/settings.js';
+import {
+  CONSTANTS,
+  type Constant,
+  SETTING_NAMES,
+  type SettingName,
+  type Settings,
+} from '../../../core/protocol/settings.js';
 import { type CourseYear, YEARS } from '../../courses/years.js';
 import type { NodePatterns } from '../../node-patterns.js';
 import { checked, type Field, listOf, record, tuple } from '../shape/compounds.js';
@@ -28,7 +34,10 @@ function nameShape(title: string): Shape<string> {
 export const nodeNames: Shape<readonly string[]> = listOf(pattern, 'names of nodes or patterns, as n3, n* or [n1, n2]');
 
 /** Several lists of nodes, as [n1, [n2, n3], "*"]. */
-export const nodeGroups: Shape<readonly NodePatterns[]> = listOf(nodeNames, 'a list of groups, each names or patterns, as [[n1, n2], "*"]');
+export const nodeGroups: Shape<readonly NodePatterns[]> = listOf(
+  nodeNames,
+  'a list of groups, each names or patterns, as [[n1, n2], "*"]',
+);
 
 /** Exactly two lists of nodes. */
 export const twoNodeGroups = tuple<[NodePatterns, NodePatterns]>(
@@ -59,13 +68,17 @@ function fieldOf(name: SettingName): Field<number> {
 const PROFILE_NAMES = Object.keys(YEARS) as `${CourseYear}`[];
 
 /** A year of the course: a number in YAML. */
-export const profile = scalar(`a year of the course: ${PROFILE_NAMES.join(' or ')}`, { enum: PROFILE_NAMES.map(Number) }, (value) =>
-  PROFILE_NAMES.find((name) => name === String(value)),
+export const profile = scalar(
+  `a year of the course: ${PROFILE_NAMES.join(' or ')}`,
+  { enum: PROFILE_NAMES.map(Number) },
+  (value) => PROFILE_NAMES.find((name) => name === String(value)),
 ) satisfies { parse(value: unknown): `${CourseYear}` | undefined };
 
 /** Settings by their names; whole ms as durations. */
 export function writeSettings(settings: Partial<Settings>): object {
-  return Object.fromEntries(Object.entries(settings).map(([name, value]) => [name, writeSetting(name as SettingName, value)]));
+  return Object.fromEntries(
+    Object.entries(settings).map(([name, value]) => [name, writeSetting(name as SettingName, value)]),
+  );
 }
 
 function writeSetting(name: SettingName, value: number): unknown {

@@ -5,7 +5,13 @@ import { type AttachedNode, mapCredentials } from '../../attached-node.js';
 import { YEARS } from '../../courses/years.js';
 import { DISK_FIELDS, type DiskBehaviour, RELIABLE_DISK } from '../../disk-behaviour.js';
 import { withCourseCommands } from '../../programs/commands.js';
-import { DEFAULT_PROGRAM, engineFor, LIMIT_FIELDS, PROGRAM_INTERFACES, type ProgramAssignment } from '../../programs/external-program.js';
+import {
+  DEFAULT_PROGRAM,
+  engineFor,
+  LIMIT_FIELDS,
+  PROGRAM_INTERFACES,
+  type ProgramAssignment,
+} from '../../programs/external-program.js';
 import { EMPTY_SCENARIO, type NodeOverride, type Scenario, type ScenarioTopology } from '../../scenario.js';
 import { ENGINE_KINDS, type ScenarioNode } from '../../scenario-node.js';
 import { parseGraph } from '../../topology/formats/graph-file.js';
@@ -29,7 +35,10 @@ const address: Shape<string> = scalar(
 );
 
 const credentials = {
-  tls: { shape: text, about: 'the folder with ca.pem, client.pem and client-key.pem, from this file, where the API speaks TLS' },
+  tls: {
+    shape: text,
+    about: 'the folder with ca.pem, client.pem and client-key.pem, from this file, where the API speaks TLS',
+  },
   tokenFile: { shape: text, about: 'the file with a token for the API, from this file' },
 } as const;
 
@@ -66,7 +75,8 @@ function readList(contents: Node, context: ParseContext): readonly AttachedNode[
 function checkDistinct(nodes: readonly AttachedNode[], key: 'name' | 'api' | 'gossip', context: ParseContext): void {
   const seen = new Set<string>();
   for (const node of nodes) {
-    if (seen.has(node[key])) context.addProblemOf(node, `${key} is ${node[key]}, as of a node before: each has its own`);
+    if (seen.has(node[key]))
+      context.addProblemOf(node, `${key} is ${node[key]}, as of a node before: each has its own`);
     seen.add(node[key]);
   }
 }
@@ -108,7 +118,8 @@ function readMany(node: Node, context: ParseContext): readonly ScenarioNode[] | 
     const read = counted.read(node, context);
     return read === undefined ? undefined : numberedNodes(read.count, read.prefix ?? 'n');
   }
-  if (!isScalar(node) || typeof node.value !== 'number') return context.addProblem(node, `the nodes must be ${nodes.title}`);
+  if (!isScalar(node) || typeof node.value !== 'number')
+    return context.addProblem(node, `the nodes must be ${nodes.title}`);
   const many = count.read(node, context);
   return many === undefined ? undefined : numberedNodes(many, 'n');
 }
@@ -125,7 +136,10 @@ const override = record('an override', {
 
 /** Settings of some nodes. */
 const overrides: Shape<readonly NodeOverride[]> = listOf(
-  transform(override, ({ nodes, settings = {}, spreading: rule }): NodeOverride => ({ nodes, settings, spreading: rule })),
+  transform(
+    override,
+    ({ nodes, settings = {}, spreading: rule }): NodeOverride => ({ nodes, settings, spreading: rule }),
+  ),
   'settings of some nodes',
 );
 
@@ -148,7 +162,11 @@ const edge: Shape<DescribedLink> = shortOr(
 );
 const edges = listOf(edge, 'links, as [[ann, bob], [bob, eve]]');
 const topologyFile = record('a graph from a file', {
-  file: { shape: text, about: 'GraphML, GML, or links or neighbours as text or CSV; its path from this file', required: true },
+  file: {
+    shape: text,
+    about: 'GraphML, GML, or links or neighbours as text or CSV; its path from this file',
+    required: true,
+  },
 });
 
 /** A graph by its name, link by link, or from a file. */
@@ -170,7 +188,11 @@ function readFile(node: Node, context: ParseContext): TopologyPart | undefined {
   const graph = context.include(path, node, parseGraph);
   if (graph === undefined) return undefined;
   const { names, links, described } = graph;
-  return { topology: context.withSource(links, node), nodes: names.map((name) => ({ name })), describedLinks: described };
+  return {
+    topology: context.withSource(links, node),
+    nodes: names.map((name) => ({ name })),
+    describedLinks: described,
+  };
 }
 
 const MOST_MESSAGES = 1_000_000;
@@ -181,10 +203,16 @@ const burst = record('a burst', {
 });
 
 const COMMON = {
-  from: { shape: nodeNames, about: 'who sends: each of these nodes at this rate. Without it one that lives is drawn for each message.' },
+  from: {
+    shape: nodeNames,
+    about: 'who sends: each of these nodes at this rate. Without it one that lives is drawn for each message.',
+  },
   start: { shape: duration, about: 'when it begins; 0 unless told otherwise' },
   until: { shape: duration, about: 'after which nobody sends any more' },
-  messages: { shape: integer(1, MOST_MESSAGES), about: 'how many each sender sends; all together where they are drawn' },
+  messages: {
+    shape: integer(1, MOST_MESSAGES),
+    about: 'how many each sender sends; all together where they are drawn',
+  },
   size: { shape: byteRange, about: 'bytes of a text, as 40 or 20-100; 32 unless told otherwise' },
   text: { shape: text, about: 'the text instead; {n} in it is the number of the message' },
   files: {
@@ -204,7 +232,10 @@ const entry = variant('a workload', COMMON, {
 type ParsedWorkload = NonNullable<ReturnType<typeof entry.read>>;
 
 /** The messages that nodes publish. */
-const workload: Shape<readonly Workload[]> = listOf(transform(entry, toWorkload), 'workloads: who sends what, and how often');
+const workload: Shape<readonly Workload[]> = listOf(
+  transform(entry, toWorkload),
+  'workloads: who sends what, and how often',
+);
 
 function toWorkload(parsed: ParsedWorkload): Workload {
   const { from = 'any' as const, start = 0, until: end, messages, size, text, files } = parsed.common;
@@ -227,14 +258,20 @@ const program = record('a program', {
   },
   directory: { shape: text, about: 'the folder with the program, from this file; each node runs in a copy of it' },
   shared: { shape: bool, about: 'all of it happens in the directory itself, without copies' },
-  build: { shape: listOf(text, 'a command for the shell, or several'), about: 'what is done once, before the first node' },
+  build: {
+    shape: listOf(text, 'a command for the shell, or several'),
+    about: 'what is done once, before the first node',
+  },
   node: {
     shape: text,
     about:
       "the command that starts a node, with {gossip}, {name} and {peers} in it, or without any {…} for the course's flags; without it, and without build, all three are found by the files of the directory",
   },
   client: { shape: text, about: 'the command that tells a node something, with {text} in it' },
-  ready: { shape: text, about: 'a regular expression for the line by which a node is ready; without it, once its ports are open' },
+  ready: {
+    shape: text,
+    about: 'a regular expression for the line by which a node is ready; without it, once its ports are open',
+  },
   holds: {
     shape: text,
     about:
@@ -262,7 +299,15 @@ function toAssignment(parsed: NonNullable<ReturnType<typeof program.read>>): Pro
   const commands = withCourseCommands({ directory, build, node, client });
   return {
     nodes,
-    program: { ...DEFAULT_PROGRAM, ...commands, interface: connection, isShared: shared, ready, holds, ...(limits && { limits }) },
+    program: {
+      ...DEFAULT_PROGRAM,
+      ...commands,
+      interface: connection,
+      isShared: shared,
+      ready,
+      holds,
+      ...(limits && { limits }),
+    },
   };
 }
 
@@ -283,7 +328,10 @@ const fields = record('a network', {
     about:
       'where the nodes live; emulated unless told otherwise, processes where there are programs with sockets, attached where attach names them',
   },
-  attach: { shape: attachedNodes, about: 'a list of nodes that run already (docs/attached.md); its path from this file' },
+  attach: {
+    shape: attachedNodes,
+    about: 'a list of nodes that run already (docs/attached.md); its path from this file',
+  },
   seed: {
     shape: integer(0, Number.MAX_SAFE_INTEGER),
     about: 'of everything left to chance, unless --seed says another; without either 1, and on a server a random one',
@@ -307,7 +355,10 @@ const fields = record('a network', {
       'how nodes spread rumors (docs/rules.md): tree, mongering, simple, or a module with a rule of your own, as ./my-rule.ts or { rule: ./my-rule.ts, parameters: { fanOut: 3 } }; tree unless told otherwise, mongering where there are programs',
   },
   links: { shape: links, about: 'what links do from the beginning on' },
-  warmUp: { shape: duration, about: 'that passes before all times of this file, and of which no report tells; 1 s unless told otherwise' },
+  warmUp: {
+    shape: duration,
+    about: 'that passes before all times of this file, and of which no report tells; 1 s unless told otherwise',
+  },
   workload: { shape: workload, about: 'who sends what, and how often' },
   timeline: { shape: timeline, about: 'faults and commands' },
   churn: { shape: churn, about: 'nodes that come and go by chance' },
@@ -328,7 +379,17 @@ export const network: Shape<Scenario> = transform(fields, toScenario);
 
 /** What a file does not say is as in an empty scenario. */
 function toScenario(parsed: NonNullable<ReturnType<typeof fields.read>>): Scenario {
-  const { about: _, attach: attached, topology: graph, profile: year, settings, end, within, assert: assertions = [], ...given } = parsed;
+  const {
+    about: _,
+    attach: attached,
+    topology: graph,
+    profile: year,
+    settings,
+    end,
+    within,
+    assert: assertions = [],
+    ...given
+  } = parsed;
   return {
     ...EMPTY_SCENARIO,
     warmUp: 1_000,

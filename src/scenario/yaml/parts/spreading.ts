@@ -31,7 +31,10 @@ const parameters: Shape<RuleParameters> = {
     const values: Record<string, string | number | boolean> = {};
     for (const pair of node.items as Pair<Node, Node | null>[]) {
       const written = context.resolve(pair.value);
-      const value = written === undefined ? context.addProblem(pair, `"${keyOf(pair)}" has no value`) : parameter.read(written, context);
+      const value =
+        written === undefined
+          ? context.addProblem(pair, `"${keyOf(pair)}" has no value`)
+          : parameter.read(written, context);
       if (value === undefined) return undefined;
       values[keyOf(pair)] = value;
     }

@@ -86,17 +86,21 @@ const GROUPS = { 1: transform(nodeNames, (nodes) => [nodes]), 2: twoNodeGroups, 
 const selectorKinds = variant(
   'a selection of links',
   {},
-  variantKinds<SelectionKind, SelectionDefinition, readonly NodePatterns[]>(LINK_SELECTIONS, (_, { about, groups }) => ({
-    about,
-    shape: GROUPS[groups ?? 'many'],
-  })),
+  variantKinds<SelectionKind, SelectionDefinition, readonly NodePatterns[]>(
+    LINK_SELECTIONS,
+    (_, { about, groups }) => ({
+      about,
+      shape: GROUPS[groups ?? 'many'],
+    }),
+  ),
 );
 
 /** A selection of links: `all`, names of nodes, or a map with more. */
 const linkSelector: Shape<LinkSelector> = shortOr(
   transform(
     nodeNames,
-    (nodes): LinkSelector => (nodes.length === 1 && nodes[0] === 'all' ? { links: 'all' } : { links: 'of', groups: [nodes] }),
+    (nodes): LinkSelector =>
+      nodes.length === 1 && nodes[0] === 'all' ? { links: 'all' } : { links: 'of', groups: [nodes] },
   ),
   transform(selectorKinds, ({ kind, value }) => ({ links: kind, groups: value })),
 );
@@ -117,16 +121,28 @@ export const links: Shape<readonly LinkFault[]> = transform(
   (lists) => lists.flat(),
 );
 
-function toLinkFaults({ on = { links: 'all' }, id, ...faults }: NonNullable<ReturnType<typeof linkSettings.read>>): readonly LinkFault[] {
+function toLinkFaults({
+  on = { links: 'all' },
+  id,
+  ...faults
+}: NonNullable<ReturnType<typeof linkSettings.read>>): readonly LinkFault[] {
   const given = Object.values(faults).filter((fault) => fault !== undefined);
-  return given.map((fault) => ({ on, fault, ...(id !== undefined && { id: given.length === 1 ? id : `${id}-${fault.kind}` }) }));
+  return given.map((fault) => ({
+    on,
+    fault,
+    ...(id !== undefined && { id: given.length === 1 ? id : `${id}-${fault.kind}` }),
+  }));
 }
 
 /** A fault by its name in a file, as `{ loss: 5% }`. */
 export function writeFault(fault: Fault): object {
-  if (fault.kind !== 'delay' || fault.distribution === 'constant') return { [fault.kind]: writeKind(fieldsOf(fault), fault) };
+  if (fault.kind !== 'delay' || fault.distribution === 'constant')
+    return { [fault.kind]: writeKind(fieldsOf(fault), fault) };
   return {
-    delay: fault.distribution === 'uniform' ? writeDurationRange(fault) : { [fault.distribution]: writeKind(fieldsOf(fault), fault) },
+    delay:
+      fault.distribution === 'uniform'
+        ? writeDurationRange(fault)
+        : { [fault.distribution]: writeKind(fieldsOf(fault), fault) },
   };
 }
 
@@ -134,7 +150,8 @@ export function writeFault(fault: Fault): object {
 export function writeSelector(selector: LinkSelector): unknown {
   if (selector.links === 'all') return undefined;
   const { links, groups } = selector;
-  const written = selectionDefinition(selector).groups === 1 ? writeList(groups[0] as NodePatterns) : writeGroups(groups);
+  const written =
+    selectionDefinition(selector).groups === 1 ? writeList(groups[0] as NodePatterns) : writeGroups(groups);
   return links === 'of' && written !== 'all' ? written : { [links]: written };
 }
 
@@ -164,7 +181,10 @@ const entryShape = variant(
   'an entry of the timeline',
   {
     at: { shape: duration, about: 'when, since the end of the warm-up', required: true },
-    for: { shape: checked(duration, durationProblem), about: 'how long the fault lasts; until it is healed unless told otherwise' },
+    for: {
+      shape: checked(duration, durationProblem),
+      about: 'how long the fault lasts; until it is healed unless told otherwise',
+    },
     memory: { shape: fieldShape(memory), about: `${memory.about}; ${memory.default} unless told otherwise` },
     ...FAULT_FIELDS,
   },
@@ -180,7 +200,10 @@ function cutBetween(links: SelectionKind, about: string): VariantKind<LinkSelect
   return { shape: transform(nodeGroups, (groups) => ({ links, groups })), about, with: ['id', 'for'] };
 }
 
-function actionKind(kind: string, { about, fields, mayStandAlone = false }: KindDefinition): VariantKind<TimelineAction> {
+function actionKind(
+  kind: string,
+  { about, fields, mayStandAlone = false }: KindDefinition,
+): VariantKind<TimelineAction> {
   const toValue = (value: object): TimelineAction => ({ do: kind, ...defaultsOf(fields), ...value }) as TimelineAction;
   return {
     about,
@@ -205,8 +228,13 @@ export const timeline: Shape<readonly TimelineEntry[]> = listOf(
 function toAction({ value, common }: NonNullable<ReturnType<typeof entryShape.read>>): TimelineAction {
   const { on = { links: 'all' }, id, for: lasts, memory: held } = common;
   if ('do' in value) return held === undefined ? value : ({ ...value, memory: held } as TimelineAction);
-  const fault: { on: LinkSelector; fault: Fault } = 'links' in value ? { on: value, fault: { kind: 'cut' } } : { on, fault: value };
-  return { do: 'fault', fault: { ...fault, ...(id !== undefined && { id }) }, ...(lasts !== undefined && { duration: lasts }) };
+  const fault: { on: LinkSelector; fault: Fault } =
+    'links' in value ? { on: value, fault: { kind: 'cut' } } : { on, fault: value };
+  return {
+    do: 'fault',
+    fault: { ...fault, ...(id !== undefined && { id }) },
+    ...(lasts !== undefined && { duration: lasts }),
+  };
 }
 
 /** An entry, as `{ at: 1 s, crash: n3 }`. */
@@ -266,7 +294,8 @@ const entry = variant('churn', fileFields(CHURN_FIELDS), {
       const names = entries.flatMap(({ action }) => ('nodes' in action ? action.nodes : []));
       return { entries, nodes: [...new Set(names)] };
     }),
-    about: 'a file with lines of time, node and up or down, as 1000 n1 down; in ms, unless it begins with time_s node state',
+    about:
+      'a file with lines of time, node and up or down, as 1000 n1 down; in ms, unless it begins with time_s node state',
     with: ['from', 'memory'],
   },
 });
@@ -314,7 +343,10 @@ const movement = variant(
 
 /** Nodes that move, and the range in which they hear one another. */
 export const mobility: Shape<Mobility> = transform(
-  record('mobility', { ...fileFields(MOBILITY_FIELDS), move: { shape: listOf(movement), about: 'who moves, and how', required: true } }),
+  record('mobility', {
+    ...fileFields(MOBILITY_FIELDS),
+    move: { shape: listOf(movement), about: 'who moves, and how', required: true },
+  }),
   ({ move, ...given }) => ({ ...defaultsOf(MOBILITY_FIELDS), ...given, movements: move.map(toMovement) }) as Mobility,
 );
 

@@ -15,7 +15,11 @@ export interface Field<T> {
 
 type Fields = Readonly<Record<string, Field<unknown>>>;
 export type FieldValues<F extends Fields> = {
-  readonly [K in keyof F]: F[K] extends { shape: Shape<infer T> } ? (F[K] extends { required: true } ? T : T | undefined) : never;
+  readonly [K in keyof F]: F[K] extends { shape: Shape<infer T> }
+    ? F[K] extends { required: true }
+      ? T
+      : T | undefined
+    : never;
 };
 
 /** A map with these keys and no others. */
@@ -27,13 +31,20 @@ export function record<const F extends Fields>(title: string, fields: F): Shape<
     title,
     schema: { type: 'object', properties, additionalProperties: false, ...(required.length > 0 && { required }) },
     read(node, context) {
-      if (!isMap(node)) return context.addProblem(node, `${formatNode(node)} must be ${title}, with ${names.join(', ')}`);
+      if (!isMap(node))
+        return context.addProblem(node, `${formatNode(node)} must be ${title}, with ${names.join(', ')}`);
       return readFields(node, fields, names, title, context) as FieldValues<F> | undefined;
     },
   };
 }
 
-function readFields(map: YAMLMap, fields: Fields, names: readonly string[], title: string, context: ParseContext): object | undefined {
+function readFields(
+  map: YAMLMap,
+  fields: Fields,
+  names: readonly string[],
+  title: string,
+  context: ParseContext,
+): object | undefined {
   const before = context.problems.length;
   const values: Record<string, unknown> = {};
   const present = new Set<string>();
@@ -45,10 +56,12 @@ function readFields(map: YAMLMap, fields: Fields, names: readonly string[], titl
     const value = context.resolve(pair.value);
     if (field === undefined) context.addProblem(pair, unknownKeyMessage(name, names, title));
     else if (value !== undefined && !isNull(value)) values[name] = field.shape.read(value, context);
-    else values[name] = field.alone ?? context.addProblem(pair, `"${name}" has no value: it must be ${field.shape.title}`);
+    else
+      values[name] = field.alone ?? context.addProblem(pair, `"${name}" has no value: it must be ${field.shape.title}`);
   }
   for (const name of names)
-    if (fields[name]?.required && !present.has(name)) context.addProblem(map, `${title} needs "${name}": ${fields[name]?.shape.title}`);
+    if (fields[name]?.required && !present.has(name))
+      context.addProblem(map, `${title} needs "${name}": ${fields[name]?.shape.title}`);
   return context.problems.length > before ? undefined : context.withSource(values, map);
 }
 
@@ -92,7 +105,10 @@ function toList<T>(value: T | undefined): readonly T[] | undefined {
 }
 
 /** A list with exactly these in it. */
-export function tuple<const T extends readonly unknown[]>(title: string, ...items: { readonly [K in keyof T]: Shape<T[K]> }): Shape<T> {
+export function tuple<const T extends readonly unknown[]>(
+  title: string,
+  ...items: { readonly [K in keyof T]: Shape<T[K]> }
+): Shape<T> {
   const schemas = items.map(({ schema }) => schema);
   const each = new Set(schemas).size === 1 ? { items: schemas[0] } : { prefixItems: schemas };
   return {
@@ -136,7 +152,9 @@ export function transform<T, U>(shape: Shape<T>, convert: (value: T) => U): Shap
       const value = shape.read(node, context);
       if (value === undefined) return undefined;
       const converted = convert(value);
-      return typeof converted === 'object' && converted !== null ? (context.withSource(converted, node) as U) : converted;
+      return typeof converted === 'object' && converted !== null
+        ? (context.withSource(converted, node) as U)
+        : converted;
     },
   };
 }

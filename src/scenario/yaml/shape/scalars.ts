@@ -28,12 +28,18 @@ export function scalar<T>(
 }
 
 /** The same for a value with a unit, which may have been copied from a page or a document: with blanks that do not break, dashes, full-width digits. */
-export function quantity<T>(title: string, schema: JsonSchema, parse: (value: unknown) => T | undefined): ScalarShape<T> {
+export function quantity<T>(
+  title: string,
+  schema: JsonSchema,
+  parse: (value: unknown) => T | undefined,
+): ScalarShape<T> {
   return scalar(title, schema, (value) => parse(typeof value === 'string' ? toPlain(value) : value));
 }
 
 function toPlain(text: string): string {
-  const narrow = text.replaceAll(/[\uff01-\uff5e]/g, (character) => String.fromCharCode(character.charCodeAt(0) - 0xfee0));
+  const narrow = text.replaceAll(/[\uff01-\uff5e]/g, (character) =>
+    String.fromCharCode(character.charCodeAt(0) - 0xfee0),
+  );
   return narrow.replaceAll(/\p{Zs}/gu, ' ').replaceAll(/[\u2010-\u2015\u2212]/g, '-');
 }
 
@@ -98,7 +104,10 @@ export function integer(min: number, max: number): Shape<number> {
 
 export function number(min: number, max: number): ScalarShape<number> {
   const title = max === Number.POSITIVE_INFINITY ? `a number from ${min} on` : `a number from ${min} to ${max}`;
-  const schema = max === Number.POSITIVE_INFINITY ? { type: 'number', minimum: min } : { type: 'number', minimum: min, maximum: max };
+  const schema =
+    max === Number.POSITIVE_INFINITY
+      ? { type: 'number', minimum: min }
+      : { type: 'number', minimum: min, maximum: max };
   return scalar(title, schema, (value) =>
     Number.isFinite(value) && (value as number) >= min && (value as number) <= max ? (value as number) : undefined,
   );

@@ -7,8 +7,10 @@ import { duration, fraction } from './units.js';
 /** The value of a setting: a number, also with a unit where it has one. */
 export function settingValue(name: SettingName): ScalarShape<number> {
   const { unit, min, max }: Constant = CONSTANTS[name];
-  if (unit === 'ms') return numberOr(duration, min, max, `a number of ms or a duration as 1.5 s, from ${min} to ${max} ms`);
-  if (unit === 'probability' || unit === 'fraction') return numberOr(fraction, min, max, `a share, as 0.2 or 20%, from ${min} to ${max}`);
+  if (unit === 'ms')
+    return numberOr(duration, min, max, `a number of ms or a duration as 1.5 s, from ${min} to ${max} ms`);
+  if (unit === 'probability' || unit === 'fraction')
+    return numberOr(fraction, min, max, `a share, as 0.2 or 20%, from ${min} to ${max}`);
   return number(min, max);
 }
 

@@ -1,4 +1,14 @@
-import { type Alias, type Document, isAlias, isNode, type LineCounter, type Node, type Pair, stringify, visit } from 'yaml';
+import {
+  type Alias,
+  type Document,
+  isAlias,
+  isNode,
+  type LineCounter,
+  type Node,
+  type Pair,
+  stringify,
+  visit,
+} from 'yaml';
 import { invalidRequest } from '../../../core/protocol/errors.js';
 import type { AddNote, WallClock } from '../../text-rows.js';
 
@@ -55,7 +65,12 @@ export class ParseContext {
    * What `parse` makes of another file's text. Adds a problem at `where` for a file that cannot be read or parsed. `ifMissing`: for a file that need not
    * be there yet; then a note says that it is not.
    */
-  include<T>(path: string, where: Node, parse: (text: string, addNote: AddNote, clock: WallClock) => T, ifMissing?: T): T | undefined {
+  include<T>(
+    path: string,
+    where: Node,
+    parse: (text: string, addNote: AddNote, clock: WallClock) => T,
+    ifMissing?: T,
+  ): T | undefined {
     try {
       const text = this.load(path);
       this.includedFiles.push({ path, text });
@@ -96,7 +111,9 @@ export class ParseContext {
 
   addProblem(where: Node | Pair, message: string): undefined {
     const node = isNode(where) ? where : (where.key as Node);
-    const cause = isAlias(node) ? `*${node.source} is an alias, and no anchor stands before it; a pattern of names needs quotes` : message;
+    const cause = isAlias(node)
+      ? `*${node.source} is an alias, and no anchor stands before it; a pattern of names needs quotes`
+      : message;
     this.addProblemAt(node.range?.[0] ?? 0, cause);
   }
 

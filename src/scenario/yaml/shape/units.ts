@@ -71,7 +71,12 @@ export const fraction: ScalarShape<number> = quantity(
 );
 
 /** A number or a range of them, the lesser first: both ends have these `digits`, as a pattern, and are valid. `schema`: of one number. */
-export function numberRange(title: string, schema: JsonSchema, digits: string, isValid: (value: number) => boolean): ScalarShape<Range> {
+export function numberRange(
+  title: string,
+  schema: JsonSchema,
+  digits: string,
+  isValid: (value: number) => boolean,
+): ScalarShape<Range> {
   const pattern = `^${digits} ?- ?${digits}$`;
   return quantity(title, { anyOf: [schema, { type: 'string', pattern }] }, (value) => {
     const isRange = typeof value === 'string' && new RegExp(pattern).test(value);

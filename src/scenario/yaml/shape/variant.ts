@@ -25,7 +25,11 @@ type Kinds = Readonly<Record<string, VariantKind<unknown>>>;
  * A map with exactly one of these names in it, and keys that kinds have in common: `at: 5 s` and `crash: n3`. A kind that may stand
  * alone is also written as its name only where nothing in common is required.
  */
-export function variant<const C extends Fields, const K extends Kinds>(title: string, common: C, kinds: K): Shape<VariantValue<C, K>> {
+export function variant<const C extends Fields, const K extends Kinds>(
+  title: string,
+  common: C,
+  kinds: K,
+): Shape<VariantValue<C, K>> {
   return new VariantShape(title, common, kinds) as unknown as Shape<VariantValue<C, K>>;
 }
 
@@ -60,7 +64,10 @@ class VariantShape implements Shape<object> {
   read(node: Node, context: ParseContext): object | undefined {
     if (isScalar(node) && this.mayStandAlone) return this.readLone(node, context);
     if (!isMap(node))
-      return context.addProblem(node, `${formatNode(node)} must be ${this.title}, with one of ${Object.keys(this.kinds).join(', ')}`);
+      return context.addProblem(
+        node,
+        `${formatNode(node)} must be ${this.title}, with one of ${Object.keys(this.kinds).join(', ')}`,
+      );
     const before = context.problems.length;
     const chosen = this.choose(node, context);
     const kind = chosen && keyOf(chosen);
@@ -81,7 +88,10 @@ class VariantShape implements Shape<object> {
   /** Whether a key is one in common, and goes with a kind. */
   private goesWith(key: string, kind: string | undefined): boolean {
     const keys = kind === undefined ? undefined : this.kinds[kind]?.with;
-    return Object.hasOwn(this.common, key) && (keys === undefined || this.common[key]?.required === true || keys.includes(key));
+    return (
+      Object.hasOwn(this.common, key) &&
+      (keys === undefined || this.common[key]?.required === true || keys.includes(key))
+    );
   }
 
   /** The pair with the kind. Adds a problem for each other pair that does not go with it. */
@@ -93,10 +103,15 @@ class VariantShape implements Shape<object> {
       context.addProblem(pair, unknownKeyMessage(keyOf(pair), [...Object.keys(this.common), ...names], this.title));
     const [first, ...more] = pairs.filter((pair) => names.includes(keyOf(pair)));
     if (first === undefined)
-      return unknownPairs.length > 0 ? undefined : context.addProblem(map, `${this.title} needs one of ${names.join(', ')}`);
+      return unknownPairs.length > 0
+        ? undefined
+        : context.addProblem(map, `${this.title} needs one of ${names.join(', ')}`);
     const name = keyOf(first);
-    for (const pair of more) context.addProblem(pair, `${this.title} has "${name}" already: write "${keyOf(pair)}" as an entry of its own`);
-    for (const key of pairs.filter((each) => this.goesWith(keyOf(each), undefined) && !this.goesWith(keyOf(each), name)))
+    for (const pair of more)
+      context.addProblem(pair, `${this.title} has "${name}" already: write "${keyOf(pair)}" as an entry of its own`);
+    for (const key of pairs.filter(
+      (each) => this.goesWith(keyOf(each), undefined) && !this.goesWith(keyOf(each), name),
+    ))
       context.addProblem(key, `"${keyOf(key)}" does not go with "${name}": leave it out`);
     return first;
   }
@@ -104,8 +119,10 @@ class VariantShape implements Shape<object> {
   private readLone(node: Node, context: ParseContext): object | undefined {
     const name = isScalar(node) ? String(node.value) : '';
     const kind = Object.hasOwn(this.kinds, name) ? this.kinds[name] : undefined;
-    if (kind === undefined) return context.addProblem(node, unknownKeyMessage(name, Object.keys(this.kinds), this.title));
-    if (kind.alone === undefined) return context.addProblem(node, `"${name}" has no value: it must be ${kind.shape.title}`);
+    if (kind === undefined)
+      return context.addProblem(node, unknownKeyMessage(name, Object.keys(this.kinds), this.title));
+    if (kind.alone === undefined)
+      return context.addProblem(node, `"${name}" has no value: it must be ${kind.shape.title}`);
     return context.withSource({ kind: name, value: kind.alone, common: {} }, node);
   }
 }

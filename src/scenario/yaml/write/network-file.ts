@@ -55,7 +55,9 @@ function formatFlow(value: unknown): string {
 
 /** Quoted where it would be something else in a list, as "*" or "7". */
 function formatScalar(value: unknown): string {
-  return stringify([value], { collectionStyle: 'flow', flowCollectionPadding: false, lineWidth: 0 }).trim().slice(1, -1);
+  return stringify([value], { collectionStyle: 'flow', flowCollectionPadding: false, lineWidth: 0 })
+    .trim()
+    .slice(1, -1);
 }
 
 /** The same value without fields that are undefined, empty lists or empty maps. */
@@ -63,7 +65,9 @@ function withoutEmpty(value: unknown): unknown {
   if (Array.isArray(value)) return value.map(withoutEmpty);
   if (!isMap(value)) return value;
   const fields = Object.entries(value).map(([key, each]) => [key, withoutEmpty(each)] as const);
-  return Object.fromEntries(fields.filter(([, each]) => each !== undefined && !(typeof each === 'object' && isEmpty(each))));
+  return Object.fromEntries(
+    fields.filter(([, each]) => each !== undefined && !(typeof each === 'object' && isEmpty(each))),
+  );
 }
 
 function isMap(value: unknown): value is object {
@@ -79,7 +83,22 @@ const MOST_LISTED = 8;
 
 /** A scenario as the contents of a network file, in parts that belong together. Undefined and empty values are to be left out. */
 function writeNetwork(scenario: Scenario): readonly Readonly<Record<string, unknown>>[] {
-  const { name, seed, engine, programs, topology, settings, overrides, spreading, links, data, pcap, warmUp, mobility, end } = scenario;
+  const {
+    name,
+    seed,
+    engine,
+    programs,
+    topology,
+    settings,
+    overrides,
+    spreading,
+    links,
+    data,
+    pcap,
+    warmUp,
+    mobility,
+    end,
+  } = scenario;
   const traced = scenario.churn.flatMap((churn) => (churn.kind === 'trace' ? entriesOf(churn) : []));
   return [
     { name: unless('', name), engine: engine === 'attached' ? undefined : unless(engineFor(programs), engine), seed },

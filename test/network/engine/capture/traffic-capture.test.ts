@@ -2,7 +2,11 @@ import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
 import { extractDatagram, openCapture } from '../../../../src/cli/decode.js';
-import { encodePcapFrame, encodePcapHeader, TrafficCapture } from '../../../../src/network/engine/capture/traffic-capture.js';
+import {
+  encodePcapFrame,
+  encodePcapHeader,
+  TrafficCapture,
+} from '../../../../src/network/engine/capture/traffic-capture.js';
 import { makeTestFolder } from '../../../support/test-folder.js';
 
 const { path: folder } = makeTestFolder();
@@ -26,7 +30,9 @@ function framesOf(file: Uint8Array) {
 
 test('a datagram is a frame of raw IP that a reader of captures takes apart again', () => {
   const payload = Uint8Array.from({ length: 300 }, (_, at) => at & 255);
-  const [frame] = framesOf(Buffer.concat([encodePcapHeader(), encodePcapFrame(1_700_000_000_123.456, ANN, BOB, payload)]));
+  const [frame] = framesOf(
+    Buffer.concat([encodePcapHeader(), encodePcapFrame(1_700_000_000_123.456, ANN, BOB, payload)]),
+  );
   expect(frame?.linkType).toBe(101);
   expect(frame?.time).toBeCloseTo(1_700_000_000.123_456, 5);
   expect(frame?.datagram).toMatchObject({ from: '127.0.0.1:5001', to: '10.1.2.255:65535', isWhole: true, payload });
@@ -43,11 +49,18 @@ test('a recording has what left and what arrived, with the last address of each 
   addresses[1] = undefined;
   recording.arrived(2, 0, 1, bytes);
   recording.close();
-  const [sent, arrived] = ['sent', 'arrived'].map((what) => framesOf(readFileSync(join(folder, 'new', `two.${what}.pcap`))));
-  expect(sent?.map(({ datagram }) => (datagram as { from: string }).from)).toEqual(['127.0.0.1:5001', '10.1.2.255:65535']);
+  const [sent, arrived] = ['sent', 'arrived'].map((what) =>
+    framesOf(readFileSync(join(folder, 'new', `two.${what}.pcap`))),
+  );
+  expect(sent?.map(({ datagram }) => (datagram as { from: string }).from)).toEqual([
+    '127.0.0.1:5001',
+    '10.1.2.255:65535',
+  ]);
   expect(arrived?.map(({ datagram }) => (datagram as { to: string }).to)).toEqual(['10.1.2.255:65535']);
 });
 
 test('captures that cannot be written are refused in a line', () => {
-  expect(() => new TrafficCapture('/dev/null/x', 'two', {} as never)).toThrow(/cannot write captures into \/dev\/null\/x/);
+  expect(() => new TrafficCapture('/dev/null/x', 'two', {} as never)).toThrow(
+    /cannot write captures into \/dev\/null\/x/,
+  );
 });

@@ -33,22 +33,28 @@ test.each<[string, string, (client: NodeClient) => Promise<unknown>, readonly st
     expect([scope, error?.code !== Status.PERMISSION_DENIED]).toEqual([scope, allowed.includes(scope)]);
     if (allowed.includes(scope)) continue;
     expect(error).toMatchObject({ reason: 'MISSING_SCOPE', facts: { scope } });
-    expect(error?.message).toBe(`${scope === 'read' ? method : action} needs the scope ${error?.facts['needed']}, and yours is ${scope}`);
+    expect(error?.message).toBe(
+      `${scope === 'read' ? method : action} needs the scope ${error?.facts['needed']}, and yours is ${scope}`,
+    );
   }
 });
 
 test('a caller cannot give itself a scope', async () => {
   const { server, folder } = await startSecureServer();
-  const client = connectWith(server.address, await makeClientFolder(folder, 'write'), '', { 'peerster-scope': 'admin' });
+  const client = connectWith(server.address, await makeClientFolder(folder, 'write'), '', {
+    'peerster-scope': 'admin',
+  });
   await expect(client.shareFile(byPath('x'))).rejects.toMatchObject({ code: Status.PERMISSION_DENIED });
 });
 
 test('a caller can do less than it may: so a server of networks that forwards calls is no way around the scope of their callers', async () => {
   const { server, folder } = await startSecureServer();
   const admin = await makeClientFolder(folder, 'admin');
-  const callAs = (scope: string) => connectWith(server.address, admin, '', { 'peerster-scope': scope }).shareFile(byPath('x'));
+  const callAs = (scope: string) =>
+    connectWith(server.address, admin, '', { 'peerster-scope': scope }).shareFile(byPath('x'));
   await expect(callAs('write')).rejects.toMatchObject({ code: Status.PERMISSION_DENIED });
-  for (const scope of ['admin', 'made up']) await expect(callAs(scope)).rejects.not.toMatchObject({ code: Status.PERMISSION_DENIED });
+  for (const scope of ['admin', 'made up'])
+    await expect(callAs(scope)).rejects.not.toMatchObject({ code: Status.PERMISSION_DENIED });
 });
 
 test('who has no certificate, one of another authority or one that has expired is told so', async () => {
@@ -59,16 +65,26 @@ test('who has no certificate, one of another authority or one that has expired i
   const anonymous = newFolder();
   for (const client of [foreign, anonymous]) copyFileSync(join(folder, 'ca.pem'), join(client, 'ca.pem')); // they know the server
   for (const [client, reason] of [
-    [connectWith(server.address, foreign), /certificate of alice is of another authority: copy ca.pem, client.pem and client-key.pem/],
+    [
+      connectWith(server.address, foreign),
+      /certificate of alice is of another authority: copy ca.pem, client.pem and client-key.pem/,
+    ],
     [
       connectWith(server.address, expired),
       /certificate of the client expired on \d{4}-\d\d-\d\d: have a new one made by peerster tls client/,
     ],
-    [connectWith(server.address, anonymous, 'none'), /shown no certificate: connect with ca.pem, client.pem and client-key.pem/],
+    [
+      connectWith(server.address, anonymous, 'none'),
+      /shown no certificate: connect with ca.pem, client.pem and client-key.pem/,
+    ],
     [connectWith(server.address, ''), /speaks TLS, and the call came in plain text/],
   ] as const) {
     const error = await callError(client.sendMessage({ text: 'x' }));
-    expect(error).toMatchObject({ code: Status.UNAUTHENTICATED, reason: 'UNAUTHENTICATED', message: expect.stringMatching(reason) });
+    expect(error).toMatchObject({
+      code: Status.UNAUTHENTICATED,
+      reason: 'UNAUTHENTICATED',
+      message: expect.stringMatching(reason),
+    });
   }
 });
 
@@ -102,8 +118,12 @@ test('a token opens a server with or without TLS, and its line says what it allo
       message: expect.stringContaining('the token is not, or no longer, in the file'),
     });
   }
-  expect(await callError(plain.client.getNode({}))).toMatchObject({ message: expect.stringContaining('the call has no token') });
-  await expect(startTestServer(new FakeControl(), { tokenFile, host: '0.0.0.0' })).rejects.toThrow('could read the tokens');
+  expect(await callError(plain.client.getNode({}))).toMatchObject({
+    message: expect.stringContaining('the call has no token'),
+  });
+  await expect(startTestServer(new FakeControl(), { tokenFile, host: '0.0.0.0' })).rejects.toThrow(
+    'could read the tokens',
+  );
 });
 
 test('a watch ends when its token is taken back', async () => {
@@ -114,7 +134,10 @@ test('a watch ends when its token is taken back', async () => {
   ) as [ReturnType<typeof stepReader>, ReturnType<typeof stepReader>];
   await Promise.all([bob.next(), alice.next()]);
   writeFileSync(tokenFile, 'of-alice');
-  await expect(bob.next()).rejects.toMatchObject({ code: Status.UNAUTHENTICATED, details: expect.stringContaining('no longer') });
+  await expect(bob.next()).rejects.toMatchObject({
+    code: Status.UNAUTHENTICATED,
+    details: expect.stringContaining('no longer'),
+  });
   await connectWith(server.address, '', 'of-alice').sendMessage({ text: 'bob is gone' });
   expect(await alice.next()).toMatchObject({ event: { $case: 'messages' } });
 });
@@ -148,8 +171,17 @@ test.each(['TLSv1.2', 'TLSv1.3'] as const)('who resumes a session of %s is exami
   const [ca, cert, key] = ['ca.pem', 'client.pem', 'client-key.pem'].map((file) => readFileSync(join(folder, file)));
   const call = async (options: SecureClientSessionOptions) => {
     const versions = { minVersion: version, maxVersion: version };
-    const client = connectHttp2(`https://127.0.0.1:${server.port}`, { ca, servername: 'peerster', ...versions, ...options });
-    const request = client.request({ ':method': 'POST', ':path': '/peerster.v1.NodeService/GetNode', 'content-type': 'application/grpc' });
+    const client = connectHttp2(`https://127.0.0.1:${server.port}`, {
+      ca,
+      servername: 'peerster',
+      ...versions,
+      ...options,
+    });
+    const request = client.request({
+      ':method': 'POST',
+      ':path': '/peerster.v1.NodeService/GetNode',
+      'content-type': 'application/grpc',
+    });
     request.end(Buffer.alloc(5));
     const [headers] = (await once(request, 'response')) as [Record<string, string>];
     const session = (client.socket as TLSSocket).getSession();
@@ -175,7 +207,10 @@ test('a call that breaks off while it is refused ends nothing but itself', async
   const headers = '000009010400000001838604022f78010178'; // POST /x
   const reset = '00000403000000000100000002'; // with INTERNAL_ERROR
   const socket = connect(Number(server.address.split(':')[1]), '127.0.0.1');
-  socket.write(`PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n${Buffer.from(settings + headers + reset, 'hex').toString('latin1')}`, 'latin1');
+  socket.write(
+    `PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n${Buffer.from(settings + headers + reset, 'hex').toString('latin1')}`,
+    'latin1',
+  );
   expect(await callError(client.getNode({}))).toMatchObject({ reason: 'UNAUTHENTICATED' }); // an error that nobody handles fails the run
   socket.destroy();
 });
@@ -221,11 +256,16 @@ test('every method of the API has a scope: without one nobody may call it from a
 });
 
 test('only probes need no credentials', () => {
-  expect(methods.filter((path) => neededScope(path) === 'public')).toEqual(['/grpc.health.v1.Health/Check', '/grpc.health.v1.Health/List']);
+  expect(methods.filter((path) => neededScope(path) === 'public')).toEqual([
+    '/grpc.health.v1.Health/Check',
+    '/grpc.health.v1.Health/List',
+  ]);
 });
 
 test('what ends a node, or takes it into a run, needs the highest scope', () => {
   const highest = methods.filter((path) => neededScope(path) === 'admin');
-  expect(highest.filter((path) => !path.startsWith('/peerster.v1alpha.AttachmentService/'))).toEqual(['/peerster.v1.NodeService/Shutdown']);
+  expect(highest.filter((path) => !path.startsWith('/peerster.v1alpha.AttachmentService/'))).toEqual([
+    '/peerster.v1.NodeService/Shutdown',
+  ]);
   expect(highest).toContain('/peerster.v1alpha.AttachmentService/Attach');
 });

@@ -24,10 +24,16 @@ function askSecurely(
   folder: string,
   { body, anonymous = false, headers = {} }: { body?: object; anonymous?: boolean; headers?: IncomingHttpHeaders } = {},
 ): Promise<Answer> {
-  const own = anonymous ? {} : { cert: readFileSync(join(folder, 'client.pem')), key: readFileSync(join(folder, 'client-key.pem')) };
+  const own = anonymous
+    ? {}
+    : { cert: readFileSync(join(folder, 'client.pem')), key: readFileSync(join(folder, 'client-key.pem')) };
   const options = { ca: readFileSync(join(folder, 'ca.pem')), ...own, ALPNProtocols: ['h2', 'http/1.1'], agent: false };
   return new Promise((resolve, reject) => {
-    const sent = request(url, { ...options, method: body ? 'POST' : 'GET', headers: { 'content-type': 'application/json', ...headers } });
+    const sent = request(url, {
+      ...options,
+      method: body ? 'POST' : 'GET',
+      headers: { 'content-type': 'application/json', ...headers },
+    });
     sent.on('response', (response) => {
       const { statusCode: status, headers: received } = response;
       text(response).then((body) => resolve({ status, headers: received, text: body }), reject);
@@ -82,7 +88,13 @@ test('a link with a token opens the page, and from then on the browser has the t
   const broken = { cookie: `${headers.cookie}%` };
   expect((await askSecurely(method, folder, { anonymous: true, headers: broken, body: {} })).status).toBe(401);
   expect(
-    (await askSecurely(method, folder, { anonymous: true, headers: { ...headers, origin: 'https://evil.example' }, body: {} })).status,
+    (
+      await askSecurely(method, folder, {
+        anonymous: true,
+        headers: { ...headers, origin: 'https://evil.example' },
+        body: {},
+      })
+    ).status,
   ).toBe(403);
 });
 

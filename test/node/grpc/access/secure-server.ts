@@ -14,7 +14,9 @@ import { FakeControl } from '../fake-control.js';
 import { type NodeClient, startTestServer, type TestServer } from '../test-server.js';
 
 /** A server that speaks TLS, and its folder of certificates. */
-export async function startSecureServer(options: Partial<ServeOptions> = {}): Promise<TestServer & { readonly folder: string }> {
+export async function startSecureServer(
+  options: Partial<ServeOptions> = {},
+): Promise<TestServer & { readonly folder: string }> {
   const folder = newFolder();
   return { ...(await startTestServer(new FakeControl(), { tls: folder, ...options })), folder };
 }
@@ -34,12 +36,19 @@ export function makeTokenFile(text: string): string {
 }
 
 /** A client with what a folder and a token show. `more`: other metadata of its calls. */
-export function connectWith(address: string, tls: string, token = '', more: Readonly<Record<string, string>> = {}): NodeClient {
+export function connectWith(
+  address: string,
+  tls: string,
+  token = '',
+  more: Readonly<Record<string, string>> = {},
+): NodeClient {
   const { channel: credentials, options, metadata } = toGrpcCredentials({ tls, token });
   const channel = createChannel(address, credentials, options);
   onTestFinished(() => channel.close());
   return createClientFactory()
-    .use((call, callOptions) => call.next(call.request as never, { ...callOptions, metadata: Metadata({ ...metadata, ...more }) }))
+    .use((call, callOptions) =>
+      call.next(call.request as never, { ...callOptions, metadata: Metadata({ ...metadata, ...more }) }),
+    )
     .use(errorDetailsClientMiddleware)
     .create(NodeServiceDefinition, channel);
 }

@@ -24,7 +24,9 @@ test.each([
   ['a scope that there is not', 'reader one\n'],
   ['two tokens on a line', 'read one two\n'],
 ])('%s is refused, and allows nothing', (_, text) => {
-  expect(() => open(text)).toThrow(/cannot be used: line 1: (write a token on a line of its own|a token cannot have a #)/);
+  expect(() => open(text)).toThrow(
+    /cannot be used: line 1: (write a token on a line of its own|a token cannot have a #)/,
+  );
 });
 
 test('a wrong line in a file that is in use is reported once, and the tokens of before count until it is mended', () => {
@@ -40,7 +42,9 @@ test('a wrong line in a file that is in use is reported once, and the tokens of 
     ['read', undefined],
     ['read', undefined],
   ]);
-  expect(faults).toEqual([expect.stringMatching(/its old tokens count until it is mended: line 2: write a token on a line of its own/)]);
+  expect(faults).toEqual([
+    expect.stringMatching(/its old tokens count until it is mended: line 2: write a token on a line of its own/),
+  ]);
   writeFileSync(tokens.path, 'write two\n');
   expect(search()).toEqual([undefined, 'write']);
   rmSync(tokens.path);

@@ -24,7 +24,10 @@ test('what is no call is answered with what to do', async () => {
   const { web } = await startWebServer();
   const method = `${web.url}/peerster.v1.NodeService/GetNode`;
   const form = { method: 'POST', headers: { 'content-type': 'application/x-www-form-urlencoded' }, body: '{}' };
-  expect(await ask(method, form)).toMatchObject({ status: 415, text: expect.stringContaining('"content-type: application/json"') });
+  expect(await ask(method, form)).toMatchObject({
+    status: 415,
+    text: expect.stringContaining('"content-type: application/json"'),
+  });
   expect(await ask(method)).toMatchObject({ status: 405, headers: { allow: 'POST' } });
   for (const path of ['/none', '//', '/peerster.v1.NodeService/None', '/peerster.v1.NodeService/ShareFile', '/%'])
     expect([path, (await ask(`${web.url}${path}`, { method: 'POST' })).status]).toEqual([path, 404]);
@@ -34,7 +37,10 @@ test('a request that is no JSON, or has what its message has not, is refused wit
   const { web } = await startWebServer();
   for (const method of ['SendMessage', 'WatchRumors']) {
     const { status, text } = await call(web.url, method, { nothing: 1 });
-    expect([status, JSON.parse(text)]).toMatchObject([400, { code: 'invalid_argument', message: expect.stringContaining('nothing') }]);
+    expect([status, JSON.parse(text)]).toMatchObject([
+      400,
+      { code: 'invalid_argument', message: expect.stringContaining('nothing') },
+    ]);
     const broken = { method: 'POST', headers: { 'content-type': 'application/json' }, body: '{' };
     expect((await ask(`${web.url}/peerster.v1.NodeService/${method}`, broken)).status).toBe(400);
   }
@@ -43,7 +49,11 @@ test('a request that is no JSON, or has what its message has not, is refused wit
 test.each([
   ['SendMessage', { txt: 'x' }, 'SendMessageRequest has no field "txt"; it has text, destination, requestId'],
   ['AwaitRumors', { timeout: 5 }, 'timeout: 5 is not right here; it must be a text such as "1.5s"'],
-  ['ListMessages', { filter: { kind: 'rumor' } }, 'filter.kind: MessageKind has no value "rumor"; it has MESSAGE_KIND_UNSPECIFIED, '],
+  [
+    'ListMessages',
+    { filter: { kind: 'rumor' } },
+    'filter.kind: MessageKind has no value "rumor"; it has MESSAGE_KIND_UNSPECIFIED, ',
+  ],
 ])('a wrong request of %s is answered with what would be right', async (method, request, message) => {
   const { web } = await startWebServer();
   const { status, text } = await call(web.url, method, request);
@@ -111,13 +121,34 @@ test.each([
 
 test('a call that may take so long answers before, with what is missing', async () => {
   const { web } = await startWebServer();
-  const answer = await call(web.url, 'AwaitRumors', { origins: [{ origin: 'bob', lastId: 1 }] }, { 'connect-timeout-ms': 1_000 });
+  const answer = await call(
+    web.url,
+    'AwaitRumors',
+    { origins: [{ origin: 'bob', lastId: 1 }] },
+    { 'connect-timeout-ms': 1_000 },
+  );
   expect([answer.status, answer.text]).toEqual([504, expect.stringContaining('still missing: id 1 of bob')]);
 });
 
 /** Without the port of the server. */
-const OWN_HOSTS = ['127.0.0.1', 'localhost', 'LocalHost', 'peerster.localhost', '[::1]', '192.0.2.7', hostname(), hostname().toUpperCase()];
-const FOREIGN_HOSTS = ['evil.example', 'localhost.evil.example', '127.0.0.1.evil.example', 'evil.example:80', 'a b', 'localhost:99999'];
+const OWN_HOSTS = [
+  '127.0.0.1',
+  'localhost',
+  'LocalHost',
+  'peerster.localhost',
+  '[::1]',
+  '192.0.2.7',
+  hostname(),
+  hostname().toUpperCase(),
+];
+const FOREIGN_HOSTS = [
+  'evil.example',
+  'localhost.evil.example',
+  '127.0.0.1.evil.example',
+  'evil.example:80',
+  'a b',
+  'localhost:99999',
+];
 
 test.each([...OWN_HOSTS, 'localhost:1'])('a request for the host %s is answered', async (host) => {
   const { web } = await startWebServer();
@@ -128,7 +159,9 @@ test.each(FOREIGN_HOSTS)('a request for the host "%s" is refused, for the page, 
   const { web, faults } = await startWebServer();
   for (const answer of [await call(web.url, 'GetNode', {}, { host }), await ask(web.url, { headers: { host } })]) {
     expect(answer.status).toBe(403);
-    expect(answer.text.replaceAll('\\"', '"')).toContain(`the host "${host}" is not this machine: use its address, localhost or`);
+    expect(answer.text.replaceAll('\\"', '"')).toContain(
+      `the host "${host}" is not this machine: use its address, localhost or`,
+    );
   }
   expect((await call(web.url, 'GetNode')).status).toBe(200);
   expect(faults).toEqual([]);
@@ -138,16 +171,33 @@ test('a refused call is answered in its own protocol, so that its caller can sho
   const { web } = await startWebServer();
   const message = expect.stringContaining('pages of http://other.example may not use this API');
   const headers = { origin: 'http://other.example' };
-  expect(JSON.parse((await call(web.url, 'GetNode', {}, headers)).text)).toEqual({ code: 'permission_denied', message });
-  const { status, body } = await call(web.url, 'WatchRumors', {}, { ...headers, 'content-type': 'application/connect+proto' });
+  expect(JSON.parse((await call(web.url, 'GetNode', {}, headers)).text)).toEqual({
+    code: 'permission_denied',
+    message,
+  });
+  const { status, body } = await call(
+    web.url,
+    'WatchRumors',
+    {},
+    { ...headers, 'content-type': 'application/connect+proto' },
+  );
   expect([status, body[0], body.readUInt32BE(1)]).toEqual([200, 2, body.length - 5]);
   expect(JSON.parse(body.subarray(5).toString())).toEqual({ error: { code: 'permission_denied', message } });
 });
 
 test('a proxy in front may have another name, and hands on what is streamed', async () => {
   const { web } = await startWebServer(undefined, { origins: ['https://lab.example'] });
-  const { status, headers } = await call(web.url, 'GetNode', {}, { host: 'lab.example', origin: 'https://lab.example' });
-  expect([status, headers['x-accel-buffering'], headers['cache-control']]).toEqual([200, 'no', 'no-cache, no-transform']);
+  const { status, headers } = await call(
+    web.url,
+    'GetNode',
+    {},
+    { host: 'lab.example', origin: 'https://lab.example' },
+  );
+  expect([status, headers['x-accel-buffering'], headers['cache-control']]).toEqual([
+    200,
+    'no',
+    'no-cache, no-transform',
+  ]);
   expect((await call(web.url, 'GetNode', {}, { origin: 'https://lab.example' })).status).toBe(200);
   expect((await call(web.url, 'GetNode', {}, { host: 'other.example' })).status).toBe(403);
 });

@@ -18,7 +18,9 @@ test('gRPC and HTTP are answered at once on one port', async () => {
   expect(web.url).toBe(`http://${server.address}`);
   const texts = Array.from({ length: 40 }, (_, number) => `text ${number}`);
   await Promise.all(
-    texts.map((text, number) => (number % 2 === 0 ? client.sendMessage({ text }) : call(web.url, 'SendMessage', { text }))),
+    texts.map((text, number) =>
+      number % 2 === 0 ? client.sendMessage({ text }) : call(web.url, 'SendMessage', { text }),
+    ),
   );
   const { messages } = await client.listMessages({});
   expect(messages.map(({ text }) => text).sort()).toEqual(texts.sort());
@@ -29,7 +31,8 @@ test('a first byte with which both protocols begin decides nothing yet', async (
   expect(await talk(web.url, 'P', 'OST /none HTTP/1.0\r\nHost: localhost\r\n\r\n')).toMatch(/^HTTP\/1.1 404 /);
   const { port } = new URL(web.url);
   const socket = connect(Number(port), '127.0.0.1');
-  for (const byte of HTTP2_START) await new Promise((resolve) => socket.write(Buffer.of(byte), () => setImmediate(resolve)));
+  for (const byte of HTTP2_START)
+    await new Promise((resolve) => socket.write(Buffer.of(byte), () => setImmediate(resolve)));
   const [settings] = (await once(socket, 'data')) as [Buffer];
   expect(settings[3]).toBe(4); // the type of a frame of settings
   socket.destroy();
@@ -39,25 +42,30 @@ test('the web server has a port of its own where it is asked to, and where the p
   const apart = await startWebServer(undefined, { port: 0 });
   expect(apart.web.url).not.toContain(apart.server.address);
   expect((await call(apart.web.url, 'GetNode')).status).toBe(200);
-  expect(await talk(`http://${apart.server.address}`, 'GET / HTTP/1.1\r\nHost: localhost\r\n\r\n')).not.toContain('HTTP/1.1');
+  expect(await talk(`http://${apart.server.address}`, 'GET / HTTP/1.1\r\nHost: localhost\r\n\r\n')).not.toContain(
+    'HTTP/1.1',
+  );
   const unshared = await serveWeb({ ...apart.server, listeners: [] }, { page: 'none', port: apart.server.port });
   expect((await call(unshared.url, 'GetNode')).status).toBe(200);
   await unshared.close();
 });
 
-test.each(['WatchRumors', 'AwaitRumors'])('when the node closes, %s ends with a reason, and every connection is gone', async (method) => {
-  const { client, control, server, web } = await startWebServer();
-  const [silent, idle] = [connect(server.port, '127.0.0.1'), await openHttp(web.url)];
-  const request = method === 'AwaitRumors' ? { origins: [{ origin: 'bob', lastId: 1 }] } : {};
-  const open = call(web.url, method, request);
-  await expect.poll(() => control.listeners).toBe(1);
-  const ends = [silent, idle].map((socket) => once(socket.resume(), 'close'));
-  control.close();
-  await Promise.all([server.close(), web.close()]);
-  expect((await open).text).toContain('"reason":"CLOSED"');
-  await Promise.all(ends);
-  await expect(client.getNode({})).rejects.toThrow('UNAVAILABLE');
-});
+test.each(['WatchRumors', 'AwaitRumors'])(
+  'when the node closes, %s ends with a reason, and every connection is gone',
+  async (method) => {
+    const { client, control, server, web } = await startWebServer();
+    const [silent, idle] = [connect(server.port, '127.0.0.1'), await openHttp(web.url)];
+    const request = method === 'AwaitRumors' ? { origins: [{ origin: 'bob', lastId: 1 }] } : {};
+    const open = call(web.url, method, request);
+    await expect.poll(() => control.listeners).toBe(1);
+    const ends = [silent, idle].map((socket) => once(socket.resume(), 'close'));
+    control.close();
+    await Promise.all([server.close(), web.close()]);
+    expect((await open).text).toContain('"reason":"CLOSED"');
+    await Promise.all(ends);
+    await expect(client.getNode({})).rejects.toThrow('UNAVAILABLE');
+  },
+);
 
 test('a stream whose reader has stopped keeps no server from closing', async () => {
   const { control, server, web } = await startWebServer();
@@ -107,9 +115,13 @@ async function openHttp(url: string): Promise<Socket> {
 }
 
 test('an open call keeps its connection, and where all have one the newcomer is refused', async () => {
-  const http = createHttpServer((request, response) => void (request.url === '/end' ? response.end('done') : response.write('first, ')));
+  const http = createHttpServer(
+    (request, response) => void (request.url === '/end' ? response.end('done') : response.write('first, ')),
+  );
   new ConnectionLimit(2).watchHttp(http);
-  const port = await new Promise<number>((resolve) => http.listen(0, '127.0.0.1', () => resolve((http.address() as AddressInfo).port)));
+  const port = await new Promise<number>((resolve) =>
+    http.listen(0, '127.0.0.1', () => resolve((http.address() as AddressInfo).port)),
+  );
   const ask = async (path: string): Promise<IncomingMessage> => {
     const [response] = (await once(get({ port, path, agent: false }), 'response')) as [IncomingMessage];
     return response;

@@ -11,10 +11,13 @@ import { ask, startWebServer } from './test-web-server.js';
 let node: UdpNode;
 beforeEach(async () => {
   const folder = newFolder();
-  node = await startUdpNode('ann', { folders: { shared: join(folder, 'shared'), downloads: join(folder, 'downloads') } });
+  node = await startUdpNode('ann', {
+    folders: { shared: join(folder, 'shared'), downloads: join(folder, 'downloads') },
+  });
 });
 
-const put = (url: string, name: string, body: string | Uint8Array) => ask(`${url}/files/${name}`, { method: 'PUT', body });
+const put = (url: string, name: string, body: string | Uint8Array) =>
+  ask(`${url}/files/${name}`, { method: 'PUT', body });
 
 test('a file is shared by PUT and comes back by GET, byte for byte', async () => {
   const { client, web } = await startWebServer(node);
@@ -25,7 +28,10 @@ test('a file is shared by PUT and comes back by GET, byte for byte', async () =>
   expect((await client.listFiles({})).files).toMatchObject([{ name: 'film', metahash: file.metahash }]);
   const answer = await ask(`${web.url}/files/${file.metahash.toUpperCase()}`);
   expect(isEqual(answer.body, bytes)).toBe(true);
-  expect(answer.headers).toMatchObject({ 'content-length': '5000001', 'content-disposition': "attachment; filename*=UTF-8''film" });
+  expect(answer.headers).toMatchObject({
+    'content-length': '5000001',
+    'content-disposition': "attachment; filename*=UTF-8''film",
+  });
   const head = await ask(`${web.url}/files/${file.metahash}/other`, { method: 'HEAD' });
   expect([head.headers['content-length'], head.body.length]).toEqual(['5000001', 0]);
   expect(head.headers['content-disposition']).toBe("attachment; filename*=UTF-8''other");
@@ -44,8 +50,13 @@ test.each([
   const [file] = (await client.listFiles({})).files;
   expect(file?.name).toBe(name);
   const { headers, text } = await ask(`${web.url}/files/${file?.metahash}`);
-  expect([text, headers['content-type'], headers['x-content-type-options']]).toEqual(['x', 'application/octet-stream', 'nosniff']);
-  const [, sent = ''] = /^attachment; filename\*=UTF-8''([\w%.~!-]+)$/.exec(headers['content-disposition'] as string) ?? [];
+  expect([text, headers['content-type'], headers['x-content-type-options']]).toEqual([
+    'x',
+    'application/octet-stream',
+    'nosniff',
+  ]);
+  const [, sent = ''] =
+    /^attachment; filename\*=UTF-8''([\w%.~!-]+)$/.exec(headers['content-disposition'] as string) ?? [];
   expect(decodeURIComponent(sent)).toBe(name);
 });
 
@@ -61,8 +72,14 @@ test('what cannot be shared or read is refused with a reason, also while a large
       { status: 400, text: expect.stringContaining('"reason":"INVALID_FILE"') },
     ]);
   expect(await put(web.url, '%zz', 'x')).toMatchObject({ status: 400, text: expect.stringContaining('write %25') });
-  expect(await ask(`${web.url}/files/none`)).toMatchObject({ status: 404, text: expect.stringContaining('"reason":"UNKNOWN_FILE"') });
-  expect(await ask(`${web.url}/files/x`, { method: 'DELETE' })).toMatchObject({ status: 405, headers: { allow: 'GET, HEAD, PUT' } });
+  expect(await ask(`${web.url}/files/none`)).toMatchObject({
+    status: 404,
+    text: expect.stringContaining('"reason":"UNKNOWN_FILE"'),
+  });
+  expect(await ask(`${web.url}/files/x`, { method: 'DELETE' })).toMatchObject({
+    status: 405,
+    headers: { allow: 'GET, HEAD, PUT' },
+  });
   expect((await client.listFiles({})).files).toEqual([]);
   expect(faults).toEqual([]);
 });
@@ -72,7 +89,9 @@ test('an upload that breaks off shares nothing, and is no fault', async () => {
   for (const framing of ['Content-Length: 100\r\n\r\nhalf', 'Transfer-Encoding: chunked\r\n\r\n4\r\nhalf\r\n'])
     for (const end of ['destroy', 'end'] as const) {
       const socket = connect(server.port, '127.0.0.1');
-      await new Promise((resolve) => socket.write(`PUT /files/half HTTP/1.1\r\nHost: localhost\r\n${framing}`, resolve));
+      await new Promise((resolve) =>
+        socket.write(`PUT /files/half HTTP/1.1\r\nHost: localhost\r\n${framing}`, resolve),
+      );
       socket.resume()[end]();
       await once(socket, 'close');
     }

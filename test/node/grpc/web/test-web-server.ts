@@ -14,7 +14,11 @@ interface TestWebServer<Control extends NodeControl> extends TestServer<Control>
 /** A server of a node with a web server on the same port, or on another one. Closed at the end of the test. */
 export async function startWebServer<Control extends NodeControl = FakeControl>(
   control?: Control,
-  { page = 'none', port, origins }: { readonly page?: string; readonly port?: number; readonly origins?: readonly string[] } = {},
+  {
+    page = 'none',
+    port,
+    origins,
+  }: { readonly page?: string; readonly port?: number; readonly origins?: readonly string[] } = {},
 ): Promise<TestWebServer<Control>> {
   const node = await startTestServer(control);
   const web = await serveWeb(node.server, { page, port: port ?? node.server.port, origins });
@@ -39,16 +43,28 @@ export function ask(
   }: { readonly method?: string; readonly headers?: OutgoingHttpHeaders; readonly body?: string | Uint8Array } = {},
 ): Promise<Answer> {
   return new Promise((resolve, reject) => {
-    const request = httpRequest(url, { method, headers, agent: false, path: url.replace(/^http:\/\/[^/]+/, '') || '/' }, (response) => {
-      const { statusCode, headers } = response;
-      buffer(response).then((bytes) => resolve({ status: statusCode as number, headers, body: bytes, text: bytes.toString() }), reject);
-    });
+    const request = httpRequest(
+      url,
+      { method, headers, agent: false, path: url.replace(/^http:\/\/[^/]+/, '') || '/' },
+      (response) => {
+        const { statusCode, headers } = response;
+        buffer(response).then(
+          (bytes) => resolve({ status: statusCode as number, headers, body: bytes, text: bytes.toString() }),
+          reject,
+        );
+      },
+    );
     request.on('error', reject).end(body);
   });
 }
 
 /** Calls a method of NodeService with JSON. */
-export function call(url: string, method: string, request: object = {}, headers: OutgoingHttpHeaders = {}): Promise<Answer> {
+export function call(
+  url: string,
+  method: string,
+  request: object = {},
+  headers: OutgoingHttpHeaders = {},
+): Promise<Answer> {
   return ask(`${url}/peerster.v1.NodeService/${method}`, {
     method: 'POST',
     headers: { 'content-type': 'application/json', ...headers },

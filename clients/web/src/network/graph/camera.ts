@@ -85,12 +85,19 @@ export class Camera {
       [top, bottom] = [Math.min(top, y), Math.max(bottom, y)];
     }
     if (left > right) return;
-    this.spacing = Math.min(DISTANCE, Math.sqrt(((right - left + DISTANCE) * (bottom - top + DISTANCE)) / places.length));
+    this.spacing = Math.min(
+      DISTANCE,
+      Math.sqrt(((right - left + DISTANCE) * (bottom - top + DISTANCE)) / places.length),
+    );
     if (!this.isFitted) return;
     const { width, height } = this.size;
     this.centre = { x: (left + right) / 2, y: (top + bottom) / 2 };
     const room = 1 - 2 * MARGIN;
-    this.scale = Math.min(ZOOM.most, (width * room) / Math.max(right - left, 40), (height * room) / Math.max(bottom - top, 40));
+    this.scale = Math.min(
+      ZOOM.most,
+      (width * room) / Math.max(right - left, 40),
+      (height * room) / Math.max(bottom - top, 40),
+    );
     this.version.value++;
   }
 

@@ -59,7 +59,10 @@ export class ForceLayout {
 
   set({ size, nodes, links }: Graph): void {
     this.nodes.length = size;
-    const pairs = Array.from({ length: links.length / 2 }, (_, link) => [links[2 * link], links[2 * link + 1]] as [number, number]);
+    const pairs = Array.from(
+      { length: links.length / 2 },
+      (_, link) => [links[2 * link], links[2 * link + 1]] as [number, number],
+    );
     this.placeNew(nodes, findNeighbours(nodes, pairs));
     const placed = (node: number): PlacedNode => this.nodes[node] as PlacedNode;
     this.simulation.nodes(Array.from(nodes, placed));
@@ -85,8 +88,11 @@ export class ForceLayout {
   /** All at once in a new network; later ones begin beside their neighbours. */
   private placeNew(nodes: Int32Array, neighbours: Neighbours): void {
     const isNew = this.nodes.every((node) => node === undefined);
-    const places = isNew ? unfold(neighbours) : neighbours.map((others) => this.beside(others.map((at) => nodes[at] as number)));
-    for (const [at, [x, y]] of places.entries()) this.nodes[nodes[at] as number] ??= { x: x * DISTANCE, y: y * DISTANCE };
+    const places = isNew
+      ? unfold(neighbours)
+      : neighbours.map((others) => this.beside(others.map((at) => nodes[at] as number)));
+    for (const [at, [x, y]] of places.entries())
+      this.nodes[nodes[at] as number] ??= { x: x * DISTANCE, y: y * DISTANCE };
   }
 
   /** In distances. */
@@ -146,7 +152,9 @@ function unfold(neighbours: Neighbours): Place[] {
 
 /** What is wider than high stays so. What is round, as a ring, is turned: the first node is at the top, the second to the right of it. */
 function turnUpright(places: Place[]): Place[] {
-  const [width, height] = [0, 1].map((axis) => Math.max(...places.map((place) => Math.abs(place[axis] as number)))) as Place;
+  const [width, height] = [0, 1].map((axis) =>
+    Math.max(...places.map((place) => Math.abs(place[axis] as number))),
+  ) as Place;
   const [[x, y] = [0, 0], second = [0, 0]] = places;
   const distance = Math.hypot(x, y);
   if (height < 0.9 * width || distance === 0) return places;
@@ -163,7 +171,11 @@ function turnUpright(places: Place[]): Place[] {
 function distancesToPivots(neighbours: Neighbours): Float64Array[] {
   const nearest = new Float64Array(neighbours.length).fill(Number.POSITIVE_INFINITY);
   const columns: Float64Array[] = [];
-  for (let pivot = 0; columns.length < Math.min(PIVOTS, neighbours.length); pivot = nearest.indexOf(Math.max(...nearest))) {
+  for (
+    let pivot = 0;
+    columns.length < Math.min(PIVOTS, neighbours.length);
+    pivot = nearest.indexOf(Math.max(...nearest))
+  ) {
     const distances = distancesFrom(pivot, neighbours);
     columns.push(distances);
     for (const [node, distance] of distances.entries()) nearest[node] = Math.min(nearest[node] as number, distance);
@@ -190,7 +202,9 @@ function distancesFrom(start: number, neighbours: Neighbours): Float64Array {
 function centre(columns: readonly Float64Array[]): Float64Array[] {
   const squares = columns.map((column) => column.map((distance) => distance * distance));
   const ofPivots = squares.map((column) => average(column));
-  const ofNodes = Float64Array.from(squares[0] ?? [], (_, node) => average(squares.map((column) => column[node] as number)));
+  const ofNodes = Float64Array.from(squares[0] ?? [], (_, node) =>
+    average(squares.map((column) => column[node] as number)),
+  );
   const all = average(ofPivots);
   return squares.map((column, pivot) =>
     column.map((square, node) => -(square - (ofPivots[pivot] as number) - (ofNodes[node] as number) + all) / 2),

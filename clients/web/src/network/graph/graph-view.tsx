@@ -38,7 +38,8 @@ export function GraphView({ session, press }: { readonly session: NetworkSession
         }}
         onPointerDown={(event) => drawing.value !== undefined && onPointerDown(event, drawing.value, isMoved)}
         onClick={(event) => {
-          if (!isMoved.current && event.detail < 2 && drawing.value !== undefined) pressAt(pixelOf(event), drawing.value, press);
+          if (!isMoved.current && event.detail < 2 && drawing.value !== undefined)
+            pressAt(pixelOf(event), drawing.value, press);
         }}
       />
       {problem.value !== '' && <p role="alert">{problem.value}</p>}
@@ -91,7 +92,8 @@ function followPointer(event: PointerEvent, onMove: (event: PointerEvent) => voi
   element.setPointerCapture(event.pointerId);
   const end = new AbortController();
   element.addEventListener('pointermove', onMove, { signal: end.signal });
-  for (const name of ['pointerup', 'pointercancel'] as const) element.addEventListener(name, () => end.abort(), { signal: end.signal });
+  for (const name of ['pointerup', 'pointercancel'] as const)
+    element.addEventListener(name, () => end.abort(), { signal: end.signal });
 }
 
 function pixelOf({ offsetX, offsetY }: MouseEvent): Point {

@@ -39,7 +39,13 @@ export function Handles(props: HandlesProps) {
   const links = nodes.length === 0 || model.shownShape.links.size > MOST_LINKS ? [] : [...model.shownShape.links];
   const sides = findSides(drawing, nodes, links, (node) => model.nodes.nameOf(node));
   return (
-    <div class="handles" role="group" aria-label="Nodes and links" ref={group} style={{ '--size': `${nodeSize(drawing.camera)}px` }}>
+    <div
+      class="handles"
+      role="group"
+      aria-label="Nodes and links"
+      ref={group}
+      style={{ '--size': `${nodeSize(drawing.camera)}px` }}
+    >
       {nodes.map((node) => (
         <Handle key={node} {...props} at={`${node}`} isFirst={node === nodes[0]}>
           <span class={sides.get(node) ?? 'unseen'}>{model.nodes.nameOf(node)}</span>
@@ -97,7 +103,9 @@ function named(drawing: NetworkDrawing, { model, selection }: NetworkSession): r
   const isRoomy = drawing.steps > 0 && drawing.camera.room >= ROOM;
   return model.shownShape.states.flatMap((state, node) =>
     state !== 'gone' &&
-    (node === selected.value || marked.value.nodes.has(node) || (isRoomy && drawing.camera.isShown(drawing.layout.placeOf(node))))
+    (node === selected.value ||
+      marked.value.nodes.has(node) ||
+      (isRoomy && drawing.camera.isShown(drawing.layout.placeOf(node))))
       ? [node]
       : [],
   );
@@ -135,7 +143,9 @@ function findSides(
     const [width, height] = [nameOf(node).length * NAME.character, NAME.height];
     const free = Object.entries(SIDES).flatMap(([side, [right, down]]) => {
       const area = { x: x + (right * (size + width + 4)) / 2, y: y + (down * (size + height + 4)) / 2, width, height };
-      return taken.some((other) => overlap(area, other)) ? [] : { side, area, crossed: lines.filter((line) => crosses(line, area)).length };
+      return taken.some((other) => overlap(area, other))
+        ? []
+        : { side, area, crossed: lines.filter((line) => crosses(line, area)).length };
     });
     const [best] = free.sort((a, b) => a.crossed - b.crossed);
     if (best === undefined) continue;

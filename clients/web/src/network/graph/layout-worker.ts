@@ -1,7 +1,9 @@
 import { ForceLayout, type Graph } from './force-layout.js';
 
 /** What the page asks of the worker that lays out its network. */
-export type LayoutRequest = { readonly graph: Graph } | { readonly node: number; readonly x: number; readonly y: number };
+export type LayoutRequest =
+  | { readonly graph: Graph }
+  | { readonly node: number; readonly x: number; readonly y: number };
 
 /** ms of calculation between two answers. */
 const PIECE = 12;

@@ -23,7 +23,11 @@ export function Legend({ session }: { readonly session: NetworkSession }) {
     <ul class="legend" aria-label="Colours">
       <li class="source">began it</li>
       <li class="reached">
-        {texts.value !== undefined ? 'hold the true text' : shownRumor === undefined ? 'know it' : `${known} of ${up} know it`}
+        {texts.value !== undefined
+          ? 'hold the true text'
+          : shownRumor === undefined
+            ? 'know it'
+            : `${known} of ${up} know it`}
       </li>
       <li class="empty">do not yet</li>
       {model.shownShape.links.size <= MOST_TRACED && <li class="way">the way it took</li>}

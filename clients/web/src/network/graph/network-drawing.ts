@@ -109,7 +109,8 @@ export class NetworkDrawing {
     const { marked, node, link } = selection;
     const { shownRumor: rumor, texts } = this.session;
     const used = this.findUsedLinks();
-    if (this.linkMemory.differs(this.shape, changes.revision, marked.value, link.value, rumor, used.size)) this.updateLinks(used);
+    if (this.linkMemory.differs(this.shape, changes.revision, marked.value, link.value, rumor, used.size))
+      this.updateLinks(used);
     if (this.nodeMemory.differs(this.shape, revision, rumor, texts.value, marked.value, node.value))
       this.scene.setNodes({
         states: this.shape.states,
@@ -125,7 +126,9 @@ export class NetworkDrawing {
     const { shownRumor: rumor, model } = this.session;
     if (rumor === undefined || this.shape.links.size > MOST_TRACED) return NO_LINKS;
     const time = model.playback.shown.value;
-    const used = [...rumor.deliverers].flatMap((from, node) => (from >= 0 && rumor.isHeldBy(node, time) ? linkKey(from, node) : []));
+    const used = [...rumor.deliverers].flatMap((from, node) =>
+      from >= 0 && rumor.isHeldBy(node, time) ? linkKey(from, node) : [],
+    );
     return new Set(used);
   }
 
@@ -133,7 +136,8 @@ export class NetworkDrawing {
     const { model, selection } = this.session;
     const marked = withMember(selection.marked.value.links, selection.link.value);
     const faulty = faultyLinks(model, this.shape);
-    const look = (key: string): LinkLook => (marked.has(key) ? 'marked' : faulty.has(key) ? 'faulty' : used.has(key) ? 'used' : 'plain');
+    const look = (key: string): LinkLook =>
+      marked.has(key) ? 'marked' : faulty.has(key) ? 'faulty' : used.has(key) ? 'used' : 'plain';
     this.scene.setLinks(
       [...new Set([...this.shape.links, ...marked])].map((key) => {
         const [a, b] = linkEnds(key);

@@ -34,7 +34,8 @@ export class Scene {
     this.nodes = new NodeLayer(gl);
     this.datagrams = new DatagramLayer(gl, model.packets);
     gl.bindTexture(gl.TEXTURE_2D, gl.createTexture());
-    for (const filter of [gl.TEXTURE_MIN_FILTER, gl.TEXTURE_MAG_FILTER]) gl.texParameteri(gl.TEXTURE_2D, filter, gl.NEAREST);
+    for (const filter of [gl.TEXTURE_MIN_FILTER, gl.TEXTURE_MAG_FILTER])
+      gl.texParameteri(gl.TEXTURE_2D, filter, gl.NEAREST);
     gl.enable(gl.BLEND);
     gl.blendFuncSeparate(gl.SRC_ALPHA, gl.ONE_MINUS_SRC_ALPHA, gl.ONE, gl.ONE_MINUS_SRC_ALPHA);
   }
@@ -230,7 +231,10 @@ class LinkLayer {
     );
     const opacity = Math.max(PALEST, Math.min(1, (room * room) / this.count));
     const { link, reached, faulty, marked } = theme;
-    gl.uniform4fv(program.at('colours'), Float32Array.of(...link.subarray(0, 3), opacity, ...reached, ...faulty, ...marked));
+    gl.uniform4fv(
+      program.at('colours'),
+      Float32Array.of(...link.subarray(0, 3), opacity, ...reached, ...faulty, ...marked),
+    );
     this.attributes.bind();
     gl.drawArraysInstanced(gl.TRIANGLE_STRIP, 0, 4, this.count);
   }
@@ -417,7 +421,13 @@ class Attributes {
   /** Replaces `count` entries from `first` on by those of `data` at the same places. */
   update(data: Float32Array, first: number, count: number): void {
     this.bind();
-    this.gl.bufferSubData(this.gl.ARRAY_BUFFER, first * this.fields * 4, data, first * this.fields, count * this.fields);
+    this.gl.bufferSubData(
+      this.gl.ARRAY_BUFFER,
+      first * this.fields * 4,
+      data,
+      first * this.fields,
+      count * this.fields,
+    );
   }
 }
 

@@ -129,7 +129,10 @@ export class ChangeHistory implements Shape {
   private addNodeStep(step: NodeStep, isKnown: boolean): void {
     const { node, change } = step;
     while (this.states.length <= node) this.states.push('gone');
-    this.statesBefore.set(step, stateBefore(change, this.lastStates[node] ?? (isKnown ? undefined : this.states[node])));
+    this.statesBefore.set(
+      step,
+      stateBefore(change, this.lastStates[node] ?? (isKnown ? undefined : this.states[node])),
+    );
     this.lastStates[node] = TRANSITIONS[change].after;
     if (!isKnown) this.states[node] = TRANSITIONS[change].after;
   }
@@ -143,7 +146,9 @@ export class ChangeHistory implements Shape {
 
 /** Whether a node or a link comes or goes. */
 function isOfGraph(change: Change): boolean {
-  return change.kind === 'link' || (change.kind === 'node' && (change.change === 'added' || change.change === 'removed'));
+  return (
+    change.kind === 'link' || (change.kind === 'node' && (change.change === 'added' || change.change === 'removed'))
+  );
 }
 
 /** `last`: the last state that is known of the node. Where none is, a crashed or removed node is taken for one that was up. */

@@ -1,7 +1,12 @@
 import { Code, ConnectError } from '@connectrpc/connect';
 import { type ReadonlySignal, type Signal, signal } from '@preact/signals';
 import { readAll } from '../../../../typescript/src/values.js';
-import type { Fault, GetNetworkResponse, NetworkEvent, WatchNetworkResponse } from '../../../gen/peerster/v1alpha/network_pb.js';
+import type {
+  Fault,
+  GetNetworkResponse,
+  NetworkEvent,
+  WatchNetworkResponse,
+} from '../../../gen/peerster/v1alpha/network_pb.js';
 import { type Api, type ConnectionState, describeError, isFinal } from '../../api/api.js';
 import { wait } from '../../ui/browser.js';
 import type { NetworkModel } from './network-model.js';
@@ -74,7 +79,10 @@ export class NetworkFollower {
   /** Reads events until the connection is lost. Those that were kept come first, so that the past can be shown. */
   private async watch(signal: AbortSignal): Promise<void> {
     let rest = performance.now() + PIECE;
-    for await (const response of this.api.networks.watchNetwork({ network: this.network, next: this.next, beginning: true }, { signal })) {
+    for await (const response of this.api.networks.watchNetwork(
+      { network: this.network, next: this.next, beginning: true },
+      { signal },
+    )) {
       this.next = response.next;
       await this.take(response);
       if (this.isOver) return this.connection.abort();
@@ -166,9 +174,15 @@ async function readPresent({ networks }: Api, network: string, signal: AbortSign
   const present = await networks.getNetwork({ network }, { signal });
   const { nodes = 0, links = 0n } = present.network ?? {};
   if (nodes > present.nodes.length)
-    present.nodes = await readAll((page) => networks.listNodes({ network, pageSize: MOST_LISTED, ...page }, { signal }), 'nodes');
+    present.nodes = await readAll(
+      (page) => networks.listNodes({ network, pageSize: MOST_LISTED, ...page }, { signal }),
+      'nodes',
+    );
   if (links > present.links.length)
-    present.links = await readAll((page) => networks.listLinks({ network, pageSize: MOST_LISTED, ...page }, { signal }), 'links');
+    present.links = await readAll(
+      (page) => networks.listLinks({ network, pageSize: MOST_LISTED, ...page }, { signal }),
+      'links',
+    );
   return present;
 }
 
@@ -246,7 +260,10 @@ class RumorReader {
   private async readTextsOf({ origin, source }: RumorRecord): Promise<void> {
     const { api, network, model, stop } = this;
     const node = api.node({ network, node: model.nodes.nameOf(source as number) });
-    const { messages } = await node.listMessages({ filter: { origin }, newestFirst: true, pageSize: MOST_RUMORS }, { signal: stop });
+    const { messages } = await node.listMessages(
+      { filter: { origin }, newestFirst: true, pageSize: MOST_RUMORS },
+      { signal: stop },
+    );
     await model.change(() => {
       for (const { id, text } of messages) {
         const rumor = model.rumors.find(rumorKey(origin, id));

@@ -140,7 +140,14 @@ export class NetworkModel {
     if (what.case === 'packet') {
       const { receiver, kind, lost, delay } = what.value;
       const colour = COLOURS[kind] ?? 'status';
-      this.packets.add({ from: node, to: this.nodes.intern(receiver), at, duration: toMs(delay) ?? 0, colour, isLost: lost });
+      this.packets.add({
+        from: node,
+        to: this.nodes.intern(receiver),
+        at,
+        duration: toMs(delay) ?? 0,
+        colour,
+        isLost: lost,
+      });
       return;
     }
     this.revision++;
@@ -150,7 +157,8 @@ export class NetworkModel {
     } else if (what.case === 'change') this.addNodeChange(at, node, CHANGES[what.value]);
     else if (what.case === 'link')
       this.changes.add({ kind: 'link', at, a: node, b: this.nodes.intern(what.value.other), isUp: what.value.up });
-    else if (what.case === 'fault') this.changes.add({ kind: 'fault', at, id: what.value.id, isInForce: what.value.inForce });
+    else if (what.case === 'fault')
+      this.changes.add({ kind: 'fault', at, id: what.value.id, isInForce: what.value.inForce });
   }
 
   /**

@@ -61,7 +61,8 @@ export class RumorRecord {
 
   /** When a node got it. A node that has lost it since may have got it twice: `at` says which arrival is meant, by default the last. */
   arrivalAt(node: number, at = Number.POSITIVE_INFINITY): number {
-    const past = this.pastHoldings.size === 0 ? undefined : this.pastHoldings.get(node)?.find(({ until }) => at < until);
+    const past =
+      this.pastHoldings.size === 0 ? undefined : this.pastHoldings.get(node)?.find(({ until }) => at < until);
     return past?.arrival ?? this.arrivals[node] ?? Number.NaN;
   }
 

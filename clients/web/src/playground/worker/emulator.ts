@@ -22,7 +22,10 @@ export function serveCalls(page: Pick<Port, 'addEventListener'>, methods: Readon
 function answer({ headers, timeout, request, responses }: PortCall, method: Method): void {
   const left = new AbortController();
   const context = createCallContext({ headers, timeout, signal: left.signal });
-  const requests = request instanceof Uint8Array ? request : readPort(request, left.signal, () => new Error('the caller could not go on'));
+  const requests =
+    request instanceof Uint8Array
+      ? request
+      : readPort(request, left.signal, () => new Error('the caller could not go on'));
   writePort(responses, {
     messages: method.call(requests, context),
     toFailure: (error) => toFailure(error, context),
