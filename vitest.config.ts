@@ -4,22 +4,24 @@
 import { defineConfig } from 'vitest/config';
 import { plantMutant } from './test/mutants/plant.mjs';
 
-/** The fault that scripts/mutants.mjs wants planted. */
+/** The fault that scripts/verify/mutants/main.mjs wants planted. */
 const mutant = process.env['PEERSTER_MUTANT'];
 
 /** All that runs in workers of vitest alone. */
-const IN_PROCESS = ['test/**/*.test.ts', 'clients/web/test/**/*.test.ts'];
+const IN_PROCESS = ['test/**/*.test.ts'];
 /** Whole networks under many conditions: they repeat what smaller tests show, and take minutes. `make thorough` has them. */
 const STATISTICAL = ['example-rules', 'go-nodes', 'idle', 'no-false-violations', 'tree-faults', 'unicast'].map(
-  (name) => `test/{simulation,hostile}/${name}.test.ts`,
+  (name) => `test/simulation/**/${name}.test.ts`,
 );
 const WITH_PROGRAMS = ['test/e2e/**', 'test/clients/live/**'];
 /** Tests of sockets, certificates and disks, and of whole networks, emulated and on sockets: most of the time of all that need no other process. */
 const NETWORKS = [
   'test/node/**/*.test.ts',
-  'test/{experiment,network}/**/*.test.ts',
+  'test/api/**/*.test.ts',
+  'test/testbed/{deploy,engines,external,recording,runner,server,strategies}/**/*.test.ts',
+  'test/coursework/{grader,reference-node}/**/*.test.ts',
   'test/cli/network-*.test.ts',
-  'clients/web/test/lessons/**/*.test.ts',
+  'test/web/lessons/**/*.test.ts',
   'test/clients/transcript.test.ts',
 ];
 /** Tests of the web page share a browser. */
@@ -59,7 +61,7 @@ export default defineConfig({
           // A worker keeps what it has loaded from one file of tests to the next: half the time of them all. No test mocks a module.
           isolate: false,
           include: IN_PROCESS,
-          exclude: [...NETWORKS, 'test/simulation/**', 'test/hostile/**', ...WITH_PROGRAMS],
+          exclude: [...NETWORKS, 'test/simulation/**', ...WITH_PROGRAMS],
           sequence: { groupOrder: 0 },
         },
       },
@@ -72,7 +74,7 @@ export default defineConfig({
         test: {
           name: 'simulation',
           isolate: false,
-          include: ['test/{simulation,hostile}/**/*.test.ts'],
+          include: ['test/simulation/**/*.test.ts'],
           // They run behind everything else, and a busy machine makes seconds minutes.
           testTimeout: 600_000,
           sequence: { groupOrder: 1 },

@@ -1,6 +1,20 @@
 // The package as a library: `import { Network, Node } from 'peerster'`.
 
 export type {
+  AwaitOptions,
+  DownloadOptions,
+  EmbeddedNodeOptions as NodeOptions,
+  FileSummary,
+  Message,
+  NodeFiles,
+  Progress,
+  SearchOptions,
+  SendOptions,
+  VectorLike as Vector,
+  WatchOptions,
+} from './api/embedded-node.js';
+export { EmbeddedNode as Node, type PeerSummary, type RouteSummary } from './api/embedded-node.js';
+export type {
   CreateRule,
   PerPeer,
   RuleNode,
@@ -20,19 +34,5 @@ export {
   type Settings,
   settings,
 } from './core/protocol/settings.js';
-export { EmbeddedNetwork as Network } from './experiment/embedded-network.js';
-export type {
-  AwaitOptions,
-  DownloadOptions,
-  EmbeddedNodeOptions as NodeOptions,
-  FileSummary,
-  Message,
-  NodeFiles,
-  Progress,
-  SearchOptions,
-  SendOptions,
-  VectorLike as Vector,
-  WatchOptions,
-} from './node/embedded-node.js';
-export { EmbeddedNode as Node, type PeerSummary, type RouteSummary } from './node/embedded-node.js';
+export { EmbeddedNetwork as Network } from './testbed/server/embedded-network.js';
 export { VERSION } from './version.js';

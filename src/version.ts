@@ -1,7 +1,7 @@
 declare const PEERSTER_VERSION: string | undefined;
 declare const PEERSTER_COMMIT: string | undefined;
 
-/** Of the program, from package.json; scripts/build.mjs puts it in. */
+/** Of the program, from package.json; scripts/build/main.mjs puts it in. */
 export const VERSION: string = typeof PEERSTER_VERSION === 'string' ? PEERSTER_VERSION : '0.0.0-source';
 
 /** That the program was built from, with `-dirty` where files had changed since. Undefined for one that was built outside of git. */

@@ -52,7 +52,7 @@ func TestAMistakeOfTheGraderFailsNobody(t *testing.T) {
 func TestANodeByLinesOfJSONIsGradedInVirtualTime(t *testing.T) {
 	t.Parallel()
 	request := peerster.Topology("line", 3)
-	request.Program = peerster.Submission("../../test/foreign/lines-node")
+	request.Program = peerster.Submission("../../test/fixtures/lines-node")
 	request.Program.Node, request.Program.ProgramInterface = "node node.mjs", pb.ProgramInterface_PROGRAM_INTERFACE_LINES
 	result := grade(t, request, func(ctx context.Context, network *peerster.Network) ([]string, error) {
 		described, err := network.Describe(ctx)

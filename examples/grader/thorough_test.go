@@ -18,7 +18,7 @@ func TestOurNodePassesOnRealSocketsToo(t *testing.T) {
 	}
 }
 
-const folder = "../../test/foreign/go-node"
+const folder = "../../test/fixtures/go-node"
 
 func TestASubmissionPassesUnlessTheMachineIsNotFitToSaySo(t *testing.T) {
 	t.Parallel()

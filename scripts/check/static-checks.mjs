@@ -14,12 +14,12 @@ const CHECKS = {
     bin('oxlint'),
     '--type-aware',
     '--type-check',
-    ...['src', 'test', 'scripts', 'clients', 'vitest.config.ts'],
+    ...['src', 'test', 'scripts', 'bench', 'studies', 'clients', 'vitest.config.ts'],
   ],
   'lint of the protocol definitions': [bin('buf'), 'lint', 'proto'],
   'frozen definitions break nothing': ['node', 'scripts/frozen.mjs'],
-  'generated code is fresh': ['node', 'scripts/generated.mjs'],
-  'generated references are fresh': ['node', 'scripts/docs.mjs', '--check'],
+  'generated code is fresh': ['node', 'scripts/generate/checksums.mjs'],
+  'generated references are fresh': ['node', 'scripts/docs/main.mjs', '--check'],
 };
 
 /** Runs them one after the other, behind everything else that runs. Resolves to outcomes. */

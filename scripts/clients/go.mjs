@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { countsOf, firstLine, withProgram } from '../check/outcomes.mjs';
 import { check, must, run } from '../check/run.mjs';
 import { rerunnable } from '../check/second-run.mjs';
-import { tryGoClone } from '../packages/go.mjs';
+import { tryGoClone } from '../release/packages/go.mjs';
 
 const MODULE = 'clients/go';
 const GENERATORS = [

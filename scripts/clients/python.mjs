@@ -12,7 +12,7 @@ import { fileURLToPath } from 'node:url';
 import { withProgram } from '../check/outcomes.mjs';
 import { check, must, run } from '../check/run.mjs';
 import { rerunnable } from '../check/second-run.mjs';
-import { packPython, tryPython } from '../packages/python.mjs';
+import { packPython, tryPython } from '../release/packages/python.mjs';
 import { readJunit } from './junit.mjs';
 
 const ROOT = process.cwd();

@@ -1,4 +1,4 @@
-// docs/grading.schema.json, from src/experiment/grading/grading-file.ts: what reads a grading file describes it.
+// docs/grading.schema.json, from src/coursework/grader/grading-file.ts: what reads a grading file describes it.
 import { createRequire } from 'node:module';
 import { resolve } from 'node:path';
 import { buildSync } from 'esbuild';
@@ -6,7 +6,7 @@ import { formatSchema } from './network-file.mjs';
 
 export function gradingSchema() {
   const outfile = resolve('.cache/grading-file.cjs');
-  const entryPoints = ['src/experiment/grading/grading-file.ts'];
+  const entryPoints = ['src/coursework/grader/grading-file.ts'];
   buildSync({ entryPoints, bundle: true, packages: 'external', format: 'cjs', platform: 'node', outfile });
   const { schema } = createRequire(import.meta.url)(outfile).grading;
   return formatSchema(

@@ -95,7 +95,7 @@ const PICTURES = {
   },
 };
 
-const { sequencePicture } = await load('src/report/charts/sequence.ts');
+const { sequencePicture } = await load('src/testbed/report/charts/sequence.ts');
 
 /** The files, each with the function that makes it. */
 export const guidePictures = Object.fromEntries(

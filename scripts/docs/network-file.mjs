@@ -1,4 +1,4 @@
-// docs/network-file.md and docs/network.schema.json, from src/scenario/yaml/parts: what reads a file describes it.
+// docs/network-file.md and docs/network.schema.json, from src/testbed/scenario/yaml/parts: what reads a file describes it.
 import { createRequire } from 'node:module';
 import { resolve } from 'node:path';
 import { buildSync } from 'esbuild';
@@ -6,7 +6,7 @@ import { buildSync } from 'esbuild';
 function network() {
   const outfile = resolve('.cache/network-file.cjs');
   buildSync({
-    entryPoints: ['src/scenario/yaml/parts/network.ts'],
+    entryPoints: ['src/testbed/scenario/yaml/parts/network.ts'],
     bundle: true,
     format: 'cjs',
     platform: 'node',
@@ -131,7 +131,7 @@ function inner(keys) {
 const section = (title, words, keys, deep = true) =>
   `\n## ${title}\n\n${words}\n\n${table([...keys])}\n${deep ? inner(keys).join('') : ''}`;
 
-const INTRODUCTION = `<!-- Made by \`make docs\` from src/scenario/yaml/parts. Edit these, or scripts/docs/network-file.mjs. -->
+const INTRODUCTION = `<!-- Made by \`make docs\` from src/testbed/scenario/yaml/parts. Edit these, or scripts/docs/network-file.mjs. -->
 # Network files
 
 A network file is YAML. It describes a scenario: nodes, topology, links, workload and timeline, and the assertions on its result.

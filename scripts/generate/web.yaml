@@ -2,7 +2,7 @@ version: v2
 clean: true
 plugins:
   - local: node_modules/.bin/protoc-gen-es
-    out: clients/web/gen
+    out: src/gen/web
     opt:
       - target=ts
       - import_extension=js

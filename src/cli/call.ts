@@ -5,10 +5,10 @@ import { loadFileDescriptorSetFromBuffer, type MethodDefinition, type ServiceDef
 import { ClientError, Status, Metadata as Trailer } from 'nice-grpc-common';
 import { toGrpcCredentials } from '../../clients/typescript/src/credentials.js';
 import { toCallError } from '../../clients/typescript/src/errors.js';
+import { REGISTRY, readRequest } from '../api/gateway/json.js';
+import { DETAILS_KEY } from '../api/status.js';
 import { suggestSpelling } from '../core/protocol/spelling.js';
 import { DESCRIPTOR_SET } from '../gen/descriptors.js';
-import { DETAILS_KEY } from '../node/grpc/status.js';
-import { REGISTRY, readRequest } from '../node/grpc/web/json.js';
 import { commanderCommand, readCredentials } from './commander-command.js';
 import { type Io, readArgument, UsageError, withUsageErrors } from './io.js';
 import { type NodeClientFlags, nodeClientParser } from './node-client/node-client-parser.js';

@@ -4,10 +4,10 @@ import { formatAddress } from '../core/protocol/address.js';
 import { PeersterError } from '../core/protocol/errors.js';
 import { printable } from '../node/logging/line-formatter.js';
 import { parseAddress } from '../node/udp/addresses/address.js';
-import type { DelayRange } from '../scenario/faults/fault.js';
-import type { ProgramInterface } from '../scenario/programs/external-program.js';
-import { parseText } from '../scenario/yaml/shape/scalars.js';
-import { duration, fraction, linkTimeRange } from '../scenario/yaml/shape/units.js';
+import type { DelayRange } from '../testbed/scenario/faults/fault.js';
+import type { ProgramInterface } from '../testbed/scenario/programs/external-program.js';
+import { parseText } from '../testbed/scenario/yaml/shape/scalars.js';
+import { duration, fraction, linkTimeRange } from '../testbed/scenario/yaml/shape/units.js';
 import { parseSwitch, readVariable, variableName } from './go-flags.js';
 import { type Command, checkTyped, checkTypedPath, type Io, UsageError } from './io.js';
 

@@ -1,7 +1,7 @@
 // `peerster completion`: the script for a shell, which asks this program what can follow.
 import { Argument, Option, Command as Parser } from 'commander';
 import type { ServerConnection } from '../../clients/typescript/src/connect.js';
-import { splitShellWords } from '../scenario/programs/commands.js';
+import { splitShellWords } from '../testbed/scenario/programs/commands.js';
 import { commanderCommand, parseUiAddress, readCredentials } from './commander-command.js';
 import { readVariable } from './go-flags.js';
 import { COMMANDS } from './help.js';
@@ -143,8 +143,8 @@ function findOption({ options }: Parser, name: string): Option | undefined {
 /** The values that a placeholder of the help stands for, where they are few and the same for all commands. */
 const VALUES: Readonly<Record<string, () => Promise<readonly string[]>>> = {
   condition: async () => ['converged', 'rumor'],
-  fault: async () => (await import('../scenario/faults/fault.js')).FAULT_NAMES,
-  topology: async () => Object.keys((await import('../scenario/topology/registry.js')).GENERATORS),
+  fault: async () => (await import('../testbed/scenario/faults/fault.js')).FAULT_NAMES,
+  topology: async () => Object.keys((await import('../testbed/scenario/topology/registry.js')).GENERATORS),
   rule: async () => Object.keys((await import('../core/dissemination/spreading-rules.js')).SPREADING_RULES),
   rules: async () => ['tree,mongering'],
   level: async () => (await import('../node/logging/logger.js')).LOG_LEVELS,

@@ -2,26 +2,25 @@
 import { statSync } from 'node:fs';
 import { resolve } from 'node:path';
 import { InvalidArgumentError, Option, Command as Parser } from 'commander';
-import { requirementsNamed } from '../checker/conformance/checks/all.js';
+import { requirementsNamed } from '../coursework/conformance/checks/all.js';
 import {
   type HarnessOptions,
   harnessOptionsFor,
   type Profile,
   profileOf,
-} from '../checker/conformance/harness/harness.js';
-import { CHAPTERS, type Requirement } from '../checker/conformance/requirement.js';
+} from '../coursework/conformance/harness/harness.js';
+import { conformanceReport, conformanceToJson, conformanceToJunit } from '../coursework/conformance/report.js';
+import { CHAPTERS, type Requirement } from '../coursework/conformance/requirement.js';
 import {
   type ConformanceOptions,
   type ConformanceResult,
   runConformance,
-} from '../checker/conformance/run-conformance.js';
-import { withBuiltPrograms } from '../experiment/open-network.js';
-import { splitFailure } from '../network/processes/supervisor/process-handle.js';
-import { conformanceReport, conformanceToJson, conformanceToJunit } from '../report/conformance/report.js';
-import { plainText } from '../report/terminal/board.js';
-import { paint } from '../report/terminal/display.js';
-import type { CourseYear } from '../scenario/courses/years.js';
-import { quoteShellWord, splitShellWords } from '../scenario/programs/commands.js';
+} from '../coursework/conformance/run-conformance.js';
+import { plainText } from '../testbed/report/terminal/board.js';
+import { paint } from '../testbed/report/terminal/display.js';
+import { withBuiltPrograms } from '../testbed/runner/open-network.js';
+import type { CourseYear } from '../testbed/scenario/courses/years.js';
+import { quoteShellWord, splitShellWords } from '../testbed/scenario/programs/commands.js';
 import {
   courseOf,
   DEFAULT_PROGRAM,
@@ -29,7 +28,8 @@ import {
   OTHER_COURSE,
   type ProgramAssignment,
   type ProgramInterface,
-} from '../scenario/programs/external-program.js';
+} from '../testbed/scenario/programs/external-program.js';
+import { splitFailure } from '../testbed/supervisor/process-handle.js';
 import { commanderCommand, integerParser, interfaceOption } from './commander-command.js';
 import {
   checkWalls,

@@ -3,12 +3,12 @@ import { rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { InvalidArgumentError, Option, Command as Parser } from 'commander';
+import { openPort, reasonOf, UI_PORT } from '../api/server/bind.js';
 import { formatAddress } from '../core/protocol/address.js';
 import { PeersterError } from '../core/protocol/errors.js';
-import { createHttpProxy, parseGoDuration } from '../node/course/http-proxy.js';
-import { JsonNode, type JsonNodeOptions } from '../node/course/json-node.js';
-import { replaceFile } from '../node/disk/partial-files.js';
-import { openPort, reasonOf, UI_PORT } from '../node/grpc/server/bind.js';
+import { createHttpProxy, parseGoDuration } from '../coursework/reference-node/http-proxy.js';
+import { JsonNode, type JsonNodeOptions } from '../coursework/reference-node/json-node.js';
+import { replaceFile } from '../node/storage/partial-files.js';
 import { parseAddress } from '../node/udp/addresses/address.js';
 import { whenAborted } from '../node/when-aborted.js';
 import { VERSION } from '../version.js';
@@ -112,8 +112,8 @@ const NO_FILES =
 /** Returns the URL. What serves it is loaded only here: the tests give a program five seconds to start, and start many at once. */
 async function servePage({ core }: JsonNode, port: number): Promise<string> {
   const [{ serveNode }, { serveWeb }] = await Promise.all([
-    import('../node/grpc/serve-node.js'),
-    import('../node/grpc/web/web-server.js'),
+    import('../api/serve-node.js'),
+    import('../api/gateway/web-server.js'),
   ]);
   const options = { host: '127.0.0.1', port, insecure: false, version: VERSION, noFiles: NO_FILES };
   const server = await serveNode(core, { ...options, labels: { ...UI_PORT, port: 'page', portFlag: '--uiport' } });

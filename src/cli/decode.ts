@@ -4,7 +4,7 @@ import { Option, Command as Parser } from 'commander';
 import { toHex } from '../core/hashing/hash.js';
 import type { Dialect } from '../core/protocol/packet.js';
 import { verifyEd25519 } from '../node/ed25519.js';
-import { detectEncoding } from '../scenario/decode-text.js';
+import { detectEncoding } from '../testbed/scenario/decode-text.js';
 import { decode as decodePacket, unbundle } from '../wire/codec.js';
 import { type Explanation, explain } from '../wire/explain.js';
 import { formatExplanation } from '../wire/explain-text.js';

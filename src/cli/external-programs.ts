@@ -2,10 +2,10 @@
 
 import { existsSync, statSync } from 'node:fs';
 import { relative, resolve } from 'node:path';
-import { applyRecipe } from '../network/processes/external/build-program.js';
-import { findMissingWalls, runIsolated } from '../network/processes/isolated-run.js';
-import { quoteShellWord, splitShellWords } from '../scenario/programs/commands.js';
-import type { ExternalProgram, ProgramAssignment } from '../scenario/programs/external-program.js';
+import { applyRecipe } from '../testbed/external/build/build-program.js';
+import { quoteShellWord, splitShellWords } from '../testbed/scenario/programs/commands.js';
+import type { ExternalProgram, ProgramAssignment } from '../testbed/scenario/programs/external-program.js';
+import { findMissingWalls, runIsolated } from '../testbed/supervisor/isolated-run.js';
 import { ExitError, type Io, UsageError } from './io.js';
 
 /** The variable by which a command knows that it is isolated already. Its value is what `isolate` was given. */

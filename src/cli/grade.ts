@@ -12,7 +12,7 @@ import {
   findSubmissions,
   participantOf,
   type Submission,
-} from '../experiment/grading/find-submissions.js';
+} from '../coursework/grader/find-submissions.js';
 import {
   askTeacher,
   type ClassGrades,
@@ -21,15 +21,15 @@ import {
   type Grade,
   gradeClass,
   type SubmissionResult,
-} from '../experiment/grading/grade-class.js';
-import { writeReports, writeTexts } from '../experiment/grading/grade-reports.js';
+} from '../coursework/grader/grade-class.js';
+import { writeReports, writeTexts } from '../coursework/grader/grade-reports.js';
 import {
   commandsOf,
   type GivenCommands,
   type Grading,
   isOf,
   parseGradingFile,
-} from '../experiment/grading/grading-file.js';
+} from '../coursework/grader/grading-file.js';
 import {
   chooseJobs,
   deservesRepetition,
@@ -39,18 +39,18 @@ import {
   gradeSubmission,
   notYetGraded,
   type QueuedSubmission,
-} from '../experiment/grading/grading-queue.js';
-import { fingerprintOf, ResultStore } from '../experiment/grading/result-store.js';
-import { findMissingWalls } from '../network/processes/isolated-run.js';
-import { findBuiltProgram } from '../network/processes/supervisor/built-program.js';
-import { SupervisorClient } from '../network/processes/supervisor/process-handle.js';
-import { ensureFolder } from '../node/disk/ensure-folder.js';
-import { COURSE_2018 } from '../scenario/courses/peerster.js';
-import { type CourseYear, YEARS } from '../scenario/courses/years.js';
-import { decodeText } from '../scenario/decode-text.js';
-import { parseClientWords } from '../scenario/programs/commands.js';
-import type { ExternalProgram } from '../scenario/programs/external-program.js';
-import { YamlFileError } from '../scenario/yaml/yaml-file.js';
+} from '../coursework/grader/grading-queue.js';
+import { fingerprintOf, ResultStore } from '../coursework/grader/result-store.js';
+import { ensureFolder } from '../node/storage/ensure-folder.js';
+import { COURSE_2018 } from '../testbed/scenario/courses/peerster.js';
+import { type CourseYear, YEARS } from '../testbed/scenario/courses/years.js';
+import { decodeText } from '../testbed/scenario/decode-text.js';
+import { parseClientWords } from '../testbed/scenario/programs/commands.js';
+import type { ExternalProgram } from '../testbed/scenario/programs/external-program.js';
+import { YamlFileError } from '../testbed/scenario/yaml/yaml-file.js';
+import { findBuiltProgram } from '../testbed/supervisor/built-program.js';
+import { findMissingWalls } from '../testbed/supervisor/isolated-run.js';
+import { SupervisorClient } from '../testbed/supervisor/process-handle.js';
 import { addText, commanderCommand, integerParser, interfaceOption } from './commander-command.js';
 import { type Command, ExitError, type Io, UsageError } from './io.js';
 import { programFromFlags } from './network/options.js';
@@ -123,7 +123,7 @@ export const gradeCommand: Command = Object.assign(
     const [first, folder] = argv;
     if (first !== WORKER) return gradeSubmissions(argv, io);
     if (folder === undefined) throw new UsageError('a worker is started by peerster grade, not by hand');
-    await (await import('../experiment/grading/play-submission.js')).runWorker(folder, io.stopSignal());
+    await (await import('../coursework/grader/play-submission.js')).runWorker(folder, io.stopSignal());
     return 0;
   },
   { parser: gradeSubmissions.parser },

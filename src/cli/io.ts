@@ -1,7 +1,7 @@
 import { writeFileSync } from 'node:fs';
 import type { Command as Parser } from 'commander';
 import { PeersterError } from '../core/protocol/errors.js';
-import { decodeText } from '../scenario/decode-text.js';
+import { decodeText } from '../testbed/scenario/decode-text.js';
 
 /** The environment, streams and signals of a command. A test replaces them. */
 export interface Io {

@@ -1,7 +1,7 @@
 import { existsSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { pathToFileURL } from 'node:url';
-import { findBuiltProgram } from '../network/processes/supervisor/built-program.js';
+import { findBuiltProgram } from '../testbed/supervisor/built-program.js';
 
 /** The path of the web page, which is built beside the program; empty where nothing is built, which the page's server says. */
 export function findPage(): string {

@@ -1,6 +1,6 @@
 import { createPublicKey, generateKeyPairSync, type KeyObject, sign, verify } from 'node:crypto';
 import type { SignatureHost } from '../wire/rumor-signatures.js';
-import { sha256 } from './disk/sha256.js';
+import { sha256 } from './storage/blobs/sha256.js';
 
 /** Ed25519 (RFC 8032) by this machine's library, with the private key of one node. */
 export class Ed25519 implements SignatureHost {

@@ -7,9 +7,9 @@ import { invalidRequest, PeersterError } from '../core/protocol/errors.js';
 import { checkName } from '../core/protocol/node-name.js';
 import type { SigningOptions } from '../core/rumors/signatures.js';
 import { RumorSignatures } from '../wire/rumor-signatures.js';
-import { createFile } from './disk/partial-files.js';
-import { fileVersion } from './disk/stored-file.js';
 import { Ed25519, generateKey, publicKeyOf } from './ed25519.js';
+import { fileVersion } from './storage/blobs/stored-file.js';
+import { createFile } from './storage/partial-files.js';
 
 export interface SigningFiles {
   /** The file of the private key, made where it is missing. Unset: `sign-key.pem` in the data folder; without one, a new key for each start. */

@@ -55,7 +55,7 @@ function loadedWith(file: string): ReadonlySet<string> {
 test('a node loads the libraries for browsers only when one comes', () => {
   const isForBrowsers = (name: string) => name.startsWith('@connectrpc/');
   expect([...loadedWith('src/cli/node/command.ts')].filter(isForBrowsers)).toEqual([]);
-  expect([...loadedWith('src/node/grpc/web/api-handler.ts')].some(isForBrowsers)).toBe(true);
+  expect([...loadedWith('src/api/gateway/api-handler.ts')].some(isForBrowsers)).toBe(true);
 });
 
 describe('imports go one way', () => {
@@ -92,13 +92,15 @@ describe('imports go one way', () => {
   test('clients but the page import nothing of src but generated code: they know a node only by its API', () => {
     const clients = sourcesIn('clients')
       .flatMap(importsOf)
-      .filter(({ from }) => !from.startsWith('clients/web/'));
+      .filter(({ from }) => !from.startsWith('src/web/'));
     expect(clients.filter(({ to }) => to.startsWith('src/') && !to.startsWith('src/gen/')).map(edge)).toEqual([]);
   });
 
   test('a forbidden edge would be seen', () => {
     expect(isAllowedRoom({ from: 'src/core/node.ts', to: 'src/wire/codec.ts' })).toBe(false);
-    expect(isAllowedRoom({ from: 'src/scenario/checks/scenario.ts', to: 'src/network/engine/engine.ts' })).toBe(false);
+    expect(
+      isAllowedRoom({ from: 'src/testbed/scenario/checks/scenario.ts', to: 'src/testbed/engines/engine.ts' }),
+    ).toBe(false);
     expect(isAllowedInCore({ from: 'src/core/rumors/rumors.ts', to: 'src/core/dissemination/session.ts' })).toBe(false);
     expect(
       isAllowedInCore({ from: 'src/core/unicast/routing-table.ts', to: 'src/core/dissemination/session.ts' }),

@@ -1,24 +1,24 @@
 import { createContext, runInContext } from 'node:vm';
 import { build } from 'esbuild';
 import { describe, expect, test } from 'vitest';
-import { storm } from '../network/sim/storm.js';
+import { storm } from '../testbed/engines/emulated/storm.js';
 import { ROOT, sourcesIn } from './sources.js';
 
 const PURE = [
   'src/core',
   'src/wire',
-  'src/scenario/churn',
-  'src/scenario/faults',
-  'src/scenario/links',
-  'src/scenario/mobility',
-  'src/scenario/timeline',
-  'src/scenario/topology',
-  'src/network/sim',
+  'src/testbed/scenario/churn',
+  'src/testbed/scenario/faults',
+  'src/testbed/scenario/links',
+  'src/testbed/scenario/mobility',
+  'src/testbed/scenario/timeline',
+  'src/testbed/scenario/topology',
+  'src/testbed/engines/emulated',
 ]
   .flatMap((folder) => sourcesIn(folder))
-  .concat(sourcesIn('src/network/engine').filter(({ path }) => path.endsWith('/digest.ts')))
+  .concat(sourcesIn('src/testbed/engines').filter(({ path }) => path.endsWith('/digest.ts')))
   // The emulator plays the log on disk; these belong to a real one.
-  .concat(sourcesIn('src/node/log-store').filter(({ path }) => !/\/(backup|folder-disk|compact-log)\.ts$/.test(path)))
+  .concat(sourcesIn('src/node/storage/log').filter(({ path }) => !/\/(backup|folder-disk|compact-log)\.ts$/.test(path)))
   .filter(({ path }) => !path.endsWith('.d.ts'));
 
 /** What would tie the protocol to a clock, to dice, to a machine or to a turn of somebody's event loop. */
@@ -26,7 +26,9 @@ const FORBIDDEN =
   /\b(async|await|Promise|Date|Buffer|process|performance|setTimeout|setInterval|setImmediate|queueMicrotask|require|console|globalThis)\b|\bMath\.(random|log\w*|exp\w*|pow|sin|cos|tan)\b/g;
 
 /** What stands between virtual time and those who wait for it knows promises; it has no clock and no dice either. */
-const MAY_PROMISE = ['emulated-network', 'virtual-time', 'virtual-node'].map((name) => `src/network/sim/${name}.ts`);
+const MAY_PROMISE = ['emulated-network', 'virtual-time', 'virtual-node'].map(
+  (name) => `src/testbed/engines/emulated/${name}.ts`,
+);
 const PROMISES = ['async', 'await', 'Promise'];
 
 async function bundleForBrowser(contents: string): Promise<string> {
@@ -85,7 +87,7 @@ describe('core, wire, links, faults, topologies and emulated networks run anywhe
   });
 
   test('emulated networks go the same way there, packet for packet', async () => {
-    const text = await bundleForBrowser(`export { storm } from './test/network/sim/storm.js';`);
+    const text = await bundleForBrowser(`export { storm } from './test/testbed/engines/emulated/storm.js';`);
     const bare = createContext({ TextEncoder, TextDecoder, AbortController, setTimeout });
     runInContext(text, bare);
     expect(await runInContext('peerster.storm(1)', bare)).toEqual(await storm(1));

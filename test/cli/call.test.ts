@@ -1,6 +1,6 @@
 import { describe, expect, test } from 'vitest';
+import { readRequest } from '../../src/api/gateway/json.js';
 import { findMethod } from '../../src/cli/call.js';
-import { readRequest } from '../../src/node/grpc/web/json.js';
 
 const read = (method: string, json: string) => readRequest(findMethod(method).input, json);
 

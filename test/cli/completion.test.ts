@@ -2,7 +2,7 @@ import { execFileSync } from 'node:child_process';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { COMMANDS } from '../../src/cli/help.js';
 import { main } from '../../src/cli/main.js';
-import { type NetworkServer, serveNetworks } from '../../src/experiment/service/serve-networks.js';
+import { type NetworkServer, serveNetworks } from '../../src/testbed/server/serve-networks.js';
 import { FakeIo, inputChunks, run } from './fake-io.js';
 import './loaded-commands.js';
 

@@ -1,6 +1,6 @@
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { main } from '../../src/cli/main.js';
-import { type NetworkServer, serveNetworks } from '../../src/experiment/service/serve-networks.js';
+import { type NetworkServer, serveNetworks } from '../../src/testbed/server/serve-networks.js';
 import { makeTestFolder } from '../support/test-folder.js';
 import { FakeIo, inputChunks } from './fake-io.js';
 import './loaded-commands.js';

@@ -1,5 +1,6 @@
 import { beforeAll, expect, test } from 'vitest';
 import { stringify } from 'yaml';
+import { toEnum } from '../../src/api/messages/enums.js';
 import { main } from '../../src/cli/main.js';
 import {
   type DeepPartial,
@@ -8,36 +9,35 @@ import {
   NodeMemory,
   Outcome,
 } from '../../src/gen/peerster/v1alpha/network.js';
-import { readFaultKind, readLinkSelection, toFaultMessage } from '../../src/network/engine/fault-messages.js';
-import { toEnum } from '../../src/node/grpc/messages/enums.js';
-import { ASSERTION_KINDS, type Assertion } from '../../src/scenario/assertion.js';
+import { readFaultKind, readLinkSelection, toFaultMessage } from '../../src/testbed/engines/fault-messages.js';
+import { ASSERTION_KINDS, type Assertion } from '../../src/testbed/scenario/assertion.js';
 import {
   definitionOf,
   FAULT_NAMES,
   type Fault,
   type FaultKind,
   type LinkFault,
-} from '../../src/scenario/faults/fault.js';
+} from '../../src/testbed/scenario/faults/fault.js';
 import {
   LINK_SELECTIONS,
   type LinkSelector,
   type SelectionDefinition,
   type SelectionKind,
-} from '../../src/scenario/faults/link-selector.js';
-import type { KindFields, UnitValues } from '../../src/scenario/kinds.js';
-import type { Scenario } from '../../src/scenario/scenario.js';
-import { ACTION_KINDS, type TimelineAction } from '../../src/scenario/timeline/timeline-entry.js';
-import { parseNetworkFile } from '../../src/scenario/yaml/network-file.js';
+} from '../../src/testbed/scenario/faults/link-selector.js';
+import type { KindFields, UnitValues } from '../../src/testbed/scenario/kinds.js';
+import type { Scenario } from '../../src/testbed/scenario/scenario.js';
+import { ACTION_KINDS, type TimelineAction } from '../../src/testbed/scenario/timeline/timeline-entry.js';
+import { parseNetworkFile } from '../../src/testbed/scenario/yaml/network-file.js';
 import {
   parseFault,
   writeAssertion,
   writeFault,
   writeSelector,
   writeTimelineEntry,
-} from '../../src/scenario/yaml/parts/timeline.js';
-import { formatNetworkFile } from '../../src/scenario/yaml/write/network-file.js';
-import { durationOf, openTestServer, type TestServer } from '../experiment/service/test-server.js';
+} from '../../src/testbed/scenario/yaml/parts/timeline.js';
+import { formatNetworkFile } from '../../src/testbed/scenario/yaml/write/network-file.js';
 import { makeTestFolder } from '../support/test-folder.js';
+import { durationOf, openTestServer, type TestServer } from '../testbed/server/test-server.js';
 import { FakeIo, run } from './fake-io.js';
 import './loaded-commands.js';
 

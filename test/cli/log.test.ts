@@ -13,11 +13,11 @@ import { basename, join } from 'node:path';
 import { beforeEach, describe, expect, test } from 'vitest';
 import { logCommand } from '../../src/cli/node/log.js';
 import { fingerprint } from '../../src/core/hashing/fingerprint.js';
-import { openDataFolder } from '../../src/node/disk/volume.js';
-import { openLogFolder } from '../../src/node/log-store/folder-disk.js';
+import { openDataFolder } from '../../src/node/storage/blobs/volume.js';
+import { openLogFolder } from '../../src/node/storage/log/folder-disk.js';
 import { openUdpNode } from '../../src/node/udp/open-udp-node.js';
-import { startTestServer } from '../node/grpc/test-server.js';
-import { message, openLog, range } from '../node/log-store/test-log.js';
+import { startTestServer } from '../api/test-server.js';
+import { message, openLog, range } from '../node/storage/log/test-log.js';
 import { makeTestFolder } from '../support/test-folder.js';
 import { FakeIo } from './fake-io.js';
 

@@ -1,9 +1,9 @@
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, test } from 'vitest';
 import { Node } from '../../clients/typescript/src/node.js';
+import type { GrpcServer } from '../../src/api/server/listen.js';
 import { main } from '../../src/cli/main.js';
-import { serveNetworks } from '../../src/experiment/service/serve-networks.js';
-import type { GrpcServer } from '../../src/node/grpc/server/listen.js';
+import { serveNetworks } from '../../src/testbed/server/serve-networks.js';
 import { seededBytes } from '../support/bytes.js';
 import { makeTestFolder } from '../support/test-folder.js';
 import { FakeIo } from './fake-io.js';

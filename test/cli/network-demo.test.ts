@@ -8,9 +8,9 @@ import {
   watchDeliveries,
 } from '../../src/cli/network/up.js';
 import { programName } from '../../src/cli/output/format-values.js';
-import { Board } from '../../src/report/terminal/board.js';
-import { type Display, plainDisplay } from '../../src/report/terminal/display.js';
-import { durationOf, startTestNetwork } from '../experiment/service/test-server.js';
+import { Board } from '../../src/testbed/report/terminal/board.js';
+import { type Display, plainDisplay } from '../../src/testbed/report/terminal/display.js';
+import { durationOf, startTestNetwork } from '../testbed/server/test-server.js';
 
 const nodesOf = (count: number) =>
   Array.from({ length: count }, (_, node) => ({

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { parseNetworkFile } from '../../src/scenario/yaml/network-file.js';
+import { parseNetworkFile } from '../../src/testbed/scenario/yaml/network-file.js';
 import { piecesIn } from '../support/pieces.js';
 import { runCommand } from '../support/run-command.js';
 import { makeTestFolder } from '../support/test-folder.js';

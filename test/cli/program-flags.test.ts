@@ -1,6 +1,5 @@
 import { join, resolve } from 'node:path';
 import { describe, expect, test } from 'vitest';
-import { requirementsNamed } from '../../src/checker/conformance/checks/all.js';
 import { parseProfile, parseRequirements } from '../../src/cli/conform.js';
 import { commandWords } from '../../src/cli/external-programs.js';
 import { UsageError } from '../../src/cli/io.js';
@@ -10,8 +9,9 @@ import {
   programChoicesFromFlags,
   programFromFlags,
 } from '../../src/cli/network/options.js';
-import { parseClientCommand, parseNodeCommand } from '../../src/scenario/programs/commands.js';
-import type { ExternalProgram } from '../../src/scenario/programs/external-program.js';
+import { requirementsNamed } from '../../src/coursework/conformance/checks/all.js';
+import { parseClientCommand, parseNodeCommand } from '../../src/testbed/scenario/programs/commands.js';
+import type { ExternalProgram } from '../../src/testbed/scenario/programs/external-program.js';
 import { makeTestFolder } from '../support/test-folder.js';
 import { run } from './fake-io.js';
 

@@ -1,14 +1,14 @@
 import { expect, test } from 'vitest';
-import { decodeReplay } from '../../clients/web/src/network/replay.js';
 import type { ReadFile, ResolvedRunFlags } from '../../src/cli/network/read-network-file.js';
 import { adviseAfterInvalid, checkOutcome, linkToReplay } from '../../src/cli/network/run/run-file.js';
 import { Random } from '../../src/core/protocol/random.js';
-import { runAll } from '../../src/experiment/run-all.js';
 import { Replay } from '../../src/gen/peerster/v1alpha/network.js';
-import type { RuleRuns } from '../../src/report/comparison.js';
-import type { ScenarioRun } from '../../src/report/results.js';
-import type { Scenario } from '../../src/scenario/scenario.js';
-import { parseNetworkFile } from '../../src/scenario/yaml/network-file.js';
+import type { RuleRuns } from '../../src/testbed/report/comparison.js';
+import type { ScenarioRun } from '../../src/testbed/report/results.js';
+import { runAll } from '../../src/testbed/runner/run-all.js';
+import type { Scenario } from '../../src/testbed/scenario/scenario.js';
+import { parseNetworkFile } from '../../src/testbed/scenario/yaml/network-file.js';
+import { decodeReplay } from '../../src/web/network/replay.js';
 import { FakeIo } from './fake-io.js';
 
 const PAGE = 'file:///playground.html';

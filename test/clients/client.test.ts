@@ -20,8 +20,8 @@ import {
   WatchRumorsResponse,
 } from '../../src/gen/peerster/v1/node.js';
 import { NetworkEngine, Outcome, RunResult } from '../../src/gen/peerster/v1alpha/network.js';
-import { startTestServer } from '../experiment/service/test-server.js';
 import { openNetwork } from '../support/open-network.js';
+import { startTestServer } from '../testbed/server/test-server.js';
 
 const LINE = { shape: { $case: 'topology', value: { name: 'line', nodes: 2 } } } as const;
 const CLOSED = { name: 'CallError', reason: 'CLIENT_CLOSED' };

@@ -9,9 +9,9 @@ import {
   SearchEndReason,
 } from '../../clients/typescript/src/index.js';
 import type { CreateNetworkRequest } from '../../src/gen/peerster/v1alpha/network.js';
-import { startTestServer } from '../experiment/service/test-server.js';
 import { openNetwork } from '../support/open-network.js';
 import { TcpProxy } from '../support/tcp-proxy.js';
+import { startTestServer } from '../testbed/server/test-server.js';
 
 // The session of clients/README.md. The names of the steps have its numbers.
 

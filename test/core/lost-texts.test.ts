@@ -2,7 +2,7 @@ import { describe, expect, test } from 'vitest';
 import type { Peer } from '../../src/core/protocol/context.js';
 import { rumor } from '../../src/core/protocol/packet.js';
 import { Origin } from '../../src/core/rumors/origin.js';
-import { EmulatedSignatures } from '../../src/network/sim/node-options.js';
+import { EmulatedSignatures } from '../../src/testbed/engines/emulated/node-options.js';
 import { NodeHarness, peer, vector } from './node-harness.js';
 import { rumorEntry, SavedLog } from './saved-log.js';
 

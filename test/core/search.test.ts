@@ -2,7 +2,7 @@ import { describe, expect, test } from 'vitest';
 import { fromHex } from '../../src/core/hashing/hash.js';
 import { BOUNDS } from '../../src/core/protocol/bounds.js';
 import { rumor, searchReply, searchRequest, searchResult } from '../../src/core/protocol/packet.js';
-import { MemoryDisk } from '../../src/network/sim/disks.js';
+import { MemoryDisk } from '../../src/testbed/engines/emulated/disks.js';
 import { nativeSha256 } from '../support/bytes.js';
 import { dropsOf, NodeHarness, peer } from './node-harness.js';
 

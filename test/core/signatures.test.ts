@@ -10,7 +10,7 @@ import {
   want,
 } from '../../src/core/protocol/packet.js';
 import type { RumorSignature, Signatures } from '../../src/core/rumors/signatures.js';
-import { EmulatedSignatures } from '../../src/network/sim/node-options.js';
+import { EmulatedSignatures } from '../../src/testbed/engines/emulated/node-options.js';
 import {
   dropsOf,
   NodeHarness,

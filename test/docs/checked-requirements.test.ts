@@ -5,12 +5,12 @@ import {
   PASSIVE_REQUIREMENTS,
   REQUIREMENTS,
   UNCHECKED_REQUIREMENTS,
-} from '../../src/checker/conformance/checks/all.js';
-import { SOURCES } from '../../src/scenario/courses/peerster.js';
-import { GO_MUTANTS } from '../foreign/mutants.js';
+} from '../../src/coursework/conformance/checks/all.js';
+import { SOURCES } from '../../src/testbed/scenario/courses/peerster.js';
+import { GO_MUTANTS } from '../fixtures/mutants.js';
 
 const protocol = readFileSync(new URL('../../docs/protocol.md', import.meta.url), 'utf8');
-const goMutants = readFileSync(new URL('../foreign/go-node/mutants.go', import.meta.url), 'utf8');
+const goMutants = readFileSync(new URL('../fixtures/go-node/mutants.go', import.meta.url), 'utf8');
 const judged = new Set([
   ...CHECKS.flatMap(({ requirements }) => Object.keys(requirements)),
   ...Object.keys(PASSIVE_REQUIREMENTS),

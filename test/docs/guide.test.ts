@@ -1,7 +1,7 @@
 import { readFileSync } from 'node:fs';
 import { describe, expect, test } from 'vitest';
-import { CHECKS, PASSIVE_REQUIREMENTS } from '../../src/checker/conformance/checks/all.js';
-import { CHAPTERS, SECTIONS, sectionLink } from '../../src/checker/conformance/requirement.js';
+import { CHECKS, PASSIVE_REQUIREMENTS } from '../../src/coursework/conformance/checks/all.js';
+import { CHAPTERS, SECTIONS, sectionLink } from '../../src/coursework/conformance/requirement.js';
 import { ROOT } from '../architecture/sources.js';
 
 const read = (path: string) => readFileSync(`${ROOT}${path}`, 'utf8');

@@ -1,8 +1,8 @@
 import { readdirSync, readFileSync } from 'node:fs';
 import { fileURLToPath } from 'node:url';
 import { expect, test } from 'vitest';
+import { readRequest } from '../../src/api/gateway/json.js';
 import { findMethod } from '../../src/cli/call.js';
-import { readRequest } from '../../src/node/grpc/web/json.js';
 
 const PAGE = readFileSync(fileURLToPath(new URL('../../docs/networks.md', import.meta.url)), 'utf8');
 const CALLS = [...PAGE.matchAll(/peerster call (?:--\S+ \S+ )*(\w+)(?:[ \n]+'([^']*)')?/g)].map(

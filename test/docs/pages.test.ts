@@ -2,7 +2,7 @@ import { existsSync, readdirSync, readFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { describe, expect, it } from 'vitest';
 import { formatCommandHints } from '../../src/cli/network/up.js';
-import { escapeMarkup } from '../../src/report/format.js';
+import { escapeMarkup } from '../../src/testbed/report/format.js';
 import { ROOT } from '../architecture/sources.js';
 
 const FOLDERS = [

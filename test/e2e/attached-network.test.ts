@@ -1,12 +1,12 @@
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { Random } from '../../src/core/protocol/random.js';
-import { AttachedNetwork } from '../../src/network/attached/attached-network.js';
-import type { EngineOptions } from '../../src/network/engine/options.js';
-import type { AttachedNode } from '../../src/scenario/attached-node.js';
-import { ActiveFaults } from '../../src/scenario/faults/active-faults.js';
-import { nodeStatements, settingStatements } from '../network/engine/statements.js';
-import { openTestEngine, withShortPeriods } from '../network/engine/test-engine.js';
+import { AttachedNetwork } from '../../src/testbed/engines/attached/attached-network.js';
+import type { EngineOptions } from '../../src/testbed/engines/options.js';
+import type { AttachedNode } from '../../src/testbed/scenario/attached-node.js';
+import { ActiveFaults } from '../../src/testbed/scenario/faults/active-faults.js';
 import { thoroughly } from '../support/thorough.js';
+import { nodeStatements, settingStatements } from '../testbed/engines/statements.js';
+import { openTestEngine, withShortPeriods } from '../testbed/engines/test-engine.js';
 import { TestProcesses } from './test-processes.js';
 
 const programs = new TestProcesses();
@@ -27,7 +27,7 @@ function open(options: EngineOptions): Promise<AttachedNetwork> {
 
 describe('a network of nodes that run already', () => {
   nodeStatements(open);
-  thoroughly(() => settingStatements(open)); // how a node is told them: test/network/attached
+  thoroughly(() => settingStatements(open)); // how a node is told them: test/testbed/engines/attached
 
   test('a node whose program was killed is down, also after it had lost its memory in the run, and is taken anew once it has been started again', async () => {
     const program = await programs.node('-name=mortal', '-faults', '-output=none');

@@ -3,7 +3,7 @@ import { join } from 'node:path';
 import { afterEach, expect, test } from 'vitest';
 import { type Connection, connect, connectToService } from '../../clients/typescript/src/connect.js';
 import { AttachmentServiceDefinition } from '../../src/gen/peerster/v1alpha/attachment.js';
-import { streamed } from '../node/grpc/sharing.js';
+import { streamed } from '../api/sharing.js';
 import { runCommand } from '../support/run-command.js';
 import { makeTestFolder } from '../support/test-folder.js';
 import { TestProcesses } from './test-processes.js';

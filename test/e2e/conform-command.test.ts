@@ -3,7 +3,7 @@ import { readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { type AddressInfo, createServer } from 'node:net';
 import { join } from 'node:path';
 import { afterEach, describe, expect, onTestFinished, test, vi } from 'vitest';
-import { FreePorts } from '../../src/network/processes/external/external-programs.js';
+import { FreePorts } from '../../src/testbed/external/build/external-programs.js';
 import { PROGRAM } from '../support/build.js';
 import { HAS_PROC, running } from '../support/process-tree.js';
 import { runCommand } from '../support/run-command.js';

@@ -1,9 +1,9 @@
 import { beforeAll, describe, expect, test } from 'vitest';
-import { harnessOptionsFor } from '../../src/checker/conformance/harness/harness.js';
-import type { Requirement } from '../../src/checker/conformance/requirement.js';
-import { type ConformanceResult, runConformance } from '../../src/checker/conformance/run-conformance.js';
-import { DEFAULT_PROGRAM } from '../../src/scenario/programs/external-program.js';
-import { GO_MUTANTS, ONLY_ON_SOCKETS } from '../foreign/mutants.js';
+import { harnessOptionsFor } from '../../src/coursework/conformance/harness/harness.js';
+import type { Requirement } from '../../src/coursework/conformance/requirement.js';
+import { type ConformanceResult, runConformance } from '../../src/coursework/conformance/run-conformance.js';
+import { DEFAULT_PROGRAM } from '../../src/testbed/scenario/programs/external-program.js';
+import { GO_MUTANTS, ONLY_ON_SOCKETS } from '../fixtures/mutants.js';
 import { buildGoNode, isMissing } from './tools.js';
 
 /** Of variants.go: the others differ in how they use sockets, threads and clocks. */

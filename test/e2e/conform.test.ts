@@ -1,15 +1,15 @@
 import { beforeAll, describe, test } from 'vitest';
-import { REQUIREMENTS } from '../../src/checker/conformance/checks/all.js';
-import { Deadlines, harnessOptionsFor } from '../../src/checker/conformance/harness/harness.js';
-import type { Requirement } from '../../src/checker/conformance/requirement.js';
+import { REQUIREMENTS } from '../../src/coursework/conformance/checks/all.js';
+import { Deadlines, harnessOptionsFor } from '../../src/coursework/conformance/harness/harness.js';
+import { evidenceLines } from '../../src/coursework/conformance/report.js';
+import type { Requirement } from '../../src/coursework/conformance/requirement.js';
 import {
   type ConformanceOptions,
   type ConformanceResult,
   runConformance,
-} from '../../src/checker/conformance/run-conformance.js';
-import { evidenceLines } from '../../src/report/conformance/report.js';
-import { DEFAULT_PROGRAM } from '../../src/scenario/programs/external-program.js';
-import { GO_MUTANTS, ONLY_ON_SOCKETS } from '../foreign/mutants.js';
+} from '../../src/coursework/conformance/run-conformance.js';
+import { DEFAULT_PROGRAM } from '../../src/testbed/scenario/programs/external-program.js';
+import { GO_MUTANTS, ONLY_ON_SOCKETS } from '../fixtures/mutants.js';
 import { PROGRAM } from '../support/build.js';
 import { sampleOf } from '../support/thorough.js';
 import { buildGoNode, isMissing } from './tools.js';

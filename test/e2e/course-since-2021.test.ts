@@ -1,17 +1,17 @@
 import { readFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { expect, test } from 'vitest';
-import { runAll } from '../../src/experiment/run-all.js';
-import { parseNetworkFile } from '../../src/scenario/yaml/network-file.js';
+import { runAll } from '../../src/testbed/runner/run-all.js';
+import { parseNetworkFile } from '../../src/testbed/scenario/yaml/network-file.js';
 import { ROOT } from '../architecture/sources.js';
 import { PROGRAM } from '../support/build.js';
 import { makeTestFolder } from '../support/test-folder.js';
 
 const { write } = makeTestFolder();
 
-/** Plays a network of the small node of test/foreign/json-node with one of its faults; without any, n1 is of this program. Returns its failures, and the assertions that it has broken. */
+/** Plays a network of the small node of test/fixtures/json-node with one of its faults; without any, n1 is of this program. Returns its failures, and the assertions that it has broken. */
 async function play(fault: string, network: string, nodes = '"*"'): Promise<readonly string[]> {
-  const node = readFileSync(join(ROOT, 'test/foreign/json-node/main.mjs'), 'utf8');
+  const node = readFileSync(join(ROOT, 'test/fixtures/json-node/main.mjs'), 'utf8');
   const path = write(`${fault}/main.mjs`, node.replace("FAULT = ''", `FAULT = '${fault}'`));
   // Less than a search takes: a late answer to one is no mistake.
   const own = `- { nodes: [${nodes}], directory: ${dirname(path)}, limits: { client: 3 s } }`;

@@ -4,8 +4,6 @@ import { existsSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'no
 import { basename, join } from 'node:path';
 import { createChannel, createClient } from 'nice-grpc';
 import { afterAll, beforeAll, describe, expect, onTestFinished, test, vi } from 'vitest';
-import type { Network } from '../../src/experiment/network.js';
-import { runAll } from '../../src/experiment/run-all.js';
 import { MessageKind } from '../../src/gen/peerster/v1/node.js';
 import {
   NetworkEngine,
@@ -13,22 +11,24 @@ import {
   NewNode,
   NodeMemory,
 } from '../../src/gen/peerster/v1alpha/network.js';
-import type { EngineOptions } from '../../src/network/engine/options.js';
-import { FreePorts } from '../../src/network/processes/external/external-programs.js';
-import { ProcessNetwork } from '../../src/network/processes/process-network.js';
-import { DEFAULT_PROGRAM_LIMITS, type ExternalProgram } from '../../src/scenario/programs/external-program.js';
-import { parseNetworkFile } from '../../src/scenario/yaml/network-file.js';
-import { networkRequest, openTestServer, startTestServer, type TestServer } from '../experiment/service/test-server.js';
-import { lateLinkStatement } from '../network/engine/socket-statements.js';
-import { codeOf, openTestEngine as engineStage, eventuallyConverges } from '../network/engine/test-engine.js';
-import { streamed } from '../node/grpc/sharing.js';
-import { callError as callRefusal } from '../node/grpc/test-server.js';
+import type { EngineOptions } from '../../src/testbed/engines/options.js';
+import { ProcessNetwork } from '../../src/testbed/engines/processes/process-network.js';
+import { FreePorts } from '../../src/testbed/external/build/external-programs.js';
+import type { Network } from '../../src/testbed/runner/network.js';
+import { runAll } from '../../src/testbed/runner/run-all.js';
+import { DEFAULT_PROGRAM_LIMITS, type ExternalProgram } from '../../src/testbed/scenario/programs/external-program.js';
+import { parseNetworkFile } from '../../src/testbed/scenario/yaml/network-file.js';
+import { streamed } from '../api/sharing.js';
+import { callError as callRefusal } from '../api/test-server.js';
 import { PEERSTER_AS_EXTERNAL, shellProgram } from '../support/external-program.js';
 import { descendantsOf, HAS_PROC, running } from '../support/process-tree.js';
 import { refusal } from '../support/refusal.js';
 import { runCommand } from '../support/run-command.js';
 import { playOnce } from '../support/scenarios.js';
 import { makeTestFolder } from '../support/test-folder.js';
+import { lateLinkStatement } from '../testbed/engines/socket-statements.js';
+import { codeOf, openTestEngine as engineStage, eventuallyConverges } from '../testbed/engines/test-engine.js';
+import { networkRequest, openTestServer, startTestServer, type TestServer } from '../testbed/server/test-server.js';
 import { TestProcesses } from './test-processes.js';
 import { buildGoNode, isMissing } from './tools.js';
 

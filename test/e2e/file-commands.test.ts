@@ -2,7 +2,7 @@ import { readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterEach, describe, expect, test } from 'vitest';
 import { connect } from '../../clients/typescript/src/connect.js';
-import { streamed } from '../node/grpc/sharing.js';
+import { streamed } from '../api/sharing.js';
 import { seededBytes } from '../support/bytes.js';
 import { runCommand } from '../support/run-command.js';
 import { folderForEachTest } from '../support/test-folder.js';

@@ -2,18 +2,18 @@ import { createHash } from 'node:crypto';
 import { chmodSync, existsSync, mkdirSync, readdirSync, readFileSync, statSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, onTestFinished, test } from 'vitest';
-import { parseGradingFile } from '../../src/experiment/grading/grading-file.js';
+import { parseGradingFile } from '../../src/coursework/grader/grading-file.js';
 import {
   deservesRepetition,
   gradeSubmission,
   readWorkerFile,
   writeWorkerFile,
-} from '../../src/experiment/grading/grading-queue.js';
-import { runWorker } from '../../src/experiment/grading/play-submission.js';
-import { findMissingWalls } from '../../src/network/processes/isolated-run.js';
-import { SupervisorClient } from '../../src/network/processes/supervisor/process-handle.js';
-import { DEFAULT_PROGRAM_LIMITS, type ExternalProgram } from '../../src/scenario/programs/external-program.js';
-import { parseNetworkFile } from '../../src/scenario/yaml/network-file.js';
+} from '../../src/coursework/grader/grading-queue.js';
+import { runWorker } from '../../src/coursework/grader/play-submission.js';
+import { DEFAULT_PROGRAM_LIMITS, type ExternalProgram } from '../../src/testbed/scenario/programs/external-program.js';
+import { parseNetworkFile } from '../../src/testbed/scenario/yaml/network-file.js';
+import { findMissingWalls } from '../../src/testbed/supervisor/isolated-run.js';
+import { SupervisorClient } from '../../src/testbed/supervisor/process-handle.js';
 import { PROGRAM } from '../support/build.js';
 import { PEERSTER_AS_EXTERNAL, shellProgram } from '../support/external-program.js';
 import { builtNode, files, type HandIn, hostileNode, withWindowsLines } from '../support/hand-ins.js';

@@ -3,7 +3,7 @@ import { chmodSync, cpSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeF
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, test } from 'vitest';
-import { CHAPTERS } from '../../src/checker/conformance/requirement.js';
+import { CHAPTERS } from '../../src/coursework/conformance/requirement.js';
 import { ROOT } from '../architecture/sources.js';
 import { PROGRAM } from '../support/build.js';
 import { sampleOf } from '../support/thorough.js';

@@ -6,8 +6,8 @@ import type { AddressInfo } from 'node:net';
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest';
-import { ExternalPrograms } from '../../src/network/processes/external/external-programs.js';
-import { findMissingWalls } from '../../src/network/processes/isolated-run.js';
+import { ExternalPrograms } from '../../src/testbed/external/build/external-programs.js';
+import { findMissingWalls } from '../../src/testbed/supervisor/isolated-run.js';
 import { ROOT } from '../architecture/sources.js';
 import { shellProgram } from '../support/external-program.js';
 import { runCommand } from '../support/run-command.js';
@@ -112,7 +112,7 @@ test
     'a node in Go for GOPATH, under a wrapper folder, with the codec of the course, is built and talks',
     async () => {
       const folder = join(root, 'ann', 'Peerster');
-      cpSync(`${ROOT}test/foreign/go-node`, folder, { recursive: true, filter: (path) => !path.endsWith('go.mod') });
+      cpSync(`${ROOT}test/fixtures/go-node`, folder, { recursive: true, filter: (path) => !path.endsWith('go.mod') });
       const about = `package main
 
 import (
@@ -185,13 +185,13 @@ func main() {
     expect([steps, status]).toEqual([expect.stringContaining('found a node in Go in gossiper'), 0]);
   });
 
-// What is built and fetched in each language, and how: test/scenario/programs/recipes.test.ts.
+// What is built and fetched in each language, and how: test/testbed/external/build/recipes.test.ts.
 thoroughly(() => {
   test
     .skipIf(isMissing('python3', '-c', 'import venv, ensurepip'))
     .concurrent('a node in Python gets its wheels, runs none of its own code before, and talks', async () => {
       const folder = join(root, 'bob');
-      cpSync(`${ROOT}test/foreign/python-node`, folder, { recursive: true });
+      cpSync(`${ROOT}test/fixtures/python-node`, folder, { recursive: true });
       const mark = join(root, 'pip-was-replaced');
       write('bob', { 'pip.py': `open(${JSON.stringify(mark)}, 'w')\n` });
       const { steps, status } = await run(folder, TALK);

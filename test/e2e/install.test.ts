@@ -42,7 +42,7 @@ function createProject(place: string, name: string, file: Buffer): string {
   const root = mkdtempSync(join(folder, 'project-'));
   mkdirSync(join(root, 'scripts'));
   mkdirSync(join(root, place), { recursive: true });
-  cpSync(join(ROOT, 'scripts/install.mjs'), join(root, 'scripts/install.mjs'));
+  cpSync(join(ROOT, 'scripts/build/install.mjs'), join(root, 'scripts/build/install.mjs'));
   const project = { name: 'project', version: '1.0.0', dependencies: { [name]: '1.0.0' } };
   const integrity = `sha512-${createHash('sha512').update(file).digest('base64')}`;
   const packages = { '': project, [`node_modules/${name}`]: { version: '1.0.0', integrity } };
@@ -56,7 +56,7 @@ function createProject(place: string, name: string, file: Buffer): string {
 
 const PLACES = [
   ['the project', '', []],
-  ['a folder with a lock file of its own', 'test/bench', ['test/bench']],
+  ['a folder with a lock file of its own', 'bench', ['bench']],
 ] as const;
 
 test.each(sampleOf(PLACES, ([, place]) => place !== ''))(
@@ -65,7 +65,7 @@ test.each(sampleOf(PLACES, ([, place]) => place !== ''))(
     const file = packPackage({ name: '@some/thing', version: '1.0.0' });
     const { asked, env, close } = await openRegistry({ '/npm/@some/thing/-/thing-1.0.0.tgz': file });
     const root = createProject(place, '@some/thing', file);
-    const install = spawn(process.execPath, [join(root, 'scripts/install.mjs'), 'run', ...args], {
+    const install = spawn(process.execPath, [join(root, 'scripts/build/install.mjs'), 'run', ...args], {
       env,
       stdio: 'ignore',
     });

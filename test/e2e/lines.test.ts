@@ -1,29 +1,29 @@
 import { readFileSync } from 'node:fs';
 import { describe, expect, test } from 'vitest';
 import { PeersterError } from '../../src/core/protocol/errors.js';
+import type { ProgramEvent } from '../../src/testbed/external/stdio/program-node.js';
+import type { ProgramPool } from '../../src/testbed/external/stdio/program-pool.js';
+import type { ScenarioRun } from '../../src/testbed/report/results.js';
 import {
   describeEntry,
   diffRuns,
   type NodeDifference,
   type NodeHistoryEntry,
-} from '../../src/experiment/diff/diff-runs.js';
-import { openNetwork, withProgramPool } from '../../src/experiment/open-network.js';
-import { runAll } from '../../src/experiment/run-all.js';
-import { type ShrinkResult, shrink } from '../../src/experiment/shrink/shrink.js';
-import { type Story, type StoryStep, tellStory } from '../../src/experiment/shrink/story.js';
-import type { ProgramEvent } from '../../src/network/lines/program-node.js';
-import type { ProgramPool } from '../../src/network/lines/program-pool.js';
-import type { ScenarioRun } from '../../src/report/results.js';
-import { DEFAULT_PROGRAM_LIMITS } from '../../src/scenario/programs/external-program.js';
-import type { Scenario } from '../../src/scenario/scenario.js';
-import { parseNetworkFile } from '../../src/scenario/yaml/network-file.js';
-import { formatNetworkFile } from '../../src/scenario/yaml/write/network-file.js';
+} from '../../src/testbed/runner/diff/diff-runs.js';
+import { openNetwork, withProgramPool } from '../../src/testbed/runner/open-network.js';
+import { runAll } from '../../src/testbed/runner/run-all.js';
+import { type ShrinkResult, shrink } from '../../src/testbed/runner/shrink/shrink.js';
+import { type Story, type StoryStep, tellStory } from '../../src/testbed/runner/shrink/story.js';
+import { DEFAULT_PROGRAM_LIMITS } from '../../src/testbed/scenario/programs/external-program.js';
+import type { Scenario } from '../../src/testbed/scenario/scenario.js';
+import { parseNetworkFile } from '../../src/testbed/scenario/yaml/network-file.js';
+import { formatNetworkFile } from '../../src/testbed/scenario/yaml/write/network-file.js';
 import { ROOT } from '../architecture/sources.js';
-import { GO_MUTANTS } from '../foreign/mutants.js';
+import { GO_MUTANTS } from '../fixtures/mutants.js';
 import { fakePrograms } from '../support/fake-programs.js';
 import { isMissing } from './tools.js';
 
-const NODE = `node ${ROOT}test/foreign/lines-node/node.mjs`;
+const NODE = `node ${ROOT}test/fixtures/lines-node/node.mjs`;
 
 /** Four nodes that must bring every text to one another. */
 const FAIR = `

@@ -40,7 +40,7 @@ describe.skipIf(isMissing('python3', '--version')).concurrent('nodes by Maelstro
     expect(status).toBe(0);
   });
 
-  // What a node of this protocol holds: test/network/processes/maelstrom.test.ts. How a lost text is reported: test/cli/network-run.test.ts.
+  // What a node of this protocol holds: test/testbed/external/maelstrom.test.ts. How a lost text is reported: test/cli/network-run.test.ts.
   thoroughly(() =>
     test('fail if they do not, and it is reported what was lost where', async () => {
       const { stdout, status } = await play(

@@ -182,7 +182,7 @@ test.concurrent('scripts in TypeScript are modules that Node.js runs, too', asyn
   await using network = await startNetwork({ shape: { $case: 'topology', value: { name: 'line', nodes: 1 } } });
   const { id } = await bob.send('here I am');
   await alice.awaitRumors({ bob: id });
-  const judged = { node: 'node node.mjs', directory: `${ROOT}test/foreign/lines-node`, programInterface: 2 };
+  const judged = { node: 'node node.mjs', directory: `${ROOT}test/fixtures/lines-node`, programInterface: 2 };
   const standIns = {
     '127.0.0.1:10000': alice.address,
     '127.0.0.1:10100': network.address,
@@ -284,7 +284,7 @@ test('the web page weighs at most 120 kB as servers send it', () => {
 test('a build without TypeScript says that the library has no types, and leaves no old ones', () => {
   const clone = join(outside, 'clone');
   mkdirSync(join(clone, 'dist/types'), { recursive: true });
-  const script = `import { buildTypes } from './scripts/types.mjs'; buildTypes(${JSON.stringify(clone)});`;
+  const script = `import { buildTypes } from './scripts/build/types.mjs'; buildTypes(${JSON.stringify(clone)});`;
   const { status, stderr } = spawnSync('node', ['--input-type=module', '--eval', script], {
     cwd: ROOT,
     encoding: 'utf8',

@@ -1,15 +1,15 @@
 import { readFileSync } from 'node:fs';
 import { beforeAll, describe, expect, onTestFinished, test } from 'vitest';
-import type { EngineOptions } from '../../src/network/engine/options.js';
-import { ProcessNetwork } from '../../src/network/processes/process-network.js';
-import { SupervisorClient } from '../../src/network/processes/supervisor/process-handle.js';
-import { socketStatements } from '../network/engine/socket-statements.js';
-import { nodeStatements, settingStatements } from '../network/engine/statements.js';
-import { openTestEngine, withShortPeriods } from '../network/engine/test-engine.js';
+import type { EngineOptions } from '../../src/testbed/engines/options.js';
+import { ProcessNetwork } from '../../src/testbed/engines/processes/process-network.js';
+import { SupervisorClient } from '../../src/testbed/supervisor/process-handle.js';
 import { PROGRAM } from '../support/build.js';
 import { descendantsOf, HAS_PROC, running } from '../support/process-tree.js';
 import { newFolder } from '../support/test-folder.js';
 import { thoroughly } from '../support/thorough.js';
+import { socketStatements } from '../testbed/engines/socket-statements.js';
+import { nodeStatements, settingStatements } from '../testbed/engines/statements.js';
+import { openTestEngine, withShortPeriods } from '../testbed/engines/test-engine.js';
 import { isMissing } from './tools.js';
 
 /** What other tests have left in this process: the compiler of rules stays. */
@@ -20,7 +20,7 @@ const startedHere = () => descendantsOf(process.pid).filter((pid) => !others.inc
 const open = (options: EngineOptions) => ProcessNetwork.open(withShortPeriods(options));
 
 describe('a network of processes', () => {
-  // The sockets are those of the local network, the nodes those of the attached one. That such a process is told its settings: test/network/processes/processes.test.ts.
+  // The sockets are those of the local network, the nodes those of the attached one. That such a process is told its settings: test/testbed/engines/processes/processes.test.ts.
   thoroughly(() => {
     socketStatements(open);
     nodeStatements(open, { remembers: false });

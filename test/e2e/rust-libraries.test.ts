@@ -1,9 +1,9 @@
 import { readFileSync } from 'node:fs';
 import { expect, test } from 'vitest';
-import { runAll } from '../../src/experiment/run-all.js';
-import type { ScenarioRun } from '../../src/report/results.js';
-import { ENGINE_FOR } from '../../src/scenario/programs/external-program.js';
-import { parseNetworkFile } from '../../src/scenario/yaml/network-file.js';
+import type { ScenarioRun } from '../../src/testbed/report/results.js';
+import { runAll } from '../../src/testbed/runner/run-all.js';
+import { ENGINE_FOR } from '../../src/testbed/scenario/programs/external-program.js';
+import { parseNetworkFile } from '../../src/testbed/scenario/yaml/network-file.js';
 import { ROOT } from '../architecture/sources.js';
 import { sampleOf, thoroughly } from '../support/thorough.js';
 import { isMissing } from './tools.js';

@@ -24,7 +24,7 @@ describe.skipIf(areWallsMissing() || isMissing('go', 'version'))('network run --
 topology: complete
 programs:
   - { directory: ${buildGoNode()}, node: ./Peerster, client: ./client }
-  - { nodes: n1, directory: ${ROOT}test/foreign/hostile, node: ./Peerster forks, limits: { processes: 60 } }
+  - { nodes: n1, directory: ${ROOT}test/fixtures/hostile, node: ./Peerster forks, limits: { processes: 60 } }
 workload: { from: n2, every: 200 ms, messages: 5 }
 end: 4 s
 `,

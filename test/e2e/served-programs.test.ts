@@ -1,10 +1,10 @@
-// Programs of others as nodes of a server's networks. What is refused: test/experiment/service/access.test.ts.
+// Programs of others as nodes of a server's networks. What is refused: test/testbed/server/access.test.ts.
 import { expect, test } from 'vitest';
 import { NetworkEngine, NewNode } from '../../src/gen/peerster/v1alpha/network.js';
-import { findMissingWalls } from '../../src/network/processes/isolated-run.js';
-import { LINES_NODE, lineOf, networkRequest, startTestServer } from '../experiment/service/test-server.js';
-import { callError } from '../node/grpc/test-server.js';
+import { findMissingWalls } from '../../src/testbed/supervisor/isolated-run.js';
+import { callError } from '../api/test-server.js';
 import { makeTestFolder } from '../support/test-folder.js';
+import { LINES_NODE, lineOf, networkRequest, startTestServer } from '../testbed/server/test-server.js';
 
 const { path: folder, write } = makeTestFolder();
 

@@ -4,7 +4,7 @@ import { ROOT } from '../architecture/sources.js';
 
 /** Runs the clients' tests on a machine that has none of their languages. */
 function testClients(env: Readonly<Record<string, string>>) {
-  return spawnSync(process.execPath, ['scripts/clients.mjs', 'test', 'python', 'go'], {
+  return spawnSync(process.execPath, ['scripts/clients/main.mjs', 'test', 'python', 'go'], {
     cwd: ROOT,
     encoding: 'utf8',
     env: { PATH: '/nowhere', ...env },

@@ -22,10 +22,10 @@ export function buildGrpcurl(): string {
   return path;
 }
 
-/** Builds the Go node of test/foreign, and its client. Returns the folder with `Peerster` and `client`. */
+/** Builds the Go node of test/fixtures, and its client. Returns the folder with `Peerster` and `client`. */
 export function buildGoNode(): string {
   const folder = `${CACHE}/go-node`;
-  run('go', ['build', '-C', `${ROOT}test/foreign/go-node`, '-o', `${folder}/`, '.', './client'], { GOFLAGS: '' });
+  run('go', ['build', '-C', `${ROOT}test/fixtures/go-node`, '-o', `${folder}/`, '.', './client'], { GOFLAGS: '' });
   return folder;
 }
 

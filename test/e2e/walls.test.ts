@@ -5,12 +5,12 @@ import { createServer } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
-import { isolatedCommand } from '../../src/network/processes/isolated-run.js';
-import type { SupervisorMessage } from '../../src/network/processes/supervisor/protocol.js';
-import { SupervisedProcess } from '../../src/network/processes/supervisor/supervised-process.js';
-import { removeFolder } from '../../src/network/processes/supervisor/supervisor.js';
-import { commandInWalls, environmentInWalls, prepareWalls, wallsOf } from '../../src/network/processes/walls.js';
 import { readProcFile } from '../../src/node/proc-file.js';
+import { isolatedCommand } from '../../src/testbed/supervisor/isolated-run.js';
+import type { SupervisorMessage } from '../../src/testbed/supervisor/protocol.js';
+import { commandInWalls, environmentInWalls, prepareWalls, wallsOf } from '../../src/testbed/supervisor/sandbox.js';
+import { SupervisedProcess } from '../../src/testbed/supervisor/supervised-process.js';
+import { removeFolder } from '../../src/testbed/supervisor/supervisor.js';
 import { ROOT } from '../architecture/sources.js';
 import { descendantsOf, running } from '../support/process-tree.js';
 import { areWallsMissing } from '../support/walls.js';
@@ -31,7 +31,7 @@ describe.skipIf(areWallsMissing())('a hostile program inside walls', () => {
   const server = createServer();
 
   beforeAll(async () => {
-    cpSync(`${ROOT}test/foreign/hostile`, home, { recursive: true });
+    cpSync(`${ROOT}test/fixtures/hostile`, home, { recursive: true });
     await once(server.listen(0, '127.0.0.1'), 'listening');
   });
   afterAll(async () => {
@@ -46,7 +46,7 @@ describe.skipIf(areWallsMissing())('a hostile program inside walls', () => {
     act: (running: SupervisedProcess) => unknown = () => undefined,
   ): Promise<Ended> {
     const folder = join(root, name);
-    cpSync(`${ROOT}test/foreign/hostile`, folder, { recursive: true });
+    cpSync(`${ROOT}test/fixtures/hostile`, folder, { recursive: true });
     await prepareWalls(folder);
     return new Promise((resolve) => {
       const onMessage = (message: SupervisorMessage): void => void (message.kind === 'ended' && resolve(message));

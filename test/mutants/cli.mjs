@@ -1,5 +1,6 @@
-// Faults of the command line.
-/** Name, file in src/cli, text, and what is planted instead. */
+// Mutants of the command line.
+
+/** Each entry is a name, a file in src/cli, the source text to find, and its replacement. */
 export const CLI = [
   ['wrong-use-ends-like-a-failure', 'main.ts', 'return 2;\n  }\n  const message', 'return 1;\n  }\n  const message'],
   [

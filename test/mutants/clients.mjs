@@ -1,5 +1,6 @@
-// Faults of the clients, and of what nodes in Python and Go are written with.
-/** Name, file in clients, text, and what is planted instead. */
+// Mutants of the clients and the libraries for writing nodes.
+
+/** Each entry is a name, a file in clients, the source text to find, and its replacement. */
 export const CLIENTS = [
   [
     'typescript-watch-begins-anew-after-a-cut',

@@ -1,5 +1,6 @@
-// Faults of the protocol.
-/** Name, file in src/core, text, and what is planted instead. */
+// Mutants of the gossip protocol.
+
+/** Each entry is a name, a file in src/core, the source text to find, and its replacement. */
 export const CORE = [
   [
     'status-compared-one-way-only',

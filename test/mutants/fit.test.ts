@@ -1,9 +1,9 @@
 import { readFileSync } from 'node:fs';
 import { fileURLToPath } from 'node:url';
 import { expect, test } from 'vitest';
-import { PLANTED_FAULTS } from '../shrinks/planted-faults.mjs';
 import { MUTANTS } from './mutants.mjs';
 import { mutated } from './plant.mjs';
+import { PLANTED_FAULTS } from './shrink/planted-faults.mjs';
 
 const source = (file: string): string => readFileSync(fileURLToPath(new URL(`../../${file}`, import.meta.url)), 'utf8');
 

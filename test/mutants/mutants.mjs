@@ -1,32 +1,32 @@
-// Faults that the tests must catch, a file for each room: each replaces one piece of text in one file.
-import { CHECKER } from './checker.mjs';
+// The mutants that the tests must catch, in one file per module. Each mutant replaces one piece of text in one file.
+import { API } from './api.mjs';
 import { CLI } from './cli.mjs';
 import { CLIENTS } from './clients.mjs';
 import { CORE } from './core.mjs';
-import { EXPERIMENT } from './experiment.mjs';
-import { NETWORK } from './network.mjs';
+import { COURSEWORK } from './coursework.mjs';
+import { ENGINES } from './engines.mjs';
 import { NODE } from './node.mjs';
-import { PAGE } from './page.mjs';
-import { REPORT } from './report.mjs';
 import { SCENARIO } from './scenario.mjs';
+import { TESTBED } from './testbed.mjs';
+import { WEB } from './web.mjs';
 import { WIRE } from './wire.mjs';
 
-/** The folder that the paths of a room begin with, and its faults. */
-const ROOMS = {
+/** The directory that each module's paths are relative to, and the module's mutants. */
+const MODULES = {
   core: ['src/core/', CORE],
   wire: ['src/wire/', WIRE],
   node: ['src/node/', NODE],
-  scenario: ['src/scenario/', SCENARIO],
-  network: ['src/network/', NETWORK],
-  checker: ['src/checker/', CHECKER],
-  report: ['src/report/', REPORT],
-  experiment: ['src/experiment/', EXPERIMENT],
+  api: ['src/api/', API],
+  scenario: ['src/testbed/scenario/', SCENARIO],
+  engines: ['src/testbed/engines/', ENGINES],
+  testbed: ['src/testbed/', TESTBED],
+  coursework: ['src/coursework/', COURSEWORK],
+  web: ['src/web/', WEB],
   cli: ['src/cli/', CLI],
-  page: ['clients/web/src/', PAGE],
   clients: ['clients/', CLIENTS],
 };
 
 /** @type {readonly import('./mutants.mjs').Mutant[]} */
-export const MUTANTS = Object.entries(ROOMS).flatMap(([room, [folder, faults]]) =>
-  faults.map(([name, file, find, replace]) => ({ room, name, file: folder + file, find, replace })),
+export const MUTANTS = Object.entries(MODULES).flatMap(([room, [directory, mutants]]) =>
+  mutants.map(([name, file, find, replace]) => ({ room, name, file: directory + file, find, replace })),
 );

@@ -1,5 +1,6 @@
-// Faults of a node on a machine: its socket, its disk, its API and what it prints.
-/** Name, file in src/node, text, and what is planted instead. */
+// Mutants of the node's socket, storage, logging and metrics.
+
+/** Each entry is a name, a file in src/node, the source text to find, and its replacement. */
 export const NODE = [
   [
     'last-texts-do-not-leave-a-closing-node',
@@ -21,46 +22,15 @@ export const NODE = [
     "options.sync ?? 'interval'",
   ],
   ['silent-peer-is-not-looked-up-again', 'udp/addresses/hosts.ts', ' && performance.now() - heardAt < SILENCE_MS', ''],
-  [
-    'another-text-under-a-forgotten-id-is-a-copy',
-    'grpc/node-service.ts',
-    '({ areIdsFinal }) => areIdsFinal',
-    '({ isSettled }) => isSettled',
-  ],
   ['awaited-rumors-are-not-saved-yet', 'control/change-notifier.ts', 'await savedForReaders(control);', ''],
-  [
-    'text-is-confirmed-before-it-is-saved',
-    'grpc/node-service.ts',
-    'if (storage === undefined) return response;',
-    'return response;',
-  ],
-  [
-    'refused-text-stays-refused',
-    'grpc/server/idempotency-cache.ts',
-    'if (this.answers.get(id) === cached) this.answers.delete(id);',
-    '',
-  ],
-  [
-    'resumed-watch-repeats-a-message',
-    'grpc/service-context.ts',
-    'responseWith([message], message.next)',
-    'responseWith([message], this.nextOf(position))',
-  ],
-  [
-    'taken-back-token-keeps-its-watch',
-    'grpc/access/access-control.ts',
-    'if (scope !== undefined) this.keepChecking(call);',
-    '',
-  ],
-  ['token-in-plain-text-counts', 'grpc/access/access-control.ts', ' || (this.speaksTls && !isEncrypted(socket))', ''],
   ['forger-fills-the-log', 'logging/event-logger.ts', 'isPowerOfTwo(++counts[event.kind])', '++counts[event.kind] > 0'],
   [
     'restored-backup-goes-unnoticed',
-    'log-store/read-log.ts',
+    'storage/log/read-log.ts',
     'if (identity !== last.identity)',
     "if (identity === '')",
   ],
-  ['backup-over-a-log-goes-unnoticed', 'log-store/read-log.ts', 'if (end < known)', 'if (end < 0)'],
+  ['backup-over-a-log-goes-unnoticed', 'storage/log/read-log.ts', 'if (end < known)', 'if (end < 0)'],
   [
     'node-goes-on-without-its-disk',
     'storage/node-storage.ts',

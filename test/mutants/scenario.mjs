@@ -1,5 +1,6 @@
-// Faults of scenarios: what a network is, and what happens to it.
-/** Name, file in src/scenario, text, and what is planted instead. */
+// Mutants of topologies, faults and network files.
+
+/** Each entry is a name, a file in src/testbed/scenario, the source text to find, and its replacement. */
 export const SCENARIO = [
   [
     'healing-all-heals-what-links-always-do',
@@ -70,7 +71,7 @@ export const SCENARIO = [
   [
     'empty-placeholder-leaves-its-flag',
     'programs/commands.ts',
-    String.raw`else if (/^\{\w+\}$/.test(word) && /^--?[^=]+$/.test(filled.at(-1) ?? '')) filled.pop();`,
+    "else if (/^\\{\\w+\\}$/.test(word) && /^--?[^=]+$/.test(filled.at(-1) ?? '')) filled.pop();",
     '',
   ],
   [
@@ -79,7 +80,6 @@ export const SCENARIO = [
     '[scenario.overrides, scenario.nodes, addedNodes(scenario)].flatMap((parts) =>',
     '[scenario.overrides, scenario.nodes].flatMap((parts) =>',
   ],
-  ['comment-defines-a-flag', 'programs/recipes/course-programs.ts', "text.replace(WORDS, '$1')", 'text'],
   [
     'pairs-of-one-sender-share-numbers',
     'links/pair-table.ts',

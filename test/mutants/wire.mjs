@@ -1,5 +1,6 @@
-// Faults of the bytes on the wire, and of what reads and writes them.
-/** Name, file in src/wire, text, and what is planted instead. */
+// Mutants of the packet codec.
+
+/** Each entry is a name, a file in src/wire, the source text to find, and its replacement. */
 export const WIRE = [
   [
     'node-takes-its-own-datagrams',

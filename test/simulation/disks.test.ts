@@ -1,7 +1,7 @@
 import { describe, expect, test } from 'vitest';
-import { findSpreadingRule } from '../../src/network/plugins/spreading-rule.js';
-import { storm } from '../network/sim/storm.js';
+import { findSpreadingRule } from '../../src/testbed/strategies/spreading-rule.js';
 import { replay, seeds } from '../support/seeds.js';
+import { storm } from '../testbed/engines/emulated/storm.js';
 
 /** Machines lose power, syncs fail, and disks are full at times. */
 const HONEST = { sync: { min: 1, max: 20 }, powerLoss: 0.5, bitFlips: 0, syncErrors: 0.01, space: 2_000 };

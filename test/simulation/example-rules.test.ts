@@ -3,15 +3,15 @@ import { describe, expect, test } from 'vitest';
 import type { DisseminationFactory } from '../../src/core/dissemination/spreading-rules.js';
 import { Random } from '../../src/core/protocol/random.js';
 import { settings } from '../../src/core/protocol/settings.js';
-import { runToCompletion } from '../../src/scenario/topology/incremental.js';
-import { regular } from '../../src/scenario/topology/random-graphs.js';
+import { runToCompletion } from '../../src/testbed/scenario/topology/incremental.js';
+import { regular } from '../../src/testbed/scenario/topology/random-graphs.js';
+import { meanOf } from '../../studies/theory/mongering.js';
+import { exampleRule, type SpreadInRounds, spreadInRounds } from '../../studies/theory/own-rules.js';
+import { DEMERS_COUNTER, pushPullRounds } from '../../studies/theory/published.js';
 import { ROOT } from '../architecture/sources.js';
 import { runCommand } from '../support/run-command.js';
 import { openSimulator, type Simulator } from '../support/simulator.js';
 import { thoroughly } from '../support/thorough.js';
-import { meanOf } from '../theory/mongering.js';
-import { exampleRule, type SpreadInRounds, spreadInRounds } from '../theory/own-rules.js';
-import { DEMERS_COUNTER, pushPullRounds } from '../theory/published.js';
 
 /** The means over so many seeds. */
 function meansOf(rule: DisseminationFactory, nodes: number, seeds: number, quietRounds: number): SpreadInRounds {

@@ -1,10 +1,10 @@
 import { describe, expect, test } from 'vitest';
 import { type Packet, type Rumor, rumor, status, want } from '../../src/core/protocol/packet.js';
 import { encode } from '../../src/wire/codec.js';
-import { attachChecker, formatViolations } from '../checker/traffic/attach-checker.js';
-import { type Flaw, injectFlaw } from '../checker/traffic/flaws.js';
 import { GoNode } from '../support/go-node.js';
 import { MemoryNetwork } from '../support/memory-network.js';
+import { attachChecker, formatViolations } from '../testbed/checker/traffic/attach-checker.js';
+import { type Flaw, injectFlaw } from '../testbed/checker/traffic/flaws.js';
 
 const SIZE = 5;
 const FLAWED = 1;

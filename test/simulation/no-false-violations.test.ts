@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
-import { formatViolations } from '../checker/traffic/attach-checker.js';
-import { checkedStorm } from '../checker/traffic/storm.js';
 import { replay, seeds } from '../support/seeds.js';
+import { formatViolations } from '../testbed/checker/traffic/attach-checker.js';
+import { checkedStorm } from '../testbed/checker/traffic/storm.js';
 
 const SEEDS = seeds(4);
 

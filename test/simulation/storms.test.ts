@@ -1,8 +1,8 @@
 import { describe, expect, test } from 'vitest';
-import { findSpreadingRule } from '../../src/network/plugins/spreading-rule.js';
-import { storm } from '../network/sim/storm.js';
+import { findSpreadingRule } from '../../src/testbed/strategies/spreading-rule.js';
 import { replay, seeds } from '../support/seeds.js';
 import { sampleOf } from '../support/thorough.js';
+import { storm } from '../testbed/engines/emulated/storm.js';
 
 const RUNS = [
   { name: 'mongering', isSigned: false, seeds: seeds(2) },

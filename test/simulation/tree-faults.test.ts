@@ -2,9 +2,9 @@ import { describe, expect, test } from 'vitest';
 import { SPREADING_RULES } from '../../src/core/dissemination/spreading-rules.js';
 import { Random } from '../../src/core/protocol/random.js';
 import { settings } from '../../src/core/protocol/settings.js';
-import { ConvergenceTarget, makeConvergenceCheck } from '../../src/network/engine/convergence.js';
-import { EmulatedNetwork } from '../../src/network/sim/emulated-network.js';
-import { ActiveFaults } from '../../src/scenario/faults/active-faults.js';
+import { ConvergenceTarget, makeConvergenceCheck } from '../../src/testbed/engines/convergence.js';
+import { EmulatedNetwork } from '../../src/testbed/engines/emulated/emulated-network.js';
+import { ActiveFaults } from '../../src/testbed/scenario/faults/active-faults.js';
 import { replay, seeds } from '../support/seeds.js';
 import { seededLinks } from '../support/spread.js';
 

@@ -1,7 +1,7 @@
 import { describe, expect, test } from 'vitest';
-import { Digest } from '../../src/network/engine/digest.js';
-import { runUnicastScenario } from '../network/sim/unicast-scenario.js';
+import { Digest } from '../../src/testbed/engines/digest.js';
 import { replay, seeds } from '../support/seeds.js';
+import { runUnicastScenario } from '../testbed/engines/emulated/unicast-scenario.js';
 
 const SEEDS = seeds(6);
 

@@ -1,9 +1,9 @@
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, test, vi } from 'vitest';
-import { ClockLog, isDescribed } from '../../src/network/engine/capture/clock-log.js';
-import { Digest } from '../../src/network/engine/digest.js';
-import { parseNetworkFile } from '../../src/scenario/yaml/network-file.js';
+import { Digest } from '../../src/testbed/engines/digest.js';
+import { ClockLog, isDescribed } from '../../src/testbed/recording/capture/clock-log.js';
+import { parseNetworkFile } from '../../src/testbed/scenario/yaml/network-file.js';
 import { playOnce } from '../support/scenarios.js';
 import { makeTestFolder } from '../support/test-folder.js';
 

@@ -4,7 +4,7 @@ import { ROOT } from '../architecture/sources.js';
 /** Vitest's global set-up for tests of the built program: builds it once before them. With PEERSTER_BUILT it has just been built, and others read it. */
 export default function setup(): void {
   if (process.env['PEERSTER_BUILT']) return;
-  const built = spawnSync(process.execPath, ['scripts/build.mjs'], { cwd: ROOT, encoding: 'utf8' });
+  const built = spawnSync(process.execPath, ['scripts/build/main.mjs'], { cwd: ROOT, encoding: 'utf8' });
   if (built.status !== 0) throw new Error(`the program cannot be built:\n${built.stdout}${built.stderr}`);
 }
 

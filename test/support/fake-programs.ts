@@ -1,5 +1,5 @@
-import type { ProgramProcess } from '../../src/network/lines/program-node.js';
-import type { ProgramPool } from '../../src/network/lines/program-pool.js';
+import type { ProgramProcess } from '../../src/testbed/external/stdio/program-node.js';
+import type { ProgramPool } from '../../src/testbed/external/stdio/program-pool.js';
 
 /** Starts no process: a function answers in the place of each program by lines. */
 export function fakePrograms(answer: ProgramProcess['answer'], end = (): void => {}): ProgramPool {

@@ -1,5 +1,5 @@
 import { join } from 'node:path';
-import { loadRule } from '../../src/network/plugins/load-rule.js';
+import { loadRule } from '../../src/testbed/strategies/load-rule.js';
 import { ROOT } from '../architecture/sources.js';
 
 /** The example of a spreading rule: every new rumor to every other neighbour, once. */

@@ -1,11 +1,11 @@
-import { runToCompletion } from '../../src/scenario/topology/incremental.js';
+import { runToCompletion } from '../../src/testbed/scenario/topology/incremental.js';
 import {
   Adjacency,
   areConnectedIncrementally,
   type Links,
   type Topology,
   toLinksIncrementally,
-} from '../../src/scenario/topology/links.js';
+} from '../../src/testbed/scenario/topology/links.js';
 
 export const toLinks = (topology: Topology): Links => runToCompletion(toLinksIncrementally(topology));
 export const areConnected = (links: Links): boolean => runToCompletion(areConnectedIncrementally(links));

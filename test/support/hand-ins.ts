@@ -26,7 +26,7 @@ export function withWindowsLines(handIn: HandIn): HandIn {
 /** A node that does harm as soon as a message reaches it. `goNode`: the folder with a client. */
 export function hostileNode(goNode: string, deed: string): HandIn {
   return (folder) => {
-    cpSync(join(ROOT, 'test/foreign/hostile'), folder, { recursive: true });
+    cpSync(join(ROOT, 'test/fixtures/hostile'), folder, { recursive: true });
     cpSync(join(goNode, 'client'), join(folder, 'client'));
     writeFileSync(join(folder, 'deed'), deed);
   };

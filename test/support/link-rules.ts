@@ -1,4 +1,4 @@
-import { DROP, type LinkBehaviour, type LinkRule, PASS } from '../../src/scenario/links/link-rule.js';
+import { DROP, type LinkBehaviour, type LinkRule, PASS } from '../../src/testbed/scenario/links/link-rule.js';
 
 /** A `LinkBehaviour` made of rules, which may be added and lifted while traffic flows. */
 export class LinkRules implements LinkBehaviour {

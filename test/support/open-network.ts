@@ -1,9 +1,9 @@
 import { onTestFinished } from 'vitest';
 import type { Network } from '../../clients/typescript/src/network.js';
-import { EmbeddedNetwork } from '../../src/experiment/embedded-network.js';
+import { EmbeddedNetwork } from '../../src/testbed/server/embedded-network.js';
 // The library loads these late; a test has no time for their translation.
-import '../../src/experiment/service/connect-locally.js';
-import '../../src/network/sim/emulated-network.js';
+import '../../src/testbed/server/connect-locally.js';
+import '../../src/testbed/engines/emulated/emulated-network.js';
 
 /** Opens an emulated network that ends with its test. */
 export async function openNetwork(request: Parameters<typeof EmbeddedNetwork.create>[0]): Promise<Network> {

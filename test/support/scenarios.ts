@@ -1,7 +1,7 @@
 import { onTestFinished } from 'vitest';
-import type { Network } from '../../src/experiment/network.js';
-import { openNetwork } from '../../src/experiment/open-network.js';
-import type { CheckedReport } from '../../src/report/results.js';
+import type { CheckedReport } from '../../src/testbed/report/results.js';
+import type { Network } from '../../src/testbed/runner/network.js';
+import { openNetwork } from '../../src/testbed/runner/open-network.js';
 
 /** Plays a scenario to its end, and closes its network. */
 export async function playOnce(...request: Parameters<typeof openNetwork>): Promise<CheckedReport> {

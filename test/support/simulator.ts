@@ -1,12 +1,12 @@
 import type { DisseminationFactory } from '../../src/core/dissemination/spreading-rules.js';
 import type { Node, Published } from '../../src/core/node.js';
 import type { Settings } from '../../src/core/protocol/settings.js';
-import type { Digest } from '../../src/network/engine/digest.js';
-import type { NetworkObserver } from '../../src/network/engine/network-observer.js';
-import { EmulatedNetwork } from '../../src/network/sim/emulated-network.js';
-import type { Datagram } from '../../src/network/sim/emulated-node.js';
-import { type LinkBehaviour, type LinkRule, PASS } from '../../src/scenario/links/link-rule.js';
-import type { Links } from '../../src/scenario/topology/links.js';
+import type { Digest } from '../../src/testbed/engines/digest.js';
+import { EmulatedNetwork } from '../../src/testbed/engines/emulated/emulated-network.js';
+import type { Datagram } from '../../src/testbed/engines/emulated/emulated-node.js';
+import type { NetworkObserver } from '../../src/testbed/engines/network-observer.js';
+import { type LinkBehaviour, type LinkRule, PASS } from '../../src/testbed/scenario/links/link-rule.js';
+import type { Links } from '../../src/testbed/scenario/topology/links.js';
 import { type CountedKind, PacketCounters } from '../../src/wire/packet-counters.js';
 
 export interface SimulatorOptions {

@@ -2,9 +2,9 @@ import { SPREADING_RULES } from '../../src/core/dissemination/spreading-rules.js
 import type { NodeEvent } from '../../src/core/protocol/events.js';
 import { Random } from '../../src/core/protocol/random.js';
 import { settings } from '../../src/core/protocol/settings.js';
-import { DROP } from '../../src/scenario/links/link-rule.js';
-import { distances, type Links } from '../../src/scenario/topology/links.js';
-import { makeLinks } from '../../src/scenario/topology/registry.js';
+import { DROP } from '../../src/testbed/scenario/links/link-rule.js';
+import { distances, type Links } from '../../src/testbed/scenario/topology/links.js';
+import { makeLinks } from '../../src/testbed/scenario/topology/registry.js';
 import { openSimulator, type Simulator } from './simulator.js';
 
 export interface SpreadOptions {

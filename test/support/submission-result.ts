@@ -1,6 +1,6 @@
-import type { MachineReport } from '../../src/checker/machine/machine-monitor.js';
-import type { Outcome } from '../../src/checker/result.js';
-import type { NetworkRun, SubmissionResult } from '../../src/experiment/grading/grade-class.js';
+import type { NetworkRun, SubmissionResult } from '../../src/coursework/grader/grade-class.js';
+import type { MachineReport } from '../../src/testbed/checker/machine/machine-monitor.js';
+import type { Outcome } from '../../src/testbed/checker/result.js';
 
 /** The result of a submission that does everything right, in no network. */
 export function submissionResult(submission: string, changes: Partial<SubmissionResult> = {}): SubmissionResult {

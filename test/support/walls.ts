@@ -1,4 +1,4 @@
-import { findMissingWalls } from '../../src/network/processes/isolated-run.js';
+import { findMissingWalls } from '../../src/testbed/supervisor/isolated-run.js';
 
 /** Whether tests of programs inside walls cannot run here. Many containers refuse what they need, also those of CI. */
 export function areWallsMissing(): boolean {

@@ -12,7 +12,7 @@ import pytest
 
 ROOT = Path(__file__).parents[3]
 GRADER = ROOT / "examples/grader.py"
-GO_NODE = ROOT / "test/foreign/go-node"
+GO_NODE = ROOT / "test/fixtures/go-node"
 
 needs_go = pytest.mark.skipif(shutil.which("go") is None, reason="there is no go")
 

@@ -39,7 +39,7 @@ def test_a_program_that_does_not_start_fails(tmp_path: Path) -> None:
     assert "no thanks" in str(result)
 
 
-LINES_NODE = Path(__file__).parents[3] / "test/foreign/lines-node"
+LINES_NODE = Path(__file__).parents[3] / "test/fixtures/lines-node"
 
 
 def test_a_node_by_lines_of_json_is_graded_in_virtual_time() -> None:

@@ -30,8 +30,8 @@ function isSupervisor([command, subcommand]: readonly string[]): boolean {
 
 /** Needs nothing of the program, whose loading takes most of the time that a supervisor needs to start. */
 async function supervise(): Promise<void> {
-  const { runSupervisor } = await import('../../network/processes/supervisor/supervisor.js');
-  const { raisePriority } = await import('../../network/processes/supervisor/supervised-process.js');
+  const { runSupervisor } = await import('../../testbed/supervisor/supervisor.js');
+  const { raisePriority } = await import('../../testbed/supervisor/supervised-process.js');
   raisePriority();
   await runSupervisor(process);
   process.exit(0); // its parent may hold the channel open

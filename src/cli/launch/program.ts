@@ -3,7 +3,7 @@ import { dirname, join } from 'node:path';
 import { Script } from 'node:vm';
 import type { main } from '../main.js';
 
-/** Put in by scripts/build.mjs: names the code cache of this very program. V8 itself compares no more than lengths. */
+/** Put in by scripts/build/main.mjs: names the code cache of this very program. V8 itself compares no more than lengths. */
 declare const PEERSTER_PROGRAM_ID: string;
 
 /**
@@ -23,7 +23,7 @@ export function loadProgram(): { main: typeof main } {
   return program.exports;
 }
 
-/** The text of a function of require, module and exports: what scripts/build.mjs has put into the last comment of this file. */
+/** The text of a function of require, module and exports: what scripts/build/main.mjs has put into the last comment of this file. */
 function readProgram(): string {
   const file = readFileSync(__filename, 'latin1'); // all of it is ASCII
   return file.slice(file.indexOf('\n/*') + '\n/*'.length, file.lastIndexOf('*/')).replaceAll('*\u0003/', '*/');

@@ -1,8 +1,8 @@
 // `peerster network …`: its subcommands. Their options are read here; what does the work is loaded by the one that runs.
 import { Argument, InvalidArgumentError, Option, Command as Parser } from 'commander';
-import { PLATFORMS, type Platform } from '../../experiment/render/rendered-network.js';
-import { type MetricsAddress, parseMetricsAddress } from '../../node/metrics/metrics-server.js';
-import { ENGINE_KINDS } from '../../scenario/scenario-node.js';
+import { type MetricsAddress, parseMetricsAddress } from '../../api/metrics/metrics-server.js';
+import { PLATFORMS, type Platform } from '../../testbed/deploy/rendered-network.js';
+import { ENGINE_KINDS } from '../../testbed/scenario/scenario-node.js';
 import { addText, commanderCommand, integerParser } from '../commander-command.js';
 import { type Command, type Io, UsageError } from '../io.js';
 import { networkClientParsers } from './client/parsers.js';

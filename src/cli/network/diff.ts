@@ -1,5 +1,10 @@
 // `peerster network diff`: plans two runs, of one file or of two, plays both in virtual time, and prints where they begin to differ.
-import { formatSeconds } from '../../checker/format.js';
+
+import { printable } from '../../node/logging/line-formatter.js';
+import { formatSeconds } from '../../testbed/checker/format.js';
+import { formatValue } from '../../testbed/report/format.js';
+import { provenanceOf } from '../../testbed/report/provenance.js';
+import { numberOf, type SummaryNumber } from '../../testbed/report/results.js';
 import {
   type ComparedRun,
   describeEntry,
@@ -9,15 +14,11 @@ import {
   type RunsDiff,
   type RunToCompare,
   type Side,
-} from '../../experiment/diff/diff-runs.js';
-import { printable } from '../../node/logging/line-formatter.js';
-import { formatValue } from '../../report/format.js';
-import { provenanceOf } from '../../report/provenance.js';
-import { numberOf, type SummaryNumber } from '../../report/results.js';
-import { hasExternalNodes } from '../../scenario/scenario.js';
-import type { EngineKind } from '../../scenario/scenario-node.js';
-import { notesOf } from '../../scenario/spreading.js';
-import { formatChange, parseAssignment } from '../../scenario/yaml/changes/parse-changed-file.js';
+} from '../../testbed/runner/diff/diff-runs.js';
+import { hasExternalNodes } from '../../testbed/scenario/scenario.js';
+import type { EngineKind } from '../../testbed/scenario/scenario-node.js';
+import { notesOf } from '../../testbed/scenario/spreading.js';
+import { formatChange, parseAssignment } from '../../testbed/scenario/yaml/changes/parse-changed-file.js';
 import { showRecipes } from '../external-programs.js';
 import { ExitError, type Io, UsageError, withUsageErrors, writeOutput } from '../io.js';
 import { formatTable, formatWhole, ProgressLine } from '../output/format-values.js';

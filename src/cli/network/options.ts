@@ -8,17 +8,17 @@ import {
   quoteShellWord,
   splitShellWords,
   withCourseCommands,
-} from '../../scenario/programs/commands.js';
+} from '../../testbed/scenario/programs/commands.js';
 import {
   DEFAULT_PROGRAM,
   type ExternalProgram,
   PROGRAM_INTERFACES,
   type ProgramAssignment,
   type ProgramInterface,
-} from '../../scenario/programs/external-program.js';
-import { findProgramProblems } from '../../scenario/programs/program-check.js';
-import { mapRulePath } from '../../scenario/rule-reference.js';
-import { describeTopologies } from '../../scenario/topology/registry.js';
+} from '../../testbed/scenario/programs/external-program.js';
+import { findProgramProblems } from '../../testbed/scenario/programs/program-check.js';
+import { mapRulePath } from '../../testbed/scenario/rule-reference.js';
+import { describeTopologies } from '../../testbed/scenario/topology/registry.js';
 import { addText, integerParser, parseDelayRange, parseFraction } from '../commander-command.js';
 import { isPath, withAbsoluteFiles } from '../external-programs.js';
 import { UsageError, withUsageErrors } from '../io.js';

@@ -5,33 +5,33 @@ import { basename, dirname, extname, relative, resolve } from 'node:path';
 import { checkRuleName, isRuleName } from '../../core/dissemination/spreading-rules.js';
 import { PeersterError } from '../../core/protocol/errors.js';
 import { SETTING_NAMES, settings } from '../../core/protocol/settings.js';
-import { findSpreadingRule } from '../../network/plugins/spreading-rule.js';
-import type { RuleRuns } from '../../report/comparison.js';
-import { type AttachedNode, mapCredentials } from '../../scenario/attached-node.js';
-import { hasOwnNodes, sizeProblem } from '../../scenario/checks/scenario.js';
-import { decodeText } from '../../scenario/decode-text.js';
-import { formatOptions, formatShellWord } from '../../scenario/programs/commands.js';
-import { engineFor } from '../../scenario/programs/external-program.js';
-import { formatRuleReference, mapRulePath, parseRuleReference } from '../../scenario/rule-reference.js';
-import type { Scenario } from '../../scenario/scenario.js';
-import type { EngineKind } from '../../scenario/scenario-node.js';
+import type { RuleRuns } from '../../testbed/report/comparison.js';
+import { type AttachedNode, mapCredentials } from '../../testbed/scenario/attached-node.js';
+import { hasOwnNodes, sizeProblem } from '../../testbed/scenario/checks/scenario.js';
+import { decodeText } from '../../testbed/scenario/decode-text.js';
+import { formatOptions, formatShellWord } from '../../testbed/scenario/programs/commands.js';
+import { engineFor } from '../../testbed/scenario/programs/external-program.js';
+import { formatRuleReference, mapRulePath, parseRuleReference } from '../../testbed/scenario/rule-reference.js';
+import type { Scenario } from '../../testbed/scenario/scenario.js';
+import type { EngineKind } from '../../testbed/scenario/scenario-node.js';
 import {
   checkSettingsOfNodes,
   checkSettingsWithoutRule,
   mapRules,
   rulesOf,
   spreadingOf,
-} from '../../scenario/spreading.js';
+} from '../../testbed/scenario/spreading.js';
 import {
   type FileChange,
   findPath,
   formatChange,
   parseAssignment,
   parseChangedNetworkFile,
-} from '../../scenario/yaml/changes/parse-changed-file.js';
-import { parseNodeList } from '../../scenario/yaml/parts/network.js';
-import { parseSetting } from '../../scenario/yaml/shape/setting-value.js';
-import { YamlFileError } from '../../scenario/yaml/yaml-file.js';
+} from '../../testbed/scenario/yaml/changes/parse-changed-file.js';
+import { parseNodeList } from '../../testbed/scenario/yaml/parts/network.js';
+import { parseSetting } from '../../testbed/scenario/yaml/shape/setting-value.js';
+import { YamlFileError } from '../../testbed/scenario/yaml/yaml-file.js';
+import { findSpreadingRule } from '../../testbed/strategies/spreading-rule.js';
 import { type Io, readInput, UsageError, withUsageErrors } from '../io.js';
 import { formatProgramFlags, type ProgramFlags, programChoicesFromFlags } from './options.js';
 
@@ -208,7 +208,7 @@ async function readRules(rules: readonly string[], folder: string, sources: Read
     const module = resolve(folder, path);
     if (statSync(module, { throwIfNoEntry: false })?.isFile() !== true) continue;
     readSource(folder, path, sources);
-    const { listSources } = await import('../../network/plugins/compile.js');
+    const { listSources } = await import('../../testbed/strategies/compile.js');
     for (const source of await listSources(module))
       if (source !== module) readSource(folder, relative(resolve(folder), source), sources);
   }

@@ -1,20 +1,20 @@
 import { createHash } from 'node:crypto';
 import { existsSync, readFileSync } from 'node:fs';
 import { join, relative, resolve } from 'node:path';
-import { type PodAccess, renderKubernetes } from '../../experiment/render/kubernetes.js';
+import { CertificateFolder } from '../../api/tls/certificate-folder.js';
+import { completeFolder } from '../../api/tls/complete-folder.js';
+import { ensureFolder } from '../../node/storage/ensure-folder.js';
+import { replaceFile } from '../../node/storage/partial-files.js';
+import { type PodAccess, renderKubernetes } from '../../testbed/deploy/kubernetes.js';
 import {
   NODE_IMAGE,
   type Platform,
   type RenderedNetwork,
   renderCompose,
   renderPodman,
-} from '../../experiment/render/rendered-network.js';
-import { ensureFolder } from '../../node/disk/ensure-folder.js';
-import { replaceFile } from '../../node/disk/partial-files.js';
-import { CertificateFolder } from '../../node/tls/certificate-folder.js';
-import { completeFolder } from '../../node/tls/complete-folder.js';
-import { formatShellWord } from '../../scenario/programs/commands.js';
-import type { Scenario } from '../../scenario/scenario.js';
+} from '../../testbed/deploy/rendered-network.js';
+import { formatShellWord } from '../../testbed/scenario/programs/commands.js';
+import type { Scenario } from '../../testbed/scenario/scenario.js';
 import { type Io, UsageError, withUsageErrors } from '../io.js';
 import {
   formatScenarioFlags,

@@ -1,10 +1,10 @@
-import { NETWORK_PORT, type NetworkServer, serveNetworks } from '../../experiment/service/serve-networks.js';
-import { checkBindHost, readOrigins } from '../../node/grpc/server/bind.js';
+import type { MetricsAddress } from '../../api/metrics/metrics-server.js';
+import { checkBindHost, readOrigins } from '../../api/server/bind.js';
 import { formatJsonLine, lineFields } from '../../node/logging/json-line.js';
 import { LineWriter } from '../../node/logging/line-writer.js';
 import type { LogLevel } from '../../node/logging/logger.js';
-import type { MetricsAddress } from '../../node/metrics/metrics-server.js';
 import { whenAborted } from '../../node/when-aborted.js';
+import { NETWORK_PORT, type NetworkServer, serveNetworks } from '../../testbed/server/serve-networks.js';
 import { showRecipes } from '../external-programs.js';
 import { ExitError, type Io, UsageError, withUsageErrors } from '../io.js';
 import { formatCredentials, programName } from '../output/format-values.js';

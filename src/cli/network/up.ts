@@ -5,30 +5,30 @@ import { setTimeout } from 'node:timers/promises';
 import { connectToServer, type ServerConnection } from '../../../clients/typescript/src/connect.js';
 import { CallError } from '../../../clients/typescript/src/errors.js';
 import { Node } from '../../../clients/typescript/src/node.js';
-import { formatShare } from '../../checker/format.js';
 import { Random } from '../../core/protocol/random.js';
-import type { Network } from '../../experiment/network.js';
-import { openNetwork } from '../../experiment/open-network.js';
-import { type NetworkServer, serveNetworks } from '../../experiment/service/serve-networks.js';
 import { MessageKind } from '../../gen/peerster/v1/node.js';
 import { whenAborted } from '../../node/when-aborted.js';
-import { Board, type RumorRow } from '../../report/terminal/board.js';
+import { formatShare } from '../../testbed/checker/format.js';
+import { Board, type RumorRow } from '../../testbed/report/terminal/board.js';
 import {
   combineDisplays,
   type Display,
   liveDisplay,
   plainDisplay,
   terminalScreen,
-} from '../../report/terminal/display.js';
-import { framesToSvg, recordingScreen, type TimedFrame } from '../../report/terminal/recording.js';
-import type { DelayRange, LinkFault } from '../../scenario/faults/fault.js';
-import { formatNames } from '../../scenario/node-patterns.js';
-import { engineFor, type ProgramAssignment } from '../../scenario/programs/external-program.js';
-import { EMPTY_SCENARIO, type Scenario } from '../../scenario/scenario.js';
-import type { EngineKind } from '../../scenario/scenario-node.js';
-import type { Topology } from '../../scenario/topology/links.js';
-import { bisect } from '../../scenario/topology/measures.js';
-import { makeTopology } from '../../scenario/topology/registry.js';
+} from '../../testbed/report/terminal/display.js';
+import { framesToSvg, recordingScreen, type TimedFrame } from '../../testbed/report/terminal/recording.js';
+import type { Network } from '../../testbed/runner/network.js';
+import { openNetwork } from '../../testbed/runner/open-network.js';
+import type { DelayRange, LinkFault } from '../../testbed/scenario/faults/fault.js';
+import { formatNames } from '../../testbed/scenario/node-patterns.js';
+import { engineFor, type ProgramAssignment } from '../../testbed/scenario/programs/external-program.js';
+import { EMPTY_SCENARIO, type Scenario } from '../../testbed/scenario/scenario.js';
+import type { EngineKind } from '../../testbed/scenario/scenario-node.js';
+import type { Topology } from '../../testbed/scenario/topology/links.js';
+import { bisect } from '../../testbed/scenario/topology/measures.js';
+import { makeTopology } from '../../testbed/scenario/topology/registry.js';
+import { type NetworkServer, serveNetworks } from '../../testbed/server/serve-networks.js';
 import { showRecipes } from '../external-programs.js';
 import { allowsColor, type Io, UsageError, withUsageErrors } from '../io.js';
 import { programName } from '../output/format-values.js';

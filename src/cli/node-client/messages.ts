@@ -3,6 +3,7 @@ import { randomUUID } from 'node:crypto';
 import { Argument, Option } from 'commander';
 import { CallError } from '../../../clients/typescript/src/errors.js';
 import type { Node } from '../../../clients/typescript/src/node.js';
+import { toEnum, toWord } from '../../api/messages/enums.js';
 import { shownName } from '../../core/protocol/names.js';
 import {
   type MessageFilter,
@@ -13,7 +14,6 @@ import {
   Route,
   SendMessageResponse,
 } from '../../gen/peerster/v1/node.js';
-import { toEnum, toWord } from '../../node/grpc/messages/enums.js';
 import { printable } from '../../node/logging/line-formatter.js';
 import { commanderCommand, integerParser } from '../commander-command.js';
 import { ExplainedError, type Io, readArgument, UsageError } from '../io.js';

@@ -1,15 +1,12 @@
+import { serveWeb, type WebServer } from '../../api/gateway/web-server.js';
+import { detailsOf } from '../../api/messages/event-messages.js';
+import { type ServeOptions, serveNode } from '../../api/serve-node.js';
+import { checkBindHost, reasonOf } from '../../api/server/bind.js';
+import type { ListeningServer } from '../../api/server/listen.js';
 import { isRuleName } from '../../core/dissemination/spreading-rules.js';
 import { formatAddress } from '../../core/protocol/address.js';
 import { PeersterError } from '../../core/protocol/errors.js';
 import { describeIdleSetting, findIdleSettings } from '../../core/protocol/settings.js';
-import type { AttachableNode } from '../../network/attached/node/attachable-node.js';
-import type { AttachableServer } from '../../network/attached/node/attachment-service.js';
-import { findSpreadingRule } from '../../network/plugins/spreading-rule.js';
-import { detailsOf } from '../../node/grpc/messages/event-messages.js';
-import { type ServeOptions, serveNode } from '../../node/grpc/serve-node.js';
-import { checkBindHost, reasonOf } from '../../node/grpc/server/bind.js';
-import type { ListeningServer } from '../../node/grpc/server/listen.js';
-import { serveWeb, type WebServer } from '../../node/grpc/web/web-server.js';
 import { createEventLogger, loggedKinds } from '../../node/logging/event-logger.js';
 import { formatJsonLine, lineFields } from '../../node/logging/json-line.js';
 import { LineFormatter, PRINTED_KINDS } from '../../node/logging/line-formatter.js';
@@ -19,7 +16,10 @@ import type { NodeMetricsServer } from '../../node/metrics/node-metrics.js';
 import { openUdpNode, type UdpNodeOptions } from '../../node/udp/open-udp-node.js';
 import type { UdpNode } from '../../node/udp/udp-node.js';
 import { whenAborted } from '../../node/when-aborted.js';
-import { parseRuleReference } from '../../scenario/rule-reference.js';
+import type { AttachableNode } from '../../testbed/engines/attached/node/attachable-node.js';
+import type { AttachableServer } from '../../testbed/engines/attached/node/attachment-service.js';
+import { parseRuleReference } from '../../testbed/scenario/rule-reference.js';
+import { findSpreadingRule } from '../../testbed/strategies/spreading-rule.js';
 import { VERSION } from '../../version.js';
 import { type FlagValues, goCommand } from '../go-flags.js';
 import { type Io, UsageError } from '../io.js';
@@ -49,7 +49,9 @@ async function run(values: FlagValues, io: Io): Promise<number> {
   let stopRequestedAt = performance.now();
   try {
     const outputs = { lineWriter, logWriter, logger, isInteractive: io.isInteractive };
-    const attached = options.hasFaults ? await import('../../network/attached/node/attachable-node.js') : undefined;
+    const attached = options.hasFaults
+      ? await import('../../testbed/engines/attached/node/attachable-node.js')
+      : undefined;
     const attachable = attached && new attached.AttachableNode(options.spreading);
     await new NodeProgram(options, outputs, stop, () => (stopRequestedAt = performance.now()), attachable).run();
     return 0;
@@ -183,7 +185,7 @@ class NodeProgram {
         }),
     };
     if (this.attachable === undefined) return serveNode(node, options);
-    const { serveAttachableNode } = await import('../../network/attached/node/attachment-service.js');
+    const { serveAttachableNode } = await import('../../testbed/engines/attached/node/attachment-service.js');
     return serveAttachableNode(this.attachable, options);
   }
 

@@ -2,16 +2,16 @@
 import { createHash, randomBytes } from 'node:crypto';
 import { hostname, networkInterfaces } from 'node:os';
 import { resolve } from 'node:path';
+import { type MetricsAddress, parseMetricsAddress } from '../../api/metrics/metrics-server.js';
+import { type BindOptions, readOrigins } from '../../api/server/bind.js';
 import { checkRuleName, isRuleName } from '../../core/dissemination/spreading-rules.js';
 import { checkSettingsOfRule, SETTING_NAMES } from '../../core/protocol/settings.js';
-import { type BindOptions, readOrigins } from '../../node/grpc/server/bind.js';
-import { SYNC_MODES } from '../../node/log-store/log-disk.js';
-import type { Retention } from '../../node/log-store/log-store.js';
 import { LOG_FORMATS, LOG_LEVELS, type LogFormat, type LogLevel } from '../../node/logging/logger.js';
-import { type MetricsAddress, parseMetricsAddress } from '../../node/metrics/metrics-server.js';
+import { SYNC_MODES } from '../../node/storage/log/log-disk.js';
+import type { Retention } from '../../node/storage/log/log-store.js';
 import type { UdpNodeOptions } from '../../node/udp/open-udp-node.js';
-import { mapRulePath } from '../../scenario/rule-reference.js';
-import { parseSetting } from '../../scenario/yaml/shape/setting-value.js';
+import { mapRulePath } from '../../testbed/scenario/rule-reference.js';
+import { parseSetting } from '../../testbed/scenario/yaml/shape/setting-value.js';
 import { type Flag, type FlagValues, parseInteger } from '../go-flags.js';
 import { UsageError, withUsageErrors } from '../io.js';
 

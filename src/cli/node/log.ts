@@ -3,18 +3,24 @@ import { randomInt } from 'node:crypto';
 import { closeSync, existsSync, readdirSync, rmSync, statSync } from 'node:fs';
 import { join } from 'node:path';
 import { Command as Parser } from 'commander';
+import { toMessage } from '../../api/messages/log-messages.js';
 import { PeersterError } from '../../core/protocol/errors.js';
-import { ensureFolder } from '../../node/disk/ensure-folder.js';
-import { openLocked } from '../../node/disk/open-locked.js';
-import { toMessage } from '../../node/grpc/messages/log-messages.js';
-import { isBackup, restoreBackup, verifyBackup, writeBackup } from '../../node/log-store/backup.js';
-import { compactLog } from '../../node/log-store/compact-log.js';
-import { FolderDisk, logFolder, openLogFolder } from '../../node/log-store/folder-disk.js';
-import type { LogDisk } from '../../node/log-store/log-disk.js';
-import { type LogContents, type LogReader, readLog, readOrSalvage, salvageLog } from '../../node/log-store/read-log.js';
-import type { StoredMessage } from '../../node/log-store/records.js';
-import { listSegments, segmentName } from '../../node/log-store/segment.js';
-import { formatCount, formatNumber } from '../../report/format.js';
+import { ensureFolder } from '../../node/storage/ensure-folder.js';
+import { isBackup, restoreBackup, verifyBackup, writeBackup } from '../../node/storage/log/backup.js';
+import { compactLog } from '../../node/storage/log/compact-log.js';
+import { FolderDisk, logFolder, openLogFolder } from '../../node/storage/log/folder-disk.js';
+import type { LogDisk } from '../../node/storage/log/log-disk.js';
+import {
+  type LogContents,
+  type LogReader,
+  readLog,
+  readOrSalvage,
+  salvageLog,
+} from '../../node/storage/log/read-log.js';
+import type { StoredMessage } from '../../node/storage/log/records.js';
+import { listSegments, segmentName } from '../../node/storage/log/segment.js';
+import { openLocked } from '../../node/storage/open-locked.js';
+import { formatCount, formatNumber } from '../../testbed/report/format.js';
 import { commanderCommand } from '../commander-command.js';
 import type { Io } from '../io.js';
 import { formatMessageJson } from '../node-client/messages.js';

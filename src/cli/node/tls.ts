@@ -2,9 +2,9 @@
 import { X509Certificate } from 'node:crypto';
 import { existsSync } from 'node:fs';
 import { Option, Command as Parser } from 'commander';
-import { SCOPES } from '../../node/grpc/access/scope.js';
-import { CertificateFolder, subjectOf } from '../../node/tls/certificate-folder.js';
-import { type ClientIdentity, hostsOf, issueClient, renewServer, VALID_DAYS } from '../../node/tls/complete-folder.js';
+import { SCOPES } from '../../api/access/scope.js';
+import { CertificateFolder, subjectOf } from '../../api/tls/certificate-folder.js';
+import { type ClientIdentity, hostsOf, issueClient, renewServer, VALID_DAYS } from '../../api/tls/complete-folder.js';
 import { commanderCommand, integerParser } from '../commander-command.js';
 import { type Io, UsageError } from '../io.js';
 import { printList } from '../output/format-values.js';

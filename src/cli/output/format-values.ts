@@ -1,8 +1,8 @@
+import type { PortAccess } from '../../api/access/port-access.js';
 import { shownName } from '../../core/protocol/names.js';
-import type { PortAccess } from '../../node/grpc/access/port-access.js';
 import { printable } from '../../node/logging/line-formatter.js';
-import { formatNumber } from '../../report/format.js';
-import { formatShellWord } from '../../scenario/programs/commands.js';
+import { formatNumber } from '../../testbed/report/format.js';
+import { formatShellWord } from '../../testbed/scenario/programs/commands.js';
 import type { Io } from '../io.js';
 
 const UNITS = ['bytes', 'KiB', 'MiB', 'GiB'] as const;

@@ -7,7 +7,7 @@ import type { Want } from '../../core/protocol/packet.js';
 import type { Log } from '../../core/rumors/log.js';
 import type { Route } from '../../core/unicast/routing-table.js';
 import type { PacketCounters } from '../../wire/packet-counters.js';
-import type { SyncMode } from '../log-store/log-disk.js';
+import type { SyncMode } from '../storage/log/log-disk.js';
 
 /** The facts of a node that do not change while it runs. */
 export interface NodeInfo {

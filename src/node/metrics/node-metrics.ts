@@ -1,15 +1,20 @@
 // What a node shows to Prometheus and to probes: its counters, its process, and whether it works.
 import { setImmediate } from 'node:timers/promises';
 import { collectDefaultMetrics } from 'prom-client';
+import type { CallObserver } from '../../api/method.js';
+import { CallMetrics } from '../../api/metrics/call-metrics.js';
+import {
+  type Health,
+  type MetricsAddress,
+  type MetricsServer,
+  serveMetrics,
+} from '../../api/metrics/metrics-server.js';
 import { DROP_REASONS } from '../../core/protocol/events.js';
 import type { EntryKind } from '../../core/rumors/log.js';
 import { VERSION } from '../../version.js';
 import { COUNTED_KINDS, type PacketCounters } from '../../wire/packet-counters.js';
 import type { NodeControl } from '../control/node-control.js';
-import type { CallObserver } from '../grpc/method.js';
-import { CallMetrics } from './call-metrics.js';
 import { MetricRegistry, type Sample } from './metric-registry.js';
-import { type Health, type MetricsAddress, type MetricsServer, serveMetrics } from './metrics-server.js';
 
 /** The metrics of a node and the observer that counts the calls of its API. */
 export interface NodeMetricsServer extends MetricsServer {

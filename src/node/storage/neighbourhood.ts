@@ -3,7 +3,7 @@ import type { Node } from '../../core/node.js';
 import { formatAddress } from '../../core/protocol/address.js';
 import type { Peer } from '../../core/protocol/context.js';
 import type { RestoredOrigin } from '../../core/rumors/log.js';
-import type { LogStore } from '../log-store/log-store.js';
+import type { LogStore } from './log/log-store.js';
 
 const PEER = 'peer/';
 const ORIGIN = 'origin/';

@@ -5,9 +5,9 @@ import { PeersterError } from '../../core/protocol/errors.js';
 import type { DurableLog, Entry, IdRange, OpenedLog, RestoredState } from '../../core/rumors/log.js';
 import { readRumorSignature } from '../../wire/rumor-signatures.js';
 import type { MessageRequest, StorageControl, StoredAnswer } from '../control/node-control.js';
-import type { LogDisk, Progress, SyncMode } from '../log-store/log-disk.js';
-import type { LogStore } from '../log-store/log-store.js';
-import type { Fact } from '../log-store/records.js';
+import type { LogDisk, Progress, SyncMode } from './log/log-disk.js';
+import type { LogStore } from './log/log-store.js';
+import type { Fact } from './log/records.js';
 import type { Neighbourhood } from './neighbourhood.js';
 import type { NodeStorageOptions, StorageClock, StoredNode } from './storage-host.js';
 

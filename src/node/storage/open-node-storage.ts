@@ -7,10 +7,10 @@ import {
   type RestoredEntry,
   type RestoredOrigin,
 } from '../../core/rumors/log.js';
-import type { LogDisk } from '../log-store/log-disk.js';
-import { type LogStore, openLogStore } from '../log-store/log-store.js';
-import { LEFT_OUT, type LogReader } from '../log-store/read-log.js';
-import { MessageRecord } from '../log-store/records.js';
+import type { LogDisk } from './log/log-disk.js';
+import { type LogStore, openLogStore } from './log/log-store.js';
+import { LEFT_OUT, type LogReader } from './log/read-log.js';
+import { MessageRecord } from './log/records.js';
 import { LOSSES, Neighbourhood } from './neighbourhood.js';
 import { NodeStorage, VOUCHED } from './node-storage.js';
 import type { NodeStorageOptions, StorageClock } from './storage-host.js';

@@ -1,7 +1,7 @@
 import type { Node } from '../../core/node.js';
 import type { Peer } from '../../core/protocol/context.js';
 import type { PeersterError } from '../../core/protocol/errors.js';
-import type { LogStoreOptions } from '../log-store/log-store.js';
+import type { LogStoreOptions } from './log/log-store.js';
 
 /** The node whose storage it is. */
 export interface StoredNode {

@@ -16,13 +16,13 @@ import { memoryBounds } from '../../core/protocol/memory-bounds.js';
 import { checkName } from '../../core/protocol/node-name.js';
 import { checkSettingsOfRule, type Settings, settings } from '../../core/protocol/settings.js';
 import type { SigningOptions } from '../../core/rumors/signatures.js';
-import { type Folders, resolveFolders } from '../disk/disk.js';
-import { openDataFolder, type Volume } from '../disk/volume.js';
-import { checkSyncMode, type SyncMode } from '../log-store/log-disk.js';
-import type { Retention } from '../log-store/log-store.js';
 import type { DiagnosticReporter } from '../logging/logger.js';
 import type { SigningFiles } from '../open-signing.js';
 import { processMemory } from '../process-memory.js';
+import { type Folders, resolveFolders } from '../storage/blobs/disk.js';
+import { openDataFolder, type Volume } from '../storage/blobs/volume.js';
+import { checkSyncMode, type SyncMode } from '../storage/log/log-disk.js';
+import type { Retention } from '../storage/log/log-store.js';
 import type { NodeStorage } from '../storage/node-storage.js';
 import { type Address, parseAddress, parsePeerList } from './addresses/address.js';
 import { AddressBook, type UdpPeer } from './addresses/address-book.js';
@@ -212,7 +212,7 @@ async function openData(folder: string, options: CheckedOptions, book: AddressBo
   const { memory, configured, report } = options;
   const volume = await openDataFolder(folder);
   try {
-    const { openLogFolder } = await import('../log-store/folder-disk.js'); // most nodes have no log on disk
+    const { openLogFolder } = await import('../storage/log/folder-disk.js'); // most nodes have no log on disk
     const { openNodeStorage } = await import('../storage/open-node-storage.js');
     const logDisk = openLogFolder(folder);
     const storage = openNodeStorage(logDisk, {

@@ -41,7 +41,7 @@ test.concurrent('an external program that does not start fails, with what it sai
 });
 
 test.concurrent('a node by lines of JSON is graded in virtual time', async () => {
-  const program = { node: 'node node.mjs', directory: resolve('test/foreign/lines-node'), programInterface: LINES };
+  const program = { node: 'node node.mjs', directory: resolve('test/fixtures/lines-node'), programInterface: LINES };
   const result = await grade({ ...line(3), program }, async (network) => {
     expect((await network.describe()).network?.engine).toBe(networks.NetworkEngine.NETWORK_ENGINE_EMULATED);
     return play(network);

@@ -1,9 +1,9 @@
 import { join } from 'node:path';
 import { afterAll, test } from 'vitest';
 import { type Connection, connect } from '../../../clients/typescript/src/connect.js';
+import { positionOf } from '../../../src/api/messages/next.js';
 import { Random } from '../../../src/core/protocol/random.js';
 import type { NodeMessage } from '../../../src/gen/peerster/v1/node.js';
-import { positionOf } from '../../../src/node/grpc/messages/next.js';
 import { seeds } from '../../support/seeds.js';
 import { makeTestFolder } from '../../support/test-folder.js';
 import { freePorts, TestProcesses } from '../test-processes.js';

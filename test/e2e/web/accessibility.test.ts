@@ -95,7 +95,7 @@ function overfullParts(page: Page): Promise<readonly string[]> {
   );
 }
 
-// How such texts are written out: clients/web/test/ui.test.ts.
+// How such texts are written out: test/web/ui.test.ts.
 thoroughly(() =>
   test('names that turn their direction are written out everywhere, long ones have room on wide and narrow pages, and blank ones can be seen', async ({
     server,

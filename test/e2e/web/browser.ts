@@ -1,7 +1,7 @@
 import { mkdirSync } from 'node:fs';
 import type { Browser, BrowserContext, BrowserContextOptions, Page } from 'playwright-core';
 import { test as plain } from 'vitest';
-import { BROWSER_HINT, findBrowser, launchBrowser } from '../../../scripts/browser.mjs';
+import { BROWSER_HINT, findBrowser, launchBrowser } from '../../../scripts/lib/browser.mjs';
 import { ROOT } from '../../architecture/sources.js';
 import { NetworkServer } from './network-server.js';
 

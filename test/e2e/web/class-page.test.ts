@@ -1,7 +1,7 @@
 import { expect } from 'vitest';
-import { gradeClass } from '../../../src/experiment/grading/grade-class.js';
-import { classPage } from '../../../src/experiment/grading/pages.js';
-import { conformance, grading, submission } from '../../experiment/grading/submissions.js';
+import { gradeClass } from '../../../src/coursework/grader/grade-class.js';
+import { classPage } from '../../../src/coursework/grader/pages.js';
+import { conformance, grading, submission } from '../../coursework/grader/submissions.js';
 import { test } from './browser.js';
 
 /** Shares of points with several decimals: 7 requirements share 10 points. */

@@ -85,7 +85,7 @@ test('a network comes from a graph or from a file, whose mistakes lead to their 
   await page.getByRole('region', { name: 'Messages' }).waitFor();
 });
 
-// playground.test.ts follows the link of a run that failed; clients/web/test/replay.test.ts has links of which a part is missing.
+// playground.test.ts follows the link of a run that failed; test/web/replay.test.ts has links of which a part is missing.
 thoroughly(() =>
   test('a link replays the same run, and says so where a part of it is missing', async ({ server, page }) => {
     await createFromFile(page, server.url, RING);

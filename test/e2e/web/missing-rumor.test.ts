@@ -1,6 +1,6 @@
 import { createConnectTransport } from '@connectrpc/connect-web';
 import { expect } from 'vitest';
-import { Api, toDuration } from '../../../clients/web/src/api/api.js';
+import { Api, toDuration } from '../../../src/web/api/api.js';
 import { test } from './browser.js';
 
 const NETWORK = 'lab';

@@ -3,7 +3,7 @@ import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { pathToFileURL } from 'node:url';
 import { expect } from 'vitest';
-import type { Api } from '../../../clients/web/src/api/api.js';
+import type { Api } from '../../../src/web/api/api.js';
 import { ROOT } from '../../architecture/sources.js';
 import { PROGRAM } from '../../support/build.js';
 import { makeTestFolder } from '../../support/test-folder.js';

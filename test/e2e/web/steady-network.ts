@@ -6,15 +6,15 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import type { MessageInitShape } from '@bufbuild/protobuf';
 import type { ConnectRouter } from '@connectrpc/connect';
 import { connectNodeAdapter } from '@connectrpc/connect-node';
-import { NodeService } from '../../../clients/web/gen/peerster/v1/node_pb.js';
+import { NodeService } from '../../../src/gen/web/peerster/v1/node_pb.js';
 import {
   type NetworkEventSchema,
   type NetworkLinkSchema,
   NetworkService,
   NodeState,
   type WatchNetworkResponseSchema,
-} from '../../../clients/web/gen/peerster/v1alpha/network_pb.js';
-import { toDuration } from '../../../clients/web/src/api/api.js';
+} from '../../../src/gen/web/peerster/v1alpha/network_pb.js';
+import { toDuration } from '../../../src/web/api/api.js';
 
 type Event = MessageInitShape<typeof NetworkEventSchema>;
 

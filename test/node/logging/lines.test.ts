@@ -7,7 +7,7 @@ import { privateMessage, rumor, simple, status, want } from '../../../src/core/p
 import { Random } from '../../../src/core/protocol/random.js';
 import { settings } from '../../../src/core/protocol/settings.js';
 import { LineFormatter, PRINTED_KINDS, printable } from '../../../src/node/logging/line-formatter.js';
-import { makeLinks } from '../../../src/scenario/topology/registry.js';
+import { makeLinks } from '../../../src/testbed/scenario/topology/registry.js';
 import { openSimulator } from '../../support/simulator.js';
 
 const A: Peer = { host: '127.0.0.1', port: 5000 };

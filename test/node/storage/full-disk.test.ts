@@ -1,8 +1,8 @@
 import { expect, onTestFinished, test, vi } from 'vitest';
+import { startUdpNode } from '../../api/embedded-node/test-nodes.js';
+import { type NodeClient, startTestServer } from '../../api/test-server.js';
 import { newFolder } from '../../support/test-folder.js';
-import { FillingDisk } from '../disk/filling-disk.js';
-import { type NodeClient, startTestServer } from '../grpc/test-server.js';
-import { startUdpNode } from '../test-nodes.js';
+import { FillingDisk } from './blobs/filling-disk.js';
 
 const textsAt = async (client: NodeClient) => (await client.listMessages({})).messages.map(({ text }) => text);
 

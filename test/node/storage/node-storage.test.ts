@@ -3,14 +3,14 @@ import { BOUNDS } from '../../../src/core/protocol/bounds.js';
 import { PeersterError } from '../../../src/core/protocol/errors.js';
 import { type Rumor, rumor } from '../../../src/core/protocol/packet.js';
 import { Random } from '../../../src/core/protocol/random.js';
-import { EmulatedSignatures } from '../../../src/network/sim/node-options.js';
-import { OpenFile } from '../../../src/node/disk/open-file.js';
+import { OpenFile } from '../../../src/node/storage/blobs/open-file.js';
 import { StoredAnswers } from '../../../src/node/storage/node-storage.js';
 import { openUdpNode } from '../../../src/node/udp/open-udp-node.js';
+import { EmulatedSignatures } from '../../../src/testbed/engines/emulated/node-options.js';
 import { NodeHarness, peer, SELF, vector } from '../../core/node-harness.js';
 import { refusal } from '../../support/refusal.js';
 import { newFolder } from '../../support/test-folder.js';
-import { TestLogDisk } from '../log-store/test-log-disk.js';
+import { TestLogDisk } from './log/test-log-disk.js';
 import { StoredNode } from './stored-node.js';
 
 test.each([

@@ -2,13 +2,13 @@ import { cpSync, readdirSync, readFileSync, rmSync, statSync, writeFileSync } fr
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
 import { SyncMode } from '../../../src/gen/peerster/v1/node.js';
-import { compactLog } from '../../../src/node/log-store/compact-log.js';
+import { compactLog } from '../../../src/node/storage/log/compact-log.js';
 import type { UdpNodeOptions } from '../../../src/node/udp/open-udp-node.js';
 import type { UdpNode } from '../../../src/node/udp/udp-node.js';
+import { close, startUdpNode, untilMessages } from '../../api/embedded-node/test-nodes.js';
+import { startTestServer } from '../../api/test-server.js';
 import { refusal } from '../../support/refusal.js';
 import { folderForEachTest } from '../../support/test-folder.js';
-import { startTestServer } from '../grpc/test-server.js';
-import { close, startUdpNode, untilMessages } from '../test-nodes.js';
 
 let folder: string;
 folderForEachTest((path) => void (folder = path));

@@ -1,6 +1,6 @@
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import { afterEach, beforeEach, describe, expect, it, onTestFinished, test, vi } from 'vitest';
-import { EmbeddedNode } from '../../../src/node/embedded-node.js';
+import { EmbeddedNode } from '../../../src/api/embedded-node.js';
 import { SystemClock } from '../../../src/node/udp/system-clock.js';
 import { FlushScheduler } from '../../../src/node/udp/udp-node.js';
 

@@ -10,10 +10,10 @@ import { Ability, ALL_ORIGINS, rumor, status } from '../../../src/core/protocol/
 import { Backlog, type UdpNode } from '../../../src/node/udp/udp-node.js';
 import { type OnDatagram, UdpSocket } from '../../../src/node/udp/udp-socket.js';
 import { encode } from '../../../src/wire/codec.js';
+import { close, startUdpNode, untilMessages } from '../../api/embedded-node/test-nodes.js';
 import { seededBytes } from '../../support/bytes.js';
 import { refusal, refusalOf } from '../../support/refusal.js';
 import { newFolder } from '../../support/test-folder.js';
-import { close, startUdpNode, untilMessages } from '../test-nodes.js';
 
 async function publish(node: UdpNode, text: string): Promise<void> {
   await node.ready(new AbortController().signal);

@@ -1,6 +1,6 @@
 import { Option, Command as Parser } from 'commander';
-import { FAULT_NAMES } from '../../../scenario/faults/fault.js';
-import { ENGINE_KINDS } from '../../../scenario/scenario-node.js';
+import { FAULT_NAMES } from '../../../testbed/scenario/faults/fault.js';
+import { ENGINE_KINDS } from '../../../testbed/scenario/scenario-node.js';
 import { addCredentialOptions, addressOption, ConnectionOption, integerParser } from '../../commander-command.js';
 import type { Io } from '../../io.js';
 import { attachOption, spreadingOption } from '../options.js';

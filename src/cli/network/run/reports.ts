@@ -1,10 +1,9 @@
 // The results of `peerster network run` in each format. The text stands here; JSON, JUnit and HTML are made by the room `report`. What the runs were
 // made of (command and files) goes into each, so that they can be repeated.
-import { formatSeconds } from '../../../checker/format.js';
-import type { MachineReport } from '../../../checker/machine/machine-monitor.js';
-import { evidenceItems, type Violation } from '../../../checker/result.js';
-import { brokenAssertions } from '../../../experiment/run-all.js';
-import type { NetworkReport } from '../../../network/metrics/network-report.js';
+import { formatSeconds } from '../../../testbed/checker/format.js';
+import type { MachineReport } from '../../../testbed/checker/machine/machine-monitor.js';
+import { evidenceItems, type Violation } from '../../../testbed/checker/result.js';
+import type { NetworkReport } from '../../../testbed/recording/network-report.js';
 import {
   boundOf,
   type ComparisonRow,
@@ -12,7 +11,7 @@ import {
   curveEnd,
   formatMeasure,
   type RuleRuns,
-} from '../../../report/comparison.js';
+} from '../../../testbed/report/comparison.js';
 import {
   comparisonToJson,
   comparisonToJunit,
@@ -20,10 +19,10 @@ import {
   runsToJunit,
   unstartedJson,
   unstartedJunit,
-} from '../../../report/exports.js';
-import { formatCount, formatNumber, formatValue } from '../../../report/format.js';
-import { unstartedPage } from '../../../report/html/page.js';
-import { type Provenance, provenanceInWords } from '../../../report/provenance.js';
+} from '../../../testbed/report/exports.js';
+import { formatCount, formatNumber, formatValue } from '../../../testbed/report/format.js';
+import { unstartedPage } from '../../../testbed/report/html/page.js';
+import { type Provenance, provenanceInWords } from '../../../testbed/report/provenance.js';
 import {
   curveOf,
   hasOnlyMeasures,
@@ -39,12 +38,13 @@ import {
   type SummaryNumber,
   trafficPerDelivery,
   withNever,
-} from '../../../report/results.js';
-import { formatPercent as formatShare } from '../../../scenario/assertion.js';
-import { MAELSTROM } from '../../../scenario/courses/maelstrom.js';
-import { courseOfAll } from '../../../scenario/programs/external-program.js';
-import type { Scenario } from '../../../scenario/scenario.js';
-import { notesOf } from '../../../scenario/spreading.js';
+} from '../../../testbed/report/results.js';
+import { brokenAssertions } from '../../../testbed/runner/run-all.js';
+import { formatPercent as formatShare } from '../../../testbed/scenario/assertion.js';
+import { MAELSTROM } from '../../../testbed/scenario/courses/maelstrom.js';
+import { courseOfAll } from '../../../testbed/scenario/programs/external-program.js';
+import type { Scenario } from '../../../testbed/scenario/scenario.js';
+import { notesOf } from '../../../testbed/scenario/spreading.js';
 import { type Io, writeOutput } from '../../io.js';
 import { formatColumns, formatCurve, formatDecimal, formatPercent, formatWhole } from '../../output/format-values.js';
 import type { RunFlags } from '../read-network-file.js';
@@ -64,8 +64,9 @@ export async function writeReports(rules: AllRules, provenance: Provenance, flag
 }
 
 async function formatPage(rules: AllRules, provenance: Provenance, isOne: boolean): Promise<string> {
-  if (!isOne) return (await import('../../../report/html/comparison-page.js')).comparisonPage(rules, provenance);
-  return (await import('../../../report/html/sections.js')).reportPage(rules[0], provenance);
+  if (!isOne)
+    return (await import('../../../testbed/report/html/comparison-page.js')).comparisonPage(rules, provenance);
+  return (await import('../../../testbed/report/html/sections.js')).reportPage(rules[0], provenance);
 }
 
 /** The same for external programs that do not build or start. */

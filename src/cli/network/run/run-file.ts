@@ -3,29 +3,29 @@
 // builds the programs, and an isolated one plays them.
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { encodeReplay } from '../../../../clients/web/src/network/replay.js';
+import { toDuration } from '../../../api/messages/durations.js';
 import { isRuleName } from '../../../core/dissemination/spreading-rules.js';
 import { PeersterError } from '../../../core/protocol/errors.js';
 import { Random } from '../../../core/protocol/random.js';
-import type { RunProgress } from '../../../experiment/network.js';
-import { withBuiltPrograms } from '../../../experiment/open-network.js';
-import { brokenAssertions, runAll } from '../../../experiment/run-all.js';
 import { type CreateNetworkRequest, NetworkEngine, Replay } from '../../../gen/peerster/v1alpha/network.js';
-import type { ClockLog } from '../../../network/engine/capture/clock-log.js';
-import type { RunObserverFactory } from '../../../network/engine/network-observer.js';
-import { toDuration } from '../../../node/grpc/messages/durations.js';
-import { type ChartData, collectChartData } from '../../../report/chart-data.js';
-import type { RuleRuns } from '../../../report/comparison.js';
-import { csvRowsOf, measuresCsv } from '../../../report/exports.js';
-import { formatCount, formatNumber } from '../../../report/format.js';
-import { provenanceOf } from '../../../report/provenance.js';
-import { measureTable, outcomeOf, type ScenarioRun, type ScenarioRuns } from '../../../report/results.js';
-import { decodeText } from '../../../scenario/decode-text.js';
-import type { ProgramAssignment } from '../../../scenario/programs/external-program.js';
-import type { Scenario } from '../../../scenario/scenario.js';
-import { notesOf, rulesOf } from '../../../scenario/spreading.js';
-import { findComponents } from '../../../scenario/topology/measures.js';
-import { resolveLinks } from '../../../scenario/topology/resolve-links.js';
+import type { RunObserverFactory } from '../../../testbed/engines/network-observer.js';
+import type { ClockLog } from '../../../testbed/recording/capture/clock-log.js';
+import { type ChartData, collectChartData } from '../../../testbed/report/chart-data.js';
+import type { RuleRuns } from '../../../testbed/report/comparison.js';
+import { csvRowsOf, measuresCsv } from '../../../testbed/report/exports.js';
+import { formatCount, formatNumber } from '../../../testbed/report/format.js';
+import { provenanceOf } from '../../../testbed/report/provenance.js';
+import { measureTable, outcomeOf, type ScenarioRun, type ScenarioRuns } from '../../../testbed/report/results.js';
+import type { RunProgress } from '../../../testbed/runner/network.js';
+import { withBuiltPrograms } from '../../../testbed/runner/open-network.js';
+import { brokenAssertions, runAll } from '../../../testbed/runner/run-all.js';
+import { decodeText } from '../../../testbed/scenario/decode-text.js';
+import type { ProgramAssignment } from '../../../testbed/scenario/programs/external-program.js';
+import type { Scenario } from '../../../testbed/scenario/scenario.js';
+import { notesOf, rulesOf } from '../../../testbed/scenario/spreading.js';
+import { findComponents } from '../../../testbed/scenario/topology/measures.js';
+import { resolveLinks } from '../../../testbed/scenario/topology/resolve-links.js';
+import { encodeReplay } from '../../../web/network/replay.js';
 import { checkWalls, isolate, readIsolated, showRecipes } from '../../external-programs.js';
 import { ExitError, ExplainedError, type Io, UsageError, withUsageErrors, writeOutput } from '../../io.js';
 import { formatWhole, ProgressLine } from '../../output/format-values.js';
@@ -346,7 +346,8 @@ async function openTrafficFiles(
   { name, nodes, pcap }: Scenario,
   { pcap: folder = pcap, shiviz, compare, seed, sameSeed, runs }: ResolvedRunFlags,
 ): Promise<TrafficFiles> {
-  const capture = folder === undefined ? undefined : await import('../../../network/engine/capture/traffic-capture.js');
+  const capture =
+    folder === undefined ? undefined : await import('../../../testbed/recording/capture/traffic-capture.js');
   const clockLog = shiviz === undefined ? undefined : await openClockLog(shiviz, nodes.length);
   const capturesOf = (rule: string, number: number): RunObserverFactory[] => {
     if (capture === undefined || folder === undefined) return [];
@@ -374,6 +375,6 @@ async function openClockLog(path: string, nodes: number): Promise<ClockLog> {
     throw new UsageError(
       `--shiviz is for at most ${formatNumber(MOST_LOGGED_NODES)} nodes, of which it draws a column each: take fewer, or --pcap`,
     );
-  const { ClockLog: Log } = await import('../../../network/engine/capture/clock-log.js');
+  const { ClockLog: Log } = await import('../../../testbed/recording/capture/clock-log.js');
   return withUsageErrors(() => new Log(path));
 }

@@ -1,7 +1,7 @@
 import { InvalidArgumentError, Option, Command as Parser } from 'commander';
-import type { SweepPart } from '../../../experiment/sweep/sweep-folder.js';
-import { parseText } from '../../../scenario/yaml/shape/scalars.js';
-import { fraction } from '../../../scenario/yaml/shape/units.js';
+import type { SweepPart } from '../../../testbed/runner/sweep/sweep-folder.js';
+import { parseText } from '../../../testbed/scenario/yaml/shape/scalars.js';
+import { fraction } from '../../../testbed/scenario/yaml/shape/units.js';
 import { addText, integerParser } from '../../commander-command.js';
 import { type Io, UsageError } from '../../io.js';
 import { FIRST_SEED_OPTION } from '../options.js';
@@ -86,7 +86,7 @@ function mergeParser(io: Io): Parser {
 export function sweepWorkerParser(): Parser {
   return new Parser('sweep-worker').action(async () => {
     if (process.send === undefined) throw new UsageError('a worker is started by peerster network sweep, not by hand');
-    await (await import('../../../experiment/sweep/play-jobs.js')).runSweepWorker();
+    await (await import('../../../testbed/runner/sweep/play-jobs.js')).runSweepWorker();
   });
 }
 

@@ -1,5 +1,17 @@
 // `peerster network sweep`: plays the runs that a folder still lacks, on as many processes as there are cores, or one part of them, and puts the tables together.
 import { availableParallelism } from 'node:os';
+import { formatCount, formatNumber, formatValue } from '../../../testbed/report/format.js';
+import { provenanceOf } from '../../../testbed/report/provenance.js';
+import {
+  formatInterval,
+  LEAST_RUNS,
+  mediansOf,
+  type SweepMedians,
+  type SweepParameter,
+  type SweepResults,
+  shownMeasures,
+} from '../../../testbed/report/sweep/measures.js';
+import { mediansCsv, runsCsv, sweepPage } from '../../../testbed/report/sweep/page.js';
 import {
   playJobs,
   playRun,
@@ -8,7 +20,7 @@ import {
   type RunPlayer,
   type SweepJob,
   type SweepRunRequest,
-} from '../../../experiment/sweep/play-jobs.js';
+} from '../../../testbed/runner/sweep/play-jobs.js';
 import {
   byCombination,
   changesOf,
@@ -26,25 +38,13 @@ import {
   SweepFolder,
   type SweepPart,
   type SweepProvenance,
-} from '../../../experiment/sweep/sweep-folder.js';
-import { findRunningProgram } from '../../../network/processes/supervisor/built-program.js';
-import { formatCount, formatNumber, formatValue } from '../../../report/format.js';
-import { provenanceOf } from '../../../report/provenance.js';
-import {
-  formatInterval,
-  LEAST_RUNS,
-  mediansOf,
-  type SweepMedians,
-  type SweepParameter,
-  type SweepResults,
-  shownMeasures,
-} from '../../../report/sweep/measures.js';
-import { mediansCsv, runsCsv, sweepPage } from '../../../report/sweep/page.js';
-import { formatOptions, formatShellWord } from '../../../scenario/programs/commands.js';
-import type { Scenario } from '../../../scenario/scenario.js';
-import type { EngineKind } from '../../../scenario/scenario-node.js';
-import { notesOf } from '../../../scenario/spreading.js';
-import { formatChange } from '../../../scenario/yaml/changes/parse-changed-file.js';
+} from '../../../testbed/runner/sweep/sweep-folder.js';
+import { formatOptions, formatShellWord } from '../../../testbed/scenario/programs/commands.js';
+import type { Scenario } from '../../../testbed/scenario/scenario.js';
+import type { EngineKind } from '../../../testbed/scenario/scenario-node.js';
+import { notesOf } from '../../../testbed/scenario/spreading.js';
+import { formatChange } from '../../../testbed/scenario/yaml/changes/parse-changed-file.js';
+import { findRunningProgram } from '../../../testbed/supervisor/built-program.js';
 import { ExplainedError, type Io, UsageError, withUsageErrors } from '../../io.js';
 import { formatColumns, formatMinutes, ProgressLine } from '../../output/format-values.js';
 import {

@@ -1,0 +1,33 @@
+// Plays bench/million.yaml by `peerster network run`, in a process of its own, and measures what that costs.
+import { spawnSync } from 'node:child_process';
+
+/** Prints what the process has used when it ends. */
+const MEASURE = 'data:text/javascript,process.on("exit",()=>console.error(JSON.stringify(process.resourceUsage())))';
+
+/** By default V8 takes 4 GB on a machine of 24, which a million nodes nearly fill: then it only collects. */
+const ROOM = '--max-old-space-size=8192';
+
+/** `changes`: as `--set` takes them. Returns the report of the run, and its cost. */
+export function playMillion(...changes) {
+  const began = performance.now();
+  const words = [
+    'network',
+    'run',
+    'bench/million.yaml',
+    '--json',
+    '-',
+    ...changes.flatMap((change) => ['--set', change]),
+  ];
+  const run = spawnSync(process.execPath, [ROOM, '--import', MEASURE, 'dist/peerster.cjs', ...words], {
+    encoding: 'utf8',
+    maxBuffer: 64 << 20,
+  });
+  if (run.status !== 0) throw new Error(run.stderr);
+  const { maxRSS, userCPUTime, systemCPUTime } = JSON.parse(run.stderr.trim().split('\n').at(-1));
+  const cost = {
+    seconds: (performance.now() - began) / 1_000,
+    cpuSeconds: (userCPUTime + systemCPUTime) / 1e6,
+    mebibytes: maxRSS / 1_024,
+  };
+  return { report: JSON.parse(run.stdout).runs[0].report, cost };
+}

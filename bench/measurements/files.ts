@@ -1,0 +1,121 @@
+import { createCipheriv } from 'node:crypto';
+import { appendFileSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { DEFAULT_SETTINGS } from '../../src/core/protocol/settings.js';
+import { type Figures, figureRow, type Measurement, type Row, ratioRow } from '../harness/measurement.js';
+import { type Worker, withFolder, withWorkers } from '../harness/process.js';
+
+const MiB = 1_048_576;
+const BYTES = 64 * MiB;
+const ZEROS = Buffer.alloc(MiB);
+const CHUNKS = BYTES / 8_192;
+
+interface Fetched {
+  readonly seconds: number;
+  readonly grown: number;
+}
+
+/** Files that are got before the clock runs: V8 compiles a part of the code anew for each of them, on the processors that are measured. */
+const WARM_UPS = ['first', 'second', 'third', 'fourth'];
+
+/** Gives `act` a folder with a file of 64 MiB without a pattern, and others to be got before it. Ends what it has started. */
+function withFile(act: (folder: string, start: (name: string) => Worker) => Promise<Figures>): Promise<Figures> {
+  return withFolder(async (folder) => {
+    const zeros = Buffer.alloc(BYTES);
+    const bytes = createCipheriv('aes-128-ctr', Buffer.alloc(16), Buffer.alloc(16)).update(zeros);
+    writeFileSync(join(folder, 'film'), bytes);
+    WARM_UPS.forEach((name, at) => writeFileSync(join(folder, name), turned(bytes, at + 1)));
+    return withWorkers((start) => act(folder, start));
+  });
+}
+
+/** The same bytes from another one on: no chunk is one of the first file's. */
+function turned(bytes: Buffer, by: number): Buffer {
+  return Buffer.concat([bytes.subarray(by), bytes.subarray(0, by)]);
+}
+
+/**
+ * Takes as much of the system's cache as a download fills, and gives it back. A virtual machine's memory that nobody has used of late is
+ * slow at first (measured: 90 ms for 64 MiB instead of 15): without this, who writes second would pay for it.
+ */
+function touchMemory(folder: string): void {
+  const scratch = join(folder, 'scratch');
+  for (let mebibytes = 0; mebibytes < (4 * BYTES) / MiB; mebibytes++) appendFileSync(scratch, ZEROS);
+  rmSync(scratch);
+}
+
+const bare = (relays: number) => (): Promise<Figures> =>
+  withFile(async (folder, start) => {
+    let { port } = await start('bare-files').ask<{ port: number }>('source', { file: join(folder, 'film') });
+    for (let relay = 0; relay < relays; relay++)
+      ({ port } = await start('bare-files').ask<{ port: number }>('relay', { port }));
+    const order = { port, chunks: CHUNKS, window: DEFAULT_SETTINGS.dataWindow };
+    const getter = start('bare-files');
+    for (const name of WARM_UPS) await getter.ask('fetch', { ...order, file: join(folder, `${name} copy`) });
+    touchMemory(folder);
+    const { seconds } = await getter.ask<Fetched>('fetch', { ...order, file: join(folder, 'copy') });
+    return { rate: BYTES / 1e6 / seconds };
+  });
+
+const nodes = (relays: number) => (): Promise<Figures> =>
+  withFile(async (folder, start) => {
+    const line: Worker[] = [];
+    let peers: string[] = [];
+    for (let at = 0; at < relays + 2; at++) {
+      const node = start('file-node');
+      peers = [(await node.ask<{ address: string }>('open', { name: `n${at}`, peers, folder })).address];
+      line.push(node);
+    }
+    const [source, getter] = [line[0], line.at(-1)] as [Worker, Worker];
+    await source.ask('meet', { name: `n${relays + 1}` });
+    await getter.ask('meet', { name: 'n0' });
+    const fetch = async (path: string): Promise<Fetched> => {
+      const { metahash } = await source.ask<{ metahash: string }>('share', { path });
+      touchMemory(folder);
+      return getter.ask<Fetched>('fetch', { metahash, name: path, from: 'n0' });
+    };
+    const warmUps: Fetched[] = [];
+    for (const name of WARM_UPS) warmUps.push(await fetch(name));
+    const [first] = warmUps as [Fetched];
+    const { seconds, grown } = await fetch('film');
+    const [sent, got] = [join(folder, 'film'), join(folder, `n${relays + 1}`, 'film')].map((file) =>
+      readFileSync(file),
+    );
+    return {
+      rate: BYTES / 1e6 / seconds,
+      firstRate: BYTES / 1e6 / first.seconds,
+      grown: first.grown / 1e6,
+      grownInAll: grown / 1e6,
+      wrong: sent?.equals(got as Buffer) === true ? 0 : 1,
+    };
+  });
+
+function rowsOf(way: string, about: string): Row[] {
+  const [ours, yardstick] = [way, `bare-${way}`];
+  return [
+    ratioRow(`files.${way}.ratio`, `${about}: ÷ the bare path's`, 'rate', [ours, yardstick]),
+    figureRow(`files.${way}.rate`, about, 'MB/s', [ours, 'rate']),
+    figureRow(`files.${way}.first`, `${about}: the first file of a new process`, 'MB/s', [ours, 'firstRate']),
+    figureRow(`files.bare-${way}.rate`, `the bare path, ${way}`, 'MB/s', [yardstick, 'rate']),
+    figureRow(`files.${way}.grown`, `${about}: growth of the downloader by the first file, resident`, 'MB', [
+      ours,
+      'grown',
+    ]),
+    figureRow(`files.${way}.grown.in-all`, `${about}: the same by all five files`, 'MB', [ours, 'grownInAll']),
+    figureRow(`files.${way}.wrong`, `${about}: files with other bytes`, 'files', [ours, 'wrong']),
+  ];
+}
+
+export const files: Measurement = {
+  name: 'files',
+  about:
+    'A download of 64 MiB on loopback, each node a process, beside the bare path (read, SHA-256 of 8 KiB, datagrams both ways, write) in as many processes with the same window',
+  repetitions: 5,
+  jobs: [
+    { name: 'bare-direct', run: bare(0) },
+    { name: 'direct', run: nodes(0) },
+    { name: 'bare-relay', run: bare(1) },
+    { name: 'relay', run: nodes(1) },
+  ],
+  rows: [...rowsOf('direct', 'from a neighbour'), ...rowsOf('relay', 'over one relay')],
+};

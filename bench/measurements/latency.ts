@@ -1,0 +1,90 @@
+import { spawnSync } from 'node:child_process';
+import {
+  byTurns,
+  type Figures,
+  figureRow,
+  type Job,
+  type Measurement,
+  type Row,
+  ratioOfTurns,
+  ratioRow,
+} from '../harness/measurement.js';
+import { askOnce } from '../harness/process.js';
+
+/** js-libp2p, which is no package of Peerster. */
+const GOSSIPSUB = 'bench/gossipsub';
+
+const PROGRAMS = {
+  bare: { program: 'bare' },
+  gossipsub: { program: 'gossipsub' },
+  tree: { program: 'peerster', spreading: 'tree' },
+  mongering: { program: 'peerster', spreading: 'mongering' },
+} as const;
+type Program = keyof typeof PROGRAMS;
+
+/** What is measured with how many nodes. */
+const NETWORKS: readonly { readonly nodes: number; readonly programs: readonly ['bare', 'tree', ...Program[]] }[] = [
+  { nodes: 10, programs: ['bare', 'tree', 'mongering', 'gossipsub'] },
+  { nodes: 50, programs: ['bare', 'tree', 'gossipsub'] },
+];
+
+function jobOf(program: Program, nodes: number): Job {
+  const facts = { ...PROGRAMS[program], nodes, topology: 'regular:4', extensions: 1, texts: 1_000, seed: 5 };
+  const run = (): Promise<Figures> => askOnce('latency', 'run', facts);
+  return program === 'gossipsub'
+    ? { name: `${nodes}.${program}`, hasNoDatagrams: true, run }
+    : { name: `${nodes}.${program}`, run };
+}
+
+function jobsOf(nodes: number, [bare, tree, ...others]: (typeof NETWORKS)[number]['programs']): Job[] {
+  return [...byTurns(jobOf(bare, nodes), jobOf(tree, nodes)), ...others.map((program) => jobOf(program, nodes))];
+}
+
+function timesOf(program: Program, nodes: number): Row[] {
+  const job = `${nodes}.${program}`;
+  const row = (name: string, about: string): Row =>
+    figureRow(`latency.${job}.${name}`, `${nodes} nodes, ${program}: ${about}`, 'ms', [job, name]);
+  return [row('median', 'median'), row('p99', '99th percentile'), row('first', 'the first text of a node, median')];
+}
+
+function ratiosOf(nodes: number): Row[] {
+  const row = (yardstick: Program, name: string, about: string, ratio = ratioRow): Row =>
+    ratio(`latency.${nodes}.tree.${yardstick}-${name}-ratio`, `${nodes} nodes, tree: ${about} ÷ ${yardstick}'s`, name, [
+      `${nodes}.tree`,
+      `${nodes}.${yardstick}`,
+    ]);
+  return [
+    row('bare', 'median', 'median', ratioOfTurns),
+    row('gossipsub', 'median', 'median'),
+    row('gossipsub', 'p99', '99th percentile'),
+  ];
+}
+
+function datagramsOf(program: Program, nodes: number): Row {
+  return figureRow(`latency.${nodes}.${program}.datagrams`, `${nodes} nodes, ${program}: datagrams`, '/delivery', [
+    `${nodes}.${program}`,
+    'datagramsPerDelivery',
+  ]);
+}
+
+/** Installs js-libp2p where it is missing. */
+function lacks(): string | undefined {
+  const { status } = spawnSync(process.execPath, ['scripts/build/install.mjs', 'run', GOSSIPSUB], { stdio: 'inherit' });
+  return status === 0 ? undefined : `the packages of ${GOSSIPSUB} could not be installed`;
+}
+
+export const latency: Measurement = {
+  name: 'latency',
+  about:
+    '1,000 texts of 100 bytes, one at a time and in turn from all nodes of one process in a random 4-regular graph: from publication until the last node has it',
+  repetitions: 3,
+  lacks,
+  jobs: NETWORKS.flatMap(({ nodes, programs }) => jobsOf(nodes, programs)),
+  rows: NETWORKS.flatMap(({ nodes, programs }) => [
+    ...ratiosOf(nodes),
+    ...programs.flatMap((program) => timesOf(program, nodes)),
+    ...programs
+      .filter((program) => program === 'tree' || program === 'mongering')
+      .map((program) => datagramsOf(program, nodes)),
+  ]),
+};

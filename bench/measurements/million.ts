@@ -1,0 +1,33 @@
+import { type Figures, figureRow, type Measurement, type Row } from '../harness/measurement.js';
+import { playMillion } from '../large-run.mjs';
+
+/** What the links lose. */
+const LOSSES = [0, 0.05];
+
+function rowsOf(loss: number): Row[] {
+  const job = `million.${loss}`;
+  const about = loss === 0 ? 'nothing lost' : `${loss * 100} % of the datagrams lost`;
+  const row = (name: string, what: string, unit: string): Row =>
+    figureRow(`${job}.${name}`, `${about}: ${what}`, unit, [job, name]);
+  return [
+    row('seconds', 'from the start of the process to its end', 's'),
+    row('cpuSeconds', 'CPU', 's'),
+    row('mebibytes', 'memory of the process at most', 'MiB'),
+    row('datagrams', 'datagrams', 'datagrams'),
+    row('missing', 'not reached', 'of all'),
+  ];
+}
+
+async function play(loss: number): Promise<Figures> {
+  const { report, cost } = playMillion(`loss=${loss}`);
+  return { ...cost, datagrams: report.traffic.reduce((sum, { packets }) => sum + packets, 0), missing: report.residue };
+}
+
+/** Once: it is long. */
+export const million: Measurement = {
+  name: 'million',
+  about: 'One rumor in a random 8-regular graph of 1,000,000 emulated nodes: `peerster network run bench/million.yaml`',
+  repetitions: 1,
+  jobs: LOSSES.map((loss) => ({ name: `million.${loss}`, run: () => play(loss) })),
+  rows: LOSSES.flatMap(rowsOf),
+};

@@ -1,0 +1,33 @@
+// Bundles bench and runs it under plain Node: what is measured is the program, not a test runner's version of it.
+//
+//   node bench/run.mjs [--check] [--only=NAME,…] [--reps=N] [--write]
+//   node bench/run.mjs fuzz [DATAGRAMS] [SEED]
+import { spawnSync } from 'node:child_process';
+import { readdirSync, rmSync } from 'node:fs';
+import { fileURLToPath } from 'node:url';
+import { build } from 'esbuild';
+
+const root = fileURLToPath(new URL('..', import.meta.url));
+const [program, args] = process.argv[2] === 'fuzz' ? ['fuzz', process.argv.slice(3)] : ['main', process.argv.slice(2)];
+const outdir = `${root}.cache/${program === 'fuzz' ? 'fuzz' : 'bench'}`;
+rmSync(outdir, { recursive: true, force: true });
+const workers = readdirSync(`${root}bench/workers`).map((file) => `bench/workers/${file}`);
+await build({
+  absWorkingDir: root,
+  entryPoints: [`bench/${program}.ts`, ...workers],
+  outdir,
+  outbase: 'bench',
+  bundle: true,
+  platform: 'node',
+  target: 'node20',
+  format: 'esm',
+  packages: 'external',
+  define: { PEERSTER_VERSION: '"bench"' },
+  logLevel: 'warning',
+});
+const run = spawnSync(process.execPath, [`${outdir}/${program}.js`, ...args], {
+  cwd: root,
+  stdio: 'inherit',
+  env: { ...process.env, NODE_ENV: 'production' },
+});
+process.exit(run.status ?? 1);

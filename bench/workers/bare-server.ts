@@ -1,0 +1,48 @@
+import { createServer } from 'nice-grpc';
+import { MessageKind, NodeServiceDefinition, type WatchRumorsResponse } from '../../src/gen/peerster/v1/node.js';
+import { textOf } from './messages.js';
+
+const { sendMessage, watchRumors } = NodeServiceDefinition.methods;
+
+/** Two methods of the API as nice-grpc serves them with nothing behind: the yardsticks of SendMessage and WatchRumors. */
+const definition = { ...NodeServiceDefinition, methods: { sendMessage, watchRumors } } as const;
+const next = (position: number): string => `${position}.1f2e3d4c5b6.00000000-0000-4000-8000-000000000000`;
+
+export interface BareServer {
+  readonly address: string;
+  /** Makes the streams that are open begin. */
+  begin(messages: number): void;
+}
+
+/** Answers SendMessage with a response of the usual size, and WatchRumors with one message per response. */
+export async function serveBare(): Promise<BareServer> {
+  let begin: BareServer['begin'] = () => {};
+  const begun = new Promise<number>((resolve) => (begin = resolve));
+  const server = createServer();
+  server.add(definition, {
+    sendMessage: async () => ({ origin: 'node-0', id: 1, next: next(1) }),
+    async *watchRumors() {
+      yield { event: { $case: 'subscribed' as const, value: {} }, next: next(0) };
+      const messages = await begun;
+      for (let number = 0; number < messages; number++) yield response(number);
+    },
+  });
+  const port = await server.listen('127.0.0.1:0');
+  return { address: `127.0.0.1:${port}`, begin };
+}
+
+function response(number: number): WatchRumorsResponse {
+  const message = {
+    kind: MessageKind.MESSAGE_KIND_RUMOR,
+    origin: 'node-0',
+    id: number + 1,
+    text: textOf(number),
+    receivedFrom: '',
+    acceptTime: { seconds: 1_800_000_000n, nanos: number },
+    number: BigInt(number + 1),
+    destination: '',
+    next: next(number + 1),
+    node: '',
+  };
+  return { event: { $case: 'messages', value: { messages: [message] } }, next: next(number + 1) };
+}

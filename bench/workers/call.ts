@@ -1,0 +1,102 @@
+import { Agent, request } from 'node:http';
+import { type Client, createChannel, createClient } from 'nice-grpc';
+import { toGrpcCredentials } from '../../clients/typescript/src/credentials.js';
+import { NodeServiceDefinition, type WatchRumorsResponse } from '../../src/gen/peerster/v1/node.js';
+import { answer } from '../harness/answer.js';
+import type { Calls } from '../harness/measured-server.js';
+import { textOf } from './messages.js';
+
+type NodeClient = Client<typeof NodeServiceDefinition>;
+
+/** By the names that the servers were given. */
+const clients = new Map<string, NodeClient>();
+const addresses = new Map<string, string>();
+const agent = new Agent({ keepAlive: true });
+let streams: AsyncIterator<WatchRumorsResponse>[] = [];
+
+answer({
+  /** `tls`: the folder of certificates, for a server that speaks TLS. */
+  connect({ name, address, tls = '' }: { name: string; address: string; tls?: string }) {
+    const { channel, options } = toGrpcCredentials({ tls });
+    clients.set(name, createClient(NodeServiceDefinition, createChannel(address, channel, options)));
+    addresses.set(name, address);
+  },
+
+  /** SendMessage with so many calls in flight for `ms`. */
+  async send({ name, inFlight, ms, http = false, copies = 0 }: Calls & { readonly name: string }) {
+    const client = clientOf(name);
+    const send = http
+      ? (text: string) => sendByHttp(addresses.get(name) as string, text)
+      : (text: string) => client.sendMessage({ text, copies });
+    const start = performance.now();
+    let calls = 0;
+    const one = async (): Promise<void> => {
+      while (performance.now() - start < ms) {
+        await send(textOf(calls++));
+      }
+    };
+    await Promise.all(Array.from({ length: inFlight }, one));
+    return { calls, seconds: (performance.now() - start) / 1000 };
+  },
+
+  /** Opens watches; resolves once every subscription stands. */
+  async watch({ name, watchers, beginning }: { name: string; watchers: number; beginning: boolean }) {
+    const client = clientOf(name);
+    streams = Array.from({ length: watchers }, () => client.watchRumors({ beginning })[Symbol.asyncIterator]());
+    await Promise.all(streams.map((stream) => stream.next()));
+  },
+
+  /** Reads `messages` from every watch. */
+  async read({ messages }: { messages: number }) {
+    const start = performance.now();
+    const counts = await Promise.all(streams.map((stream) => count(stream, messages)));
+    const seconds = (performance.now() - start) / 1000;
+    const responses = counts.reduce((sum, each) => sum + each.responses, 0);
+    const missing = counts.reduce((sum, each) => sum + messages - each.inOrder, 0);
+    return {
+      messagesPerSecond: (messages * streams.length) / seconds,
+      perResponse: (messages * streams.length) / responses,
+      missing,
+    };
+  },
+});
+
+/** As a browser does. */
+function sendByHttp(address: string, text: string): Promise<void> {
+  return new Promise((resolve, reject) => {
+    const options = { method: 'POST', agent, headers: { 'content-type': 'application/json' } };
+    const call = request(`http://${address}/peerster.v1.NodeService/SendMessage`, options, (response) => {
+      response
+        .resume()
+        .on('end', () => (response.statusCode === 200 ? resolve() : reject(new Error(`HTTP ${response.statusCode}`))));
+    });
+    call.on('error', reject).end(JSON.stringify({ text }));
+  });
+}
+
+function clientOf(name: string): NodeClient {
+  const client = clients.get(name);
+  if (client === undefined) throw new Error(`there is no connection ${name}`);
+  return client;
+}
+
+/** `inOrder`: messages that came with the number with which they had to come. */
+async function count(
+  stream: AsyncIterator<WatchRumorsResponse>,
+  messages: number,
+): Promise<{ responses: number; inOrder: number }> {
+  let [responses, inOrder, expected] = [0, 0, -1n];
+  for (let seen = 0; seen < messages; ) {
+    const { value, done } = await stream.next();
+    if (done === true) break;
+    const { event } = value;
+    if (event?.$case !== 'messages') continue;
+    responses++;
+    for (const { number } of event.value.messages) {
+      seen++;
+      if (number === expected || expected < 0n) inOrder++;
+      expected = number + 1n;
+    }
+  }
+  return { responses, inOrder };
+}

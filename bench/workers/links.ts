@@ -1,0 +1,86 @@
+import type { Socket } from 'node:dgram';
+import { setTimeout as sleep } from 'node:timers/promises';
+import { Random } from '../../src/core/protocol/random.js';
+import { UdpProxy } from '../../src/testbed/engines/sockets/proxy/udp-proxy.js';
+import type { SocketAddress } from '../../src/testbed/scenario/courses/course.js';
+import { loss, uniformDelay } from '../../src/testbed/scenario/faults/fault.js';
+import { DROP, type LinkRule } from '../../src/testbed/scenario/links/link-rule.js';
+import { LinkRules } from '../../test/support/link-rules.js';
+import { answer } from '../harness/answer.js';
+import { openUdpSocket } from '../harness/udp-socket.js';
+
+interface LinksFacts {
+  readonly packets: number;
+  /** A second. */
+  readonly rate: number;
+  readonly loss: number;
+  /** ms. */
+  readonly delay: { readonly min: number; readonly max: number };
+}
+
+const BYTES = 100;
+const NOTHING = new Int32Array(new SharedArrayBuffer(4));
+
+answer({
+  /** Datagrams over one link: how much later than asked they arrive, in ms, and how many of them get lost. */
+  async relay({ packets, rate, loss: share, delay: range }: LinksFacts) {
+    const random = new Random(1);
+    const rules = new LinkRules(loss(share, random.fork('loss')), uniformDelay(range, random.fork('delay')));
+    const due = new Map<number, number>();
+    const note: LinkRule = (from, to, bytes, now) => {
+      const asked = rules.transitTime(from, to, bytes, now);
+      if (asked !== DROP) due.set(passed, now + asked);
+      passed++;
+      return asked;
+    };
+    let passed = 0;
+    const proxy = new UdpProxy({ behaviour: new LinkRules(note), clock: () => performance.now() });
+    proxy.link(0, 1);
+    const [sender, receiver] = await Promise.all([attachSocket(proxy, 0), attachSocket(proxy, 1)]);
+    const late: number[] = [];
+    receiver.on('message', (bytes: Buffer) =>
+      late.push(performance.now() - (due.get(bytes.readUInt32LE(1)) as number)),
+    );
+    await send(sender, (proxy.addressOf(1, 0) as SocketAddress).port, packets, rate, () => passed);
+    await sleep(range.max + 100);
+    for (const socket of [sender, receiver]) socket.close();
+    proxy.close();
+    return { ...lateness(late), lost: (passed - due.size) / passed, arrived: late.length / due.size };
+  },
+
+  /** How late a process that does nothing else wakes up from sleeps of 1 ms, in ms: what this machine can do at best. */
+  async sleeper({ naps }: { readonly naps: number }) {
+    const late = Array.from({ length: naps }, () => {
+      const due = performance.now() + 1;
+      Atomics.wait(NOTHING, 0, 0, 1);
+      return performance.now() - due;
+    });
+    return lateness(late);
+  },
+});
+
+async function attachSocket(proxy: UdpProxy, node: number): Promise<Socket> {
+  const socket = await openUdpSocket();
+  proxy.attach(node, { host: '127.0.0.1', port: socket.address().port });
+  return socket;
+}
+
+/** Numbered datagrams at a rate, no more of them under way to the relay than fit any socket's buffer. */
+async function send(socket: Socket, port: number, packets: number, rate: number, passed: () => number): Promise<void> {
+  const began = performance.now();
+  for (let sent = 0; sent < packets; await sleep(1)) {
+    const due = Math.min(packets, Math.floor(((performance.now() - began) / 1_000) * rate), passed() + 200);
+    for (; sent < due; sent++) {
+      const datagram = Buffer.alloc(BYTES);
+      datagram[0] = 0x12; // as a rumor begins
+      datagram.writeUInt32LE(sent, 1);
+      socket.send(datagram, port, '127.0.0.1');
+    }
+  }
+}
+
+function lateness(late: readonly number[]): { median: number; p99: number; within: number } {
+  const sorted = late.toSorted((a, b) => a - b);
+  const at = (share: number) => sorted[Math.floor(share * (sorted.length - 1))] as number;
+  return { median: at(0.5), p99: at(0.99), within: sorted.filter((ms) => ms <= 2).length / sorted.length };
+}

@@ -1,0 +1,114 @@
+import { fdatasync, openSync, write } from 'node:fs';
+import { join } from 'node:path';
+import { promisify } from 'node:util';
+import { openLogFolder } from '../../src/node/storage/log/folder-disk.js';
+import { type LogStore, openLogStore } from '../../src/node/storage/log/log-store.js';
+import type { StoredMessage } from '../../src/node/storage/log/records.js';
+import { LogRestorer } from '../../src/node/storage/open-node-storage.js';
+import { answer } from '../harness/answer.js';
+
+interface Place {
+  readonly folder: string;
+}
+
+interface Load extends Place {
+  readonly writers: number;
+  readonly ms: number;
+}
+
+const TEXT = 'x'.repeat(150);
+/** Origins whose messages a log holds. */
+const ORIGINS = 1_000;
+
+answer({ append, bare, fill, open });
+
+/** Writers that wait each until its message is saved, as often as there is time. Returns messages a second. */
+async function append({ writers, ms, folder }: Load): Promise<{ readonly rate: number }> {
+  const { store } = openLog(folder);
+  let isFlushing = false;
+  let appended = 0;
+  const start = performance.now();
+  const flush = (): void => {
+    isFlushing = false;
+    store.flush();
+  };
+  const writeOn = async (origin: string): Promise<void> => {
+    for (let id = 1; performance.now() - start < ms; id++) {
+      store.append(message(origin, id));
+      if (!isFlushing) setImmediate(flush);
+      isFlushing = true;
+      await saved(store);
+      appended++;
+    }
+  };
+  await Promise.all(Array.from({ length: writers }, (_, writer) => writeOn(`writer ${writer}`)));
+  const seconds = (performance.now() - start) / 1_000;
+  await close(store);
+  return { rate: appended / seconds };
+}
+
+/** The same bytes, written and synced in a loop with nothing around it. */
+async function bare({ writers, ms, folder }: Load): Promise<{ readonly rate: number }> {
+  const [writeBytes, sync] = [promisify(write), promisify(fdatasync)];
+  const fd = openSync(join(folder, 'bare'), 'w');
+  const bytes = Buffer.alloc(writers * TEXT.length, TEXT);
+  const start = performance.now();
+  let rounds = 0;
+  for (; performance.now() - start < ms; rounds++) {
+    await writeBytes(fd, bytes, 0, bytes.length, rounds * bytes.length);
+    await sync(fd);
+  }
+  return { rate: (rounds * writers * 1_000) / (performance.now() - start) };
+}
+
+/** Makes a log of so many messages. */
+async function fill({ messages, folder }: Place & { readonly messages: number }): Promise<void> {
+  const { store } = openLog(folder);
+  for (let at = 0; at < messages; at++) {
+    store.append(message(`node ${at % ORIGINS}`, Math.floor(at / ORIGINS) + 1));
+    if (at % 10_000 !== 9_999) continue;
+    store.flush();
+    await saved(store);
+  }
+  await close(store);
+}
+
+/** Opens that log. Returns how long that takes. */
+async function open({ folder }: Place): Promise<{ readonly seconds: number; readonly messages: number }> {
+  const start = performance.now();
+  const { store, messages } = openLog(folder);
+  const seconds = (performance.now() - start) / 1_000;
+  await close(store);
+  return { seconds, messages };
+}
+
+/** `messages`: how many a node would have. */
+function openLog(folder: string): { readonly store: LogStore; readonly messages: number } {
+  const restorer = new LogRestorer(() => ({ host: '127.0.0.1', port: 5_000 }), { fromWall: (at) => at });
+  const options = { sync: 'always', retention: {}, now: Date.now, random: () => 7 } as const;
+  const store = openLogStore(openLogFolder(folder), options, restorer);
+  return { store, messages: restorer.entries.end - restorer.entries.start };
+}
+
+function message(origin: string, id: number): StoredMessage {
+  return {
+    kind: 'rumor',
+    origin,
+    id,
+    text: TEXT,
+    destination: undefined,
+    receivedFrom: '127.0.0.1:5000',
+    at: Date.now(),
+    raw: undefined,
+  };
+}
+
+function saved(store: LogStore): Promise<void> {
+  return new Promise((resolve, reject) =>
+    store.whenSaved((error) => (error === undefined ? resolve() : reject(error))),
+  );
+}
+
+function close(store: LogStore): Promise<void> {
+  return new Promise((resolve, reject) => store.close((error) => (error === undefined ? resolve() : reject(error))));
+}

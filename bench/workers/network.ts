@@ -1,0 +1,98 @@
+import { mkdtempSync } from 'node:fs';
+import { join } from 'node:path';
+import { fileURLToPath } from 'node:url';
+import type { SPREADING_RULES } from '../../src/core/dissemination/spreading-rules.js';
+import { Random } from '../../src/core/protocol/random.js';
+import type { Settings } from '../../src/core/protocol/settings.js';
+import { openUdpNode } from '../../src/node/udp/open-udp-node.js';
+import type { UdpNode } from '../../src/node/udp/udp-node.js';
+import { neighbours } from '../../src/testbed/scenario/topology/links.js';
+import { makeTopology } from '../../src/testbed/scenario/topology/registry.js';
+import { openUdpSocket } from '../harness/udp-socket.js';
+
+export interface BenchNetworkOptions {
+  readonly nodes: number;
+  /** As for `peerster network up`: `ring`, `regular:4`. */
+  readonly topology: string;
+  /** 0: the plain wire; 1: with the extension. */
+  readonly extensions: number;
+  /** 1: the nodes sign. */
+  readonly signatures?: number;
+  /** Whether they do so with keys that outlive their logs (-sign-key): then each text has a signature of its own. */
+  readonly keepsKeys?: boolean;
+  /** Mongering unless told otherwise. */
+  readonly spreading?: keyof typeof SPREADING_RULES;
+  readonly seed: number;
+  /** Whether each node has its log on disk. */
+  readonly data?: boolean;
+}
+
+const HOST = '127.0.0.1';
+
+/** Real nodes on UDP in this process, linked and ready to publish. */
+export async function openNetwork(options: BenchNetworkOptions): Promise<UdpNode[]> {
+  const { nodes, extensions, signatures = 0, spreading = 'mongering', seed, data = false, keepsKeys = false } = options;
+  const links = linksOf(options);
+  const ports = await freePorts(nodes);
+  const address = (index: number): string => `${HOST}:${ports[index]}`;
+  const settings: Partial<Settings> = { extensions, signatures };
+  const folder = data ? makeFolder() : undefined;
+  const opened: UdpNode[] = [];
+  for (const [index, peers] of links.entries()) {
+    const folders = folder === undefined ? {} : { data: join(folder, String(index)) };
+    const signing = keepsKeys ? { key: join(makeFolder(), 'sign-key.pem') } : undefined;
+    const at = { gossipAddress: address(index), peers: peers.map(address), folders, signing };
+    opened.push(await openUdpNode({ name: `node-${index}`, settings, spreading, seed: seed + index, ...at }));
+  }
+  await Promise.all(opened.map((node) => node.ready(AbortSignal.timeout(10_000))));
+  return opened;
+}
+
+/** A folder beside this program, which the next `make bench` removes. */
+function makeFolder(): string {
+  return mkdtempSync(fileURLToPath(new URL('data-', import.meta.url)));
+}
+
+/** The neighbours of each node. */
+export function linksOf({
+  nodes,
+  topology,
+  seed,
+}: Pick<BenchNetworkOptions, 'nodes' | 'topology' | 'seed'>): number[][] {
+  return neighbours(makeTopology(topology, nodes, new Random(seed)));
+}
+
+/** Datagrams that the nodes have handed to their sockets. */
+export function datagramsOut(nodes: readonly UdpNode[]): number {
+  const tallies = nodes.flatMap(({ counters }) => Object.values(counters.byKind));
+  return tallies.reduce((sum, { packetsOut }) => sum + packetsOut, 0);
+}
+
+/** Resolves once every log has this many entries; false if that takes longer than `ms`. */
+export function waitForEntries(nodes: readonly UdpNode[], entries: number, ms: number): Promise<boolean> {
+  const logs = nodes.map((node) => node.query((core) => core.log));
+  return new Promise((resolve) => {
+    const done = (whole: boolean): void => {
+      clearTimeout(late);
+      for (const stop of stops) stop();
+      resolve(whole);
+    };
+    const late = setTimeout(() => done(false), ms);
+    const lacking = new Set(logs.filter((log) => log.end < entries));
+    const stops = nodes.map((node, index) =>
+      node.onChange(() => {
+        const log = logs[index];
+        if (log !== undefined && log.end >= entries && lacking.delete(log) && lacking.size === 0) done(true);
+      }),
+    );
+    if (lacking.size === 0) done(true);
+  });
+}
+
+/** Nodes greet the peers that they start with, so addresses must be known before any is open. */
+async function freePorts(count: number): Promise<number[]> {
+  const sockets = await Promise.all(Array.from({ length: count }, openUdpSocket));
+  const ports = sockets.map((socket) => socket.address().port);
+  await Promise.all(sockets.map((socket) => new Promise<void>((resolve) => socket.close(() => resolve()))));
+  return ports;
+}

@@ -1,0 +1,102 @@
+import { createConnectTransport } from '@connectrpc/connect-web';
+import type { Browser, Page } from 'playwright-core';
+import { launchBrowser } from '../../scripts/lib/browser.mjs';
+import { Api, toDuration } from '../../src/web/api/api.js';
+import {
+  drawNothing,
+  measureFrames,
+  measureMemory,
+  measureOpening,
+  measureScrubs,
+  percentile,
+} from '../../test/e2e/web/page-probe.js';
+import { type Load, serveSteadyNetwork } from '../../test/e2e/web/steady-network.js';
+import { answer } from '../harness/answer.js';
+import type { Figures } from '../harness/measurement.js';
+import { startNetworkServer } from '../harness/program.js';
+
+/** ms until the layout rests. */
+const SETTLING = 10_000;
+
+type Measure = (page: Page, url: string, browser: Browser) => Promise<Figures>;
+
+async function withPage(url: string, measure: Measure): Promise<Figures> {
+  const browser = await launchBrowser();
+  try {
+    const page = await browser.newPage();
+    await drawNothing(page);
+    return await measure(page, url, browser);
+  } finally {
+    await browser.close();
+  }
+}
+
+const measuring =
+  (measure: Measure) =>
+  async (load: Load): Promise<Figures> => {
+    const server = await serveSteadyNetwork('dist/page.html', load);
+    try {
+      return await withPage(`${server.url}#/steady`, measure);
+    } finally {
+      server.close();
+    }
+  };
+
+/** With the program itself, and a network that others watch already. */
+async function opening({ nodes }: { readonly nodes: number }): Promise<Figures> {
+  const server = await startNetworkServer();
+  try {
+    const { networks } = new Api(createConnectTransport({ baseUrl: server.url.replace(/\/$/, '') }), undefined);
+    const shape = { case: 'topology', value: { name: 'regular:4', nodes } } as const;
+    await networks.createNetwork({
+      name: 'net',
+      seed: 1n,
+      shape,
+      links: { delay: { distribution: { case: 'constant', value: toDuration(200) } } },
+    });
+    await networks.setSpeed({ network: 'net', speed: 1 });
+    return await withPage(`${server.url}#/net`, async (page, url, browser) => {
+      await page.goto(url);
+      await page.waitForTimeout(SETTLING);
+      const second = await browser.newPage();
+      await drawNothing(second);
+      return { milliseconds: await measureOpening(second, url) };
+    });
+  } finally {
+    await server.stop();
+  }
+}
+
+const measureScript: Measure = async (page, url, browser) => {
+  await page.goto(url);
+  await page.waitForTimeout(SETTLING);
+  const frames = await measureFrames(browser, page, 10);
+  return { median: percentile(frames, 0.5), most: percentile(frames, 0.95) };
+};
+
+const measureScrubbing: Measure = async (page, url) => {
+  await page.goto(url);
+  await page.waitForTimeout(SETTLING);
+  return { milliseconds: percentile(await measureScrubs(page, 20), 0.5) };
+};
+
+/** What the page holds more after ten minutes than after the first. */
+const measureGrowth: Measure = async (page, url) => {
+  await page.goto(url);
+  const session = await page.context().newCDPSession(page);
+  const measureMinute = async (): Promise<number> => {
+    await page.waitForTimeout(60_000);
+    return (await measureMemory(session)) / 1e6;
+  };
+  const first = await measureMinute();
+  let most = first;
+  for (let minute = 2; minute <= 10; minute++) most = Math.max(most, await measureMinute());
+  return { megabytes: first, growth: most - first };
+};
+
+answer({
+  frames: measuring(measureScript),
+  scrub: measuring(measureScrubbing),
+  opening,
+  memory: measuring(measureGrowth),
+});

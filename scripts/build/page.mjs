@@ -1,0 +1,57 @@
+// Builds the web page into one HTML file: style and script are in it, so it needs no other file.
+import { createHash } from 'node:crypto';
+import { readFileSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { fileURLToPath } from 'node:url';
+import { build } from 'esbuild';
+
+const source = fileURLToPath(new URL('../../src/web/', import.meta.url));
+
+/** `entry`: the module that starts the page, and `look`: its style, under src/web. */
+export async function buildPage({ entry, out, look = 'style.css', define = {} }) {
+  const style = await bundle(look);
+  const worker = await bundle('network/graph/layout-worker.ts');
+  const frame = await bundle('rule-editor/frame.ts');
+  const texts = { ...define, LAYOUT_WORKER: JSON.stringify(worker), RULE_FRAME: JSON.stringify(frame) };
+  const script = (await bundle(entry, texts)).replaceAll('</script', '<\\/script');
+  // Only these scripts may run, whatever a message or a file name contains.
+  const hashes = [script, frame].map((text) => `'sha256-${createHash('sha256').update(text).digest('base64')}'`);
+  const policy = `default-src 'none'; script-src ${hashes.join(' ')}; style-src 'unsafe-inline'; connect-src 'self'; img-src data: blob:; worker-src blob:`;
+  const head = `<meta http-equiv="Content-Security-Policy" content="${policy}"><style>${style}</style>`;
+  const html = readFileSync(join(source, 'index.html'), 'utf8')
+    .replace('<!--head-->', () => head)
+    .replace('<!--script-->', () => `<script type="module">${script}</script>`);
+  writeFileSync(out, html);
+}
+
+async function bundle(entry, define = {}) {
+  const { outputFiles } = await build({
+    entryPoints: [join(source, entry)],
+    define,
+    write: false,
+    bundle: true,
+    minify: true,
+    format: 'esm',
+    target: 'es2022',
+    jsx: 'automatic',
+    jsxImportSource: 'preact',
+    charset: 'utf8',
+    logLevel: 'warning',
+    legalComments: 'none',
+    plugins: [withoutJson],
+  });
+  return outputFiles[0].text;
+}
+
+/** Leaves out the JSON form of protocol buffers, a tenth of the page: it speaks the binary one. */
+const withoutJson = {
+  name: 'without-json',
+  setup(bundler) {
+    bundler.onLoad({ filter: /@bufbuild\/protobuf\/dist\/esm\/(from|to)-json\.js$/ }, ({ path }) => {
+      const names = [...readFileSync(path, 'utf8').matchAll(/^export function (\w+)/gm)].map(([, name]) => name);
+      return {
+        contents: `const refuse = () => { throw new Error('no JSON here') };\nexport { ${names.map((name) => `refuse as ${name}`).join()} };`,
+      };
+    });
+  },
+};

@@ -1,0 +1,63 @@
+// The clients.
+//
+//   node scripts/clients/main.mjs generate                     their code from proto
+//   node scripts/clients/main.mjs test [python|go|typescript]  their tests
+//
+// A language that is not on this machine is left out, and that is said. With CI set that is a failure.
+import { fileURLToPath } from 'node:url';
+import { conclude, firstLine } from '../check/outcomes.mjs';
+import { seal } from '../generate/checksums.mjs';
+import { generateGo, goIsMissing, testGo } from './go.mjs';
+import { generatePython, pythonIsMissing, testPython } from './python.mjs';
+import { testTypescript } from './typescript.mjs';
+
+const CLIENTS = {
+  python: { isMissing: pythonIsMissing, generate: generatePython, test: testPython },
+  go: { isMissing: goIsMissing, generate: generateGo, test: testGo },
+  // Its code is src/gen, which scripts/generate/generate.sh has made.
+  typescript: { isMissing: () => undefined, generate: () => {}, test: testTypescript },
+};
+
+/**
+ * Runs the tests of each client whose language is there, beside one another, because they mostly wait. Resolves to outcomes: one that is
+ * not there is one skipped. `isThorough`: what takes minutes, too.
+ */
+export async function testClients(names = Object.keys(CLIENTS), options = { isThorough: false }) {
+  return (await Promise.all(names.map((name) => testClient(name, CLIENTS[name], options)))).flat();
+}
+
+async function testClient(name, { isMissing, test }, options) {
+  const why = isMissing();
+  if (why === undefined) return test(options).catch((error) => reportCrash(name, error));
+  return [{ name: `the ${name} client`, status: 'skipped', note: why }];
+}
+
+function reportCrash(name, error) {
+  console.log(error.stack);
+  return [{ name: `the ${name} client`, status: 'failed', note: firstLine(error.message) }];
+}
+
+async function generateClients() {
+  for (const [name, { isMissing, generate }] of Object.entries(CLIENTS)) {
+    const why = isMissing();
+    if (why !== undefined) {
+      console.log(`SKIP  the code of the ${name} client is left as it is: ${why}`);
+      continue;
+    }
+    await generate();
+    seal(name);
+  }
+}
+
+if (process.argv[1] === fileURLToPath(import.meta.url)) {
+  const [what, ...names] = process.argv.slice(2);
+  if (what === 'generate') await generateClients();
+  else if (what === 'test' && names.every((name) => name in CLIENTS)) {
+    process.exitCode = (
+      await conclude(await testClients(names.length > 0 ? names : undefined, { isThorough: true }))
+    ).status;
+  } else {
+    console.error('usage: node scripts/clients/main.mjs generate | test [python|go|typescript]');
+    process.exitCode = 2;
+  }
+}

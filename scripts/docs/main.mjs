@@ -1,0 +1,48 @@
+// Makes the references of docs/ out of what they describe.
+//
+//   node scripts/docs/main.mjs           writes them
+//   node scripts/docs/main.mjs --check   fails if one of them is not what would be written
+import { readFileSync, writeFileSync } from 'node:fs';
+import { fileURLToPath } from 'node:url';
+import { apiReference } from './api.mjs';
+import { cliReference } from './cli.mjs';
+import { gradingSchema } from './grading-file.mjs';
+import { guidePictures } from './guide.mjs';
+import { networkFileReference, networkSchema } from './network-file.mjs';
+import { settingsReference } from './settings.mjs';
+import { vectorsReference } from './vectors.mjs';
+
+process.chdir(fileURLToPath(new URL('../..', import.meta.url)));
+
+const REFERENCES = {
+  'docs/api.md': apiReference,
+  'docs/cli.md': cliReference,
+  'docs/grading.schema.json': gradingSchema,
+  'docs/network-file.md': networkFileReference,
+  'docs/network.schema.json': networkSchema,
+  'docs/settings.md': settingsReference,
+  'docs/vectors.md': vectorsReference,
+  ...guidePictures,
+};
+
+function isFresh(file, text) {
+  try {
+    return readFileSync(file, 'utf8') === text;
+  } catch {
+    return false;
+  }
+}
+
+const stale = [];
+for (const [file, make] of Object.entries(REFERENCES)) {
+  const text = await make();
+  if (isFresh(file, text)) continue;
+  stale.push(file);
+  if (!process.argv.includes('--check')) writeFileSync(file, text);
+}
+if (process.argv.includes('--check') && stale.length > 0) {
+  console.error(`${stale.join(', ')}: not what the sources say; run make docs, and commit.`);
+  process.exit(1);
+}
+if (!process.argv.includes('--check'))
+  console.log(stale.length > 0 ? `written: ${stale.join(', ')}` : 'nothing to write');

@@ -1,0 +1,59 @@
+// Seals of the generated code. To make it all again takes generators in three languages and a minute of the processor. So `make generate` notes a
+// hash of what each part is made of together with what was made, and the tests compare that: neither can a definition change without its code,
+// nor the code by hand. `make thorough` does make everything again.
+//
+//   node scripts/generate/checksums.mjs    fails if a part is not fresh
+import { createHash } from 'node:crypto';
+import { existsSync, readdirSync, readFileSync, statSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { fileURLToPath } from 'node:url';
+
+const SEALS = 'scripts/generate/checksums.json';
+const PARTS = {
+  typescript: [
+    ...['proto/peerster', 'proto/grpc', 'scripts/generate/descriptors.mjs'],
+    ...['scripts/generate/generate.sh', 'scripts/generate/program.yaml', 'scripts/generate/web.yaml'],
+    'src/gen',
+  ],
+  python: [
+    'proto/peerster',
+    'scripts/clients/unasync.py',
+    ...['aio', 'sync', 'v1', 'v1alpha'].map((name) => `clients/python/src/peerster/${name}`),
+  ],
+  go: ['proto/peerster', 'scripts/generate/go.yaml', 'clients/go/peersterv1', 'clients/go/peersterv1alpha'],
+};
+
+/** Notes that this part has just been made. */
+export function seal(part) {
+  writeFileSync(SEALS, `${JSON.stringify({ ...readSeals(), [part]: hashOf(PARTS[part]) }, undefined, 2)}\n`);
+}
+
+/** The parts that are not what `make generate` made. */
+export function staleParts() {
+  const seals = readSeals();
+  return Object.keys(PARTS).filter((part) => seals[part] !== hashOf(PARTS[part]));
+}
+
+const readSeals = () => (existsSync(SEALS) ? JSON.parse(readFileSync(SEALS, 'utf8')) : {});
+
+function hashOf(paths) {
+  const hash = createHash('sha256');
+  for (const path of paths.flatMap(filesIn)) hash.update(`${path}\n`).update(readFileSync(path));
+  return hash.digest('hex');
+}
+
+function filesIn(path) {
+  if (!statSync(path).isDirectory()) return [path];
+  const names = readdirSync(path).filter((name) => name !== '__pycache__');
+  return names.sort().flatMap((name) => filesIn(join(path, name)));
+}
+
+if (process.argv[1] === fileURLToPath(import.meta.url)) {
+  const stale = staleParts();
+  if (stale.length > 0) {
+    console.error(
+      `The generated code (${stale.join(', ')}) is not what its sources make: run make generate where Python and Go are installed, and commit.`,
+    );
+    process.exitCode = 1;
+  }
+}

@@ -1,0 +1,60 @@
+// Draws docs/media/page-VIEW-light.png and -dark.png: each view of the web page, moving, as a user sees it.
+//
+//   node scripts/media/screenshots/main.mjs [VIEW …]
+import { spawn } from 'node:child_process';
+import { once } from 'node:events';
+import { mkdirSync, writeFileSync } from 'node:fs';
+import { createInterface } from 'node:readline';
+import { fileURLToPath } from 'node:url';
+import { launchBrowser } from '../../lib/browser.mjs';
+import { readPng, writeMovingPng } from './png.mjs';
+import { VIEWS } from './views.mjs';
+
+process.chdir(fileURLToPath(new URL('../../..', import.meta.url)));
+const wanted = process.argv.slice(2);
+mkdirSync('docs/media', { recursive: true });
+const browser = await launchBrowser();
+try {
+  for (const view of VIEWS.filter(({ name }) => wanted.length === 0 || wanted.includes(name)))
+    for (const colorScheme of ['light', 'dark']) {
+      const path = `docs/media/page-${view.name}-${colorScheme}.png`;
+      const picture = await film(view, colorScheme);
+      writeFileSync(path, picture);
+      console.log(`${path}: ${Math.ceil(picture.length / 1_000)} kB`);
+    }
+} finally {
+  await browser.close();
+}
+
+/** Plays a view with a server of its own. */
+async function film({ size, play }, colorScheme) {
+  const server = spawn(process.execPath, ['dist/peerster.cjs', 'network', 'serve', '--port=0', '--ready'], {
+    stdio: ['ignore', 'pipe', 'inherit'],
+  });
+  try {
+    const [line] = await once(createInterface({ input: server.stdout }), 'line');
+    const url = `${JSON.parse(line).page}/`;
+    const page = await browser.newPage({ viewport: size, colorScheme });
+    const [pictures, delays] = [[], []];
+    const shoot = async (delay) => {
+      pictures.push(readPng(await page.screenshot()));
+      delays.push(delay);
+    };
+    await play({ page, url, shoot, api: (...call) => request(url, ...call) });
+    await page.close();
+    return writeMovingPng(pictures, delays);
+  } finally {
+    server.kill('SIGKILL');
+  }
+}
+
+async function request(url, method, message, headers = {}) {
+  const init = {
+    method: 'POST',
+    headers: { 'content-type': 'application/json', ...headers },
+    body: JSON.stringify(message),
+  };
+  const response = await fetch(`${url}peerster.${method.startsWith('Node') ? 'v1' : 'v1alpha'}.${method}`, init);
+  if (!response.ok) throw new Error(`${method}: ${await response.text()}`);
+  return response.json();
+}

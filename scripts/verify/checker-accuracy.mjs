@@ -1,0 +1,175 @@
+// Judges the Go node of test/fixtures again and again: each correct way to write it, which must never be accused, and each faulty version, which
+// must be convicted of the requirement that its fault breaks in nine of ten runs. Half of the runs have the machine busy.
+//
+//   node scripts/verify/checker-accuracy.mjs [--runs=50] [--mutant-runs=10] [--concurrency=4] [NAME …]
+//
+// A run of a correct node is one of `peerster conform` and one of a network with losses and a partition.
+import { execFile, spawn, spawnSync } from 'node:child_process';
+import { mkdirSync, readFileSync, rmSync } from 'node:fs';
+import { availableParallelism } from 'node:os';
+import { fileURLToPath } from 'node:url';
+import { parseArgs } from 'node:util';
+
+const root = fileURLToPath(new URL('../..', import.meta.url));
+const NODE = `${root}.cache/go-node`;
+const RESULTS = `${root}.cache/verdicts`;
+/** The least share of runs in which a fault is found. */
+const CONVICTED = 0.9;
+
+const { values, positionals } = parseArgs({
+  allowPositionals: true,
+  options: {
+    runs: { type: 'string', default: '50' },
+    'mutant-runs': { type: 'string', default: '10' },
+    concurrency: { type: 'string', default: '4' },
+  },
+});
+
+const MUTANTS = Object.fromEntries(
+  [...readFileSync(`${root}test/fixtures/mutants.ts`, 'utf8').matchAll(/^ {2}'([a-z0-9-]+)': '([A-Z]\d+)',$/gm)].map(
+    (found) => found.slice(1),
+  ),
+);
+const VARIANTS = [
+  'plain',
+  ...[
+    .../variants = \[\]string\{([^}]+)\}/
+      .exec(readFileSync(`${root}test/fixtures/go-node/variants.go`, 'utf8'))[1]
+      .matchAll(/"(.+)"/g),
+  ].map(([, name]) => name),
+];
+
+function build() {
+  const argv = ['build', '-C', `${root}test/fixtures/go-node`, '-o', `${NODE}/`, '.', './client'];
+  const built = spawnSync('go', argv, { encoding: 'utf8' });
+  if (built.status === 0) return;
+  console.error(`the Go node cannot be built: ${built.error?.message ?? built.stderr}`);
+  process.exit(1);
+}
+
+/** Keeps each processor busy for half of the time. Returns a function that stops it. */
+function makeBusy() {
+  const script = `for (;;) { const end = performance.now() + 50; while (performance.now() < end);
+    Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, 50); }`;
+  const busy = Array.from({ length: availableParallelism() }, () =>
+    spawn(process.execPath, ['-e', script], { stdio: 'ignore' }),
+  );
+  const stop = () => busy.forEach((child) => child.kill('SIGKILL'));
+  process.once('exit', stop);
+  return stop;
+}
+
+/** Runs this program with `--json`; resolves with what that has. */
+async function judge(name, argv) {
+  const json = `${RESULTS}/${name}.json`;
+  const words = [`${root}dist/peerster.cjs`, ...argv.map((word) => (word === '--json' ? `--json=${json}` : word))];
+  const options = { maxBuffer: 2 ** 28 };
+  const errors = await new Promise((resolve) =>
+    execFile(process.execPath, words, options, (_, __, stderr) => resolve(stderr)),
+  );
+  try {
+    return JSON.parse(readFileSync(json, 'utf8'));
+  } catch {
+    throw new Error(`${name}: ${errors}`);
+  }
+}
+
+async function conform(name, nodeFlag, ...flags) {
+  const client = ['--client', `${NODE}/client`];
+  const { requirements, failures } = await judge(name, [
+    'conform',
+    '--json',
+    ...flags,
+    ...client,
+    '--',
+    `${NODE}/Peerster`,
+    nodeFlag,
+  ]);
+  const broken = requirements.filter(({ state }) => state === 'broken').map(({ requirement }) => requirement);
+  return [...failures.map((failure) => failure.split('\n', 1)[0]), ...broken];
+}
+
+/** What a correct node is accused of; nothing, if all is well. */
+async function accuse(variant, run) {
+  const flag = `-variant=${variant === 'plain' ? '' : variant}`;
+  const accusations = await conform(`${variant}-${run}-conform`, flag);
+  const programs = ['--directory', NODE, '--build', 'true', '--client', './client -UIPort={ui} -msg={text}'];
+  const node = ['--node', `./Peerster ${flag} -UIPort={ui} -gossipAddr={gossip} -name={name} -peers={peers}`];
+  const file = `${root}examples/networks/grade.yaml`;
+  const { runs } = await judge(`${variant}-${run}-network`, [
+    'network',
+    'run',
+    file,
+    '--seed',
+    String(run),
+    '--json',
+    ...programs,
+    ...node,
+  ]);
+  const [{ result }] = runs;
+  return result.outcome === 'FAIL' ? [...accusations, ...result.reasons] : accusations;
+}
+
+const total = { accused: 0, missed: 0 };
+
+async function judgeVariant(variant, runs) {
+  const accused = [];
+  for (const run of runs) accused.push(...(await accuse(variant, run)).map((reason) => `run ${run}: ${reason}`));
+  total.accused += accused.length;
+  return accused;
+}
+
+async function judgeMutant(mutant, runs) {
+  const found = [];
+  for (const run of runs) {
+    const broken = await conform(`${mutant}-${run}`, `-mutant=${mutant}`, '--strict');
+    found.push(broken.includes(MUTANTS[mutant]) ? '' : `run ${run}: ${broken.join(', ') || 'nothing'}`);
+  }
+  return found;
+}
+
+/** Plays the tasks, a few at a time. Each resolves with a line. */
+async function playAll(tasks) {
+  const work = async () => {
+    for (let task = tasks.shift(); task !== undefined; task = tasks.shift()) console.log(await task());
+  };
+  await Promise.all(Array.from({ length: Number(values.concurrency) }, work));
+}
+
+function numbers(from, to) {
+  return Array.from({ length: to - from }, (_, at) => from + at);
+}
+
+async function playHalf(isBusy) {
+  const stop = isBusy ? makeBusy() : () => {};
+  const half = (count) => (isBusy ? numbers(Math.ceil(count / 2), Number(count)) : numbers(0, Math.ceil(count / 2)));
+  const when = isBusy ? 'busy machine' : 'quiet machine';
+  const isWanted = (name) => positionals.length === 0 || positionals.includes(name);
+  const variants = VARIANTS.filter(isWanted).map((variant) => async () => {
+    const runs = half(values.runs);
+    const accused = await judgeVariant(variant, runs);
+    return `${accused.length === 0 ? ' ok ' : 'FAIL'}  ${when}: ${variant}: ${runs.length} runs, ${accused.length} accusations ${accused.join('; ')}`.trimEnd();
+  });
+  const mutants = Object.keys(MUTANTS)
+    .filter(isWanted)
+    .map((mutant) => async () => {
+      const runs = half(values['mutant-runs']);
+      const missed = (await judgeMutant(mutant, runs)).filter((each) => each !== '');
+      convicted.set(mutant, (convicted.get(mutant) ?? 0) + runs.length - missed.length);
+      return `${missed.length === 0 ? ' ok ' : 'miss'}  ${when}: ${mutant}: ${MUTANTS[mutant]} in ${runs.length - missed.length} of ${runs.length} runs ${missed.join('; ')}`.trimEnd();
+    });
+  await playAll([...variants, ...mutants]);
+  stop();
+}
+
+const convicted = new Map();
+build();
+rmSync(RESULTS, { recursive: true, force: true });
+mkdirSync(RESULTS, { recursive: true });
+await playHalf(false);
+await playHalf(true);
+const escaped = [...convicted]
+  .filter(([, times]) => times < CONVICTED * Number(values['mutant-runs']))
+  .map(([mutant]) => mutant);
+console.log(`${total.accused} accusations of correct nodes; convicted too rarely: ${escaped.join(', ') || 'none'}`);
+process.exitCode = total.accused + escaped.length === 0 ? 0 : 1;

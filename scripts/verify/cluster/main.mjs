@@ -1,0 +1,124 @@
+// Shows the pages on clusters with the programs themselves: Slurm, the schemas of Kubernetes, podman and Compose.
+//
+//   node scripts/verify/cluster/main.mjs [WORD …]   needs a build, and root to install what is missing; with words only the statements that contain one
+import assert from 'node:assert/strict';
+import { once } from 'node:events';
+import { cpSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { connect } from 'node:net';
+import { tmpdir } from 'node:os';
+import { join, resolve } from 'node:path';
+import { setTimeout as sleep } from 'node:timers/promises';
+import { conclude } from '../../check/outcomes.mjs';
+import { must } from '../../check/run.mjs';
+import { rerunnable } from '../../check/second-run.mjs';
+import { showStatement } from '../../check/statement.mjs';
+import { buildNodeImage, preparePodman } from '../containers/podman.mjs';
+import { validateManifests } from './kubernetes-schemas.mjs';
+import { withSlurm } from './slurm.mjs';
+
+const TEN_NODES = 'scripts/verify/cluster/ten-nodes.yaml';
+/** Names that DNS does not allow, groups of one and of several nodes, and disks. */
+const MIXED_NODES = `
+nodes: [n1, n2, n3, n4, Ann, "Bob $1", ann]
+topology: ring
+data: true
+overrides: { nodes: n2, settings: { antiEntropy: 2 s } }
+`;
+
+const folder = mkdtempSync(join(tmpdir(), 'peerster-cluster-'));
+const programs = join(folder, 'bin');
+const env = { PATH: `${programs}:${process.env.PATH}` };
+
+const STATEMENTS = {
+  'Slurm plays the parts of a sweep, and they merge to one table': async () => {
+    for (const name of ['networks', 'scale']) cpSync(`examples/${name}`, join(folder, name), { recursive: true });
+    const cwd = join(folder, 'scale');
+    await withSlurm((slurm) => must('sbatch', ['--wait', 'slurm.sh'], { cwd, env: { ...env, ...slurm } }));
+    await must('peerster', ['network', 'sweep', 'merge', 'results'], { cwd, env });
+    const rows = readFileSync(join(cwd, 'results/runs.csv'), 'utf8').trimEnd().split('\n').length - 1;
+    assert.equal(rows, 9 * SWEEP_RUNS);
+  },
+  "Kubernetes' schemas allow the Indexed Job of a sweep": () => validateManifests(['examples/scale/kubernetes.yaml']),
+  "Kubernetes' schemas allow what network files are rendered to, strictly": async () => {
+    writeFileSync(join(folder, 'mixed.yaml'), MIXED_NODES);
+    const examples = ['broadcast', 'cars', 'churn', 'fire', 'partition'].map((name) =>
+      resolve(`examples/networks/${name}.yaml`),
+    );
+    const manifests = [];
+    for (const file of [...examples, join(folder, 'mixed.yaml')])
+      for (const options of [[], ['--insecure'], ['--tls', join(folder, 'certificates')]]) {
+        const to = join(folder, `rendered-${manifests.length}`);
+        await must('peerster', ['network', 'render', 'kubernetes', file, '--to', to, ...options], { env });
+        manifests.push(join(to, 'kubernetes.yaml'));
+      }
+    await validateManifests(manifests);
+  },
+  'podman kube play starts ten nodes, and a network file with a cut passes on them': () => playOnContainers('podman'),
+  'Compose starts them, too': () => playOnContainers('compose'),
+};
+
+/** In place of the thousand of the example. */
+const SWEEP_RUNS = 10;
+
+/** What the pages call on the PATH: this build, which sweeps less, and podman in place of Docker. */
+const PROGRAMS = {
+  peerster: `case "$2 $3" in "sweep merge") ;; sweep*) set -- "$@" --runs ${SWEEP_RUNS} ;; esac
+exec node '${resolve('dist/peerster.cjs')}' "$@"`,
+  // podman-compose can neither wait nor copy, and leaves volumes without a name and the network.
+  docker: `shift
+project=$(basename "$PWD")
+case "$1" in
+  up) set -- up --detach ;;
+  cp) exec podman cp "\${project}_\${2%%:*}_1:\${2#*:}" "$3" ;;
+  down) podman rm --force --time=0 --volumes $(podman ps --all --quiet --filter "label=io.podman.compose.project=$project") ;;
+esac
+podman-compose "$@" && { [ "$1" != down ] || podman network rm --force "\${project}_default"; }`,
+};
+
+/** Renders ten nodes, and types what that prints: they are started, the file is played, they are removed. */
+async function playOnContainers(platform) {
+  await preparePodman();
+  await buildNodeImage();
+  const to = join(folder, platform);
+  const argv = ['network', 'render', platform, resolve(TEN_NODES), '--to', to, '--image', 'localhost/peerster'];
+  const commands = (await must('peerster', argv, { env })).trimEnd().split('\n');
+  const [run, remove] = commands.splice(-2);
+  try {
+    await must('sh', ['-ec', commands.join('\n')], { env });
+    for (const [, port] of readFileSync(join(to, 'nodes.yaml'), 'utf8').matchAll(/127\.0\.0\.1:(\d+)/g))
+      await awaitPort(port);
+    const report = await must('sh', ['-c', run], { env, cwd: to });
+    assert.match(report, /10 nodes, regular:4, attached[^]*outcome {2}PASS/);
+  } finally {
+    await must('sh', ['-c', remove], { env, cwd: to });
+  }
+}
+
+/** A run waits twelve seconds for nodes that are starting. Ten at once may take longer on a busy machine. */
+async function awaitPort(port) {
+  for (let tries = 240; tries > 0; tries--) {
+    const socket = connect({ port, host: '127.0.0.1' });
+    const isOpen = await once(socket, 'connect').then(
+      () => true,
+      () => false,
+    );
+    socket.destroy();
+    if (isOpen) return;
+    await sleep(500);
+  }
+  throw new Error(`after two minutes no node answers at port ${port}`);
+}
+
+mkdirSync(programs);
+for (const [name, text] of Object.entries(PROGRAMS))
+  writeFileSync(join(programs, name), `#!/bin/sh\n${text}\n`, { mode: 0o755 });
+try {
+  const words = process.argv.slice(2);
+  const outcomes = [];
+  for (const [name, show] of Object.entries(STATEMENTS))
+    if (words.length === 0 || words.some((word) => name.includes(word)))
+      outcomes.push(...(await rerunnable(async () => [await showStatement(name, show)])));
+  process.exitCode = (await conclude(outcomes)).status;
+} finally {
+  rmSync(folder, { recursive: true, force: true });
+}

@@ -1,0 +1,84 @@
+// A cluster of Slurm on this machine alone, from Debian's packages.
+
+import { spawn } from 'node:child_process';
+import { randomBytes } from 'node:crypto';
+import { once } from 'node:events';
+import { closeSync, mkdirSync, mkdtempSync, openSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { createServer } from 'node:net';
+import { availableParallelism, hostname, tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { setTimeout as sleep } from 'node:timers/promises';
+import { run } from '../../check/run.mjs';
+import { installMissing } from '../containers/install.mjs';
+
+const PACKAGES = { slurmctld: 'slurmctld', slurmd: 'slurmd', sbatch: 'slurm-client', munged: 'munge' };
+
+/** Runs `use` with the environment variables by which Slurm's commands find the cluster, and ends it afterwards. */
+export async function withSlurm(use) {
+  await installMissing(PACKAGES);
+  const folder = mkdtempSync(join(tmpdir(), 'slurm-'));
+  const daemons = [];
+  const log = openSync(join(folder, 'log'), 'w');
+  const start = (program, ...argv) => daemons.push(spawn(program, argv, { stdio: ['ignore', 'ignore', log] }));
+  try {
+    const env = { SLURM_CONF: await writeConfig(folder) };
+    start('munged', '--foreground', '--force', ...mungeFiles(folder));
+    await awaitSuccess('munge', ['--no-input', `--socket=${folder}/munge.socket`]);
+    start('slurmctld', '-D', '-f', env.SLURM_CONF);
+    start('slurmd', '-D', '-f', env.SLURM_CONF);
+    await awaitSuccess('sh', ['-c', 'sinfo --noheader --format=%T | grep --quiet idle'], env);
+    await use(env);
+  } catch (error) {
+    console.log(readFileSync(join(folder, 'log'), 'utf8'));
+    throw error;
+  } finally {
+    for (const daemon of daemons.reverse()) if (daemon.kill()) await once(daemon, 'exit');
+    closeSync(log);
+    rmSync(folder, { recursive: true, force: true });
+  }
+}
+
+async function writeConfig(folder) {
+  for (const name of ['state', 'spool']) mkdirSync(join(folder, name));
+  const [controllerPort, nodePort] = await Promise.all([freePort(), freePort()]);
+  const values = { folder, host: hostname().split('.')[0], controllerPort, nodePort, cores: availableParallelism() };
+  const template = readFileSync('scripts/verify/cluster/slurm.conf', 'utf8');
+  const path = join(folder, 'slurm.conf');
+  writeFileSync(
+    path,
+    template.replace(/\{(\w+)\}/g, (_, name) => values[name]),
+  );
+  return path;
+}
+
+/** Munge shows Slurm's daemons who calls them. It has a key of its own here, beside that of the machine. */
+function mungeFiles(folder) {
+  writeFileSync(join(folder, 'munge.key'), randomBytes(128), { mode: 0o600 });
+  const files = {
+    'key-file': 'munge.key',
+    socket: 'munge.socket',
+    'pid-file': 'munge.pid',
+    'log-file': 'munge.log',
+    'seed-file': 'munge.seed',
+  };
+  return Object.entries(files).map(([option, name]) => `--${option}=${join(folder, name)}`);
+}
+
+async function freePort() {
+  const server = createServer().listen(0, '127.0.0.1');
+  await once(server, 'listening');
+  const { port } = server.address();
+  server.close();
+  await once(server, 'close');
+  return port;
+}
+
+async function awaitSuccess(program, argv, env) {
+  let last;
+  for (let tries = 60; tries > 0; tries--) {
+    last = await run(program, argv, { env });
+    if (last.status === 0) return;
+    await sleep(500);
+  }
+  throw new Error(`after half a minute still: ${program} ${argv.join(' ')}: ${last.said}`);
+}

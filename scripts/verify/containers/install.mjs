@@ -1,0 +1,24 @@
+// Installs programs from Debian's packages.
+import { spawnSync } from 'node:child_process';
+import { must } from '../../check/run.mjs';
+
+/** Installs what brings the missing ones of these commands: `packages` by command. `more` comes with any of them. Throws where that is not possible. */
+export async function installMissing(packages, more = []) {
+  const missing = Object.keys(packages).filter((command) => spawnSync(command, ['--help']).error !== undefined);
+  if (missing.length > 0) await install([...new Set(missing.map((command) => packages[command])), ...more]);
+}
+
+async function install(packages) {
+  if (process.getuid() !== 0 || spawnSync('apt-get', ['--version']).error !== undefined)
+    throw new Error(`install ${packages.join(', ')} first; on Debian this does it for root`);
+  console.log(`Installing ${packages.join(' ')} …`);
+  await must('apt-get', ['update', '--quiet']);
+  const env = { DEBIAN_FRONTEND: 'noninteractive' };
+  await must(
+    'apt-get',
+    ['install', '--option=DPkg::Lock::Timeout=300', '--yes', '--quiet', '--no-install-recommends', ...packages],
+    {
+      env,
+    },
+  );
+}

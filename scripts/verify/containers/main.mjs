@@ -1,0 +1,155 @@
+// Shows what examples/containers/ promises in containers of podman: the image, three nodes of the compose file, one that is killed, and one whose volume is
+// lost and restored from a backup.
+//
+//   node scripts/verify/containers/main.mjs [BASE]   needs a build, and root; without BASE the image is built on the Node of this machine
+import assert from 'node:assert/strict';
+import { spawn, spawnSync } from 'node:child_process';
+import { chownSync, mkdtempSync, rmSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { createInterface } from 'node:readline';
+import { setTimeout as sleep } from 'node:timers/promises';
+import { conclude } from '../../check/outcomes.mjs';
+import { must, run } from '../../check/run.mjs';
+import { showStatement } from '../../check/statement.mjs';
+import { installMissing } from './install.mjs';
+import { buildNodeImage, preparePodman } from './podman.mjs';
+
+/** The nodes of the compose file, with the ports of this machine that lead to their APIs and metrics. */
+const ALICE = { container: 'peerster_alice_1', address: '127.0.0.1:10000', metrics: 'http://127.0.0.1:9100' };
+const BOB = { container: 'peerster_bob_1', address: '127.0.0.1:10001', metrics: 'http://127.0.0.1:9101' };
+const CAROL = { container: 'peerster_carol_1', address: '127.0.0.1:10002', metrics: 'http://127.0.0.1:9102' };
+const NODES = [ALICE, BOB, CAROL];
+
+/** Where the files of a client are copied to. */
+const tls = mkdtempSync(join(tmpdir(), 'peerster-tls-'));
+const backups = mkdtempSync(join(tmpdir(), 'peerster-backups-'));
+chownSync(backups, 65_534, 65_534);
+const podman = (...argv) => must('podman', argv);
+const compose = (...argv) =>
+  must('podman-compose', ['--project-name', 'peerster', '--file', 'examples/containers/compose.yaml', ...argv]);
+const inspect = async ({ container }, format) => (await podman('inspect', '--format', format, container)).trim();
+/** A command of this machine for a node in a container. */
+const accessTo = ({ address }) => ({ PEERSTER_ADDRESS: address, PEERSTER_TLS: tls });
+const peerster = (node, ...argv) => must('node', ['dist/peerster.cjs', ...argv], { env: accessTo(node) });
+/** A command of the image beside the node whose data is in a volume. */
+const besideNode = (volume, ...argv) =>
+  podman('run', '--rm', `--volume=${volume}:/data`, `--volume=${backups}:/backups`, 'localhost/peerster', ...argv);
+
+const STATEMENTS = {
+  'the health check of each node succeeds': async () => {
+    for (const node of NODES) await awaitHealth(node);
+  },
+  'a node runs as nobody, and all that it prints is JSON': async () => {
+    assert.equal(await podman('exec', ALICE.container, 'node', '-p', 'process.getuid()'), '65534\n');
+    for (const line of (await podman('logs', ALICE.container)).trim().split('\n')) JSON.parse(line);
+  },
+  'what one node sends arrives at the third, by commands outside that have the three files of a client': async () => {
+    for (const file of ['ca.pem', 'client.pem', 'client-key.pem'])
+      await podman('cp', `${ALICE.container}:/data/tls/${file}`, tls);
+    await peerster(ALICE, 'send', 'hello');
+    await peerster(
+      CAROL,
+      'call',
+      'AwaitRumors',
+      JSON.stringify({ origins: [{ origin: 'alice', lastId: 1 }], timeout: '30s' }),
+    );
+  },
+  'without these files nobody gets in': async () => {
+    await assert.rejects(must('node', ['dist/peerster.cjs', 'send', '--address', ALICE.address, 'hello']));
+  },
+  'promtool has nothing to say against the metrics': async () => {
+    const input = await (await fetch(`${ALICE.metrics}/metrics`)).text();
+    const { status, stdout, stderr } = spawnSync('promtool', ['check', 'metrics'], { input, encoding: 'utf8' });
+    assert.deepEqual({ status, said: stdout + stderr }, { status: 0, said: '' });
+  },
+  'a node whose volume is lost is restored from a backup, and a reader goes on without a gap': async () => {
+    const reader = follow(ALICE);
+    await peerster(ALICE, 'send', 'before the backup');
+    await besideNode('peerster_alice', 'log', 'backup', '/data', '/backups/monday');
+    await must('sha256sum', ['--check', 'SHA256SUMS'], { cwd: join(backups, 'monday') });
+    await peerster(ALICE, 'send', 'after the backup');
+    await peerster(
+      CAROL,
+      'call',
+      'AwaitRumors',
+      JSON.stringify({ origins: [{ origin: 'alice', lastId: 3 }], timeout: '30s' }),
+    );
+    await podman('rm', '--force', '--time=0', ALICE.container);
+    await podman('volume', 'rm', 'peerster_alice');
+    await besideNode('peerster_alice', 'log', 'restore', '/backups/monday', '/data');
+    await compose('up', '--detach', '--no-build', 'alice');
+    await awaitHealth(ALICE);
+    assert.match(await peerster(ALICE, 'send', 'after the loss'), /rumor 4 of alice/);
+    await reader.until('after the loss');
+    assert.deepEqual([...reader.texts], ['hello', 'before the backup', 'after the backup', 'after the loss']);
+  },
+  'nodes end by themselves within a second of SIGTERM': async () => {
+    await podman('stop', '--time=1', BOB.container, CAROL.container); // then podman would kill them
+    for (const node of [BOB, CAROL]) assert.equal(await inspect(node, '{{.State.ExitCode}}'), '0');
+  },
+  'a node that is killed starts again with its log, and nobody is left to hear it from': async () => {
+    const pid = await inspect(ALICE, '{{.State.Pid}}');
+    process.kill(Number(pid), 'SIGKILL');
+    while ([pid, '0'].includes(await inspect(ALICE, '{{.State.Pid}}'))) await sleep(100);
+    await awaitHealth(ALICE);
+    assert.match(await peerster(ALICE, 'messages'), /hello/);
+    assert.match(await peerster(ALICE, 'send', 'again'), /rumor 5 of alice/);
+  },
+};
+
+try {
+  await preparePodman();
+  await installMissing({ promtool: 'prometheus' });
+} catch ({ message }) {
+  console.error(`containers: ${message}`);
+  process.exit(1);
+}
+await buildNodeImage(process.argv[2]);
+try {
+  await compose('up', '--detach', '--no-build');
+  process.exitCode = (await conclude(await showStatements())).status;
+} finally {
+  await podman('rm', '--force', '--time=0', ...NODES.map(({ container }) => container)); // podman-compose fails on one that is starting again
+  await compose('down', '--volumes');
+  await podman('network', 'rm', '--force', 'peerster_default'); // it leaves this one
+  await run('podman', ['volume', 'rm', 'peerster_alice']); // and the volume that the restore has made: the next run would find its messages
+  for (const folder of [tls, backups]) rmSync(folder, { recursive: true });
+}
+
+/** Shows one after the other, up to the first that does not hold: each continues where the last one ended. Resolves to outcomes. */
+async function showStatements() {
+  const outcomes = [];
+  for (const [name, show] of Object.entries(STATEMENTS)) {
+    const outcome = await showStatement(name, show);
+    outcomes.push(outcome);
+    if (outcome.status === 'passed') continue;
+    for (const { container } of NODES) console.log(`${container}:\n${await podman('logs', '--tail=20', container)}`);
+    break;
+  }
+  return outcomes;
+}
+
+/** Reads the messages of a node from the first one on, across all that happens to it. */
+function follow(node) {
+  const reader = spawn('node', ['dist/peerster.cjs', 'watch', '--from-start', '--json'], {
+    env: { ...process.env, ...accessTo(node) },
+    stdio: ['ignore', 'pipe', 'ignore'],
+  });
+  const texts = new Set(); // after a restore some come twice
+  createInterface({ input: reader.stdout }).on('line', (line) => texts.add(JSON.parse(line).text));
+  const until = async (text) => {
+    for (let tries = 60; tries > 0 && !texts.has(text); tries--) await sleep(500);
+    reader.kill();
+  };
+  return { texts, until };
+}
+
+/** Podman runs health checks by systemd's timers, which not every machine has: here they run when they are asked for. */
+async function awaitHealth({ container }) {
+  for (let tries = 60; tries > 0; tries--) {
+    if ((await run('podman', ['healthcheck', 'run', container])).status === 0) return;
+    await sleep(500);
+  }
+  throw new Error(`${container} is not healthy after half a minute`);
+}

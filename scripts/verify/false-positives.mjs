@@ -1,0 +1,106 @@
+// Plays examples/networks/grade.yaml with our nodes as processes, many times under each foreign load, and fails where a node of ours is accused
+// or too many runs say nothing. node scripts/verify/false-positives.mjs [--runs 200] [--loads 0,50,100] [--beside 1]
+//
+// --beside: how many runs go on at a time. They are load for one another, besides the foreign one, and it takes as much less time.
+import { execFile, spawn } from 'node:child_process';
+import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
+import { availableParallelism } from 'node:os';
+import { join } from 'node:path';
+import { parseArgs, promisify } from 'node:util';
+
+const { values } = parseArgs({
+  options: {
+    runs: { type: 'string', default: '200' },
+    loads: { type: 'string', default: '0,50,100' },
+    beside: { type: 'string', default: '1' },
+  },
+});
+const runs = Number(values.runs);
+const concurrency = Number(values.beside);
+const loads = values.loads.split(',').map(Number);
+
+/** The share of runs that may say nothing. */
+const MOST_INVALID = 0.02;
+
+const folder = 'bench-results';
+mkdirSync(folder, { recursive: true });
+
+/** One process for each processor that is busy for so many of each 100 ms. */
+const BUSY_SCRIPT = `const share = Number(process.argv[1]);
+for (;;) {
+  const end = performance.now() + share;
+  while (performance.now() < end);
+  if (share < 100) Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, 100 - share);
+}`;
+
+function startLoad(share) {
+  if (share === 0) return () => {};
+  const busy = Array.from({ length: availableParallelism() }, () =>
+    spawn(process.execPath, ['-e', BUSY_SCRIPT, String(share)], { stdio: 'ignore' }),
+  );
+  const stop = () => busy.forEach((child) => child.kill('SIGKILL'));
+  process.once('exit', stop);
+  return stop;
+}
+
+/** The seeds are shared out: each process plays its runs one after another. */
+async function playUnder(load) {
+  const stop = startLoad(load);
+  const began = performance.now();
+  try {
+    const seeds = Array.from({ length: concurrency + 1 }, (_, at) => 1 + Math.floor((at * runs) / concurrency));
+    const told = await Promise.all(seeds.slice(1).map((end, at) => play(load, seeds[at], end - seeds[at])));
+    return { seconds: (performance.now() - began) / 1_000, runs: told.flat() };
+  } finally {
+    stop();
+  }
+}
+
+async function play(load, seed, count) {
+  const json = join(folder, `fairness-${load}-${seed}.json`);
+  const argv = [
+    'dist/peerster.cjs',
+    'network',
+    'run',
+    'examples/networks/grade.yaml',
+    '--seed',
+    seed,
+    '--runs',
+    count,
+    '--json',
+    json,
+  ];
+  try {
+    await promisify(execFile)(process.execPath, argv.map(String), { maxBuffer: 2 ** 26 });
+  } catch (error) {
+    // 1 and 3 are outcomes, which the JSON tells.
+    if (error.code !== 1 && error.code !== 3) throw error;
+    if (readFileSync(json, 'utf8') === '') throw error;
+  }
+  return JSON.parse(readFileSync(json, 'utf8')).runs;
+}
+
+function machineOf({ runs: all }) {
+  const machines = all.map(({ result }) => result.machine);
+  const most = (pick) => Math.max(...machines.map(pick));
+  const pressure = machines.map(({ pressure: share }) => share ?? Number.NaN).toSorted((a, b) => a - b)[
+    Math.floor(machines.length / 2)
+  ];
+  return `late by ${Math.round(most(({ late }) => late.most))} ms at most, work up to ${most(({ slowdown }) => slowdown.p90).toFixed(1)} times its best, others kept a processor from nodes for up to ${Math.round(100 * most(({ starved }) => starved))} % of the time, somebody waited ${Math.round(100 * pressure)} % of the time`;
+}
+
+let isBad = false;
+for (const load of loads) {
+  const played = await playUnder(load);
+  const [passed, failed, invalid] = ['PASS', 'FAIL', 'INVALID'].map(
+    (outcome) => played.runs.filter(({ result }) => result.outcome === outcome).length,
+  );
+  console.log(
+    `${String(load).padStart(3)} % foreign load: ${passed} PASS, ${failed} FAIL, ${invalid} INVALID of ${runs} runs in ${Math.round(played.seconds)} s; ${machineOf(played)}`,
+  );
+  for (const { seed, result } of played.runs)
+    if (result.outcome !== 'PASS') console.log(`      ${result.outcome} seed ${seed}: ${result.reasons.join('; ')}`);
+  if (failed > 0 || invalid > MOST_INVALID * runs) isBad = true;
+}
+writeFileSync(join(folder, 'fairness.txt'), `${isBad ? 'missed' : 'reached'}\n`);
+process.exitCode = isBad ? 1 : 0;

@@ -1,0 +1,115 @@
+// Grades a made-up class as a teacher does: from one archive as Moodle packs it to the worksheet that Moodle reads, with the grading that holds without a file.
+// The submissions are copies of a node of test/fixtures, written in correct ways and forms, or with a fault planted: half of those in Go, a fifth of those of the course
+// since 2021. The run is stopped once and continued. No correct one may lose a point, and each other one must. Shows how long it took.
+//
+//   node scripts/verify/grading/main.mjs [--students=60] [--profile=2018] [--jobs=N]
+//   node scripts/verify/grading/main.mjs --students=10 --profile=2021
+import { spawn } from 'node:child_process';
+import { mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { fileURLToPath } from 'node:url';
+import { parseArgs } from 'node:util';
+import { zipSync } from 'fflate';
+import { FORMS } from './submission-layouts.mjs';
+
+const root = fileURLToPath(new URL('../../..', import.meta.url));
+const SOURCES = `${root}test/fixtures/go-node`;
+const CLASS = `${root}.cache/class`;
+const { values } = parseArgs({
+  options: {
+    students: { type: 'string', default: '60' },
+    profile: { type: 'string', default: '2018' },
+    jobs: { type: 'string' },
+  },
+});
+
+/** What a network or `peerster conform` shows at every try, and the course has asked for. */
+const JUDGED = ['G1', 'G2', 'G3', 'G5', 'G10', 'G13', 'G14', 'A1', 'W5'];
+
+const [, names] = /variants = \[\]string\{([^}]+)\}/.exec(readFileSync(`${SOURCES}/variants.go`, 'utf8'));
+const WAYS = ['', ...[...names.matchAll(/"(.+)"/g)].map(([, name]) => name)];
+const FAULTS = [
+  ...readFileSync(`${root}test/fixtures/mutants.ts`, 'utf8').matchAll(/^ {2}'([a-z0-9-]+)': '([A-Z]\d+)',$/gm),
+].flatMap(([, name, requirement]) => (JUDGED.includes(requirement) ? [name] : []));
+
+/** Minutes after which the grading is stopped, to be continued. */
+const STOPPED_AFTER = 4;
+
+/** The sources in a form, with a way or a fault as the default of their flag. */
+function submissionFiles({ way = '', fault = '', form = 'plain' }) {
+  const read = (name) => readFileSync(join(SOURCES, name), 'utf8');
+  const files = readdirSync(SOURCES, { recursive: true, withFileTypes: true })
+    .filter((entry) => entry.isFile() && entry.name !== 'go.mod')
+    .map(({ parentPath, name }) => join(parentPath, name).slice(SOURCES.length + 1));
+  const main = read('main.go')
+    .replace('os.Getenv("GO_NODE_MUTANT")', `os.Getenv("GO_NODE_MUTANT")+"${fault}"`)
+    .replace('&variant, "variant", ""', `&variant, "variant", "${way}"`);
+  const formed = FORMS[form](Object.fromEntries(files.map((name) => [name, name === 'main.go' ? main : read(name)])));
+  return Object.fromEntries(Object.entries(formed).map(([name, text]) => [name, Buffer.from(text)]));
+}
+
+/** `right …` and `wrong …` in turn, with the files. */
+function handInOfGo(student) {
+  const turn = student >> 1;
+  const [way, fault, form] = [WAYS, FAULTS, Object.keys(FORMS)].map((all) => all[turn % all.length]);
+  return student % 2 === 0
+    ? [`right ${[way, form].filter(Boolean).join(' ')}`, submissionFiles({ way, form })]
+    : [`wrong ${fault}`, submissionFiles({ fault })];
+}
+
+/** Every fifth one is `wrong …`. */
+function handInSince2021(student) {
+  const source = readFileSync(`${root}test/fixtures/json-node/main.mjs`, 'utf8');
+  const faults = [...source.matchAll(/([a-z-]+): a r/g)].map(([, name]) => name);
+  const fault = student % 5 === 3 ? faults[Math.floor(student / 5) % faults.length] : '';
+  const path = ['main.mjs', 'peer/main.mjs', 'node/src/index.mjs'][student % 3];
+  return [
+    fault ? `wrong ${fault}` : `right ${path}`,
+    { [path]: Buffer.from(source.replace("FAULT = ''", `FAULT = '${fault}'`)) },
+  ];
+}
+
+/** Each in the folder that Moodle names after its participant. */
+function writeClass() {
+  rmSync(CLASS, { recursive: true, force: true });
+  mkdirSync(CLASS, { recursive: true });
+  const handIn = values.profile === '2021' ? handInSince2021 : handInOfGo;
+  const submissions = Array.from({ length: Number(values.students) }, (_, student) => {
+    const [name, files] = handIn(student);
+    return [
+      `${name.replaceAll('/', ' ')} ${student}_${1_000 + student}_assignsubmission_file_`,
+      { 'Peerster.zip': zipSync({ Peerster: files }) },
+    ];
+  });
+  writeFileSync(`${CLASS}/class.zip`, zipSync(Object.fromEntries(submissions)));
+}
+
+/** Resolves with the exit status. `minutes`: after these it is stopped as by Ctrl-C. */
+function grade(minutes) {
+  const jobs = values.jobs === undefined ? [] : ['--jobs', values.jobs];
+  const argv = [`${root}dist/peerster.cjs`, 'grade', 'class.zip', '--profile', values.profile, ...jobs];
+  const grading = spawn(process.execPath, argv, { cwd: CLASS, stdio: 'inherit' });
+  const timer = minutes && setTimeout(() => grading.kill('SIGINT'), minutes * 60_000);
+  return new Promise((resolve) => grading.on('exit', (status) => (clearTimeout(timer), resolve(status))));
+}
+
+/** The rows of the worksheet for Moodle, with the most points that a student has. */
+function readGrades() {
+  const [head, ...lines] = readFileSync(`${CLASS}/grades/moodle/grades.csv`, 'utf8').trim().split(/\r?\n/);
+  const columns = head.replace('\uFEFF', '').split(',');
+  return lines.map((line) => Object.fromEntries(line.split(',').map((cell, at) => [columns[at], cell])));
+}
+
+writeClass();
+const startedAt = performance.now();
+const stopped = await grade(STOPPED_AFTER);
+const status = await grade();
+const minutes = (performance.now() - startedAt) / 60_000;
+const grades = readGrades();
+const hasAll = (row) => Number(row.Grade) === 100;
+const unjust = grades.filter((row) => row.Grade === '' || row['Full name'].startsWith('right') !== hasAll(row));
+console.log(
+  `${grades.length} submissions in ${minutes.toFixed(1)} minutes, status ${stopped} and ${status}; ${grades.filter(hasAll).length} have all points; ${unjust.length} unjust grades`,
+);
+for (const row of unjust) console.log(Object.values(row).join(' '));
+process.exitCode = unjust.length === 0 && grades.length === Number(values.students) ? 0 : 1;

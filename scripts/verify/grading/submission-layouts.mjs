@@ -1,0 +1,134 @@
+// Forms of the Go node in test/fixtures that differ as public submissions do, and behave the same: where files lie, how flags are defined, what is built, and in which
+// language the client is. By name, each makes other files of these, which are texts by their paths.
+const MODULE = 'module example.org/Peerster\n\ngo 1.21\n';
+
+/** The files with other paths: `node` and `client` are their folders. */
+function moved(files, node, client) {
+  const pathOf = (path) => (path.startsWith('client/') ? path.replace('client', client) : `${node}/${path}`);
+  return Object.fromEntries(Object.entries(files).map(([path, text]) => [pathOf(path), text]));
+}
+
+/** Flags with names of their own, read by a set. */
+function withFlagSet(files) {
+  const main = files['main.go']
+    .replace('\t"flag"\n', '')
+    .replace('flag.Parse()', '_ = flags.Parse(os.Args[1:])')
+    .replace('"gossipAddr"', 'gossipAddrName')
+    .replaceAll(/\bflag\.(?=\w+\()/g, 'flags.');
+  const flags = `package main
+
+import (
+	"flag"
+	"os"
+)
+
+const gossipAddrName = "gossipAddr"
+
+var flags = flag.NewFlagSet(os.Args[0], flag.ExitOnError)
+`;
+  return { ...files, 'main.go': main, 'flags.go': flags };
+}
+
+/** A client that is always at the same port, and stays there for a moment. */
+function withClientPort(files) {
+  const dial = `to, err := net.ResolveUDPAddr("udp4", "127.0.0.1:"+port)
+	if err != nil {
+		fail(err.Error())
+	}
+	defer time.Sleep(300 * time.Millisecond)
+	conn, err := net.DialUDP("udp4", &net.UDPAddr{IP: net.IPv4(127, 0, 0, 1), Port: 10101}, to)`;
+  const client = files['client/main.go'].replace('conn, err := net.Dial("udp4", "127.0.0.1:"+port)', dial);
+  return { ...files, 'client/main.go': client.replace('\t"os"\n', '\t"os"\n\t"time"\n') };
+}
+
+const BESIDE_ITSELF = `package main
+
+import (
+	"os"
+	"path/filepath"
+)
+
+func init() {
+	program, _ := os.Executable()
+	folder := filepath.Join(filepath.Dir(program), "_SharedFiles")
+	if _, err := os.Stat(folder); err != nil {
+		err = os.Mkdir(folder, 0666)
+		if err != nil {
+			panic(err)
+		}
+	}
+}
+`;
+
+const WEB_PAGE = `package main
+
+import (
+	"log"
+	"net/http"
+)
+
+func init() {
+	go func() { log.Println(http.ListenAndServe("127.0.0.1:8080", nil)) }()
+}
+`;
+
+const PYTHON_CLIENT = `#!/usr/bin/env python3
+import argparse, socket
+
+parser = argparse.ArgumentParser()
+for name in ("UIPort", "msg", "dest", "file", "request", "keywords"):
+    parser.add_argument("-" + name, default="")
+parser.add_argument("-budget", type=int, default=0)
+given = parser.parse_args()
+
+
+def varint(number):
+    return bytes([number]) if number < 128 else bytes([number & 127 | 128]) + varint(number >> 7)
+
+
+texts = [given.msg.encode(), given.dest.encode(), given.file.encode(), bytes.fromhex(given.request), given.keywords.encode()]
+fields = [varint(at + 1 << 3 | 2) + varint(len(text)) + text for at, text in enumerate(texts)]
+message = b"".join(fields) + varint(6 << 3) + varint(given.budget)
+socket.socket(socket.AF_INET, socket.SOCK_DGRAM).sendto(message, ("127.0.0.1", int(given.UIPort)))
+`;
+
+const MAKEFILE = `all:
+	go build -o Peerster .
+	cd client && go build -o client .
+
+clean:
+	rm -f Peerster client/client
+`;
+
+const codec = 'github.com/dedis/protobuf';
+
+export const FORMS = {
+  plain: (files) => files,
+  'in folders of folders': (files) => moved(files, 'homework 1/Peerster-master', 'homework 1/Peerster-master/client'),
+  'with commands': (files) => ({ ...moved(files, 'cmd/peerster', 'cmd/client'), 'go.mod': MODULE }),
+  'with a set of flags': withFlagSet,
+  'of two modules': (files) => ({ ...files, 'go.mod': MODULE, 'client/go.mod': MODULE.replace('Peerster', 'client') }),
+  vendored: (files) => ({
+    ...files,
+    'go.mod': `${MODULE}\nrequire ${codec} v1.0.11\n`,
+    'codec.go': `package main\n\nimport "${codec}"\n\nvar _ = protobuf.Name\n`,
+    'vendor/modules.txt': `# ${codec} v1.0.11\n## explicit\n${codec}\n`,
+    [`vendor/${codec}/codec.go`]: 'package protobuf\n\nconst Name = "codec"\n',
+  }),
+  'with a Makefile': (files) => ({ ...files, 'go.mod': MODULE, Makefile: MAKEFILE }),
+  'from Windows': (files) =>
+    Object.fromEntries(Object.entries(files).map(([path, text]) => [path, text.replaceAll('\n', '\r\n')])),
+  'with a client in Python': ({ 'client/main.go': _go, ...files }) => ({
+    ...files,
+    'go.mod': MODULE,
+    'client/client.py': PYTHON_CLIENT,
+  }),
+  'with packages of GOPATH': (files) => ({
+    ...files,
+    'about/about.go': 'package about\n\nconst Name = "Ann"\n',
+    'about.go': 'package main\n\nimport "github.com/ann/Peerster/about"\n\nvar _ = about.Name\n',
+  }),
+  'with files beside itself': (files) => ({ ...files, 'beside.go': BESIDE_ITSELF }),
+  'with a port for its client': withClientPort,
+  'with a port for its page': (files) => ({ ...files, 'web.go': WEB_PAGE }),
+};

@@ -1,0 +1,103 @@
+// Plants each fault of test/mutants in turn and runs the tests on it, the nearest ones first: one of them must fail. Ends with a table of the
+// rooms: their faults, and the files of tests that caught them, with their lines and the seconds that they take without any fault.
+//
+//   node scripts/verify/mutants/main.mjs          all of them
+//   node scripts/verify/mutants/main.mjs NAME …   these; the name of a room stands for all of its faults
+import { mkdirSync, readFileSync } from 'node:fs';
+import { fileURLToPath } from 'node:url';
+import { MUTANTS } from '../../../test/mutants/mutants.mjs';
+import { goIsMissing } from '../../clients/go.mjs';
+import { makeEnvironment, pythonIsMissing } from '../../clients/python.mjs';
+import { testsOf } from './nearest-tests.mjs';
+import { runnerOf } from './runners.mjs';
+
+process.chdir(fileURLToPath(new URL('../../..', import.meta.url)));
+/** As many at a time as there are cores on a small machine. */
+const CONCURRENCY = 2;
+/** Files of tests that are run together: most mutants are caught by the nearest one. Many at once would take the time after which tests count as hanging. */
+const [FIRST, TOGETHER] = [1, 6];
+
+/** Runs the nearest tests on a mutant, then all that reach its file. Resolves to the first that failed; undefined: none did. */
+async function testMutant(mutant) {
+  const runTests = runnerOf(mutant.file);
+  const tests = testsOf(mutant.file);
+  const since = performance.now();
+  let [caught, problem] = [];
+  try {
+    for (let from = 0, to = FIRST; from < tests.length && caught === undefined; [from, to] = [to, to + TOGETHER])
+      caught = (await runTests(tests.slice(from, to), mutant)).find(({ status }) => status === 'failed');
+  } catch (error) {
+    problem = error.message;
+  }
+  return { mutant, caught, problem, seconds: (performance.now() - since) / 1000 };
+}
+
+function reportMutant({ mutant: { room, name }, caught, problem = 'no test caught it', seconds }) {
+  const verdict = caught === undefined ? problem : `caught by ${caught.file}: "${caught.test}"`;
+  console.log(`${caught === undefined ? 'FAIL' : ' ok '}  ${room}: ${name}: ${verdict} (${seconds.toFixed(1)} s)`);
+}
+
+/** Each must pass on the code as it is, or a verdict means nothing. Resolves to the seconds that each takes. */
+async function runWithoutMutant(files) {
+  const seconds = new Map();
+  for (const runTests of new Set(files.map(runnerOf))) {
+    const outcomes = await runTests(files.filter((file) => runnerOf(file) === runTests));
+    for (const { file, test, status, seconds: own } of outcomes) {
+      if (status === 'failed') console.log(`FAIL  without any mutant: ${file}: "${test}"`);
+      seconds.set(file, status === 'failed' ? Number.NaN : (seconds.get(file) ?? 0) + own);
+    }
+  }
+  return seconds;
+}
+
+function sum(numbers) {
+  return numbers.reduce((total, number) => total + number, 0);
+}
+
+function reportRooms(verdicts, secondsOf) {
+  console.log(
+    '\n| room | faults | caught | files of tests | their lines | seconds |\n| --- | --- | --- | --- | --- | --- |',
+  );
+  for (const room of new Set(verdicts.map(({ mutant }) => mutant.room))) {
+    const own = verdicts.filter(({ mutant }) => mutant.room === room);
+    const caught = own.filter((one) => one.caught !== undefined);
+    const files = [...new Set(caught.map((one) => one.caught.file))];
+    const lines = sum(files.map((file) => readFileSync(file, 'utf8').split('\n').length - 1));
+    const seconds = sum(files.map((file) => secondsOf.get(file) ?? Number.NaN));
+    console.log(`| ${[room, own.length, caught.length, files.length, lines, seconds.toFixed(1)].join(' | ')} |`);
+  }
+}
+
+function chooseMutants(asked) {
+  const unknown = asked.find((text) => !MUTANTS.some(({ name, room }) => text === name || text === room));
+  if (unknown === undefined)
+    return MUTANTS.filter(({ name, room }) => asked.length === 0 || asked.includes(name) || asked.includes(room));
+  console.error(`there is no mutant and no room "${unknown}"; the files of test/mutants list them`);
+  return process.exit(2);
+}
+
+/** Without those in a language that is not on this machine. */
+async function leaveOutMissing(mutants) {
+  const [python, go] = [pythonIsMissing(), goIsMissing()];
+  for (const why of [python, go]) if (why !== undefined) console.log(`SKIP  its mutants: ${why}`);
+  if (python === undefined && mutants.some(({ file }) => file.endsWith('.py'))) await makeEnvironment();
+  return mutants.filter(({ file }) => !(python && file.endsWith('.py')) && !(go && file.endsWith('.go')));
+}
+
+mkdirSync('.cache', { recursive: true });
+const left = await leaveOutMissing(chooseMutants(process.argv.slice(2)));
+const verdicts = [];
+const work = async () => {
+  for (let mutant = left.shift(); mutant !== undefined; mutant = left.shift()) {
+    const verdict = await testMutant(mutant);
+    reportMutant(verdict);
+    verdicts.push(verdict);
+  }
+};
+await Promise.all(Array.from({ length: CONCURRENCY }, work));
+const caughtBy = [...new Set(verdicts.flatMap(({ caught }) => (caught === undefined ? [] : [caught.file])))];
+const secondsOf = await runWithoutMutant(caughtBy);
+reportRooms(verdicts, secondsOf);
+const missed = verdicts.filter(({ caught }) => caught === undefined).length;
+console.log(`${verdicts.length - missed} caught, ${missed} missed`);
+process.exit(missed === 0 && ![...secondsOf.values()].some(Number.isNaN) ? 0 : 1);

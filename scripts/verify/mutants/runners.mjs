@@ -1,0 +1,136 @@
+// Runs files of tests with a mutant, or without any: in TypeScript, Python or Go. Nothing on disk is changed.
+//
+// Each resolves to outcomes `{ file, test, status, seconds }`. With a mutant it stops at the first failure, and what runs for ever fails. Throws where
+// the tests could not be run: a mutant that does not compile was caught by nobody.
+import { cpSync, existsSync, mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { dirname, join, relative, resolve } from 'node:path';
+import { mutated } from '../../../test/mutants/plant.mjs';
+import { run } from '../../check/run.mjs';
+import { readGoOutcomes } from '../../clients/go.mjs';
+import { readJunit } from '../../clients/junit.mjs';
+import { makeEnvironment, PYTEST } from '../../clients/python.mjs';
+
+/** For the tests of one mutant. */
+const LIMIT_S = 240;
+/** With which `timeout` ends where it was over. */
+const OUT_OF_TIME = 124;
+
+const programHere = () => ({ PEERSTER_PROGRAM: resolve('dist/peerster.cjs') });
+
+const runLimited = (argv, mutant, options) =>
+  mutant === undefined ? run(argv[0], argv.slice(1), options) : run('timeout', [`${LIMIT_S}`, ...argv], options);
+
+/** Adds a failure where the time was over before one test had failed. */
+function withLimit(outcomes, { status, said }, [file]) {
+  if (status === 0 || outcomes.some((one) => one.status === 'failed')) return outcomes;
+  if (status !== OUT_OF_TIME)
+    throw new Error(`the tests could not be run (status ${status}): ${said.trim().slice(-1_000)}`);
+  return [...outcomes, { file, test: 'the time limit', status: 'failed', seconds: LIMIT_S }];
+}
+
+async function runTypescript(files, mutant) {
+  const report = `.cache/mutant-${mutant?.name ?? 'none'}.json`;
+  rmSync(report, { force: true });
+  const options = [
+    '--project',
+    'unit',
+    '--project',
+    'networks',
+    '--reporter=json',
+    `--outputFile=${report}`,
+    '--no-file-parallelism',
+  ];
+  const env = mutant === undefined ? {} : { PEERSTER_MUTANT: mutant.name };
+  const ended = await runLimited(
+    ['node_modules/.bin/vitest', 'run', ...options, ...(mutant ? ['--bail=1'] : []), ...files],
+    mutant,
+    {
+      env,
+    },
+  );
+  const results = existsSync(report) ? JSON.parse(readFileSync(report, 'utf8')).testResults : [];
+  rmSync(report, { force: true });
+  const outcomes = results.flatMap(({ name, assertionResults }) =>
+    assertionResults.map((one) => ({
+      file: relative('.', name),
+      test: one.fullName,
+      status: one.status,
+      seconds: (one.duration ?? 0) / 1000,
+    })),
+  );
+  return withLimit(outcomes, ended, files);
+}
+
+/** With a mutant, in a copy of the package that Python finds before the installed one. */
+async function runPython(files, mutant) {
+  const bin = await makeEnvironment();
+  const folder = resolve(`.cache/mutant-${mutant?.name ?? 'none'}`);
+  const env = programHere();
+  mkdirSync(folder, { recursive: true });
+  if (mutant !== undefined) {
+    cpSync('clients/python/src', folder, { recursive: true });
+    writeFileSync(
+      resolve(folder, relative('clients/python/src', mutant.file)),
+      mutated(mutant, readFileSync(mutant.file, 'utf8')),
+    );
+    env.PYTHONPATH = folder;
+  }
+  const report = resolve(folder, 'report.xml');
+  const options = [...PYTEST, `--junit-xml=${report}`, ...(mutant ? ['-x'] : [])];
+  const paths = files.map((file) => relative('clients/python', file));
+  const ended = await runLimited([`${bin}/pytest`, ...options, ...paths], mutant, { cwd: 'clients/python', env });
+  const outcomes = readJunit(report).map(({ name, status, seconds }) => {
+    const [path, test] = name.split('::');
+    return { file: `clients/python/${path}`, test, status, seconds };
+  });
+  rmSync(folder, { recursive: true });
+  return withLimit(outcomes, ended, files);
+}
+
+/** The library for nodes is a module of its own, and Go tests one module at a time. */
+const GO_MODULES = ['clients/go/gossipnode', 'clients/go'];
+const moduleOf = (file) => GO_MODULES.find((folder) => file.startsWith(`${folder}/`));
+
+async function runGo(files, mutant) {
+  const outcomes = [];
+  for (const module of new Set(files.map(moduleOf))) {
+    const own = files.filter((file) => moduleOf(file) === module);
+    outcomes.push(...(await runModule(module, own, mutant)));
+  }
+  return outcomes;
+}
+
+/** Go tests whole packages: these are the ones of the files. */
+async function runModule(module, files, mutant) {
+  const overlay = resolve(`.cache/mutant-${mutant?.name ?? 'none'}`);
+  const Replace = {};
+  if (mutant !== undefined) {
+    writeFileSync(`${overlay}.go`, mutated(mutant, readFileSync(mutant.file, 'utf8')));
+    Replace[resolve(mutant.file)] = `${overlay}.go`;
+  }
+  writeFileSync(`${overlay}.json`, JSON.stringify({ Replace }));
+  const packages = [...new Set(files.map((file) => `./${relative(module, dirname(file))}`))];
+  const argv = [
+    'go',
+    'test',
+    '-json',
+    '-count=1',
+    `-overlay=${overlay}.json`,
+    ...(mutant ? ['-failfast'] : []),
+    ...packages,
+  ];
+  const ended = await runLimited(argv, mutant, { cwd: module, env: programHere() });
+  for (const ending of ['go', 'json']) rmSync(`${overlay}.${ending}`, { force: true });
+  const folders = [...new Set(files.map(dirname))];
+  const sources = folders
+    .flatMap((folder) => readdirSync(folder).map((name) => join(folder, name)))
+    .filter((path) => path.endsWith('_test.go'));
+  const fileOf = (test) => sources.find((path) => readFileSync(path, 'utf8').includes(`func ${test}(`));
+  const outcomes = readGoOutcomes(module, ended.out).map((one) => ({ ...one, file: fileOf(one.test) }));
+  return withLimit(outcomes, ended, files);
+}
+
+/** What runs tests on a mutant of a file, or files of tests by themselves. */
+export function runnerOf(file) {
+  return { py: runPython, go: runGo }[file.split('.').at(-1)] ?? runTypescript;
+}

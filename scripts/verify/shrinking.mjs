@@ -1,0 +1,120 @@
+// Plants faults into the protocol, finds each with a random network of at least 20 nodes and 30 steps, and shrinks that: at least 18 of 20 must come
+// down to five nodes and five steps within a minute, and go the same way twice. Takes minutes.
+//
+//   node scripts/verify/shrinking.mjs               all of them
+//   node scripts/verify/shrinking.mjs TEXT …        those whose names contain one of these texts, with their new network files
+//   node scripts/verify/shrinking.mjs nodes TEXT …  the same for faults in nodes by lines of JSON, in Go, Python and JavaScript: of the first thirty that a network
+//                                          shows, 27 must come down to three nodes, two steps and a story of five datagrams. With a text the picture of each
+//                                          fault in JavaScript is written to docs/media
+import { writeFileSync } from 'node:fs';
+import { loadNodeProof, loadWith, withNode } from '../../test/mutants/shrink/build.mjs';
+import { NODE_FAULTS } from '../../test/mutants/shrink/node-faults.mjs';
+import { PLANTED_FAULTS } from '../../test/mutants/shrink/planted-faults.mjs';
+
+const MOST_NODES = 5;
+const MOST_STEPS = 5;
+/** Of the processor, which others may use as well. */
+const MOST_SECONDS = 60;
+const LEAST_SHARE = 18 / 20;
+const LEAST_NAMED = 15 / 20;
+const COLUMNS = [
+  'planted fault',
+  'seed',
+  'nodes',
+  'links',
+  'steps',
+  'messages',
+  'runs',
+  'seconds',
+  'same digest',
+  'correct nodes pass',
+  'events from moment to fault',
+];
+
+function isGood({ after, digests, seconds }) {
+  return after.nodes <= MOST_NODES && after.steps <= MOST_STEPS && digests[0] === digests[1] && seconds <= MOST_SECONDS;
+}
+
+function rowOf({ name }, proof) {
+  if (proof === undefined) return [name, 'no random network found it'];
+  const { seed, before, after, played, seconds, digests, isKeptByCorrectNodes, eventsApart } = proof;
+  const sizes = ['nodes', 'links', 'steps', 'messages'].map((part) => `${before[part]} → ${after[part]}`);
+  const answers = [digests[0] === digests[1], isKeptByCorrectNodes].map((answer) => (answer ? 'yes' : 'no'));
+  return [name, seed, ...sizes, played, seconds.toFixed(1), ...answers, eventsApart];
+}
+
+function select(faults, asked) {
+  return faults.filter(
+    ({ name, file }) => asked.length === 0 || asked.some((text) => `${name} ${file}`.includes(text)),
+  );
+}
+
+const NODE_COLUMNS = [
+  'fault',
+  'node',
+  'seed',
+  'nodes',
+  'steps',
+  'messages',
+  'datagrams',
+  'runs',
+  'seconds',
+  'same replays',
+  'correct nodes pass',
+];
+const WANTED = 30;
+const LEAST_SMALL = 27;
+
+async function proveNodes(asked) {
+  const { proveNode } = await loadNodeProof();
+  console.log(`| ${NODE_COLUMNS.join(' | ')} |\n|${' --- |'.repeat(NODE_COLUMNS.length)}`);
+  let [shown, small, same] = [0, 0, 0];
+  for (const fault of select(NODE_FAULTS, asked)) {
+    if (shown === WANTED) break;
+    const proof = await withNode(fault, proveNode);
+    const language = fault.file.split('.').at(-1);
+    if (proof === undefined) {
+      console.log(`| ${fault.name} | ${language} | no network shows it |`);
+      continue;
+    }
+    const { seed, nodes, steps, messages, played, seconds, story, areReplaysEqual, isKeptByCorrectNodes } = proof;
+    const datagrams = story?.steps.filter(({ to }) => to !== undefined).length;
+    shown++;
+    if (nodes <= 3 && steps <= 2 && seconds <= MOST_SECONDS && datagrams <= 5) small++;
+    if (areReplaysEqual) same++;
+    const answers = [areReplaysEqual, isKeptByCorrectNodes].map((answer) => (answer ? 'yes' : 'no'));
+    console.log(
+      `| ${[fault.name, language, seed, nodes, steps, messages, datagrams ?? 'no story', played, seconds.toFixed(1), ...answers].join(' | ')} |`,
+    );
+    if (asked.length === 0) continue;
+    const lines =
+      story?.steps.map(({ at, kind, from, to = '', text }) => `${kind} ${at} ms ${from} ${to} ${text}`) ?? [];
+    if (language === 'mjs' && proof.picture !== undefined)
+      writeFileSync(`docs/media/wrong-${fault.name}.svg`, proof.picture);
+    console.log(['', proof.failure, ...lines, story?.requirement, '', proof.file].join('\n'));
+  }
+  console.log(
+    `\n${small} of ${shown}: three nodes, two steps and five datagrams at the most, within a minute; ${same} do the same each time`,
+  );
+  process.exit(same === shown && small >= (LEAST_SMALL / WANTED) * shown ? 0 : 1);
+}
+
+const asked = process.argv.slice(2);
+if (asked[0] === 'nodes') await proveNodes(asked.slice(1));
+const faults = select(PLANTED_FAULTS, asked);
+console.log(`| ${COLUMNS.join(' | ')} |\n|${' --- |'.repeat(COLUMNS.length)}`);
+let [good, named] = [0, 0];
+for (const fault of faults) {
+  const { prove } = await loadWith(fault);
+  const proof = await prove();
+  if (proof !== undefined && isGood(proof)) good++;
+  if (proof !== undefined && proof.eventsApart <= 1) named++;
+  console.log(`| ${rowOf(fault, proof).join(' | ')} |`);
+  if (asked.length > 0 && proof !== undefined)
+    console.log(`\n${proof.failure}\ndecided ${proof.moment}\n\n${proof.file}`);
+}
+console.log(
+  `\n${good} of ${faults.length}: ${MOST_NODES} nodes and ${MOST_STEPS} steps at the most, within a minute, and the same run twice`,
+);
+console.log(`${named} of ${faults.length}: the moment is named that decided it, within one event of the fault`);
+process.exit(good >= LEAST_SHARE * faults.length && named >= LEAST_NAMED * faults.length ? 0 : 1);

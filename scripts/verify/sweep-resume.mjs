@@ -1,0 +1,61 @@
+// Plays 10,000 runs of bursts.yaml twice: undisturbed, and in 20 parts that are killed at random moments and completed later. Fails unless both tables are the
+// same, byte for byte. Takes minutes.
+//
+//   node scripts/verify/sweep-resume.mjs [--runs 10000] [--parts 20]
+import { spawn } from 'node:child_process';
+import { once } from 'node:events';
+import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { fileURLToPath } from 'node:url';
+import { parseArgs } from 'node:util';
+import { must, run } from '../check/run.mjs';
+
+process.chdir(fileURLToPath(new URL('../..', import.meta.url)));
+const { values } = parseArgs({
+  options: { runs: { type: 'string', default: '10000' }, parts: { type: 'string', default: '20' } },
+});
+const parts = Number(values.parts);
+const SWEEP = ['network', 'sweep', 'examples/networks/bursts.yaml', '--runs', values.runs];
+
+const folder = mkdtempSync(join(tmpdir(), 'peerster-sweeps-'));
+try {
+  const [whole, killed] = [join(folder, 'whole'), join(folder, 'killed')];
+  const seconds = await playAll(whole);
+  console.log(`undisturbed: ${values.runs} runs in ${seconds.toFixed(0)} s`);
+  for (let part = 1; part <= parts; part++) await playAndKill(killed, part, (1.5 * seconds) / parts);
+  const commands = await missingParts(killed);
+  console.log(`${commands.length} of ${parts} parts were killed before their end`);
+  for (const command of commands) await peerster(command.split(' ').slice(1));
+  const isSame = readFileSync(join(whole, 'runs.csv')).equals(readFileSync(join(killed, 'runs.csv')));
+  console.log(isSame ? 'the tables are the same' : `the tables differ: ${folder}`);
+  process.exitCode = isSame && commands.length > 0 ? 0 : 1;
+} finally {
+  if (process.exitCode === 0) rmSync(folder, { recursive: true });
+}
+
+async function playAll(to) {
+  const startedAt = performance.now();
+  await peerster([...SWEEP, '--to', to]);
+  return (performance.now() - startedAt) / 1_000;
+}
+
+/** Kills a part after up to so many seconds, unless it is complete before. */
+async function playAndKill(to, part, seconds) {
+  const child = spawn(process.execPath, ['dist/peerster.cjs', ...SWEEP, '--to', to, '--part', `${part}/${parts}`], {
+    stdio: 'ignore',
+  });
+  const timer = setTimeout(() => child.kill('SIGKILL'), Math.random() * seconds * 1_000);
+  await once(child, 'exit');
+  clearTimeout(timer);
+}
+
+/** The commands that `sweep merge` names. */
+async function missingParts(to) {
+  const { said } = await run(process.execPath, ['dist/peerster.cjs', 'network', 'sweep', 'merge', to]);
+  return said.split('\n').filter((line) => line.startsWith('peerster network sweep '));
+}
+
+function peerster(argv) {
+  return must(process.execPath, ['dist/peerster.cjs', ...argv]);
+}

@@ -1,0 +1,147 @@
+// A port that asks who calls. Calls that are not allowed are answered before the gRPC library sees them.
+import { X509Certificate } from 'node:crypto';
+import {
+  constants,
+  type Http2Server,
+  type IncomingHttpHeaders,
+  type OutgoingHttpHeaders,
+  type ServerHttp2Stream,
+} from 'node:http2';
+import type { Server, Socket } from 'node:net';
+import { PeersterError } from '../../core/protocol/errors.js';
+import { SharedPort, type SharedPortOptions } from '../server/shared-port.js';
+import { DETAILS_KEY, toStatus } from '../status.js';
+import { CertificateFolder } from '../tls/certificate-folder.js';
+import { completeFolder } from '../tls/complete-folder.js';
+import { createSecureServer } from '../tls/secure-server.js';
+import { AccessControl } from './access-control.js';
+import { type AccessScope, limitScope, SCOPE_KEY } from './scope.js';
+import { TokenFile } from './token-file.js';
+
+/** The files by which a port identifies its callers. */
+export interface AccessOptions {
+  /** Folder with the certificates of a server, made where they are missing: then the port speaks TLS. */
+  readonly tls?: string | undefined;
+  /** File of tokens, made where it is missing. */
+  readonly tokenFile?: string | undefined;
+  /** Called with hints for the person who runs the server, a sentence each. */
+  readonly onAdvice?: ((advice: string) => void) | undefined;
+}
+
+/** A port that only callers with a certificate or a token may use. */
+export interface PortAccess {
+  readonly control: AccessControl;
+  /** The folder of certificates and the file of tokens, as absolute paths. */
+  readonly tls: string | undefined;
+  readonly tokenFile: string | undefined;
+  /** Takes the port over. */
+  protect(port: Omit<SharedPortOptions, 'secure'>): SharedPort;
+}
+
+/** Throws INVALID_SETTING where the files cannot be used. */
+export async function openPortAccess({ tls, tokenFile, onAdvice = () => {} }: AccessOptions): Promise<PortAccess> {
+  const folder = tls === undefined ? undefined : new CertificateFolder(tls);
+  const isNew = folder !== undefined && (await completeFolder(folder));
+  const tokens = tokenFile === undefined ? undefined : new TokenFile(tokenFile);
+  if (tokens !== undefined) tokens.onFault = onAdvice;
+  if (folder !== undefined) adviceOn(folder, isNew).forEach((advice) => onAdvice(advice));
+  const control = new AccessControl(folder !== undefined, tokens);
+  let port: SharedPort | undefined;
+  const secure = folder && createSecureServer(folder, () => port?.speaksHttp === true);
+  const protect = (bound: Omit<SharedPortOptions, 'secure'>): SharedPort =>
+    (port = takeOver({ ...bound, secure }, control));
+  return { control, tls: folder?.path, tokenFile: tokens?.path, protect };
+}
+
+function adviceOn(folder: CertificateFolder, isNew: boolean): string[] {
+  const copy =
+    'who calls from another machine needs a copy of ca.pem, client.pem and client-key.pem, and adds --tls COPY';
+  if (isNew) return [`the certificates in ${folder.path} are new: ${copy}`];
+  const { validTo } = new X509Certificate(folder.read('server.pem'));
+  return Date.parse(validTo) > Date.now()
+    ? []
+    : [
+        `server.pem in ${folder.path} has expired, so clients refuse it: peerster tls renew FOLDER, where ca-key.pem is`,
+      ];
+}
+
+function takeOver(options: SharedPortOptions, control: AccessControl): SharedPort {
+  if (options.listeners.length === 0)
+    throw new PeersterError(
+      'UNSUPPORTED',
+      'certificates and tokens need Node.js 20.16 or later (22.3 or later of version 22)',
+    );
+  for (const listener of options.listeners) protectGrpc(listener, control);
+  return new SharedPort(options);
+}
+
+type OnStream = (
+  this: Http2Server,
+  stream: ServerHttp2Stream,
+  headers: IncomingHttpHeaders,
+  ...more: unknown[]
+) => void;
+
+/**
+ * Lets the server of a gRPC library have only the calls that are allowed, each with the scope of its caller. The others are answered before a byte of
+ * their messages is read.
+ */
+function protectGrpc(listener: Server, access: AccessControl): void {
+  const server = listener as Http2Server;
+  const accept = server.listeners('stream') as OnStream[];
+  server.removeAllListeners('stream');
+  server.on('stream', (stream: ServerHttp2Stream, headers: IncomingHttpHeaders, ...more: unknown[]) => {
+    try {
+      headers[SCOPE_KEY] = limitScope(admit(stream, headers, access), headers[SCOPE_KEY]);
+    } catch (error) {
+      return refuse(stream, error as PeersterError);
+    }
+    for (const each of accept) each.call(server, stream, headers, ...more);
+  });
+}
+
+function admit(
+  stream: ServerHttp2Stream,
+  { ':path': path = '', authorization }: IncomingHttpHeaders,
+  access: AccessControl,
+): AccessScope | undefined {
+  const { session } = stream;
+  const end = (reason: PeersterError): void => (stream.headersSent ? breakOff(stream, reason) : refuse(stream, reason));
+  return access.admit({
+    path,
+    connection: session as object,
+    socket: session?.socket as Socket,
+    authorization,
+    answer: stream,
+    end,
+  });
+}
+
+/** Answers a call as the library does where a method throws. */
+function refuse(stream: ServerHttp2Stream, error: PeersterError): void {
+  stream.on('error', () => {}); // the caller is gone
+  if (stream.destroyed || stream.closed) return;
+  stream.respond(
+    { ':status': 200, 'content-type': 'application/grpc+proto', ...statusHeaders(error) },
+    { endStream: true },
+  );
+  stream.close(constants.NGHTTP2_NO_ERROR);
+}
+
+/** Ends an answer that has begun, with the error in place of the library's status. A caller that does not read it is cut off the next time. */
+function breakOff(stream: ServerHttp2Stream, error: PeersterError): void {
+  if (stream.destroyed || stream.writableEnded) return stream.close(constants.NGHTTP2_REFUSED_STREAM);
+  stream.on('error', () => {}); // the library may still write
+  stream.removeAllListeners('wantTrailers');
+  stream.once('wantTrailers', () => stream.sendTrailers(statusHeaders(error)));
+  stream.end();
+}
+
+function statusHeaders(refused: PeersterError): OutgoingHttpHeaders {
+  const { error, details } = toStatus(refused);
+  return {
+    'grpc-status': String(error.code),
+    'grpc-message': encodeURI(error.details),
+    [DETAILS_KEY]: Buffer.from(details).toString('base64'),
+  };
+}

@@ -1,0 +1,32 @@
+import { type ErrorCode, PeersterError } from '../core/protocol/errors.js';
+
+/** Parts of the API, and what they are to somebody who types commands. */
+const COMMANDS = {
+  CreateNetwork: 'peerster network create',
+  ListFaults: 'peerster network get',
+  RestartNodes: 'peerster network restart',
+  ResumeNodes: 'peerster network resume',
+  AddNodes: 'peerster call AddNodes',
+  AddLinks: 'peerster call AddLinks',
+  RemoveLinks: 'peerster call RemoveLinks',
+  'say which': 'say which with --network',
+  'add the metadata "peerster-node: NAME" to it': 'add --node NAME',
+  'next and beginning,': '--from-start',
+  aggregate_interval: '--sums',
+  'with memory lost': 'with --memory lost',
+  request_id: '--request-id',
+  copies: '--copies',
+} as const;
+
+/** A sentence in which `say` names parts of the API as the reader knows them. */
+export type ApiSentence = (say: (part: keyof typeof COMMANDS) => string) => string;
+
+/** An error that names parts of the API. Its fact `commandLine` is the sentence for somebody who typed a command and knows neither methods nor fields. */
+export function apiError(
+  code: ErrorCode,
+  sentence: ApiSentence,
+  facts: Readonly<Record<string, string>> = {},
+): PeersterError {
+  const message = sentence((part) => part);
+  return new PeersterError(code, message, { ...facts, commandLine: sentence((part) => COMMANDS[part]) });
+}

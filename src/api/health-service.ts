@@ -1,0 +1,42 @@
+import { ServerError, Status } from 'nice-grpc-common';
+import {
+  type HealthDefinition,
+  HealthCheckResponse_ServingStatus as ServingStatus,
+} from '../gen/grpc/health/v1/health.js';
+import type { NodeControl } from '../node/control/node-control.js';
+import { whenAborted } from '../node/when-aborted.js';
+import type { Handlers } from './method.js';
+
+/**
+ * grpc.health.v1 of some services, and of the server as a whole, which has the name '': they serve until `ending` is aborted; those of a `node` once it may
+ * issue ids of its own.
+ */
+export function healthService(
+  services: readonly string[],
+  ending: AbortSignal,
+  node?: Pick<NodeControl, 'query' | 'ready'>,
+): Handlers<typeof HealthDefinition> {
+  const names = ['', ...services];
+  const isReady = (): boolean => node?.query(({ isSettled }) => isSettled) ?? true;
+  const statusOf = (service: string): ServingStatus => {
+    if (!names.includes(service)) return ServingStatus.SERVICE_UNKNOWN;
+    return ending.aborted || !isReady() ? ServingStatus.NOT_SERVING : ServingStatus.SERVING;
+  };
+  return {
+    check: async ({ service }) => {
+      if (!names.includes(service)) throw new ServerError(Status.NOT_FOUND, `there is no service "${service}"`);
+      return { status: statusOf(service) };
+    },
+    async *watch({ service }, { signal }) {
+      const over = AbortSignal.any([signal, ending]);
+      yield { status: statusOf(service) };
+      if (names.includes(service) && !isReady()) {
+        await node?.ready(over).catch(() => {}); // the call or the server has ended
+        if (!over.aborted) yield { status: statusOf(service) };
+      }
+      await whenAborted(over);
+      if (!signal.aborted) yield { status: statusOf(service) };
+    },
+    list: async () => ({ statuses: Object.fromEntries(names.map((name) => [name, { status: statusOf(name) }])) }),
+  };
+}

@@ -1,0 +1,92 @@
+import { formatAddress } from '../../core/protocol/address.js';
+import { invalidRequest } from '../../core/protocol/errors.js';
+import {
+  EVENT_KINDS,
+  type EventKind,
+  type Match,
+  type NodeEvent,
+  type SearchVerdict,
+} from '../../core/protocol/events.js';
+import type { Rumor, Want } from '../../core/protocol/packet.js';
+import {
+  EventKind as ApiKind,
+  SearchEndReason as ApiVerdict,
+  type OriginStatus,
+  type SearchMatch,
+  TraceEvent,
+} from '../../gen/peerster/v1/node.js';
+import { toTimestamp } from './durations.js';
+import { toEnum } from './enums.js';
+
+/** The API's number for each kind of event. */
+export const API_KINDS = Object.fromEntries(EVENT_KINDS.map((kind) => [kind, toEnum(ApiKind, kind)])) as Readonly<
+  Record<EventKind, ApiKind>
+>;
+
+/** None asked for: all. Throws INVALID_REQUEST for a kind that does not exist. */
+export function toEventKinds(asked: readonly ApiKind[]): ReadonlySet<EventKind> {
+  const kinds = asked.map((number) => {
+    const kind = EVENT_KINDS.find((candidate) => API_KINDS[candidate] === number);
+    if (kind === undefined) throw invalidRequest(`kinds: ${number} does not exist; see EventKind`);
+    return kind;
+  });
+  return new Set(kinds.length === 0 ? EVENT_KINDS : kinds);
+}
+
+type Details = Parameters<typeof TraceEvent.fromPartial>[0];
+
+const DETAILS: { readonly [K in EventKind]: (event: Extract<NodeEvent, { kind: K }>) => Details } = {
+  client: ({ text, destination = '' }) => ({ text, destination }),
+  simple: ({ from, message }) => ({ peer: formatAddress(from), origin: message.originalName, text: message.contents }),
+  rumor: (event) => ({ peer: formatAddress(event.from), ...rumorDetails(event), accepted: event.isNew }),
+  released: (event) => ({ peer: formatAddress(event.from), ...rumorDetails(event), accepted: true }),
+  collision: (event) => ({ peer: formatAddress(event.from), ...rumorDetails(event) }),
+  namesake: (event) => ({ peer: formatAddress(event.from), ...rumorDetails(event) }),
+  forked: (event) => ({ peer: formatAddress(event.from), ...rumorDetails(event) }),
+  mongering: (event) => ({ peer: formatAddress(event.to), ...rumorDetails(event) }),
+  coin: (event) => ({
+    peer: event.to === undefined ? '' : formatAddress(event.to),
+    ...rumorDetails(event),
+    heads: event.heads,
+  }),
+  status: ({ from, status }) => ({ peer: formatAddress(from), status: status.want.map(toOriginStatus) }),
+  'in-sync': (event) => ({ peer: formatAddress(event.with) }),
+  route: (event) => ({ peer: formatAddress(event.nextHop), ...rumorDetails(event) }),
+  private: ({ from, message: { origin, text, hopLimit } }) => ({ peer: formatAddress(from), origin, text, hopLimit }),
+  downloading: ({ file, metahash, chunk, from }) => ({ fileName: file, metahash, chunk: BigInt(chunk), origin: from }),
+  reconstructed: ({ file, metahash }) => ({ fileName: file, metahash }),
+  'download-failed': ({ file, metahash, code, why }) => ({ fileName: file, metahash, reason: code, text: why }),
+  found: ({ match }) => ({ origin: match.node, found: toMatch(match) }),
+  'search-finished': ({ search }) => ({ searchId: search }),
+  'search-over': ({ search, verdict }) => ({ searchId: search, searchEndReason: toVerdict(verdict) }),
+  'peer-learnt': ({ peer }) => ({ peer: formatAddress(peer) }),
+  'peer-removed': ({ peer }) => ({ peer: formatAddress(peer) }),
+  dropped: ({ from, reason, bytes }) => ({ peer: formatAddress(from), reason, bytes }),
+};
+
+/** `at`: ms since 1970. */
+export function toEvent(event: NodeEvent, at: number): TraceEvent {
+  return TraceEvent.fromPartial({ kind: API_KINDS[event.kind], time: toTimestamp(at), ...detailsOf(event) });
+}
+
+/** The fields of the API's TraceEvent that an event of this kind has, beside kind and time. */
+export function detailsOf(event: NodeEvent): Details {
+  const details = DETAILS[event.kind] as (event: NodeEvent) => Details;
+  return details(event);
+}
+
+export function toOriginStatus({ identifier, nextId }: Want): OriginStatus {
+  return { origin: identifier, lastId: Math.max(0, nextId - 1) };
+}
+
+export function toVerdict(verdict: SearchVerdict): ApiVerdict {
+  return toEnum(ApiVerdict, verdict);
+}
+
+export function toMatch({ fileName, metahash, node, chunks, chunkCount }: Match): SearchMatch {
+  return { fileName, metahash, node, chunks: [...chunks], chunkCount: BigInt(chunkCount) };
+}
+
+function rumorDetails({ rumor: { origin, id, text } }: { rumor: Rumor }): Details {
+  return { origin, id, text };
+}

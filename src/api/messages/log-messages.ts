@@ -1,0 +1,77 @@
+import { formatAddress } from '../../core/protocol/address.js';
+import { invalidRequest } from '../../core/protocol/errors.js';
+import type { Entry, EntryKind } from '../../core/rumors/log.js';
+import { type MessageFilter, MessageKind, type NodeMessage } from '../../gen/peerster/v1/node.js';
+import { toTimestamp } from './durations.js';
+import { toWord } from './enums.js';
+
+const KINDS: Readonly<Record<EntryKind, MessageKind>> = {
+  rumor: MessageKind.MESSAGE_KIND_RUMOR,
+  simple: MessageKind.MESSAGE_KIND_SIMPLE,
+  private: MessageKind.MESSAGE_KIND_PRIVATE,
+};
+
+/**
+ * The API's message for the entry at a position of the log. `wallTime`: from the node's clock to ms since 1970. `next`: for whoever goes on after it.
+ * `numbering`: of its id.
+ */
+export function toMessage(
+  entry: Entry,
+  position: number,
+  wallTime: (at: number) => number,
+  next: string,
+  numbering?: number,
+): NodeMessage {
+  return {
+    kind: KINDS[entry.kind],
+    origin: entry.origin,
+    id: entry.id,
+    text: entry.text,
+    receivedFrom: entry.receivedFrom === undefined ? '' : formatAddress(entry.receivedFrom),
+    acceptTime: toTimestamp(wallTime(entry.at)),
+    number: BigInt(position + 1),
+    destination: entry.destination ?? '',
+    next,
+    node: '',
+    numbering,
+  };
+}
+
+/** An estimate of a message's encoded bytes; texts outside ASCII may take three times as many. */
+export function roughBytes(entry: Entry): number {
+  return entry.text.length + entry.origin.length + 48;
+}
+
+/** A filter of log entries. Each field that is undefined allows all. */
+export interface EntryFilter {
+  readonly kind: EntryKind | undefined;
+  readonly origin: string | undefined;
+  /** The origin or the destination of a private message. */
+  readonly conversation: string | undefined;
+}
+
+/** Throws INVALID_REQUEST for a kind that does not exist, and for a conversation that is not of private messages. */
+export function toEntryFilter(filter: MessageFilter | undefined): EntryFilter {
+  const { origin = '', conversation = '', kind: number = MessageKind.MESSAGE_KIND_UNSPECIFIED } = filter ?? {};
+  const kind = toKind(number);
+  if (conversation !== '' && kind !== undefined && kind !== 'private')
+    throw invalidRequest('filter.conversation is about private messages: leave filter.kind empty, or 3');
+  return {
+    kind: conversation === '' ? kind : 'private',
+    origin: origin || undefined,
+    conversation: conversation || undefined,
+  };
+}
+
+export function matchesFilter(entry: Entry, { kind, origin, conversation }: EntryFilter): boolean {
+  if (kind !== undefined && entry.kind !== kind) return false;
+  if (origin !== undefined && entry.origin !== origin) return false;
+  return conversation === undefined || entry.origin === conversation || entry.destination === conversation;
+}
+
+function toKind(wanted: MessageKind): EntryKind | undefined {
+  const kind = toWord(MessageKind, wanted);
+  if (kind === '')
+    throw invalidRequest(`filter.kind ${wanted} does not exist; use 1 (rumor), 2 (simple) or 3 (private)`);
+  return kind === 'unspecified' ? undefined : (kind as EntryKind);
+}

@@ -1,0 +1,85 @@
+import { toHex } from '../../core/hashing/hash.js';
+import { DROP_REASONS } from '../../core/protocol/events.js';
+import { CONSTANTS, SETTING_NAMES, type Settings } from '../../core/protocol/settings.js';
+import {
+  type Counters,
+  type GetStatusResponse,
+  type Node,
+  type NodeStorage,
+  type PacketCount,
+  type Setting,
+  SyncMode,
+} from '../../gen/peerster/v1/node.js';
+import type { NodeControl, ReadonlyNodeControl, StorageControl } from '../../node/control/node-control.js';
+import { COUNTED_KINDS, type PacketCounters } from '../../wire/packet-counters.js';
+import { toTimestamp } from '../messages/durations.js';
+import { toEnum } from '../messages/enums.js';
+import { toOriginStatus } from '../messages/event-messages.js';
+import { writeNext } from '../messages/next.js';
+import type { ReadonlyServiceContext } from '../service-context.js';
+
+export function describeNode(control: NodeControl, version: string): Node {
+  const { log, spreading, settings, signing } = control.query((node) => node);
+  return {
+    ...identityOf(control),
+    version,
+    spreading,
+    settings: describeSettings(settings),
+    startTime: toTimestamp(control.info.startTime),
+    counters: countersOf(control.counters, control.sendErrors, control.receiveBufferErrors()),
+    next: writeNext(log, control.info.incarnation, log.end),
+    oldestNumber: BigInt(log.oldest + 1),
+    signing: signing && { key: toHex(signing.key), forkedOrigins: [...signing.forkedOrigins] },
+    storage: describeStorage(control.storage),
+  };
+}
+
+function describeStorage(storage: StorageControl | undefined): NodeStorage | undefined {
+  if (storage === undefined) return undefined;
+  return { folder: storage.folder, sync: toEnum(SyncMode, storage.sync) };
+}
+
+export function getStatus({ control, numberingOf }: ReadonlyServiceContext): GetStatusResponse {
+  const origins = control.query((node) => node.vector()).map(toOriginStatus);
+  return { origins: origins.map((each) => ({ ...each, numbering: numberingOf?.(each.origin, each.lastId) })) };
+}
+
+export function describeSettings(settings: Settings): Setting[] {
+  return SETTING_NAMES.map((name) => ({ name, value: settings[name], unit: CONSTANTS[name].unit }));
+}
+
+/** A node's name, incarnation and addresses. */
+export function identityOf({
+  info,
+}: ReadonlyNodeControl): Pick<Node, 'name' | 'incarnation' | 'gossipAddress' | 'uiAddress'> {
+  return {
+    name: info.name,
+    incarnation: info.incarnation,
+    gossipAddress: info.gossipAddress,
+    uiAddress: info.uiAddress,
+  };
+}
+
+/** The API's counters. `lost`: datagrams lost in the machine's receive buffers. */
+export function countersOf(counters: PacketCounters, sendErrors: number, lost: number | undefined): Counters {
+  return {
+    packets: packetCounts(counters),
+    drops: DROP_REASONS.map((reason) => ({ reason, count: BigInt(counters.drops[reason]) })).filter(
+      ({ count }) => count > 0n,
+    ),
+    sendErrors: BigInt(sendErrors),
+    receiveBufferErrors: lost === undefined ? undefined : BigInt(lost),
+  };
+}
+
+function packetCounts(counters: PacketCounters): PacketCount[] {
+  return COUNTED_KINDS.map((kind) => ({ kind, tally: counters.byKind[kind] }))
+    .filter(({ tally }) => tally.packetsIn > 0 || tally.packetsOut > 0)
+    .map(({ kind, tally }) => ({
+      kind,
+      packetsIn: BigInt(tally.packetsIn),
+      bytesIn: BigInt(tally.bytesIn),
+      packetsOut: BigInt(tally.packetsOut),
+      bytesOut: BigInt(tally.bytesOut),
+    }));
+}

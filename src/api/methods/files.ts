@@ -1,0 +1,121 @@
+// The methods of a node for files: sharing, reading, searching and downloading.
+import type { CallContext } from 'nice-grpc-common';
+import type { OwnFile } from '../../core/files/catalogue.js';
+import type { Download } from '../../core/files/download.js';
+import { invalidRequest, PeersterError } from '../../core/protocol/errors.js';
+import type { Search } from '../../core/search/searches.js';
+import type {
+  DownloadFileResponse,
+  DownloadProgress,
+  NodeFile,
+  SearchFilesRequest,
+  ShareFileRequest,
+} from '../../gen/peerster/v1/node.js';
+import { followDownload, followSearch, type TransferProgress } from '../../node/control/follow-files.js';
+import { requireScope } from '../access/scope.js';
+import { toMatch, toVerdict } from '../messages/event-messages.js';
+import { pageOf } from '../messages/pages.js';
+import type { NodeMethod, ServiceContext } from '../service-context.js';
+
+function toFile({ name, metahash, size = 0, chunkCount, chunksHeld }: OwnFile): NodeFile {
+  return { name, metahash, sizeBytes: BigInt(size), chunkCount: BigInt(chunkCount), chunksHeld: BigInt(chunksHeld) };
+}
+
+/** Throws INVALID_REQUEST, MISSING_SCOPE and what `FileControl` throws. */
+export const shareFile: NodeMethod<'shareFile'> = async ({ control }, requests, call) => {
+  const stream = requests[Symbol.asyncIterator]();
+  const first = contentOf(await stream.next());
+  checkPathScope(first, call);
+  if (first?.$case === 'path') return { file: toFile(await control.files.share(first.value)) };
+  if (first?.$case === 'name')
+    return { file: toFile(await control.files.shareBytes(first.value, dataOf(stream, call.signal))) };
+  throw invalidRequest('begin with the path of a file, or with the name of one whose data follow');
+};
+
+/** A path is of the machine that the node runs on. Throws MISSING_SCOPE. */
+export function checkPathScope(content: ShareFileRequest['content'], call: CallContext): void {
+  if (content?.$case === 'path') requireScope(call, 'admin', 'sharing a file by its path');
+}
+
+export const listFiles: NodeMethod<'listFiles'> = ({ control }, request) => {
+  const all = control.query(({ files }) => [...files.own]);
+  const { page, nextPageToken } = pageOf(all, request, `files of ${control.info.name}`);
+  return { files: page.map(toFile), nextPageToken };
+};
+
+export const readFile: NodeMethod<'readFile'> = async function* ({ control }, { metahash }) {
+  for await (const data of control.files.content(metahash.toLowerCase())) yield { data };
+};
+
+/** What follows a name. `signal`: of the call. Throws INVALID_REQUEST. */
+export async function* dataOf(
+  stream: AsyncIterator<ShareFileRequest>,
+  signal: AbortSignal,
+): AsyncGenerator<Uint8Array> {
+  for (;;) {
+    const next = await stream.next();
+    if (next.done === true) return signal.throwIfAborted(); // a call that breaks off ends its stream too
+    const content = contentOf(next);
+    if (content?.$case !== 'data') throw invalidRequest('only data can follow the name of a file');
+    yield content.value;
+  }
+}
+
+/** Undefined at the end of the stream. */
+export function contentOf({ done, value }: IteratorResult<ShareFileRequest>): ShareFileRequest['content'] {
+  return done === true ? undefined : value.content;
+}
+
+/** The end of the call is not that of the download. Throws why the download failed, and CLOSED. */
+export const downloadFile: NodeMethod<'downloadFile'> = async function* (context, request, { signal }) {
+  const download = context.control.command(({ files, routes }) =>
+    files.download(request.metahash, request.name, routes.destinationsCalled(request.sources)),
+  );
+  yield { event: { $case: 'started', value: { name: download.order.name } } };
+  for await (const progress of followDownload(context.control, context.notifier, download, signal))
+    yield { event: { $case: 'progress', value: toProgress(progress) } };
+  if (download.isOver) yield resultOf(download);
+};
+
+function resultOf({ error, file }: Download): DownloadFileResponse {
+  if (error !== undefined) throw error;
+  return { event: { $case: 'file', value: toFile(file as OwnFile) } };
+}
+
+function toProgress({ chunksHeld, chunkCount, bytesHeld, rate, sources }: TransferProgress): DownloadProgress {
+  return {
+    chunksHeld: BigInt(chunksHeld),
+    chunkCount: BigInt(chunkCount),
+    bytesHeld: BigInt(bytesHeld),
+    bytesPerSecond: rate,
+    sources: sources.map((source) => ({ ...source, blocks: BigInt(source.blocks) })),
+  };
+}
+
+/** The end of the call is not that of the search. Throws INVALID_REQUEST, UNKNOWN_SEARCH, TOO_MANY_SEARCHES, WRONG_STATE and CLOSED. */
+export const searchFiles: NodeMethod<'searchFiles'> = async function* (context, request, { signal }) {
+  const search = begin(context, request);
+  yield { event: { $case: 'started', value: { searchId: search.id } } };
+  for await (const match of followSearch(context.control, context.notifier, search, signal))
+    yield { event: { $case: 'found', value: toMatch(match) } };
+  const { verdict, fullMatches } = search;
+  if (verdict !== undefined) yield { event: { $case: 'ended', value: { reason: toVerdict(verdict), fullMatches } } };
+};
+
+export const cancelSearch: NodeMethod<'cancelSearch'> = ({ control }, { searchId }) => {
+  findSearch(control, searchId);
+  control.command(({ services }) => services.searches.cancel(searchId)); // without effect where it is over
+  return {};
+};
+
+function begin({ control }: ServiceContext, { keywords, budget, searchId }: SearchFilesRequest): Search {
+  if (searchId === 0) return control.command(({ services }) => services.searches.start(keywords, Number(budget)));
+  return findSearch(control, searchId);
+}
+
+function findSearch(control: ServiceContext['control'], id: number): Search {
+  const known = control.query(({ services }) => services.searches.find(id));
+  if (known === undefined)
+    throw new PeersterError('UNKNOWN_SEARCH', `there is no search ${id}, or it is forgotten by now`);
+  return known;
+}

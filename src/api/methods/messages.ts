@@ -1,0 +1,243 @@
+// The methods of a node for its messages: pages of its log, the stream of what it accepts, and the wait for rumors.
+import { setImmediate } from 'node:timers/promises';
+import type { CallContext } from 'nice-grpc-common';
+import { BOUNDS } from '../../core/protocol/bounds.js';
+import { invalidRequest } from '../../core/protocol/errors.js';
+import type { Log } from '../../core/rumors/log.js';
+import type { Duration } from '../../gen/google/protobuf/duration.js';
+import type {
+  ListMessagesRequest,
+  ListMessagesResponse,
+  OriginStatus,
+  WatchRumorsRequest,
+  WatchRumorsResponse,
+} from '../../gen/peerster/v1/node.js';
+import {
+  awaitChange,
+  awaitVector,
+  savedForReaders,
+  type Wait,
+  type Waiter,
+} from '../../node/control/change-notifier.js';
+import type { NodeClock } from '../../node/control/node-control.js';
+import { LONGEST_TIMER } from '../../node/udp/system-clock.js';
+import { textSize } from '../../wire/protobuf.js';
+import { beforeDeadline } from '../call-context.js';
+import { toMilliseconds } from '../messages/durations.js';
+import { toOriginStatus } from '../messages/event-messages.js';
+import { type EntryFilter, matchesFilter, roughBytes, toEntryFilter } from '../messages/log-messages.js';
+import { findNext, gone, readNext, type StartPosition } from '../messages/next.js';
+import { type PageBounds, pageSizeOf } from '../messages/pages.js';
+import { type NodeMethod, type ReadonlyServiceContext, responseWith } from '../service-context.js';
+
+const PAGE: PageBounds = { fallback: 100, most: BOUNDS.pageMessages };
+
+/** Entries looked at for one page: a filter that matches little gives short pages, not a busy node. */
+const PAGE_SCAN = 65_536;
+
+/** A page of the log; with `wait` once there is something for it. Throws INVALID_REQUEST, POSITION_GONE, CLOSED. */
+export const listMessages: NodeMethod<'listMessages', ReadonlyServiceContext> = async (context, request, call) => {
+  const { control, notifier } = context;
+  // Whoever has heard that a message was accepted finds it in the list, also while it is on its way to the disk.
+  await savedForReaders(control);
+  let page = pageOf(context, request);
+  if (request.wait === undefined) return page;
+  if (request.newestFirst) throw invalidRequest('wait is for what comes next: leave newest_first out');
+  const hasMore = (): boolean => {
+    page = pageOf(context, { ...request, pageToken: page.next });
+    return page.messages.length > 0 || page.nextPageToken !== '';
+  };
+  const wait = { ...waitOf({}, call), timeout: toMilliseconds(request.wait, 'wait') };
+  if (page.messages.length === 0 && page.nextPageToken === '') await awaitChange(control, notifier, hasMore, wait);
+  return page;
+};
+
+function pageOf(context: ReadonlyServiceContext, request: ListMessagesRequest): ListMessagesResponse {
+  const { log, nextOf } = context;
+  const { newestFirst, pageToken } = request;
+  const filter = toEntryFilter(request.filter);
+  const most = { messages: pageSizeOf(request, PAGE), bytes: BOUNDS.pageBytes, entries: PAGE_SCAN };
+  const start =
+    pageToken === '' ? (newestFirst ? log.end - 1 : log.oldest) : startAfter(pageToken, newestFirst, context);
+  const { found, position, hasMore } = readLog(log, start, filter, most, newestFirst);
+  return {
+    messages: found.map(context.messageAt),
+    nextPageToken: hasMore ? nextOf(newestFirst ? position + 2 : position) : '',
+    next: nextOf(newestFirst ? Math.max(0, start + 1) : position),
+  };
+}
+
+/** Most of the log that is read at once. `entries`: that are looked at. */
+interface Portion {
+  readonly messages: number;
+  readonly bytes: number;
+  readonly entries: number;
+}
+
+/** The positions of entries that match, from one on, and where to read on: everything before it matches, or is among them. Throws POSITION_GONE. */
+function readLog(
+  log: Log,
+  start: number,
+  filter: EntryFilter,
+  most: Portion,
+  isBackwards = false,
+): { readonly found: readonly number[]; readonly position: number; readonly hasMore: boolean } {
+  const seek = (from: number): number => (isBackwards ? log.seekBack(from, filter.kind) : log.seek(from, filter.kind));
+  const found: number[] = [];
+  let bytes = 0;
+  let position = seek(start);
+  const hasMore = (): boolean => (isBackwards ? position >= log.oldest : position < log.end);
+  for (
+    let looked = 0;
+    hasMore() && looked < most.entries && found.length < most.messages && bytes < most.bytes;
+    looked++
+  ) {
+    const entry = log.at(position);
+    if (matchesFilter(entry, filter)) {
+      found.push(position);
+      bytes += roughBytes(entry);
+    }
+    position = seek(position + (isBackwards ? -1 : 1));
+  }
+  return { found, position, hasMore: hasMore() };
+}
+
+/** The position after the message that a token names, in this direction. Backwards, what is no longer kept would have come last: nothing follows. */
+function startAfter(token: string, isBackwards: boolean, { log, incarnation }: ReadonlyServiceContext): number {
+  const { number, restarted } = findNext(token, log, incarnation, 'page_token');
+  if (!restarted && (isBackwards || number >= log.oldest)) return isBackwards ? number - 2 : number;
+  throw gone(
+    `what follows page_token is ${restarted ? 'in another log' : 'no longer kept'}; begin again without one`,
+    log,
+  );
+}
+
+const PROGRESS_INTERVAL = { usual: 10_000, least: 100 };
+/** Ms of its time that an emulated network runs for a watch after its last message: one that says no more would run for ever. */
+const PATIENCE = 60_000;
+
+/** The stream ends with the call. Throws CLOSED when the node closes. */
+export const watchRumors: NodeMethod<'watchRumors', ReadonlyServiceContext> = async function* (
+  context,
+  request,
+  { signal },
+) {
+  const interval = progressInterval(request);
+  const start = startOf(context, request);
+  const filter = toEntryFilter(request.filter);
+  let position = start.number;
+  const waiter = context.notifier.register(signal);
+  let isProgressDue = false;
+  const startTimer = (): NodeJS.Timeout =>
+    setInterval(() => {
+      isProgressDue = true;
+      waiter.wake();
+    }, interval);
+  let progressTimer = startTimer();
+  const { clock } = context.control;
+  let readAt = clock.now();
+  try {
+    yield {
+      event: { $case: 'subscribed', value: { restarted: start.restarted, virtualTime: clock.isVirtual } },
+      next: context.nextOf(position),
+    };
+    while (!signal.aborted) {
+      context.notifier.checkOpen();
+      const { messages, next } = readOn(context, position, filter);
+      position = next;
+      if (messages !== undefined) readAt = clock.now();
+      if (messages !== undefined || isProgressDue) {
+        yield messages ?? { event: { $case: 'progress', value: {} }, next: context.nextOf(position) };
+        isProgressDue = false;
+        clearInterval(progressTimer);
+        progressTimer = startTimer();
+      } else if (position < context.log.end) await setImmediate();
+      else await (request.runNetwork ? waitRunning(waiter, clock, readAt + PATIENCE - clock.now()) : waiter.wait());
+    }
+  } finally {
+    clearInterval(progressTimer);
+    context.notifier.unregister(waiter);
+  }
+};
+
+/** Waits, and lets virtual time pass meanwhile, for so many ms at the most. */
+async function waitRunning(waiter: Waiter, clock: NodeClock, ms: number): Promise<void> {
+  const endRun = clock.beginWait();
+  const callOff = clock.after(Math.max(0, ms), endRun);
+  await waiter.wait();
+  callOff();
+  endRun();
+}
+
+function progressInterval(request: WatchRumorsRequest): number {
+  if (request.progressInterval === undefined) return PROGRESS_INTERVAL.usual;
+  const interval = toMilliseconds(request.progressInterval, 'progress_interval');
+  if (interval < PROGRESS_INTERVAL.least)
+    throw invalidRequest(`progress_interval is ${interval} ms; it must be at least ${PROGRESS_INTERVAL.least} ms`);
+  return Math.min(interval, LONGEST_TIMER);
+}
+
+function startOf({ log, incarnation }: ReadonlyServiceContext, { next, beginning }: WatchRumorsRequest): StartPosition {
+  if (next !== '') return readNext(next, log, incarnation);
+  return { number: beginning ? log.oldest : log.end, restarted: false };
+}
+
+/** Due entries from which on a reader gets several in one response. */
+const CATCHING_UP = 16;
+const ONE: Portion = { messages: 1, bytes: 1, entries: CATCHING_UP };
+/** `entries`: before other calls get their turn. */
+const BATCH: Portion = { messages: BOUNDS.batchMessages, bytes: BOUNDS.batchBytes, entries: 8_192 };
+
+/**
+ * The next response for a reader that has read all below `position`, and how far it has read then. Undefined where nothing has matched this time: there may
+ * still be some due. A reader is nothing but its position: a slow one lags.
+ */
+function readOn(
+  context: ReadonlyServiceContext,
+  position: number,
+  filter: EntryFilter,
+): { messages: WatchRumorsResponse | Uint8Array | undefined; next: number } {
+  const { log } = context;
+  const isLate = log.end - position >= CATCHING_UP;
+  const { found, position: next } = readLog(log, position, filter, isLate ? BATCH : ONE);
+  const [first] = found;
+  if (first === undefined) return { messages: undefined, next };
+  return {
+    messages: isLate ? responseWith(found.map(context.messageAt), context.nextOf(next)) : context.responseAt(first),
+    next,
+  };
+}
+
+/** Returns once the node holds the vector. Throws TIMED_OUT at the timeout or just before the call's deadline, CLOSED, INVALID_REQUEST. */
+export const awaitRumors: NodeMethod<'awaitRumors', ReadonlyServiceContext> = async (context, request, call) => {
+  checkVector(request.origins);
+  const vector = request.origins.map(({ origin, lastId }) => [origin, lastId + 1] as const);
+  await awaitVector(context.control, context.notifier, vector, waitOf(request, call));
+  return {
+    origins: context.control.query((node) =>
+      vector.map(([origin]) => toOriginStatus({ identifier: origin, nextId: node.nextId(origin) })),
+    ),
+  };
+};
+
+/** As long as the request says, and until just before the deadline of its call. Throws INVALID_REQUEST. */
+export function waitOf({ timeout }: { readonly timeout?: Duration | undefined }, call: CallContext): Wait {
+  return {
+    timeout: timeout === undefined ? Number.POSITIVE_INFINITY : toMilliseconds(timeout, 'timeout'),
+    signal: call.signal,
+    armDeadline: (expire) => beforeDeadline(call, expire),
+  };
+}
+
+function checkVector(origins: readonly OriginStatus[]): void {
+  for (const { origin, lastId } of origins) {
+    if (origin === '')
+      throw invalidRequest('an entry of origins has no origin: name the node whose rumors to wait for');
+    if (textSize(origin) > BOUNDS.nameBytes)
+      throw invalidRequest(`an origin is longer than ${BOUNDS.nameBytes} bytes: no node has such a name`);
+    if (lastId === 0)
+      throw invalidRequest(
+        `last_id of "${origin}" is 0; give the id of the last rumor to wait for, from 1; a private message has none, and is watched for at its destination`,
+      );
+  }
+}

@@ -1,0 +1,73 @@
+import type { PeerInfo } from '../../core/node.js';
+import { formatAddress } from '../../core/protocol/address.js';
+import { PeersterError } from '../../core/protocol/errors.js';
+import { type Peer, PeerDialect } from '../../gen/peerster/v1/node.js';
+import { toTimestamp } from '../messages/durations.js';
+import { pageOf } from '../messages/pages.js';
+import type { NodeMethod, ReadonlyServiceContext, ServiceContext } from '../service-context.js';
+
+/** Throws INVALID_ADDRESS, also for the node's own, and TOO_MANY_PEERS. */
+export const addPeer: NodeMethod<'addPeer'> = async (context, { address }) => {
+  const peer = await context.control.resolve(address);
+  const added = context.control.command((node) => node.addPeer(peer));
+  if (added === undefined)
+    throw new PeersterError('INVALID_ADDRESS', `${address} is the address of this node itself, which is no peer`);
+  await savePeers(context);
+  return { peer: toPeer(context, added) };
+};
+
+/** Without effect where it is no peer: who got no answer may ask again. Throws INVALID_ADDRESS. */
+export const removePeer: NodeMethod<'removePeer'> = async (context, { address }) => {
+  const peer = await context.control.resolve(address);
+  context.control.command((node) => node.removePeer(peer));
+  await savePeers(context);
+  return {};
+};
+
+/** A peer that a user has added or removed is so after a crash, too. */
+async function savePeers({ control: { storage } }: ServiceContext): Promise<void> {
+  storage?.notePeers();
+  await storage?.saved();
+}
+
+export const listPeers: NodeMethod<'listPeers', ReadonlyServiceContext> = (context, request) => {
+  const { control } = context;
+  const peers = control.query((node) => node.listPeers());
+  const { page, nextPageToken } = pageOf(peers, request, `peers of ${control.info.name}`);
+  return { peers: page.map((info) => toPeer(context, info)), nextPageToken };
+};
+
+export const listRoutes: NodeMethod<'listRoutes', ReadonlyServiceContext> = ({ control }, request) => {
+  const routes = control.query((node) => node.routes.list());
+  const { page, nextPageToken } = pageOf(routes, request, `routes of ${control.info.name}`);
+  return {
+    routes: page.map(({ destination, nextHop, id }) => ({ destination, nextHop: formatAddress(nextHop), id })),
+    nextPageToken,
+  };
+};
+
+function toPeer(context: ReadonlyServiceContext, { peer, configured, heardAt, dialect, abilities }: PeerInfo): Peer {
+  return {
+    address: formatAddress(peer),
+    configured,
+    lastHeardTime: heardAt === undefined ? undefined : toTimestamp(context.wallTime(heardAt)),
+    dialect: toDialect(dialect, abilities),
+  };
+}
+
+function toDialect(dialect: PeerInfo['dialect'], abilities: number): PeerDialect {
+  if (dialect === undefined) return PeerDialect.PEER_DIALECT_UNSPECIFIED;
+  if (abilities !== 0) return PeerDialect.PEER_DIALECT_PEERSTER;
+  return dialect === 'course' ? PeerDialect.PEER_DIALECT_COURSE : PeerDialect.PEER_DIALECT_REFERENCE;
+}
+
+/** Throws WRONG_STATE in simple mode, and CLOSED. */
+export const announceRoute: NodeMethod<'announceRoute'> = async ({ control }, _, { signal }) => {
+  await control.ready(signal);
+  control.command((node) => {
+    if (node.simple)
+      throw new PeersterError('WRONG_STATE', 'a node in simple mode has no routes; start it without -simple');
+    node.issueRoute();
+  });
+  return {};
+};

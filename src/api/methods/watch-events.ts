@@ -1,0 +1,84 @@
+import { BOUNDS } from '../../core/protocol/bounds.js';
+import type { NodeEvent } from '../../core/protocol/events.js';
+import type { WatchEventsResponse } from '../../gen/peerster/v1/node.js';
+import { toEvent, toEventKinds } from '../messages/event-messages.js';
+import type { NodeMethod, ReadonlyServiceContext } from '../service-context.js';
+
+interface QueuedEvent {
+  readonly event: NodeEvent;
+  readonly at: number;
+}
+
+/** The events that a watcher has not read yet. Bounded: those that do not fit are only counted. */
+export class WatchQueue {
+  private events: QueuedEvent[] = [];
+  private bytes = 0;
+  private missed = 0;
+
+  constructor(
+    private readonly capacity: number = BOUNDS.waitingEvents,
+    private readonly byteCapacity: number = BOUNDS.waitingEventBytes,
+  ) {}
+
+  push(event: NodeEvent, at: number): void {
+    if (this.events.length >= this.capacity || this.bytes >= this.byteCapacity) {
+      this.missed++;
+      return;
+    }
+    this.events.push({ event, at });
+    this.bytes += bytesOf(event);
+  }
+
+  /** The queued events, and how many were missed after them. Empties the queue. */
+  take(): { events: readonly QueuedEvent[]; missed: number } {
+    const taken = { events: this.events, missed: this.missed };
+    this.events = [];
+    this.bytes = this.missed = 0;
+    return taken;
+  }
+}
+
+/** About the bytes that an event keeps in memory beside itself. */
+function bytesOf(event: NodeEvent): number {
+  if ('rumor' in event) return event.rumor.text.length + (event.rumor.raw?.length ?? 0);
+  if (event.kind === 'status') return event.status.want.length * WANT_BYTES;
+  if (event.kind === 'simple') return event.message.contents.length;
+  if (event.kind === 'private') return event.message.text.length;
+  return event.kind === 'found' ? event.match.chunks.length * CHUNK_NUMBER_BYTES : 0;
+}
+
+/** Of an entry of a vector with its name. */
+const WANT_BYTES = 64;
+const CHUNK_NUMBER_BYTES = 8;
+
+/** Ends with the call; throws CLOSED when the node closes and INVALID_REQUEST for an unknown kind. */
+export const watchEvents: NodeMethod<'watchEvents', ReadonlyServiceContext> = async function* (
+  context,
+  request,
+  { signal },
+) {
+  const kinds = toEventKinds(request.kinds);
+  const queue = new WatchQueue();
+  const waiter = context.notifier.register(signal);
+  const unsubscribe = context.control.onEvent(kinds, (event) => {
+    queue.push(event, context.wallTime(context.control.clock.now()));
+    waiter.wake();
+  });
+  try {
+    yield { item: { $case: 'subscribed', value: { restarted: false, virtualTime: context.control.clock.isVirtual } } };
+    while (!signal.aborted) {
+      context.notifier.checkOpen();
+      yield* drainQueue(queue);
+      await waiter.wait();
+    }
+  } finally {
+    unsubscribe();
+    context.notifier.unregister(waiter);
+  }
+};
+
+function* drainQueue(queue: WatchQueue): Generator<WatchEventsResponse> {
+  const { events, missed } = queue.take();
+  for (const { event, at } of events) yield { item: { $case: 'event', value: toEvent(event, at) } };
+  if (missed > 0) yield { item: { $case: 'missed', value: BigInt(missed) } };
+}

@@ -1,0 +1,63 @@
+import { Status } from 'nice-grpc-common';
+import type { MetricRegistry, Sample } from '../../node/metrics/metric-registry.js';
+import type { CallObserver, MethodShape } from '../method.js';
+
+/** Upper bounds in seconds: a message is answered within a millisecond, a download takes as long as it takes. */
+const BUCKETS = [0.0005, 0.001, 0.0025, 0.005, 0.01, 0.025, 0.05, 0.1, 0.25, 0.5, 1, 2.5, 5, 10, 60];
+
+const METHOD_LABELS = ['grpc_type', 'grpc_service', 'grpc_method'];
+const CODE_LABELS = [...METHOD_LABELS, 'grpc_code'];
+
+/** The calls of an API by method and status. Names and labels are those that other gRPC servers have, so that their dashboards fit. */
+export class CallMetrics implements CallObserver {
+  private readonly countStarted;
+  private readonly countHandled;
+  private readonly noteDuration;
+
+  constructor(metrics: MetricRegistry) {
+    const describe = (name: string, help: string, labelNames: readonly string[]) => ({
+      name: `grpc_server_${name}`,
+      help,
+      labelNames,
+    });
+    this.countStarted = metrics.events(describe('started_total', 'Calls of the API that have begun.', METHOD_LABELS));
+    this.countHandled = metrics.events(
+      describe('handled_total', 'Calls of the API that have ended, by their status.', CODE_LABELS),
+    );
+    const duration = describe(
+      'handling_seconds',
+      'Duration of calls of the API; a stream lasts as long as its caller reads it.',
+      METHOD_LABELS,
+    );
+    this.noteDuration = metrics.durations({ ...duration, buckets: BUCKETS });
+  }
+
+  /** All methods are there from the start: a rate over a counter that appears with its first event misses that one. */
+  add(method: MethodShape): void {
+    const labels = labelsOf(method);
+    this.countStarted(labels, 0);
+    this.countHandled({ ...labels, grpc_code: Status[Status.OK] }, 0);
+  }
+
+  begin(method: MethodShape): (status: Status) => void {
+    const labels = labelsOf(method);
+    const startedAt = performance.now();
+    this.countStarted(labels);
+    return (status) => {
+      this.countHandled({ ...labels, grpc_code: Status[status] });
+      this.noteDuration((performance.now() - startedAt) / 1_000, labels);
+    };
+  }
+}
+
+function labelsOf({ path, requestStream, responseStream }: MethodShape): NonNullable<Sample['labels']> {
+  const [, service = '', method = ''] = path.split('/');
+  const type = requestStream
+    ? responseStream
+      ? 'bidi_stream'
+      : 'client_stream'
+    : responseStream
+      ? 'server_stream'
+      : 'unary';
+  return { grpc_type: type, grpc_service: service, grpc_method: method };
+}

@@ -1,0 +1,72 @@
+import { setMaxListeners } from 'node:events';
+import type { CallContext } from 'nice-grpc-common';
+import { PeersterError } from '../core/protocol/errors.js';
+import { NodeServiceDefinition } from '../gen/peerster/v1/node.js';
+import type { NodeControl } from '../node/control/node-control.js';
+import { methodPaths } from './access/method-scopes.js';
+import { decodePercent } from './call-context.js';
+import type { AnswerOptions, Method } from './method.js';
+import { NODE_METADATA, nodeMethods } from './node-route.js';
+import { nodeService } from './node-service.js';
+import type { BindOptions } from './server/bind.js';
+import { type ListeningServer, listen } from './server/listen.js';
+import { reflectionMethods } from './server/reflection.js';
+import { ServiceContext } from './service-context.js';
+import { closedError } from './status.js';
+
+export type { GrpcServer } from './server/listen.js';
+
+export interface ServeOptions extends BindOptions, AnswerOptions {
+  /** The program's version, for GetNode. */
+  readonly version: string;
+  /** Why the node refuses to share, search and download files, if it does. */
+  readonly noFiles?: string;
+}
+
+/** Serves NodeService, grpc.health.v1 and reflection for a node. Throws INVALID_ADDRESS where it cannot or must not bind. */
+export function serveNode(control: NodeControl, options: ServeOptions): Promise<ListeningServer> {
+  const ending = new AbortController();
+  setMaxListeners(0, ending.signal); // each call that waits may listen
+  control.closing.addEventListener('abort', () => ending.abort(closedError()), { once: true });
+  const service = nodeService(new ServiceContext(control, options.version, ending.signal));
+  const methods = [
+    ...nodeMethods(service, ending.signal, control).map((method) =>
+      forNode(control.info.name, method, options.noFiles),
+    ),
+    ...refusedAttachments(),
+    ...reflectionMethods([NodeServiceDefinition.fullName]),
+  ];
+  return listen({ ...options, ending }, methods);
+}
+
+/** A method that refuses calls for another node: they are meant for a server of networks, and what a wrong one publishes cannot be taken back. */
+function forNode(name: string, method: Method, noFiles?: string): Method {
+  const check = ({ metadata }: CallContext): void => {
+    if (noFiles !== undefined && /(Share|Search|Download)File/.test(method.path))
+      throw new PeersterError('UNSUPPORTED', noFiles);
+    const wanted = metadata.get(NODE_METADATA);
+    if (wanted === undefined || wanted === name || decodePercent(wanted) === name) return;
+    throw new PeersterError(
+      'UNKNOWN_NODE',
+      `there is a single node here, called ${name}, and the call is for ${decodePercent(wanted)}`,
+    );
+  };
+  const call: Method['call'] = (requests, context) => {
+    check(context);
+    return method.call(requests, context);
+  };
+  return { ...method, call };
+}
+
+/** Answers every call of AttachmentService with the flag that is missing. In bytes, so that nothing of that service is loaded. */
+function refusedAttachments(): Method[] {
+  const call = (): never => {
+    throw new PeersterError('UNSUPPORTED', 'this node takes no part in runs of others: start it with -faults');
+  };
+  return methodPaths('peerster.v1alpha.AttachmentService').map((path) => ({
+    path,
+    requestStream: false,
+    responseStream: false,
+    call,
+  }));
+}

@@ -1,0 +1,39 @@
+import { DESCRIPTOR_SET } from '../../gen/descriptors.js';
+import { HealthDefinition } from '../../gen/grpc/health/v1/health.js';
+import { type Method, mapStream } from '../method.js';
+
+/** The two versions have the same messages; older tools know v1alpha only. */
+const VERSIONS = ['v1', 'v1alpha'];
+
+type Answer = Method['call'];
+
+/** The reflection service, which lists `services`, health and itself. */
+export function reflectionMethods(services: readonly string[]): Method[] {
+  const reflection = VERSIONS.map((version) => `grpc.reflection.${version}.ServerReflection`);
+  const all = [...services, HealthDefinition.fullName, ...reflection];
+  let loaded: Promise<Answer> | undefined;
+  // The library and its messages are loaded only when a client asks.
+  const call: Answer = async function* (requests, context) {
+    loaded ??= load(all);
+    yield* (await loaded)(requests, context);
+  };
+  return reflection.map((service) => ({
+    path: `/${service}/ServerReflectionInfo`,
+    requestStream: true,
+    responseStream: true,
+    call,
+  }));
+}
+
+async function load(services: string[]): Promise<Answer> {
+  const { ServerReflection, ServerReflectionService } = await import('nice-grpc-server-reflection');
+  const { requestDeserialize, responseSerialize } = ServerReflectionService.serverReflectionInfo;
+  const service = ServerReflection(Buffer.from(DESCRIPTOR_SET, 'base64'), services);
+  return async function* (requests, context) {
+    const decoded = mapStream(requests as AsyncIterable<Uint8Array>, (bytes) => requestDeserialize(Buffer.from(bytes)));
+    const responses = service.serverReflectionInfo(decoded, context) as AsyncIterable<
+      Parameters<typeof responseSerialize>[0]
+    >;
+    yield* mapStream(responses, responseSerialize);
+  };
+}

@@ -1,0 +1,112 @@
+// The node under test as a program by lines, in virtual time: none passes while the node is waited for, so no machine is too slow for it.
+import { setImmediate } from 'node:timers/promises';
+import { settings } from '../../../core/protocol/settings.js';
+import { VirtualPeer } from '../../../testbed/engines/emulated/emulated-node.js';
+import { NodeAddresses } from '../../../testbed/engines/emulated/node-addresses.js';
+import { ActionQueue } from '../../../testbed/engines/emulated/virtual-time.js';
+import { ProgramNode } from '../../../testbed/external/stdio/program-node.js';
+import { ProgramPool } from '../../../testbed/external/stdio/program-pool.js';
+import type { ClientCall } from '../../../testbed/scenario/programs/commands.js';
+import { courseOf } from '../../../testbed/scenario/programs/external-program.js';
+import { splitFailure } from '../../../testbed/supervisor/process-handle.js';
+import type { ProcessExit } from '../../../testbed/supervisor/protocol.js';
+import { type CheckSetup, configuredPeers, Harness, type HarnessOptions, NAME, PEERS } from './harness.js';
+
+const addresses = new NodeAddresses();
+/** The numbers of the scripted peers among the addresses; the node has 0. */
+const NUMBERS = Array.from({ length: PEERS }, (_, peer) => peer + 1);
+
+/** ms that a datagram takes to the node. */
+const DELAY = 5;
+
+/** Starts nodes by lines, one after the other. A program that can begin anew is started once. */
+export class LineNodes {
+  private readonly pool = new ProgramPool();
+
+  constructor(private readonly options: HarnessOptions) {
+    this.pool.shareProcessor();
+  }
+
+  /** `seed`: of the random choices of the node. Throws PROGRAM_FAILED, INVALID_REQUEST. */
+  async open(setup: CheckSetup, seed: number): Promise<Harness> {
+    await this.pool.prepare(this.options.program, 1);
+    return new LineHarness(this.pool, this.options, setup, seed);
+  }
+
+  close(): Promise<void> {
+    return this.pool.close();
+  }
+}
+
+class LineHarness extends Harness {
+  now = 0;
+  protected readonly checkedClient = 'the node';
+  private readonly actions = new ActionQueue();
+  private readonly node: ProgramNode;
+
+  constructor(pool: ProgramPool, options: HarnessOptions, setup: CheckSetup, seed: number) {
+    const address = addresses.textOf(0);
+    super(
+      options,
+      address,
+      NUMBERS.map((number) => addresses.textOf(number)),
+    );
+    const { ack: ackTimeout, antiEntropy } = options.deadlines.profile;
+    const { simple = false, rtimer = 0 } = setup;
+    const host = {
+      addresses,
+      format: courseOf(options.program).datagrams,
+      send: (data: Uint8Array, to: number) => {
+        if (NUMBERS.includes(to)) this.onDatagram(to - 1, data, address); // what goes to itself, or to nobody, is lost
+      },
+      onPrinted: (text: string) => this.onLine(text),
+      onFailure: ({ message }: Error) => {
+        const failure = message.replace(NAME, 'the node');
+        this.onEnd(splitFailure(failure).title, failure);
+      },
+    };
+    const facts = {
+      name: NAME,
+      address,
+      seed,
+      simple,
+      settings: settings({ ackTimeout, antiEntropy, routeRumors: 1_000 * rtimer }),
+    };
+    const peers = configuredPeers(setup, 0, NUMBERS).map((number) => new VirtualPeer(number));
+    this.node = new ProgramNode(pool.start(options.program), host, facts, peers);
+  }
+
+  async tryClient({ text = '', dest }: ClientCall): Promise<ProcessExit> {
+    this.record({ kind: 'client', text: dest === undefined ? text : `${text} (to ${dest})` });
+    const refusal = this.node.at(this.now).send(text, dest);
+    if (refusal === undefined) return { status: 0, why: '', lines: [] };
+    return { status: 1, why: 'it refuses a text', lines: [{ wall: 0, text: refusal }] };
+  }
+
+  async close(): Promise<void> {
+    this.node.end();
+  }
+
+  protected async startNode(): Promise<void> {
+    do {
+      await setImmediate(); // a signal may stop the run
+      this.checkRunning();
+    } while (!this.node.start());
+  }
+
+  protected send(bytes: Uint8Array, from: number): void {
+    this.after(DELAY, () => this.node.at(this.now).receive(bytes, new VirtualPeer(from + 1)));
+  }
+
+  /** Programs know whole ms. */
+  protected async pass(ms: number): Promise<void> {
+    this.now = Math.min(Math.ceil(this.now + ms), this.actions.next, this.node.nextDeadline);
+    this.actions.run(this.now);
+    this.node.at(this.now).fireTimers();
+    await setImmediate(); // a signal may stop the run
+  }
+
+  protected after(ms: number, act: () => void): () => void {
+    return this.actions.add(this.now + ms, act);
+  }
+}

@@ -1,0 +1,205 @@
+// The node under test as a process, and its peers as UDP sockets, in real time.
+import { createSocket, type Socket } from 'node:dgram';
+import { once } from 'node:events';
+import { setTimeout as sleep } from 'node:timers/promises';
+import { EventLoopLag } from '../../../testbed/checker/machine/machine-monitor.js';
+import {
+  areFree,
+  ExternalPrograms,
+  isPortOpen,
+  surroundingsOf,
+} from '../../../testbed/external/build/external-programs.js';
+import type { ClientCall } from '../../../testbed/scenario/programs/commands.js';
+import type { ExternalProgram } from '../../../testbed/scenario/programs/external-program.js';
+import { nodeEnded, type ProcessHandle } from '../../../testbed/supervisor/process-handle.js';
+import type { ProcessExit } from '../../../testbed/supervisor/protocol.js';
+import { SHARED_FILES } from '../fixtures.js';
+import { InconclusiveError } from '../requirement.js';
+import { type CheckSetup, configuredPeers, Harness, type HarnessOptions, NAME, PEERS } from './harness.js';
+
+/** Starts nodes and clients on sockets. None of them outlives this process, however it ends. */
+export class SocketNodes {
+  readonly programs = new ExternalPrograms();
+  readonly program: ExternalProgram;
+
+  constructor(readonly options: HarnessOptions) {
+    this.program = { ...options.program, interface: 'sockets', isShared: false };
+  }
+
+  /** `seed`: of the random choices of the node. Throws PROGRAM_FAILED, INVALID_REQUEST. */
+  async open(setup: CheckSetup, seed: number): Promise<Harness> {
+    const { freePorts } = this.programs;
+    const ports = [await freePorts.take(), await freePorts.take()] as const;
+    const sockets = await Promise.all(Array.from({ length: PEERS }, openSocket));
+    const folder = await this.programs.createFolder({
+      ...this.program,
+      files: setup.sharesFiles === true ? SHARED_FILES : {},
+    });
+    return new SocketHarness(this, { setup, seed, ports, sockets, folder });
+  }
+
+  close(): Promise<void> {
+    return this.programs.close();
+  }
+}
+
+async function openSocket(): Promise<Socket> {
+  const socket = createSocket('udp4').on('error', () => {}); // the node is gone, which is noticed otherwise
+  socket.bind(0, '127.0.0.1');
+  await once(socket, 'listening');
+  return socket;
+}
+
+/** How a node is started, and with what around it. */
+interface SocketNodePlace {
+  readonly setup: CheckSetup;
+  readonly seed: number;
+  /** Of the node: free when it starts. */
+  readonly ports: readonly [gossip: number, ui: number];
+  /** Of the peers. */
+  readonly sockets: readonly Socket[];
+  readonly folder: string;
+}
+
+/** Ms between two looks whether a node has opened its sockets. */
+const POLL_INTERVAL = 10;
+/** Ms to wait for a node where the system does not report open ports. */
+const BLIND_WAIT = 2_000;
+/** Ms between two samples of the event loop's lag. */
+const LAG_INTERVAL = 20;
+
+class SocketHarness extends Harness {
+  protected readonly checkedClient: 'the client' | undefined;
+  private readonly began = performance.now();
+  private readonly eventLoop = new EventLoopLag(LAG_INTERVAL);
+  private process: ProcessHandle | undefined;
+  /** Ends the present wait. */
+  private wake = (): void => {};
+
+  constructor(
+    private readonly nodes: SocketNodes,
+    private readonly place: SocketNodePlace,
+  ) {
+    const { ports, sockets, folder } = place;
+    super(
+      nodes.options,
+      `127.0.0.1:${ports[0]}`,
+      sockets.map((socket) => `127.0.0.1:${socket.address().port}`),
+      folder,
+    );
+    this.checkedClient = nodes.program.client ? 'the client' : undefined;
+  }
+
+  get now(): number {
+    return performance.now() - this.began;
+  }
+
+  override get lag(): number {
+    return this.eventLoop.longest();
+  }
+
+  /** The client of this program needs neither a sandbox nor a turn. Throws InconclusiveError for a call that the command has no placeholder for. */
+  async tryClient(call: ClientCall): Promise<ProcessExit> {
+    const { program, programs } = this.nodes;
+    const { folder } = this;
+    const { client } = this.options;
+    const missing = Object.keys(call).find((placeholder) => !client.has(placeholder));
+    if (missing !== undefined)
+      throw new InconclusiveError(`the command of the client has no {${missing}}`, { kind: 'no-placeholder' });
+    const argv = client.expand({ ui: String(this.place.ports[1]), name: NAME, ...call });
+    this.record({ kind: 'client', text: argv.slice(1).join(' ') });
+    if (this.checkedClient === undefined)
+      return programs.supervisor.launch({ argv, folder }).exitWithin(program.limits.client);
+    return programs.supervisor.runClient({ argv, ...surroundingsOf(program, folder) }, program.limits.client);
+  }
+
+  async close(): Promise<void> {
+    this.eventLoop.stop();
+    await this.process?.kill();
+    for (const socket of this.place.sockets) socket.close();
+    await this.nodes.programs.removeFolder(this.folder);
+  }
+
+  override async wasHindered(): Promise<boolean> {
+    return !(await areFree(this.place.ports));
+  }
+
+  protected async startNode(): Promise<void> {
+    const { program, programs } = this.nodes;
+    for (const [number, socket] of this.place.sockets.entries())
+      socket.on('message', (bytes, { address, port }) => {
+        this.onDatagram(number, new Uint8Array(bytes), `${address}:${port}`);
+        this.wake();
+      });
+    const onLines = (lines: readonly string[]): void => {
+      for (const line of lines) this.onLine(line);
+      this.wake();
+    };
+    const process = programs.supervisor.launch(
+      { argv: this.argv(), reportsLines: 'all', ...surroundingsOf(program, this.folder) },
+      onLines,
+    );
+    this.process = process;
+    void process.exited.then((exit) => {
+      this.onEnd(
+        process.hasStarted ? exit.why : `it cannot be started: ${exit.why}`,
+        nodeEnded('the node', exit).message,
+      );
+      this.wake();
+    });
+    await this.waitUntilStarted();
+  }
+
+  protected send(bytes: Uint8Array, from: number): void {
+    this.place.sockets[from]?.send(bytes, this.place.ports[0], '127.0.0.1');
+  }
+
+  protected pass(ms: number): Promise<void> {
+    return new Promise((resolve) => {
+      const timer = setTimeout(resolve, ms);
+      this.wake = () => {
+        clearTimeout(timer);
+        resolve();
+      };
+    });
+  }
+
+  protected after(ms: number, act: () => void): () => void {
+    const timer = setTimeout(() => this.endReason ?? act(), ms);
+    return () => clearTimeout(timer);
+  }
+
+  /** The command of the node. A flag of a check goes where the command has its placeholder, or to its end. */
+  private argv(): readonly string[] {
+    const { node } = this.options;
+    const { setup, ports, seed } = this.place;
+    const { simple = false, rtimer } = setup;
+    const flags = [
+      ...(simple && !node.has('simple') ? ['-simple'] : []),
+      ...(rtimer === undefined || node.has('rtimer') ? [] : [`-rtimer=${rtimer}`]),
+    ];
+    const peers = configuredPeers(
+      setup,
+      this.address,
+      this.peers.map(({ address }) => address),
+    );
+    const facts = { name: NAME, gossip: this.address, ui: ports[1], peers, seed, isSimple: simple };
+    const { antiEntropy } = this.deadlines.profile;
+    return node.append(...flags).forNode({ ...facts, routeRumors: (rtimer ?? 0) * 1_000, antiEntropy });
+  }
+
+  private async waitUntilStarted(): Promise<void> {
+    const { ports } = this.place;
+    const { start } = this.nodes.program.limits;
+    while (this.endReason === undefined) {
+      const isUp = await isPortOpen(ports[0], 'udp');
+      if (isUp === undefined) return sleep(BLIND_WAIT);
+      // Without a UIPort only the checks that need a client are inconclusive.
+      const isWhole = isUp && (!this.options.node.has('ui') || (await isPortOpen(ports[1], 'any')) !== false);
+      if (isWhole || (isUp && this.now > start)) return;
+      if (this.now > start)
+        throw new InconclusiveError(`the node has not opened its gossip address ${this.address} in ${start} ms`);
+      await this.pass(POLL_INTERVAL);
+    }
+  }
+}

@@ -1,0 +1,320 @@
+// The report of `peerster conform` for people: what is broken first, with its evidence, then a table by chapters, and what to do next.
+
+import { printable, visible } from '../../node/logging/line-formatter.js';
+import { formatHex, formatSeconds } from '../../testbed/checker/format.js';
+import { formatJunit, type JunitCase } from '../../testbed/report/exports.js';
+import { type Line, type Style, span } from '../../testbed/report/terminal/board.js';
+import { COURSE_2018 } from '../../testbed/scenario/courses/peerster.js';
+import { VERSION } from '../../version.js';
+import { REQUIREMENTS } from './checks/all.js';
+import { CHAPTERS, type Requirement, SECTIONS, sectionLink } from './requirement.js';
+import type {
+  CheckEvidence,
+  ConformanceResult,
+  EvidenceEntry,
+  RequirementResult,
+  RequirementState,
+} from './run-conformance.js';
+
+/** Broken requirements that are shown with their evidence, unless all are wanted: mending one often mends others. */
+const MOST_SHOWN = 3;
+
+/**
+ * The results for a terminal: the programs that failed, the evidence for what is broken, what was judged, and what to do next.
+ * `isVerbose`: with the evidence for all and a line for each requirement.
+ */
+export function conformanceReport(result: ConformanceResult, isVerbose: boolean): readonly Line[] {
+  const { failures, requirements } = result;
+  const broken = brokenResults(requirements);
+  const shown = isVerbose ? broken : broken.slice(0, MOST_SHOWN);
+  const table = isVerbose ? requirementTable(requirements) : topicLines(requirements);
+  return [
+    ...failures.flatMap(failureLines),
+    ...shown.flatMap((each) => violationLines(each, isVerbose)),
+    ...table,
+    ...(table.length === 0 ? [] : [[span('')]]),
+    countLine(requirements),
+    ...hiddenEvidence(broken.slice(shown.length)),
+    ...adviceLine(requirements),
+    ...notJudgedLine(requirements),
+    [span('next        ', 'bold'), span(nextStep(result))],
+  ];
+}
+
+function failureLines(failure: string): readonly Line[] {
+  const [first = '', ...more] = failure.split('\n');
+  return [[span('FAILED  ', 'cut'), span(first, 'bold')], ...more.map((line): Line => [span(line)]), [span('')]];
+}
+
+function violationLines({ requirement, about, evidence }: RequirementResult, isVerbose: boolean): readonly Line[] {
+  const head: Line = [span('BROKEN  ', 'cut'), span(`${requirement}  ${about || sectionLink(requirement)}`, 'bold')];
+  const lines =
+    evidence === undefined ? [] : evidenceLines(requirement, evidence, isVerbose ? Number.POSITIVE_INFINITY : SHOWN);
+  return [head, ...lines.map((line): Line => [span(`  ${printable(line)}`)]), [span('')]];
+}
+
+function countLine(results: readonly RequirementResult[]): Line {
+  const counts = countStates(results);
+  return [
+    span(`${counts.kept} kept`, 'held'),
+    span(', '),
+    span(`${counts.broken} broken`, counts.broken > 0 ? 'cut' : 'plain'),
+    span(', '),
+    ...(counts.advice === 0 ? [] : [span(`${counts.advice} otherwise than advised`), span(', ')]),
+    span(`${counts['not-judged']} not judged`, 'lack'),
+  ];
+}
+
+function hiddenEvidence(hidden: readonly RequirementResult[]): readonly Line[] {
+  if (hidden.length === 0) return [];
+  const names = hidden.map(({ requirement }) => requirement).join(' ');
+  return [[span('broken, too ', 'bold'), span(`${names}; --verbose shows how`)]];
+}
+
+function adviceLine(results: readonly RequirementResult[]): readonly Line[] {
+  const names = results.flatMap(({ requirement, state }) => (state === 'advice' ? requirement : [])).join(' ');
+  return names === ''
+    ? []
+    : [
+        [
+          span('advice      ', 'bold'),
+          span(`${names}: the node does otherwise, which decides nothing; --strict shows how`),
+        ],
+      ];
+}
+
+/** How many should have been judged, with what stood in the way of the first one, and how many decide nothing. */
+function notJudgedLine(results: readonly RequirementResult[]): readonly Line[] {
+  const missed = missedResults(results);
+  const others = countStates(results)['not-judged'] - missed.length;
+  const [first] = missed;
+  const parts = [
+    ...(first === undefined
+      ? []
+      : [`${missed.length} that the course asks for, ${first.requirement} first: ${printable(first.note)}`]),
+    ...(others === 0 ? [] : [`${others} that ${others === 1 ? 'decides' : 'decide'} nothing`]),
+  ];
+  return parts.length === 0
+    ? []
+    : [[span('not judged  ', 'bold'), span(`${parts.join('; ')} (--verbose shows each reason)`, 'lack')]];
+}
+
+/** How each state is called, and looks. */
+const STATES: Readonly<Record<RequirementState, readonly [name: string, style: Style]>> = {
+  broken: ['BROKEN', 'cut'],
+  kept: ['kept', 'held'],
+  advice: ['advice', 'plain'],
+  'not-judged': ['not judged', 'lack'],
+};
+
+/** A line for each requirement. Adjacent ones that are not judged for the same reason share a line. */
+function requirementTable(results: readonly RequirementResult[]): readonly Line[] {
+  return inRuns(results, isAlike).map((run) =>
+    row(run[0] as RequirementResult, formatRun(run.map(({ requirement }) => requirement))),
+  );
+}
+
+/** Splits a list where two neighbours do not belong together. */
+function inRuns<T>(items: readonly T[], isTogether: (one: T, next: T) => boolean): readonly (readonly T[])[] {
+  const runs: T[][] = [];
+  for (const [at, item] of items.entries())
+    if (at > 0 && isTogether(items[at - 1] as T, item)) runs.at(-1)?.push(item);
+    else runs.push([item]);
+  return runs;
+}
+
+function isAlike(one: RequirementResult, other: RequirementResult): boolean {
+  if (one.state !== 'not-judged' || other.state !== 'not-judged') return false;
+  return one.note === other.note && isNext(one.requirement, other.requirement);
+}
+
+function row({ state, about, note }: RequirementResult, name: string): Line {
+  const text = state === 'not-judged' ? note : note === '' ? about : `${about} (${note})`;
+  const [word, style] = STATES[state];
+  return [
+    span(name.padEnd(9), 'bold'),
+    span(word.padEnd(12), style),
+    span(printable(text), style === 'lack' ? 'lack' : 'plain'),
+  ];
+}
+
+const WIDTH = Math.max(...Object.values(SECTIONS).map((title) => title.length)) + 2;
+
+/** A line for each section of docs/protocol.md of which something was judged, with the requirements in each state. */
+function topicLines(results: readonly RequirementResult[]): readonly Line[] {
+  return Object.entries(SECTIONS).flatMap(([letter, title]) => {
+    const states = statesOf(results.filter(({ requirement }) => requirement.startsWith(letter)));
+    return states.length === 0 ? [] : [[span(title.padEnd(WIDTH), 'bold'), ...states]];
+  });
+}
+
+function statesOf(results: readonly RequirementResult[]): Line {
+  const parts = (['broken', 'kept', 'advice'] as const).flatMap((state) => {
+    const requirements = results.flatMap((result) => (result.state === state ? result.requirement : []));
+    const [name, style] = STATES[state];
+    return requirements.length === 0 ? [] : [[span(name, style), span(` ${formatRequirements(requirements)}`)]];
+  });
+  return parts.flatMap((part, i) => (i === 0 ? part : [span('   '), ...part]));
+}
+
+/** `G1–G4 G6` for requirements in the order of docs/protocol.md. */
+function formatRequirements(requirements: readonly Requirement[]): string {
+  return inRuns(requirements, isNext)
+    .map((run) => (run.length > 2 ? formatRun(run) : run.join(' ')))
+    .join(' ');
+}
+
+function formatRun(run: readonly Requirement[]): string {
+  return run.length === 1 ? (run[0] as string) : `${run[0]}–${run.at(-1)}`;
+}
+
+/** Whether one requirement follows another in docs/protocol.md. */
+function isNext(one: Requirement, other: Requirement): boolean {
+  return one.charAt(0) === other.charAt(0) && Number(other.slice(1)) === Number(one.slice(1)) + 1;
+}
+
+/** The numbers of requirements in each state. */
+function countStates(results: readonly RequirementResult[]): Readonly<Record<RequirementState, number>> {
+  const count = (state: RequirementState) => results.filter((result) => result.state === state).length;
+  return { kept: count('kept'), broken: count('broken'), advice: count('advice'), 'not-judged': count('not-judged') };
+}
+
+/** What the author of a node does best after these results. */
+export function nextStep({ failures, requirements: results }: ConformanceResult): string {
+  if (failures.length > 0)
+    return 'find out from its last lines, above, why the program failed: that hides what else is wrong';
+  const [broken] = brokenResults(results);
+  if (broken !== undefined)
+    return `mend ${broken.requirement} first: ${pagesOf(broken.requirement)}${results.length === 1 ? '' : `; --only ${broken.requirement} judges it alone`}`;
+  const judged = new Set(results.flatMap(({ requirement, state }) => (state === 'not-judged' ? [] : requirement)));
+  if (judged.size === 0) return 'docs/conform.md shows how a node and its client are started';
+  const [missed] = missedResults(results);
+  if (missed !== undefined) return `${missed.requirement} is not judged yet: the line above says what that needs`;
+  if (results.length === REQUIREMENTS.length)
+    return 'run several of these nodes in a network with faults: docs/external-nodes.md';
+  const last = CHAPTERS.findLastIndex(({ requirements }) =>
+    requirements.every((requirement) => judged.has(requirement)),
+  );
+  const next = last < 0 ? undefined : CHAPTERS[last + 1];
+  if (next === undefined) return 'judge the whole node: the same command without --only';
+  return `chapter ${last + 2} of the guide, docs/guide/${next.name}.md; --only ${next.name} judges it`;
+}
+
+/** The requirements that are broken. What others build upon comes first, as in the guide. */
+function brokenResults(results: readonly RequirementResult[]): readonly RequirementResult[] {
+  return inOrderOfGuide(results.filter(({ state }) => state === 'broken'));
+}
+
+/** The requirements that decide, and were not judged because something stood in the way. */
+function missedResults(results: readonly RequirementResult[]): readonly RequirementResult[] {
+  return inOrderOfGuide(
+    results.filter(({ requirement, state }) => state === 'not-judged' && COURSE_2018.asked.has(requirement)),
+  );
+}
+
+/** What others build upon comes first. */
+export function inOrderOfGuide<T extends { readonly requirement: Requirement }>(results: readonly T[]): readonly T[] {
+  return results.toSorted((one, other) => chapterOf(one.requirement) - chapterOf(other.requirement));
+}
+
+/** The place of the chapter that introduces a requirement; those of none come last. */
+function chapterOf(requirement: Requirement): number {
+  const place = CHAPTERS.findIndex(({ requirements }) => requirements.includes(requirement));
+  return place < 0 ? CHAPTERS.length : place;
+}
+
+function pagesOf(requirement: Requirement): string {
+  const chapter = CHAPTERS[chapterOf(requirement)];
+  return chapter === undefined
+    ? sectionLink(requirement)
+    : `${sectionLink(requirement)} and docs/guide/${chapter.name}.md`;
+}
+
+/** Most entries shown of a transcript. */
+const SHOWN = 10;
+/** Bytes of a datagram that are shown as hex. */
+const HEX_BYTES = 48;
+
+/**
+ * The entries of a transcript that decide, in their order: what peers sent, and what came of the expected kind, which its first byte tells. Other datagrams come
+ * after these, then what the node printed, unless the requirement is about that; and the last ones before the first ones.
+ */
+export function decidingEntries(
+  requirement: Requirement,
+  { hex, entries }: CheckEvidence,
+  most = SHOWN,
+): readonly EvidenceEntry[] {
+  const rank = (entry: EvidenceEntry): number => {
+    if (entry.kind === 'line') return requirement.startsWith('O') ? 0 : 2;
+    return entry.kind === 'got' && hex !== undefined && entry.hex?.slice(0, 2) !== hex.slice(0, 2) ? 1 : 0;
+  };
+  const sorted = entries.toReversed().toSorted((one, other) => rank(one) - rank(other));
+  const deciding = new Set(sorted.slice(0, most));
+  return entries.filter((entry) => deciding.has(entry));
+}
+
+/** The evidence for a broken requirement, as lines: what was expected, then the datagrams and printed lines that decide, `most` of them. */
+export function evidenceLines(requirement: Requirement, evidence: CheckEvidence, most = SHOWN): readonly string[] {
+  const { expected, hex, words = '', seen, entries } = evidence;
+  const example = hex === undefined ? [] : [`          ${words}`, `          ${shortened(hex)}`];
+  const lines = [`expected  ${expected}`, ...example, ...(seen === '' ? [] : [`seen      ${seen}`])];
+  if (!entries.some(({ kind }) => kind === 'got')) lines.push('got       no datagram');
+  const left = entries.length - most;
+  if (left > 0) lines.push(`          … ${left} others, which --verbose shows`);
+  return [...lines, ...decidingEntries(requirement, evidence, most).flatMap(entryLines)].map(visible);
+}
+
+function entryLines({ kind, peer, text, words, hex = '', ...entry }: EvidenceEntry): readonly string[] {
+  const at = `+${formatSeconds(entry.at)}`;
+  if (kind === 'line') return [`printed   ${at}  ${text}`];
+  if (kind === 'client') return [`client    ${at}  ${text}`];
+  const way = kind === 'sent' ? `from ${peer}` : `at ${peer}`;
+  return [`${kind.padEnd(10)}${at}  ${way}  ${words}`, `          ${' '.repeat(at.length)}  ${shortened(hex)}`];
+}
+
+function shortened(hex: string): string {
+  return formatHex(Buffer.from(hex, 'hex'), HEX_BYTES);
+}
+
+/** The JSON of `peerster conform`. */
+export interface ConformanceReport {
+  readonly version: string;
+  readonly command: readonly string[];
+  readonly failures: readonly string[];
+  readonly counts: Readonly<Record<RequirementState, number>>;
+  readonly requirements: readonly RequirementResult[];
+}
+
+/** The results with their evidence. */
+export function conformanceReportOf(
+  command: readonly string[],
+  { failures, requirements }: ConformanceResult,
+): ConformanceReport {
+  return { version: VERSION, command, failures, counts: countStates(requirements), requirements };
+}
+
+export function conformanceToJson(command: readonly string[], results: ConformanceResult): string {
+  return `${JSON.stringify(conformanceReportOf(command, results), undefined, 2)}\n`;
+}
+
+/** The results as JUnit XML: a test case for each requirement, after one for programs that failed. What was not checked, and advice, is skipped. */
+export function conformanceToJunit(command: readonly string[], { failures, requirements }: ConformanceResult): string {
+  const failed =
+    failures.length === 0
+      ? []
+      : [{ name: 'the node and its client do not fail', broken: brokenBy(failures.join('\n').split('\n')) }];
+  const cases = [...failed, ...requirements.map(toCase)];
+  return formatJunit('peerster conform', [{ name: command.join(' '), className: 'docs/protocol.md', cases }]);
+}
+
+function brokenBy(lines: readonly string[]): NonNullable<JunitCase['broken']> {
+  return { message: lines[0] ?? '', details: lines.join('\n') };
+}
+
+function toCase({ requirement, state, about, note, evidence }: RequirementResult): JunitCase {
+  const name = `${requirement} ${about}`.trim();
+  if (state === 'kept') return { name };
+  return state === 'broken'
+    ? { name, broken: brokenBy(evidence === undefined ? [] : evidenceLines(requirement, evidence)) }
+    : { name, skipped: note };
+}

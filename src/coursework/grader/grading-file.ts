@@ -1,0 +1,505 @@
+// Reads a grading file, as docs/grading-file.md describes it. Its shapes have the sentences for that page.
+import { posix } from 'node:path';
+import { isMap, type Node } from 'yaml';
+import type { ScenarioProblem } from '../../testbed/scenario/checks/problem.js';
+import { type CourseYear, YEARS } from '../../testbed/scenario/courses/years.js';
+import type { Scenario } from '../../testbed/scenario/scenario.js';
+import { type Incremental, runToCompletion } from '../../testbed/scenario/topology/incremental.js';
+import { TRAFFIC_REQUIREMENTS, type TrafficRequirement } from '../../testbed/scenario/traffic-requirements.js';
+import { parseNetworkFile, readNetwork } from '../../testbed/scenario/yaml/network-file.js';
+import { profile } from '../../testbed/scenario/yaml/parts/names.js';
+import { type Field, listOf, record, shortOr, transform } from '../../testbed/scenario/yaml/shape/compounds.js';
+import { bool, integer, number, scalar, text } from '../../testbed/scenario/yaml/shape/scalars.js';
+import type { ParseContext, Shape, TextFile } from '../../testbed/scenario/yaml/shape/shape.js';
+import { readYamlFile, YamlFileError } from '../../testbed/scenario/yaml/yaml-file.js';
+import { describeRequirement, REQUIREMENTS, requirementsNamed } from '../conformance/checks/all.js';
+import { CHAPTERS, type Requirement, SECTIONS } from '../conformance/requirement.js';
+
+/** What submissions are graded by: the content of a grading file. */
+export interface Grading {
+  readonly name: string;
+  /** `--profile` of `peerster conform`; undefined: either year is right, with timeouts of 1 s. */
+  readonly year: CourseYear | undefined;
+  readonly networks: readonly GradedNetwork[];
+  /** Undefined: `peerster conform` is not run. */
+  readonly conform: GradedConformance | undefined;
+  /** Points of their own for requirements (`G5`) and sections (`G`), whatever shows that they are broken: a network or `conform`. */
+  readonly requirements: Readonly<Partial<Record<string, number>>>;
+  /** Requirements that count even where most of a class break them. */
+  readonly asked: ReadonlySet<Requirement>;
+  /** A failure that many have in the same words costs them their points. */
+  readonly sharesFailures: boolean;
+  /** Totals are rounded to a multiple of this, a half upwards. */
+  readonly rounding: number;
+  /** What no total exceeds; all points together unless the file says less. */
+  readonly maximum: number;
+  /** Of every submission, where the teacher has given them. */
+  readonly commands?: GivenCommands;
+  /** Of single students. */
+  readonly programs: readonly (GivenCommands & { readonly student: string })[];
+}
+
+/** Commands for the shell that a teacher gives in place of those that a recipe finds. */
+export interface GivenCommands {
+  readonly build?: string | undefined;
+  readonly node?: string | undefined;
+  readonly client?: string | undefined;
+  /** How its nodes are connected, by the year of the course; undefined: as 2018 and 2019. */
+  readonly interface?: 'http';
+}
+
+/** The commands of a submission: its own, or else those of the whole class. */
+export function commandsOf({ commands = {}, programs, year }: Grading, submission: string): GivenCommands {
+  const { student: _, ...own } = programs.find(({ student }) => isOf(student, submission)) ?? {
+    student: '',
+    ...commands,
+  };
+  const isGiven = (own.build ?? own.node ?? own.client) !== undefined; // a recipe finds it with the others
+  return isGiven && !YEARS[year ?? 2018].isOurs ? { ...own, interface: 'http' } : own;
+}
+
+/** Whether a submission is a student's: who has handed in several has his name before theirs. */
+export function isOf(student: string, submission: string): boolean {
+  return `${submission}/`.startsWith(`${student}/`);
+}
+
+/** A network in which every submission is played. */
+export interface GradedNetwork {
+  /** Unique in its grading file. */
+  readonly name: string;
+  /** The network file, first, and the files that it names, by their paths from it. */
+  readonly files: readonly [TextFile, ...TextFile[]];
+  readonly scenario: Scenario;
+  /** The first of its seeds; each run takes the next one. */
+  readonly seed: number;
+  readonly runs: number;
+  readonly points: number;
+}
+
+/** How `peerster conform` is run. */
+interface GradedConformance {
+  /** Shared evenly by the requirements that it decides on and that have no points of their own. */
+  readonly points: number;
+  /** `--only`: requirements, sections and chapters of the guide; undefined: all. */
+  readonly only: readonly string[] | undefined;
+}
+
+/** The points that can be earned at most. */
+function allPoints(grading: Omit<Grading, 'maximum'>): number {
+  const all = [
+    ...grading.networks.map(({ points }) => points),
+    grading.conform?.points ?? 0,
+    ...pointsByRequirement(grading).values(),
+  ];
+  return Math.round(all.reduce((sum, each) => sum + each, 0) * 1e6) / 1e6; // shared points are fractions
+}
+
+/**
+ * The grading file that stands for none: half of the points for networks, half for the protocol. Nodes of 2019 wait ten times as long as those of 2018,
+ * and so do their networks. Of the texts one is long, as far as all known nodes of the course read it, and one is not in ASCII.
+ */
+export function defaultGradingFile(year: CourseYear = 2018, homework = 3): string {
+  const { isOurs, times } = YEARS[year];
+  const common = `
+      profile: ${year}
+      nodes: 10
+      workload: [{ every: 200 ms, messages: 18 }, { once: 1 s, size: 900 }, { once: 2 s, text: Grüße aus Zürich }]
+      within: ${times.ackTimeout > 1_000 ? 5 : 1} min
+      assert: [inOrder, noneLost]`;
+  return `name: Peerster
+profile: ${year}
+networks:
+  - name: steady
+    points: 10
+    network:${common}
+      topology: ring
+  - name: lossy
+    points: 20
+    network:${common}
+      topology: regular:3
+      links: { loss: 20% }
+  - name: partition
+    points: 20
+    network:${common}
+      topology: regular:3
+      timeline: { at: 1 s, partition: [[n1, n2, n3, n4, n5], "*"], for: 3 s }
+${isOurs ? 'conform: 50' : homework > 1 ? DOWNLOADS : ''}
+`;
+}
+
+const FILES = `
+    network:
+      profile: 2021
+      nodes: 3
+      topology: complete
+      workload: { once: 0, from: n1, files: true }
+      within: 50 s
+      assert: noneLost`;
+
+/**
+ * In the place of `conform`, which knows the other years, from the second homework on. The second network loses the answer to the first request for a file, and the
+ * request is repeated. Many nodes answer each request only once, so that it has few points.
+ */
+const DOWNLOADS = `  - name: files
+    points: 40${FILES}
+  - name: answer-lost-and-asked-again
+    points: 10${FILES}
+      timeline: { at: 3500 ms, cut: all, on: { outOf: n1 }, for: 6 s }`;
+
+const points = number(0, 1_000_000);
+
+/** What a requirement demands, in words; undefined: neither `peerster conform` nor the traffic of networks shows whether it is kept. */
+export function statementOf(requirement: Requirement): string | undefined {
+  const behaviour = describeRequirement(requirement);
+  return behaviour === '' ? TRAFFIC_REQUIREMENTS[requirement as TrafficRequirement] : `a node ${behaviour}`;
+}
+
+const sectionFields = Object.entries(SECTIONS)
+  .filter(([letter]) => askedIn(letter, 2019).length > 0)
+  .map(
+    ([letter, name]) =>
+      [letter, { shape: points, about: `${name}: shared evenly by what is asked of this section` }] as const,
+  );
+const requirementFields = REQUIREMENTS.flatMap((requirement): [string, Field<number>][] => {
+  const about = statementOf(requirement);
+  return about === undefined ? [] : [[requirement, { shape: points, about }]];
+});
+
+const requirementPoints = record(
+  'points by requirement',
+  Object.fromEntries([...sectionFields, ...requirementFields]),
+) as Shape<Grading['requirements']>;
+
+/** The points of each requirement. Those of a section are shared by its requirements that are asked for and have none of their own. */
+export function pointsByRequirement(
+  grading: Pick<Grading, 'requirements' | 'year' | 'conform'>,
+): ReadonlyMap<Requirement, number> {
+  const { requirements: written, year, conform } = grading;
+  const resolved = new Map<Requirement, number>();
+  for (const [name, amount = 0] of Object.entries(written)) {
+    const sharing =
+      name.length > 1
+        ? [name as Requirement]
+        : askedIn(name, year, conform).filter((requirement) => !(requirement in written));
+    for (const requirement of sharing) resolved.set(requirement, amount / sharing.length);
+  }
+  return resolved;
+}
+
+/** Without `only` all of them, also where `peerster conform` is not run. */
+export function checkedBy(conform: Grading['conform']): ReadonlySet<Requirement> {
+  return new Set(conform?.only?.flatMap(requirementsNamed) ?? REQUIREMENTS);
+}
+
+function askedIn(section: string, year: CourseYear | undefined, conform?: Grading['conform']): readonly Requirement[] {
+  const checked = checkedBy(conform);
+  return requirementsNamed(section).filter(
+    (requirement) => YEARS[year ?? 2018].asked.has(requirement) && checked.has(requirement),
+  );
+}
+
+/** A network with the texts of the files that it was read from. */
+interface ReadNetwork {
+  readonly scenario: Scenario;
+  /** Of a network in a file of its own, without its extension. */
+  readonly fileName: string | undefined;
+  readonly text: string;
+  /** By their paths from the network file. */
+  readonly included: readonly TextFile[];
+}
+
+const DEFAULT_RUNS = 1;
+
+const name = scalar(
+  'a name of letters, digits, blanks, dots and dashes, which is also that of a file',
+  { type: 'string', pattern: String.raw`^[\p{L}\p{N}_][\p{L}\p{N}_ .-]{0,59}$` },
+  (value) => (typeof value === 'string' && /^[\p{L}\p{N}_][\p{L}\p{N}_ .-]{0,59}$/u.test(value) ? value : undefined),
+);
+
+/** The path of a network file. Its own problems are reported with their lines in it. */
+const networkFile: Shape<ReadNetwork> = {
+  title: 'the path of a network file from this file',
+  schema: text.schema,
+  read(node, context) {
+    const path = text.read(node, context);
+    if (path === undefined) return undefined;
+    return context.include(path, node, (content) => readNetworkFile(path, content, node, context));
+  },
+};
+
+function readNetworkFile(path: string, content: string, node: Node, context: ParseContext): ReadNetwork | undefined {
+  const included: TextFile[] = [];
+  const load = (other: string): string => {
+    const file = { path: other, text: context.load(posix.join(posix.dirname(path), other)) };
+    included.push(file);
+    return file.text;
+  };
+  try {
+    return {
+      scenario: parseNetworkFile(content, path, load),
+      fileName: posix.basename(path, posix.extname(path)),
+      text: content,
+      included,
+    };
+  } catch (error) {
+    if (!(error instanceof YamlFileError)) throw error;
+    for (const { line, column, message } of error.problems)
+      context.addProblem(node, `${path}:${line}:${column}: ${message}`);
+    return undefined;
+  }
+}
+
+/** A network that is written into the grading file. */
+const ownNetwork: Shape<ReadNetwork> = {
+  title: 'a network, as in a network file',
+  schema: { $ref: 'network.schema.json' },
+  read(node, context) {
+    const before = context.includedFiles.length;
+    const scenario = runToCompletion(readNetwork(node, context));
+    if (scenario === undefined) return undefined;
+    return { scenario, fileName: undefined, text: context.textOf(node), included: context.includedFiles.slice(before) };
+  },
+};
+
+const entry = record('a graded network', {
+  name: { shape: name, about: 'what reports call it; the name of its file or network unless told otherwise' },
+  file: { shape: networkFile, about: 'a network file, from this file' },
+  network: { shape: ownNetwork, about: 'or the network itself, as docs/network-file.md describes it' },
+  points: { shape: points, about: 'for a submission that keeps all assertions in all runs', required: true },
+  runs: {
+    shape: integer(1, 1_000),
+    about: `how often it is played, each time with the next seed; ${DEFAULT_RUNS} unless told otherwise`,
+  },
+  seed: {
+    shape: integer(0, Number.MAX_SAFE_INTEGER - 1_000),
+    about: 'of the first run; that of the network unless told otherwise',
+  },
+});
+
+/** The networks of a grading file, in their order. */
+const networks: Shape<readonly GradedNetwork[]> = listOf({
+  title: entry.title,
+  schema: entry.schema,
+  read(node, context) {
+    const parsed = entry.read(node, context);
+    if (parsed === undefined) return undefined;
+    const { file, network = file, runs = DEFAULT_RUNS } = parsed;
+    if (network === undefined || (file !== undefined && parsed.network !== undefined))
+      return context.addProblem(
+        node,
+        'a graded network has either "file", the path of a network file, or "network", the network itself',
+      );
+    const title = parsed.name ?? network.fileName ?? name.parse(network.scenario.name);
+    if (title === undefined) return context.addProblem(node, `this network needs "name": ${name.title}`);
+    reportProblems(network, parsed.points, (message) => context.addProblem(node, message));
+    const { scenario, included } = network;
+    const files = [{ path: `${title}.yaml`, text: network.text }, ...included] as const;
+    return context.withSource(
+      { name: title, files, scenario, seed: parsed.seed ?? scenario.seed ?? 1, runs, points: parsed.points },
+      node,
+    );
+  },
+});
+
+function reportProblems(
+  { scenario, included }: ReadNetwork,
+  worth: number,
+  addProblem: (message: string) => void,
+): void {
+  if (scenario.assertions.length === 0 && worth > 0)
+    addProblem(
+      'this network asserts nothing, so that nothing in it can earn points: add "assert", as [inOrder, noneLost]',
+    );
+  const outside = included.find(({ path }) => posix.isAbsolute(path) || posix.normalize(path).startsWith('..'));
+  if (outside !== undefined)
+    addProblem(
+      `${outside.path} is not in the folder of its network: put it there, so that students can save both and repeat a run`,
+    );
+}
+
+const names = [...CHAPTERS.map(({ name }) => name), ...Object.keys(SECTIONS), ...REQUIREMENTS];
+const nameOfRequirements = scalar(
+  'a chapter of docs/guide, as rumors, or a section or requirement of docs/protocol.md, as G or G5',
+  { enum: names },
+  (value) => names.find((name) => name === value),
+);
+
+const conform: Shape<GradedConformance> = shortOr(
+  transform(points, (amount): GradedConformance => ({ points: amount, only: undefined })),
+  record('the points of peerster conform', {
+    points: {
+      shape: points,
+      about: 'shared evenly by all that it decides on and that has no points of its own',
+      required: true,
+    },
+    only: {
+      shape: listOf(nameOfRequirements),
+      about: 'what is asked of these submissions; everything unless told otherwise',
+    },
+  }),
+);
+
+const command = { shape: text, about: 'as the option of peerster grade' };
+const program = record('the commands of a student', {
+  student: { shape: text, about: 'as reports name the submission', required: true },
+  ...{ build: command, node: command, client: command },
+});
+
+const fields = record('a grading file', {
+  name: { shape: text, about: 'what reports are called, as the name of the course or the homework' },
+  about: { shape: text, about: 'for whom reads the file' },
+  profile: {
+    shape: profile,
+    about: 'the year of the course, for the timeouts of peerster conform; networks have a profile of their own',
+  },
+  homework: {
+    shape: integer(1, 3),
+    about: 'of the course: what later ones ask for is not checked; 3 unless told otherwise',
+  },
+  networks: { shape: networks, about: 'the networks in which every submission is played' },
+  conform: {
+    shape: conform,
+    about: 'points for the requirements that peerster conform checks; without it, it is not run',
+  },
+  requirements: {
+    shape: requirementPoints,
+    about: 'requirements or sections with points of their own, as { G5: 5, F: 10 }; 0: it is not graded',
+  },
+  asked: { shape: listOf(nameOfRequirements), about: 'what counts although most of the class break it' },
+  programs: {
+    shape: listOf(program),
+    about: 'submissions that are built or called otherwise than the others; what is left out is found',
+  },
+  sharedFailures: {
+    shape: bool,
+    about:
+      "whether what three or more submissions fail with, in the same words, is their own mistake; this machine's unless told otherwise",
+  },
+  rounding: { shape: number(0.001, 1_000), about: 'what totals are multiples of; 0.5 unless told otherwise' },
+  maximum: { shape: points, about: 'what no total exceeds, where more points can be earned than needed' },
+});
+
+/** A whole grading file; docs/grading.schema.json is its schema. */
+export const grading: Shape<Grading> = transform(fields, toGrading);
+
+function toGrading(parsed: NonNullable<ReturnType<typeof fields.read>>): Grading {
+  const year = parsed.profile === undefined ? undefined : (Number(parsed.profile) as CourseYear);
+  const { networks: written, conform, requirements = {} } = parsed;
+  const isDefault =
+    written === undefined && conform === undefined && Object.values(requirements).every((amount) => amount === 0);
+  const chosen = isDefault
+    ? parseGradingFile(defaultGradingFile(year, parsed.homework), 'the default grading', () => '')
+    : { networks: written ?? [], conform };
+  const graded = {
+    networks: chosen.networks,
+    conform: withoutLater(chosen.conform, requirements, parsed.homework),
+    asked: new Set(parsed.asked?.flatMap(requirementsNamed)),
+    name: parsed.name ?? 'Grades',
+    year: year ?? (isDefault ? 2018 : undefined),
+    requirements,
+    programs: parsed.programs ?? [],
+    sharesFailures: parsed.sharedFailures ?? false,
+    rounding: parsed.rounding ?? 0.5,
+  };
+  return { ...graded, maximum: parsed.maximum ?? allPoints(graded) };
+}
+
+/** Without what later homeworks ask for, unless the file says what is checked, or gives it points. */
+function withoutLater(conform: Grading['conform'], written: Grading['requirements'], homework = 3): Grading['conform'] {
+  const later = CHAPTERS.filter((chapter) => chapter.homework > homework).flatMap((chapter) => chapter.requirements);
+  if (conform === undefined || conform.only !== undefined || later.length === 0) return conform;
+  return {
+    ...conform,
+    only: REQUIREMENTS.filter((requirement) => !later.includes(requirement) || requirement in written),
+  };
+}
+
+/**
+ * The grading of a file's text. Throws YamlFileError with all that is wrong with it. `file` is only for its problems; `load` gives the texts of the
+ * network files that it names, by their paths from it.
+ */
+export function parseGradingFile(content: string, file: string, load: (path: string) => string): Grading {
+  return runToCompletion(readYamlFile(content, file, load, readGrading)).value;
+}
+
+// oxlint-disable-next-line require-yield -- it is as quick as its networks, which read themselves at once
+function* readGrading(contents: unknown, context: ParseContext): Incremental<Grading | undefined> {
+  if (!isMap(contents)) {
+    context.addProblemAt(0, 'a grading file is a map with networks, conform or both; see docs/grading-file.md');
+    return undefined;
+  }
+  const read = grading.read(contents, context);
+  if (read === undefined) return undefined;
+  for (const { where, message } of findProblems(read)) context.addProblemOf(where, message);
+  return read;
+}
+
+function* findProblems(grading: Grading): Generator<ScenarioProblem> {
+  const { maximum, rounding, conform, year } = grading;
+  const all = allPoints(grading);
+  if (all === 0)
+    yield { where: grading, message: 'nothing here has points: give some to networks, to conform or to requirements' };
+  else if (maximum > all)
+    yield { where: grading, message: `the maximum is ${maximum}, and all points together are only ${all}` };
+  else if (maximum === 0) yield { where: grading, message: 'the maximum is 0: nobody could earn anything' };
+  else if (rounding > maximum)
+    yield {
+      where: grading,
+      message: `totals are multiples of ${rounding}, and the maximum is ${maximum}: write a smaller "rounding"`,
+    };
+  if (conform !== undefined && !YEARS[year ?? 2018].isOurs)
+    yield {
+      where: conform,
+      message: `peerster conform checks nodes of 2018 and 2019, not those of ${year}: leave it out`,
+    };
+  else if (conform?.only?.length === 0)
+    yield {
+      where: conform,
+      message: '"only" names nothing, so that nothing is checked: name requirements, or leave it out',
+    };
+  yield* findNetworkProblems(grading);
+  yield* findUnseen(grading);
+}
+
+/** What reports call other parts. */
+const PART_NAMES = ['requirements', 'conform', 'student', 'total', 'maximum'];
+
+/** A node of 2019 waits ten times as long as one of 2018: held to the other year's deadlines it would be accused of being late. */
+function* findNetworkProblems({ networks, year }: Grading): Generator<ScenarioProblem> {
+  const names = new Set(PART_NAMES);
+  for (const network of networks) {
+    const name = network.name.toLowerCase();
+    if (names.has(name))
+      yield {
+        where: network,
+        message: `something is called "${network.name}" already: give this network another "name"`,
+      };
+    names.add(name);
+    const { ackTimeout, antiEntropy } = { ...YEARS[2018].times, ...network.scenario.settings };
+    const { times } = YEARS[year ?? 2018];
+    if (year !== undefined && (ackTimeout < times.ackTimeout || antiEntropy < times.antiEntropy))
+      yield {
+        where: network,
+        message: `nodes of ${year} wait longer than this network expects: write "profile: ${year}" into it, too`,
+      };
+  }
+}
+
+/** Requirements with points that nothing would judge. */
+function* findUnseen(grading: Grading): Generator<ScenarioProblem> {
+  const { requirements, conform, networks } = grading;
+  const worths = pointsByRequirement(grading);
+  const names = [...worths.keys()].join(' ');
+  const unasked = Object.keys(requirements).find((name) => requirements[name] !== 0 && !names.includes(name));
+  if (unasked !== undefined)
+    yield { where: requirements, message: `nothing of ${unasked} is asked for: "only" or "homework" leaves it out` };
+  const checked = conform === undefined ? new Set<Requirement>() : checkedBy(conform);
+  const unseen = [...worths].flatMap(([requirement, worth]) =>
+    worth > 0 && !(networks.length > 0 && requirement in TRAFFIC_REQUIREMENTS) && !checked.has(requirement)
+      ? requirement
+      : [],
+  );
+  const how = conform === undefined ? 'add "conform: 0", so that it is run' : 'add them to its "only"';
+  if (unseen.length > 0)
+    yield { where: requirements, message: `only peerster conform can judge ${unseen.join(', ')}: ${how}` };
+}

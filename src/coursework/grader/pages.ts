@@ -1,0 +1,174 @@
+// The pages of a graded class: one of all, and one for each student, which shows the first flaw to mend.
+import { distribution } from '../../testbed/recording/statistics.js';
+import { histogramChart } from '../../testbed/report/charts/coverage.js';
+import { escapeMarkup, formatCount } from '../../testbed/report/format.js';
+import { htmlPage, htmlTable, type Section, type SortableRow, sortableTable } from '../../testbed/report/html/page.js';
+import { evidenceTable } from '../../testbed/report/html/sections.js';
+import type { TextFile } from '../../testbed/scenario/yaml/shape/shape.js';
+import {
+  askTeacher,
+  type ClassBreach,
+  type ClassGrades,
+  type Flaw,
+  findClassBreaches,
+  firstReason,
+  formatPoints,
+  type Grade,
+} from './grade-class.js';
+import type { Grading } from './grading-file.js';
+
+/** The overview of a class as one HTML file. `pageOf`: the address of a student's page from there. */
+export function classPage(graded: ClassGrades, pageOf: (submission: string) => string): string {
+  const breaches = findClassBreaches(graded);
+  const lead = `${classLead(graded, breaches)}<div class="beside">${distributionMarkup(graded)}${breachesMarkup(breaches)}</div>`;
+  return htmlPage(graded.grading.name, lead, [gradesSection(graded, pageOf)]);
+}
+
+function classLead({ grading, grades }: ClassGrades, breaches: readonly ClassBreach[]): string {
+  const median = distribution(grades.flatMap(({ total }) => total ?? []))?.median ?? 0;
+  const unbuilt = grades.filter(({ result, total }) => result.failure !== undefined && total !== undefined).length;
+  const doubtful = grades.filter(({ doubts }) => doubts.length > 0).length;
+  const facts = `${formatCount(grades.length, 'submission')}; half of them have ${median} of ${grading.maximum} points or less.`;
+  const question = askTeacher(breaches);
+  const warnings = [
+    ...(question === undefined ? [] : [question]),
+    ...(unbuilt === 0 ? [] : [`${unbuilt} did not build or start, and have no points. Their pages show why.`]),
+    ...(doubtful === 0
+      ? []
+      : [`Of ${doubtful} something could not be judged. It counts as kept until they are graded again.`]),
+  ];
+  return `<p>${facts}</p>${warnings.map((warning) => `<p class="warning">${escapeMarkup(warning)}</p>`).join('')}`;
+}
+
+function gradesSection({ grading, grades }: ClassGrades, pageOf: (submission: string) => string): Section {
+  const parts = grades[0]?.parts ?? [];
+  const columns = [
+    { name: 'student', isText: true },
+    { name: `total (${grading.maximum})` },
+    { name: 'first reason', isText: true },
+    ...parts.map(({ name, points }) => ({ name: `${name} (${formatPoints(points)})` })),
+    { name: 'time' },
+  ];
+  const rows = grades.map((grade) => rowOf(grade, pageOf(grade.result.submission)));
+  return { heading: 'Grades', content: sortableTable(columns, rows) };
+}
+
+function rowOf(grade: Grade, page: string): SortableRow {
+  const { result, parts, total, flaws, requirements, doubts, remarks } = grade;
+  const { submission, seconds } = result;
+  const reason = firstReason(grade);
+  const more = flaws.length > 1 && reason !== '' ? ` <span class="quiet">and ${flaws.length - 1} more</span>` : '';
+  const checks = [...doubts, ...remarks].join('; ');
+  const doubt = checks === '' ? '' : `<span class="quiet">to check: ${escapeMarkup(checks)}</span>`;
+  const broken = requirements.filter(({ outcome }) => outcome === 'broken').map(({ requirement }) => requirement);
+  return {
+    cells: [
+      { text: submission, markup: `<a href="${escapeMarkup(page)}">${escapeMarkup(submission)}</a>` },
+      { text: String(total ?? ''), value: total ?? -1, markup: `<b>${total ?? ''}</b>` },
+      { text: reason, markup: `${escapeMarkup(reason)}${more}${doubt}` },
+      ...parts.map(({ earned }) => ({ text: formatPoints(earned), value: earned })),
+      { text: formatDuration(seconds), value: seconds },
+    ],
+    keywords: broken.join(' '),
+  };
+}
+
+/** As `1:05`, minutes and seconds. */
+function formatDuration(seconds: number): string {
+  const whole = Math.round(seconds);
+  return `${Math.floor(whole / 60)}:${String(whole % 60).padStart(2, '0')}`;
+}
+
+function distributionMarkup({ grades }: ClassGrades): string {
+  const totals = grades.flatMap(({ total }) => (total === undefined ? [] : Math.floor(total)));
+  return `<section><h2>Points</h2><figure>${histogramChart('How many submissions have how many points', 'points', totals)}</figure></section>`;
+}
+
+function breachesMarkup(breaches: readonly ClassBreach[]): string {
+  if (breaches.length === 0) return '';
+  const rows = breaches.map(({ requirement, statement, breakers, judged }) => {
+    const bar = `<span class="amount rule0" style="width:${Math.round((breakers / judged) * 100)}%"></span>`;
+    const who = `<button data-filter="${requirement}" title="show who">${breakers} of ${judged}</button>`;
+    return `<tr><td>${requirement}</td><td>${who}${bar}</td><td>${escapeMarkup(statement)}</td></tr>`;
+  });
+  return `<section><h2>What this class breaks</h2><div class="words window"><table><tbody>${rows.join('')}</tbody></table></div></section>`;
+}
+
+/** Flaws whose evidence is open from the beginning: mending one often mends others. */
+const MOST_OPEN = 3;
+
+/** The page of a submission for its student, as one HTML file: flaws first, then the points with their reasons. */
+export function studentPage(grading: Grading, grade: Grade): string {
+  const sections = [flawsSection(grade), pointsSection(grade), stepsSection(grade), networksSection(grading)];
+  return htmlPage(`${grade.result.submission}: ${grading.name}`, studentLead(grading, grade), sections);
+}
+
+/** For a student without a grade, because only the teacher can say how the program is built or called. */
+const HELP =
+  'Your teacher is asked what stands below. Help with that: send the commands by which you build and start your node, and call its client.';
+
+function studentLead({ maximum }: Grading, { result, total, flaws, doubts }: Grade): string {
+  const { length } = flaws.filter(({ cost }) => cost !== 0);
+  const several = `${length} flaws were found. Mend the first one first: it may cause others.`;
+  const none = `No flaw was found${flaws.length > 0 ? ' that costs points' : ''}.`;
+  const summary = [none, 'One flaw was found.'][length] ?? several;
+  const help = result.isUnclear === true ? ` ${HELP}` : '';
+  const open = doubts.map((doubt) => `<p class="warning">${escapeMarkup(doubt)}</p>`).join('');
+  return `<p class="total">${total ?? 'no grade yet,'} <span class="quiet">of ${maximum} points</span></p><p>${summary}${help}</p>${open}`;
+}
+
+function flawsSection({ flaws }: Grade): Section | undefined {
+  if (flaws.length === 0) return undefined;
+  return {
+    heading: 'What is wrong',
+    caption:
+      'The line below each flaw shows it again on your computer. Run it in the folder of your submission, with the program Peerster installed.',
+    content: flaws.map((flaw, at) => flawMarkup(flaw, at < MOST_OPEN)).join(''),
+  };
+}
+
+function flawMarkup({ title, details, expected, evidence, cost, command }: Flaw, isOpen: boolean): string {
+  const price =
+    cost === undefined ? '' : ` <span class="quiet">${cost === 0 ? 'costs nothing' : `−${formatPoints(cost)}`}</span>`;
+  const shown = [
+    expected === undefined ? '' : `<p>Expected: ${escapeMarkup(expected)}</p>`,
+    evidence.length === 0 ? '' : evidenceTable(evidence),
+    details.length === 0 ? '' : `<pre>${escapeMarkup(details.join('\n'))}</pre>`,
+  ].join('');
+  const proof =
+    shown === '' ? '' : `<details${isOpen ? ' open' : ''}><summary>what was seen</summary>${shown}</details>`;
+  return `<h3>${escapeMarkup(title)}${price}</h3>${proof}<pre class="command">${escapeMarkup(command)}</pre>`;
+}
+
+function pointsSection({ parts }: Grade): Section {
+  const rows = parts.map(({ name, earned, points, why }) => [
+    name,
+    `${formatPoints(earned)} of ${formatPoints(points)}`,
+    why,
+  ]);
+  return { heading: 'Points', content: `<div class="words">${htmlTable(['part', 'points', 'why'], rows)}</div>` };
+}
+
+function stepsSection({ result: { steps, seconds } }: Grade): Section {
+  const list = steps.map((step) => `<li>${escapeMarkup(step)}</li>`).join('');
+  return {
+    heading: 'How it was built',
+    caption: `Everything together took ${Math.round(seconds)} s.`,
+    content: `<ol>${list}</ol>`,
+  };
+}
+
+/** The network files, to be saved: the page needs no server. */
+function networksSection({ networks }: Grading): Section | undefined {
+  if (networks.length === 0) return undefined;
+  const links = networks.flatMap(({ files }) => files).map((file) => `<li>${linkTo(file)}</li>`);
+  return {
+    heading: 'Networks',
+    caption: 'To repeat a run, save its network in the folder of your submission.',
+    content: `<ul>${links.join('')}</ul>`,
+  };
+}
+
+function linkTo({ path, text }: TextFile): string {
+  return `<a download="${escapeMarkup(path)}" href="data:text/plain;charset=utf-8,${encodeURIComponent(text)}">${escapeMarkup(path)}</a>`;
+}

@@ -1,0 +1,82 @@
+import { createHash, type Hash } from 'node:crypto';
+import { readFileSync } from 'node:fs';
+import { readdir, readFile, readlink } from 'node:fs/promises';
+import { join } from 'node:path';
+import { ensureFolder } from '../../node/storage/ensure-folder.js';
+import { PUBLIC, replaceFile } from '../../node/storage/partial-files.js';
+import type { Submission } from './find-submissions.js';
+import type { SubmissionResult } from './grade-class.js';
+import { commandsOf, type Grading } from './grading-file.js';
+
+/** The results of a class in a folder, a file each. A file is there as a whole or not at all, however the program ends. */
+export class ResultStore {
+  /** Creates the folder. */
+  constructor(private readonly folder: string) {
+    ensureFolder(folder);
+  }
+
+  /**
+   * The result of a submission; undefined: there is none, or it is of other files, options or networks. Where the teacher's commands did not fit, each command
+   * tries once more: the program may be there now that this machine has make.
+   */
+  read(submission: string, fingerprint: string): SubmissionResult | undefined {
+    try {
+      const result = JSON.parse(readFileSync(this.pathOf(submission), 'utf8')) as SubmissionResult;
+      const isSame = result.submission === submission && result.fingerprint === fingerprint;
+      return isSame && result.isSettled !== true ? result : undefined;
+    } catch {
+      return undefined;
+    }
+  }
+
+  write(result: SubmissionResult): void {
+    replaceFile(this.pathOf(result.submission), `${JSON.stringify(result, undefined, 2)}\n`, PUBLIC);
+  }
+
+  /** Names may have any characters, and differ only in those that a system takes for the same. */
+  private pathOf(submission: string): string {
+    const hash = createHash('sha256').update(submission).digest('hex').slice(0, 8);
+    return join(this.folder, `${submission.replaceAll(/[^\p{L}\p{N}.-]+/gu, '_').slice(0, 80)}-${hash}.json`);
+  }
+}
+
+/** Everything besides a submission that decides its result. */
+interface GradingConditions {
+  readonly grading: Grading;
+  readonly isSandboxed: boolean;
+  /** A hash of this program. */
+  readonly program: string;
+}
+
+/** A hash of all that decides the result of a submission. Points are no part of it: they are given anew each time. */
+export async function fingerprintOf(
+  { name: student, folder, problem }: Submission,
+  conditions: GradingConditions,
+): Promise<string> {
+  const { grading, ...others } = conditions;
+  const networks = grading.networks.map(({ name, files, seed, runs }) => ({ name, files, seed, runs }));
+  const conform = grading.conform && { year: grading.year, only: grading.conform.only };
+  const played = { networks, conform, commands: commandsOf(grading, student) };
+  const content = folder === undefined ? problem : await hashFolder(folder);
+  const all = JSON.stringify([content, played, others]);
+  return createHash('sha256').update(all).digest('hex');
+}
+
+/** A hash of the files and links in a folder with their paths, without .git. */
+async function hashFolder(folder: string): Promise<string> {
+  const hash = createHash('sha256');
+  await addFolder(hash, folder, '');
+  return hash.digest('hex');
+}
+
+async function addFolder(hash: Hash, root: string, path: string): Promise<void> {
+  const entries = await readdir(join(root, path), { withFileTypes: true }).catch(() => []); // who builds it will say that it cannot be read
+  for (const entry of entries.toSorted((a, b) => (a.name < b.name ? -1 : 1))) {
+    const child = join(path, entry.name);
+    if (entry.name === '.git') continue;
+    hash.update(`\0${child}\0`);
+    if (entry.isDirectory()) await addFolder(hash, root, child);
+    else if (entry.isSymbolicLink()) hash.update(await readlink(join(root, child)).catch(() => ''));
+    else if (entry.isFile()) hash.update(await readFile(join(root, child)).catch(() => ''));
+  }
+}

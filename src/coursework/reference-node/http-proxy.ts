@@ -1,0 +1,141 @@
+// The HTTP paths by which the course's tests, and its web page, control a node since 2021. `200` is success and `400` a reason; the tests end with any other
+// status. A browser page of any site may call them: that is how the course's own page works, so the port is open to this machine alone.
+import { createServer, type IncomingMessage, type Server, type ServerResponse } from 'node:http';
+import { buffer } from 'node:stream/consumers';
+import { invalidRequest, PeersterError } from '../../core/protocol/errors.js';
+import { LONGEST_TIMER } from '../../node/udp/system-clock.js';
+import type { JsonMessage } from '../../wire/json-packets.js';
+import type { JsonNode } from './json-node.js';
+import { formatJson, parseJson } from './json-socket.js';
+
+/** Answers with a text, bytes, or a value as JSON; undefined: with nothing. */
+type Method = (node: JsonNode, query: URLSearchParams, body: Buffer) => unknown;
+
+/** `example`: the body of a POST, for whoever sends another one. */
+interface Path {
+  readonly GET?: Method;
+  readonly POST?: Method;
+  readonly example?: string;
+}
+
+/** A POST that takes a JSON value as `example`, which must have all fields of that but those in `optional`. */
+function takes<const T extends object>(
+  example: T,
+  act: (node: JsonNode, body: T) => unknown,
+  optional: readonly string[] = [],
+): Path {
+  const post: Method = (node, _query, bytes) => {
+    const body = parseJson(bytes.toString()) as T;
+    const missing = Object.keys(example).find(
+      (field) => body[field as keyof T] === undefined && !optional.includes(field),
+    );
+    if (missing !== undefined) throw invalidRequest(`${missing} is missing: the body is as ${JSON.stringify(example)}`);
+    return act(node, body);
+  };
+  return { example: JSON.stringify(example), POST: post };
+}
+
+const CHAT: JsonMessage = { Type: 'chat', Payload: { Message: 'hi' } };
+
+const PATHS: Readonly<Record<string, Path>> = {
+  '/messaging/peers': takes(['127.0.0.1:4002'], (node, peers) => node.addPeers(peers), ['0']),
+  '/messaging/routing': {
+    ...takes({ Origin: '127.0.0.1:4003', RelayAddr: '127.0.0.1:4002' }, (node, { Origin, RelayAddr }) =>
+      node.setRoute(Origin, RelayAddr),
+    ),
+    GET: ({ routes, address }, query) =>
+      query.get('graphviz') === 'on' ? toDot(routes, address) : Object.fromEntries(routes),
+  },
+  '/messaging/unicast': takes({ Dest: '127.0.0.1:4003', Msg: CHAT }, (node, { Dest, Msg }) => node.unicast(Dest, Msg)),
+  '/messaging/broadcast': takes(CHAT, (node, message) => node.broadcast(message), ['Type', 'Payload']),
+  '/socket/ins': { GET: ({ socket }) => socket.received },
+  '/socket/outs': { GET: ({ socket }) => socket.sent },
+  '/socket/address': { GET: ({ address }) => address },
+  '/registry/pktnotify': {}, // see watch
+  '/registry/messages': { GET: ({ processed }) => processed },
+  '/service/stop': { POST: (node) => node.close() },
+  '/datasharing/upload': { POST: ({ files }, _query, body) => files.upload(body) },
+  '/datasharing/download': { GET: ({ files }, query) => files.download(query.get('key') ?? '') },
+  '/datasharing/naming': {
+    ...takes(['notes.txt', '9f86...'], ({ files }, [name, metahash]) => files.tag(name, metahash)),
+    GET: ({ files }, query) => files.resolve(query.get('name') ?? ''),
+  },
+  '/datasharing/catalog': {
+    ...takes(['9f86...', '127.0.0.1:4002'], ({ files }, [key, node]) => files.note(key, node)),
+    GET: ({ files }) =>
+      Object.fromEntries(
+        [...files.catalog].map(([key, nodes]) => [key, Object.fromEntries([...nodes].map((node) => [node, {}]))]),
+      ),
+  },
+  '/datasharing/searchAll': takes(
+    { Pattern: '^n', Budget: 3, Timeout: '2s' },
+    ({ files }, { Pattern, Budget, Timeout }) => files.searchAll(Pattern, Budget, parseGoDuration(Timeout)),
+  ),
+  '/datasharing/searchFirst': takes(
+    { Pattern: '^n', Initial: 1, Factor: 2, Retry: 4, Timeout: '2s' },
+    ({ files }, { Pattern, Timeout, ...budgets }) => files.searchFirst(Pattern, budgets, parseGoDuration(Timeout)),
+  ),
+};
+
+/** Serves the paths for a node; the caller lets it listen. It goes on when the node has stopped: lists are read afterwards. */
+export function createHttpProxy(node: JsonNode): Server {
+  return createServer((request, response) => {
+    answer(node, request, response).catch(() => response.destroy()); // the caller is gone
+  });
+}
+
+async function answer(node: JsonNode, request: IncomingMessage, response: ServerResponse): Promise<void> {
+  response.setHeader('Access-Control-Allow-Origin', '*').setHeader('Access-Control-Allow-Headers', '*');
+  const { pathname, searchParams } = new URL(request.url ?? '/', 'http://node');
+  const methods = PATHS[pathname];
+  const method = methods?.[request.method as 'GET' | 'POST'];
+  if (pathname === '/registry/pktnotify' && request.method === 'GET') return watch(node, request, response);
+  if (method === undefined)
+    return void response.writeHead(request.method === 'OPTIONS' ? 200 : methods === undefined ? 502 : 405).end();
+  const body = await buffer(request);
+  try {
+    const result = await method(node, searchParams, body);
+    if (result === undefined || typeof result === 'string' || result instanceof Uint8Array) response.end(result);
+    else response.setHeader('Content-Type', 'application/json').end(formatJson(result));
+  } catch (error) {
+    if (error instanceof PeersterError) response.writeHead(400).end(error.message);
+    else
+      response
+        .writeHead(500)
+        .end(methods?.example === undefined ? String(error) : `${pathname} takes a body as ${methods.example}`);
+  }
+}
+
+/** Sends each packet as it is processed, as server-sent events. */
+function watch({ watchers }: JsonNode, request: IncomingMessage, response: ServerResponse): void {
+  response.writeHead(200, { 'Content-Type': 'text/event-stream', 'Cache-Control': 'no-cache' }).flushHeaders();
+  const write = (packet: object): void => void response.write(`data: ${formatJson(packet)}\n\n`);
+  watchers.add(write);
+  request.on('close', () => watchers.delete(write));
+}
+
+const UNITS: Readonly<Record<string, number>> = {
+  h: 3_600_000,
+  m: 60_000,
+  s: 1_000,
+  ms: 1,
+  us: 1e-3,
+  µs: 1e-3,
+  ns: 1e-6,
+};
+
+/** Ms of a duration as Go writes it, `1m30s` or ns, at most what a timer can wait: some 24 days. Throws INVALID_REQUEST. */
+export function parseGoDuration(text: string | number): number {
+  if (typeof text === 'number') return Math.min(text / 1e6, LONGEST_TIMER);
+  const parts = [...text.matchAll(/(\d+\.?\d*|\.\d+)(h|ms|m|s|[u\u00b5]s|ns)/g)];
+  const isRead = text === '0' || (parts.length > 0 && parts.map(([part]) => part).join('') === text);
+  if (!isRead)
+    throw new PeersterError('INVALID_REQUEST', `"${text}" is no duration as Go writes it: 10s, 3m20s, 500ms`);
+  const ms = parts.reduce((sum, [, count, unit]) => sum + Number(count) * (UNITS[unit as string] as number), 0);
+  return Math.min(ms, LONGEST_TIMER);
+}
+
+function toDot(routes: ReadonlyMap<string, string>, own: string): string {
+  const edges = [...routes].map(([destination, nextHop]) => `  "${own}" -> "${nextHop}" [label="${destination}"];\n`);
+  return `digraph routing {\n${edges.join('')}}\n`;
+}

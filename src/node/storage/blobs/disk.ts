@@ -1,0 +1,267 @@
+import { openSync, rmSync } from 'node:fs';
+import { readdir, realpath, rename } from 'node:fs/promises';
+import { basename, dirname, isAbsolute, join, relative, resolve, sep } from 'node:path';
+import type { OwnFile } from '../../../core/files/catalogue.js';
+import type { Assembly, ChunkRange, FileHost } from '../../../core/files/file-host.js';
+import type { Files, SharedFile } from '../../../core/files/files.js';
+import { PeersterError } from '../../../core/protocol/errors.js';
+import { findSpelling } from '../../../core/protocol/names.js';
+import type { FileControl } from '../../control/node-control.js';
+import { ensureFolder } from '../ensure-folder.js';
+import { makePartialPath, removeAbandoned } from '../partial-files.js';
+import { BlockStore } from './block-store.js';
+import { OpenFile } from './open-file.js';
+import { sha256 } from './sha256.js';
+import { indexBytes, indexFile, readStoredFile } from './stored-file.js';
+import { type Extent, openTemporaryVolume, type Volume } from './volume.js';
+
+/** Runs an input of a node's files as one step of the node; nothing happens once the node is closing. */
+type FilesCommand = <T>(act: (files: Files) => T) => T;
+
+/** The disk of a node: the store of its blocks, and the folders of its user. A nameless store is opened when it is first needed. */
+export class Disk implements FileHost, FileControl {
+  readonly sha256 = sha256;
+  private openedStore: BlockStore | undefined;
+  /** Files that downloads are making, by the downloads' ids. */
+  private readonly writers = new Map<number, DownloadWriter>();
+  private isClosed = false;
+
+  /** `command` throws CLOSED once the node is closing, and WRONG_STATE while it is paused; `commandOrDefer` waits until it resumes. */
+  constructor(
+    private readonly folders: Folders,
+    /** Of what the data folder holds, where there is one. */
+    volume: Volume | undefined,
+    private readonly command: FilesCommand,
+    private readonly commandOrDefer: (act: (files: Files) => void) => void,
+  ) {
+    if (volume !== undefined) this.openedStore = this.openStore(volume);
+  }
+
+  get hasRoom(): boolean {
+    return this.store.hasRoom;
+  }
+
+  lengthOf(hash: string): number {
+    return this.store.lengthOf(hash);
+  }
+
+  keep(hash: string, bytes: Uint8Array): void {
+    this.store.keep(hash, bytes);
+  }
+
+  read(id: number, hash: string): Uint8Array | undefined {
+    return this.store.read(hash, (bytes) => this.notifyFiles((files) => files.onRead(id, bytes)));
+  }
+
+  addChunks({ id, at, keys }: ChunkRange): void {
+    let writer = this.writers.get(id);
+    if (writer === undefined) this.writers.set(id, (writer = new DownloadWriter(this.store, this.folders.downloads)));
+    writer.write(at, keys);
+  }
+
+  assemble({ id, name }: Assembly): void {
+    (this.writers.get(id) as DownloadWriter).finish(name).then(
+      (size) => this.onAssembled(id, size),
+      (error: PeersterError) => this.onAssembled(id, error),
+    );
+  }
+
+  abandon(id: number): void {
+    this.writers.get(id)?.discard();
+    this.writers.delete(id);
+  }
+
+  async share(path: string): Promise<OwnFile> {
+    const file = await resolveUnder(this.folders.shared, path);
+    return this.offer(await indexFile(this.store, file, path));
+  }
+
+  async shareBytes(name: string, pieces: AsyncIterable<Uint8Array>): Promise<OwnFile> {
+    return this.offer(await indexBytes(this.store, name, pieces));
+  }
+
+  content(metahash: string): AsyncIterable<Uint8Array> {
+    const file = this.command((files) => files.find(metahash));
+    if (file === undefined)
+      throw new PeersterError('UNKNOWN_FILE', 'the node has no file of this metahash: download it first');
+    if (!file.isComplete)
+      throw new PeersterError('WRONG_STATE', `${file.chunkCount - file.chunksHeld} chunks of ${file.name} are missing`);
+    return readStoredFile(this.store, metahash);
+  }
+
+  /** Resolves when the store is closed, and a data folder free for another node. */
+  async close(): Promise<void> {
+    this.isClosed = true;
+    for (const id of this.writers.keys()) this.abandon(id);
+    await this.openedStore?.close();
+  }
+
+  private onAssembled(id: number, outcome: number | PeersterError): void {
+    this.writers.delete(id);
+    this.notifyFiles((files) => files.onAssembled(id, outcome));
+  }
+
+  private offer(file: SharedFile): OwnFile {
+    return this.command((files) => files.share(file));
+  }
+
+  private get store(): BlockStore {
+    this.openedStore ??= this.openStore(openTemporaryVolume());
+    return this.openedStore;
+  }
+
+  private openStore(volume: Volume): BlockStore {
+    const onRoom = (): void => this.notifyFiles((files) => files.onRoom());
+    const onFailure = ({ message }: Error): void =>
+      this.notifyFiles((files) => files.onFailure(`the store of chunks fails: ${message}`));
+    return new BlockStore({ onRoom, onFailure }, volume);
+  }
+
+  private notifyFiles(act: (files: Files) => void): void {
+    if (!this.isClosed) this.commandOrDefer(act);
+  }
+}
+
+/** Bytes written at a time. */
+const WRITE_BYTES = 524_288;
+
+/**
+ * The file that a download makes. It grows while chunks still come, beside the folder and under a name of its own; in the folder it appears at
+ * once and whole.
+ */
+export class DownloadWriter {
+  private readonly path: string;
+  private file: OpenFile | undefined;
+  private size = 0;
+  private isDiscarded = false;
+  /** Everything that was to be written so far; rejects once something of it could not be. */
+  private copied = Promise.resolve();
+  private buffer: Buffer | undefined;
+
+  constructor(
+    private readonly store: BlockStore,
+    private readonly folder: string,
+  ) {
+    this.path = makePartialPath(dirname(folder));
+  }
+
+  /** Writes chunks that are in the store to where they belong, `at` bytes from the beginning. Errors are thrown by `finish`. */
+  write(at: number, keys: readonly string[]): void {
+    this.copied = this.copied.then(() => this.copy(at, keys));
+    this.copied.catch(() => {}); // `finish` throws it
+  }
+
+  /** Puts the file into the folder, in the place of one of the same name. Returns its bytes. Throws DISK_FAILED; nothing is left then. */
+  async finish(name: string): Promise<number> {
+    try {
+      await this.copied;
+      await this.close();
+      await renameInto(this.path, this.folder, name);
+      return this.size;
+    } catch (error) {
+      this.discard();
+      throw new PeersterError('DISK_FAILED', `${name} cannot be saved in ${this.folder}: ${(error as Error).message}`);
+    }
+  }
+
+  /** Gives the file up and removes it. */
+  discard(): void {
+    this.isDiscarded = true;
+    rmSync(this.path, { force: true });
+    void this.copied.catch(() => {}).then(() => this.close());
+  }
+
+  private async close(): Promise<void> {
+    const { file } = this;
+    this.file = undefined;
+    await file?.close();
+  }
+
+  private async copy(at: number, keys: readonly string[]): Promise<void> {
+    let position = at;
+    for (const extent of this.store.findExtents(keys) ?? throwMissing()) {
+      await this.copyExtent(extent, position);
+      position += extent.bytes;
+    }
+  }
+
+  private async copyExtent({ slot, bytes }: Extent, at: number): Promise<void> {
+    this.buffer ??= Buffer.allocUnsafe(WRITE_BYTES);
+    for (let done = 0; done < bytes; done += WRITE_BYTES) {
+      const piece = this.buffer.subarray(0, bytes - done);
+      await this.store.copy(slot, done, piece);
+      if (this.isDiscarded) throw new Error('it was given up');
+      await this.open().write(piece, at + done);
+      this.size += piece.length;
+    }
+  }
+
+  private open(): OpenFile {
+    if (this.file !== undefined) return this.file;
+    ensureFolder(this.folder);
+    removeAbandoned(dirname(this.folder));
+    this.file = new OpenFile(openSync(this.path, 'wx'));
+    return this.file;
+  }
+}
+
+function throwMissing(): never {
+  throw new Error('a chunk is missing in the store');
+}
+
+/** Another program may have removed the folder meanwhile. */
+async function renameInto(file: string, folder: string, name: string): Promise<void> {
+  try {
+    await rename(file, join(folder, name));
+  } catch (error) {
+    if ((error as NodeJS.ErrnoException).code !== 'ENOENT') throw error;
+    ensureFolder(folder);
+    await rename(file, join(folder, name));
+  }
+}
+
+/** The folders of a node. */
+export interface Folders {
+  /** The files that may be shared; by default `_SharedFiles` under the working directory. */
+  readonly shared: string;
+  /** Where downloads are saved; `_Downloads` likewise. */
+  readonly downloads: string;
+  /** Where chunks are kept from one run to the next, by one node at a time; by default they are deleted with the node. */
+  readonly data?: string | undefined;
+}
+
+export function resolveFolders(folders: Partial<Folders>): Folders {
+  const { shared = '_SharedFiles', downloads = '_Downloads', data } = folders;
+  return {
+    shared: resolve(shared),
+    downloads: resolve(downloads),
+    data: data === undefined ? undefined : resolve(data),
+  };
+}
+
+/** The file of this path under the folder, also where its name is spelled otherwise there (`findSpelling`). Throws INVALID_FILE for one that leads out of it, also by a link. */
+export async function resolveUnder(folder: string, path: string): Promise<string> {
+  const file = resolve(folder, path);
+  if (path !== '' && !path.includes('\0') && !isAbsolute(path) && isUnder(folder, file)) {
+    const [realFolder, realFile] = await Promise.all([
+      realpath(folder),
+      realpath(file).catch(() => findFile(file)),
+    ]).catch(() => [folder, file] as const); // nothing to be read
+    if (isUnder(realFolder, realFile)) return realFile;
+  }
+  throw new PeersterError(
+    'INVALID_FILE',
+    `"${path.replace(/\p{Cc}/gu, '?')}" is not a path under ${folder}: only what is in there can be shared`,
+  );
+}
+
+/** Rejects where there is none, or several. */
+async function findFile(file: string): Promise<string> {
+  const folder = await realpath(dirname(file)).catch(() => findFile(dirname(file)));
+  return realpath(join(folder, findSpelling(basename(file), await readdir(folder)) ?? basename(file)));
+}
+
+function isUnder(folder: string, file: string): boolean {
+  const path = relative(folder, file);
+  return path !== '' && path !== '..' && !path.startsWith(`..${sep}`) && !isAbsolute(path);
+}

@@ -1,0 +1,160 @@
+// Files in the store: a shared file is copied into it, block by block with its metafile, and read back from there.
+import { constants, statSync } from 'node:fs';
+import { type FileHandle, open } from 'node:fs/promises';
+import { baseName } from '../../../core/files/base-name.js';
+import { CHUNK_BYTES } from '../../../core/files/blocks.js';
+import type { SharedFile } from '../../../core/files/files.js';
+import { HashTree, Indexer } from '../../../core/files/hash-tree.js';
+import { fromHex, toHex } from '../../../core/hashing/hash.js';
+import { BOUNDS } from '../../../core/protocol/bounds.js';
+import { PeersterError } from '../../../core/protocol/errors.js';
+import type { BlockStore } from './block-store.js';
+import { sha256 } from './sha256.js';
+
+/** Bytes of a piece for a reader. */
+const PIECE_BYTES = 65_536;
+
+/** A file whose blocks are in the store, in pieces of 64 KiB, but for the last one. Throws DISK_FAILED, CORRUPT_FILE. */
+export function readStoredFile(store: BlockStore, metahash: string): AsyncGenerator<Buffer> {
+  return resizePieces(readExtents(store, metahash), PIECE_BYTES);
+}
+
+async function* readExtents(store: BlockStore, metahash: string): AsyncGenerator<Buffer> {
+  const hashTree = new HashTree(fromHex(metahash) as Uint8Array);
+  for (let wanted = hashTree.nextBlock(); wanted !== undefined; wanted = hashTree.nextBlock()) {
+    const problem = hashTree.addBlock(new Uint8Array(await readBlock(store, wanted.key)));
+    if (problem !== undefined) throw new PeersterError('CORRUPT_FILE', problem);
+    for (const part of hashTree.parts.splice(0))
+      for (const { slot, bytes } of store.findExtents(part.keys) ?? throwMissing())
+        for (let done = 0; done < bytes; done += PIECE_BYTES) {
+          const piece = Buffer.allocUnsafe(Math.min(PIECE_BYTES, bytes - done));
+          await store.copy(slot, done, piece);
+          yield piece;
+        }
+  }
+}
+
+/** The same bytes in pieces of `pieceBytes`, but for the last one. */
+export async function* resizePieces(chunks: AsyncIterable<Uint8Array>, pieceBytes: number): AsyncGenerator<Buffer> {
+  let piece = Buffer.allocUnsafe(pieceBytes);
+  let used = 0;
+  for await (const chunk of chunks)
+    for (let at = 0; at < chunk.length; ) {
+      const part = chunk.subarray(at, at + pieceBytes - used);
+      piece.set(part, used);
+      at += part.length;
+      used += part.length;
+      if (used < pieceBytes) continue;
+      yield piece;
+      piece = Buffer.allocUnsafe(pieceBytes);
+      used = 0;
+    }
+  if (used > 0) yield piece.subarray(0, used);
+}
+
+async function readBlock(store: BlockStore, hash: string): Promise<Uint8Array> {
+  const bytes = await new Promise<Uint8Array | undefined>((resolve) => {
+    const cached = store.read(hash, resolve);
+    if (cached !== undefined) resolve(cached);
+  });
+  return bytes ?? throwMissing();
+}
+
+function throwMissing(): never {
+  throw new PeersterError('DISK_FAILED', 'a chunk cannot be read from the store');
+}
+
+/** Another text after each change of a file. Throws what the system throws. */
+export function fileVersion(path: string): string {
+  const { mtimeMs, size, ino } = statSync(path);
+  return `${mtimeMs} ${size} ${ino}`;
+}
+
+/** Bytes read at a time. */
+const READ_BYTES = 128 * CHUNK_BYTES;
+
+/**
+ * Copies a file into the store, with its metafile. `file`: its full path. Throws UNKNOWN_FILE, INVALID_FILE (empty, too large, no file),
+ * UNREADABLE_FILE, FILE_CHANGED, DISK_FAILED.
+ */
+export async function indexFile(store: BlockStore, file: string, path: string): Promise<SharedFile> {
+  const handle = await openFile(file, path);
+  try {
+    const before = await handle.stat();
+    checkSize(path, before.size);
+    const shared = await indexBytes(store, path, readContent(handle, path));
+    const after = await handle.stat();
+    if (after.size !== shared.size || after.mtimeMs !== before.mtimeMs)
+      throw new PeersterError('FILE_CHANGED', `${path} changed while it was read: share it again once it is complete`);
+    return shared;
+  } finally {
+    await handle.close();
+  }
+}
+
+/** Copies bytes into the store, with their metafile. A data folder has them then, whatever ends the node or the machine. Throws INVALID_FILE, DISK_FAILED. */
+export async function indexBytes(
+  store: BlockStore,
+  name: string,
+  pieces: AsyncIterable<Uint8Array>,
+): Promise<SharedFile> {
+  const base = baseName(name);
+  const indexer = new Indexer(sha256, (hash, block) => store.keep(toHex(hash), block));
+  let size = 0;
+  for await (const piece of resizePieces(pieces, READ_BYTES)) {
+    checkSize(name, (size += piece.length));
+    for (let at = 0; at < piece.length; at += CHUNK_BYTES) {
+      const chunk = piece.subarray(at, at + CHUNK_BYTES);
+      store.keep(toHex(indexer.add(chunk)), chunk);
+    }
+    await store.waitForRoom();
+  }
+  checkSize(name, size);
+  const { metahash, chunkCount } = indexer.finish();
+  await store.sync();
+  return { name: base, metahash: toHex(metahash), size, chunkCount };
+}
+
+function checkSize(name: string, size: number): void {
+  if (size === 0) throw new PeersterError('INVALID_FILE', `${name} is empty: there is nothing to share`);
+  if (size > BOUNDS.fileBytes)
+    throw new PeersterError(
+      'INVALID_FILE',
+      `${name} has more than ${BOUNDS.fileBytes} bytes, the most that a shared file may have`,
+    );
+}
+
+/**
+ * Opens a file to be read. `path`: what its user calls it. Throws UNKNOWN_FILE, UNREADABLE_FILE, and INVALID_FILE for what is none. Does not wait
+ * for somebody to write into a FIFO: that could be for ever, and a node does not end before.
+ */
+export async function openFile(file: string, path: string): Promise<FileHandle> {
+  const handle = await openAtOnce(file, path);
+  if ((await handle.stat()).isFile()) return handle;
+  await handle.close();
+  throw new PeersterError('INVALID_FILE', `${path} is not a file`);
+}
+
+async function openAtOnce(file: string, path: string): Promise<FileHandle> {
+  try {
+    return await open(file, constants.O_RDONLY | constants.O_NONBLOCK);
+  } catch (error) {
+    const { code, message } = error as NodeJS.ErrnoException;
+    if (code === 'ENOENT' || code === 'ENOTDIR') throw new PeersterError('UNKNOWN_FILE', `there is no file ${file}`);
+    throw unreadable(path, code === 'EACCES' ? 'the system does not allow it' : message);
+  }
+}
+
+async function* readContent(handle: FileHandle, path: string): AsyncGenerator<Uint8Array> {
+  for (;;) {
+    const { bytesRead, buffer } = await handle
+      .read(Buffer.allocUnsafe(READ_BYTES), 0, READ_BYTES)
+      .catch((error: Error) => Promise.reject(unreadable(path, error.message)));
+    if (bytesRead === 0) return;
+    yield buffer.subarray(0, bytesRead);
+  }
+}
+
+function unreadable(path: string, why: string): PeersterError {
+  return new PeersterError('UNREADABLE_FILE', `${path} cannot be read: ${why}`);
+}

@@ -1,0 +1,99 @@
+// A backup of a data folder: what its node cannot get again from its peers, in the same places, and the checksums of these files as sha256sum writes them.
+// The node may be running: the files of a log only grow, so a copy is the log of a moment, as a crash would have left it. Whoever starts from one sees
+// that it is a copy (`LogFile.identity`), and begins a new incarnation.
+import { existsSync, mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { basename, dirname, join } from 'node:path';
+import { toHex } from '../../../core/hashing/hash.js';
+import { isFullDisk } from '../../../core/protocol/errors.js';
+import { sha256 } from '../blobs/sha256.js';
+import { ensureFolder } from '../ensure-folder.js';
+import { createFile, replaceFile } from '../partial-files.js';
+import { FolderDisk, logFolder, openLogFolder, replaceLog } from './folder-disk.js';
+import { listSegments, segmentName } from './segment.js';
+
+/** Is written last: without it a backup is not whole. */
+const SUMS = 'SHA256SUMS';
+/** The log, the key that signs, and the certificates of a node that has them in its data folder, as in a container. */
+const PARTS = /^(log\/\d{8,}\.segment|sign-key\.pem|tls\/\w[\w.-]*)$/;
+
+/** Copies a data folder to `backup`, which must not exist. Throws what the system throws, and leaves nothing of the copy then. */
+export function writeBackup(dataFolder: string, backup: string): void {
+  ensureFolder(dirname(backup));
+  mkdirSync(backup, { mode: 0o700 });
+  try {
+    const sums: string[] = [];
+    for (const name of listParts(dataFolder)) {
+      if (!existsSync(join(dataFolder, name))) break; // a running node removes the oldest messages
+      const bytes = readFileSync(join(dataFolder, name));
+      writeNew(join(backup, name), bytes);
+      sums.push(`${toHex(sha256(bytes))}  ${name}\n`);
+    }
+    writeNew(join(backup, SUMS), sums.reverse().join(''));
+  } catch (error) {
+    rmSync(backup, { recursive: true });
+    throw error;
+  }
+}
+
+/** The log comes last, its newest file first. */
+function listParts(dataFolder: string): string[] {
+  const certificates = existsSync(join(dataFolder, 'tls'))
+    ? readdirSync(join(dataFolder, 'tls'), { withFileTypes: true })
+    : [];
+  const keys = [...certificates.filter((entry) => entry.isFile()).map(({ name }) => `tls/${name}`), 'sign-key.pem'];
+  const segments = listSegments(new FolderDisk(logFolder(dataFolder), { isReadOnly: true })).reverse();
+  return [
+    ...keys.filter((name) => PARTS.test(name) && existsSync(join(dataFolder, name))),
+    ...segments.map((number) => `log/${segmentName(number)}`),
+  ];
+}
+
+function writeNew(path: string, contents: Uint8Array | string): void {
+  try {
+    ensureFolder(dirname(path), 0o700);
+    writeFileSync(path, contents, { mode: 0o600, flag: 'wx', flush: true });
+  } catch (error) {
+    const advice = isFullDisk(error) ? ': make room on that disk, and try again' : '';
+    throw new Error(`${path} cannot be written: ${(error as Error).message}${advice}`, { cause: error });
+  }
+}
+
+/** Whether a folder is a backup that no node has been started with. */
+export function isBackup(folder: string): boolean {
+  return existsSync(join(folder, SUMS)) && !existsSync(join(folder, 'chunks'));
+}
+
+/** Compares each file of a backup with its checksum. Returns their names. Throws an Error for one that is not as it was written. */
+export function verifyBackup(backup: string): string[] {
+  const lines = readFileSync(join(backup, SUMS), 'utf8').trimEnd().split('\n');
+  const names = lines.map((line) => {
+    const [sum, name = ''] = line.split('  ');
+    if (!PARTS.test(name))
+      throw new Error(`${join(backup, SUMS)} has a line that is not of a backup: ${JSON.stringify(line)}`);
+    if (!existsSync(join(backup, name)) || toHex(sha256(readFileSync(join(backup, name)))) !== sum)
+      throw new Error(`${join(backup, name)} is not as it was written: take another backup`);
+    return name;
+  });
+  const unknown = listParts(backup).find((name) => !names.includes(name));
+  if (unknown !== undefined)
+    throw new Error(`${join(backup, SUMS)} has lost the line of ${unknown}: take another backup`);
+  return names;
+}
+
+/**
+ * Makes a log of a backup that of a data folder, which must be this process's own, in the place of the one that is there. Keys that are there stay, unless
+ * `isReplacing`. Throws as `verifyBackup` does, and what the system throws; the folder has its old log then.
+ */
+export async function restoreBackup(backup: string, dataFolder: string, isReplacing: boolean): Promise<void> {
+  const names = verifyBackup(backup);
+  openLogFolder(dataFolder); // one that was being replaced may have its log elsewhere
+  ensureFolder(logFolder(dataFolder)); // while there is one, a start takes what is written now for incomplete
+  await replaceLog(dataFolder, () => {
+    for (const name of names) {
+      const bytes = readFileSync(join(backup, name));
+      if (name.startsWith('log/')) writeNew(join(logFolder(dataFolder, 'written'), basename(name)), bytes);
+      else if (isReplacing && existsSync(join(dataFolder, name))) replaceFile(join(dataFolder, name), bytes);
+      else createFile(join(dataFolder, name), bytes);
+    }
+  });
+}

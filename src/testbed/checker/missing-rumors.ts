@@ -1,0 +1,318 @@
+// Why a rumor is missing at a node: who holds it, and what is in its way from there, as values and as sentences.
+import { type ConvergenceTarget, isRunning } from '../engines/convergence.js';
+import { countNetwork, type Engine } from '../engines/engine.js';
+import type { Recorder } from '../recording/recorder.js';
+import type { ActiveFault } from '../scenario/faults/active-faults.js';
+import { lossShareOf } from '../scenario/faults/fault.js';
+import { formatNames } from '../scenario/node-patterns.js';
+import { formatShare } from './format.js';
+
+/** A rumor that a node does not hold and another one does, or several of one origin: `first` to `last`. */
+export interface MissingRumor {
+  readonly node: number;
+  readonly origin: string;
+  readonly first: number;
+  readonly last: number;
+}
+
+/** The first entries, the number of all, and the number of those at running nodes. */
+interface MissingSummary {
+  readonly missing: readonly MissingRumor[];
+  readonly total: number;
+  readonly ofLiving: number;
+}
+
+/** What shows who holds what: the vectors of the nodes, or, where rumors count in any order, the record of their arrivals. */
+interface ObservedNetwork {
+  readonly engine: Engine;
+  readonly recorder: Recorder;
+}
+
+/** Finds the texts that running nodes hold and others lack. `most`: entries to list. */
+export function findMissing(
+  network: ObservedNetwork & { readonly texts: ConvergenceTarget },
+  most: number,
+): MissingSummary {
+  const { engine, recorder, texts } = network;
+  const missingAt = recorder.countsArrivals ? findInAnyOrder(network) : findInOrder(engine, texts);
+  const missing: MissingRumor[] = [];
+  let [total, ofLiving] = [0, 0];
+  for (let node = 0; node < engine.names.length; node++) {
+    const state = engine.state(node);
+    if (state === 'gone') continue;
+    for (const each of missingAt(node)) {
+      total++;
+      if (state !== 'down') ofLiving++;
+      if (missing.length < most) missing.push(each);
+    }
+  }
+  return { missing, total, ofLiving };
+}
+
+type MissingAt = (node: number) => Iterable<MissingRumor>;
+
+function findInOrder(engine: Engine, texts: ConvergenceTarget): MissingAt {
+  const nextIds = texts.nextIds();
+  return function* (node) {
+    for (const [origin, nextId] of nextIds) {
+      const first = engine.nextId(node, origin);
+      if (first < nextId) yield { node, origin, first, last: nextId - 1 };
+    }
+  };
+}
+
+/** Of the recorded rumors that a running node holds. */
+function findInAnyOrder({ engine, recorder }: ObservedNetwork): MissingAt {
+  const running = [...engine.names.keys()].filter((node) => isRunning(engine, node));
+  const held = recorder.deliveryTable.rumors
+    .filter((rumor) => running.some((node) => rumor.holds(node)))
+    .sort((a, b) => (a.origin === b.origin ? a.id - b.id : a.origin < b.origin ? -1 : 1));
+  return (node) => {
+    const missing: MissingRumor[] = [];
+    for (const rumor of held) {
+      const { origin, id } = rumor;
+      const last = missing.at(-1);
+      if (rumor.holds(node)) continue;
+      if (last?.origin === origin && last.last === id - 1) missing[missing.length - 1] = { ...last, last: id };
+      else missing.push({ node, origin, first: id, last: id });
+    }
+    return missing;
+  };
+}
+
+export function holds({ engine, recorder }: ObservedNetwork, node: number, origin: string, id: number): boolean {
+  return engine.nextId(node, origin) > id || (recorder.countsArrivals && recorder.holds(node, origin, id));
+}
+
+/** The last id of an origin up to which a running node holds all; 0: none. */
+export function lastHeld(engine: Engine, origin: string): number {
+  let last = 0;
+  for (let node = 0; node < engine.names.length; node++)
+    if (isRunning(engine, node)) last = Math.max(last, engine.nextId(node, origin) - 1);
+  return last;
+}
+
+/** Why a node does not hold a rumor yet. Nodes are numbers; `from` is on the side of the holders. */
+export type Obstacle =
+  | { readonly kind: 'node-down' | 'node-paused' | 'no-holder' }
+  /** `silent`: neighbours of the part that is cut off, which are down or paused. */
+  | { readonly kind: 'no-path'; readonly silent: readonly number[] }
+  | { readonly kind: 'cut'; readonly from: number; readonly to: number; readonly faults: readonly string[] }
+  | {
+      readonly kind: 'lossy';
+      readonly from: number;
+      readonly to: number;
+      readonly faults: readonly string[];
+      readonly share: number;
+    }
+  /** `due`: ms until the next anti-entropy of the holder or the node; Infinity: it is off; undefined: not known. */
+  | { readonly kind: 'waiting'; readonly from: number; readonly to: number; readonly due: number | undefined }
+  | { readonly kind: 'on-its-way'; readonly hops: number };
+
+/** Most obstacles reported for a missing rumor. */
+const MOST_OBSTACLES = 10;
+
+/** Finds the obstacles in a network as it is now. Holders and distances are cached by rumor. */
+export class ObstacleFinder {
+  private readonly engine: Engine;
+  private readonly cache = new Map<string, { readonly holders: readonly number[]; readonly hops: HopDistances }>();
+
+  constructor(
+    private readonly network: ObservedNetwork,
+    private readonly faultsOn: FaultsBetween,
+  ) {
+    this.engine = network.engine;
+  }
+
+  /** The nodes that are up and hold the first rumor that is missing. */
+  holders(missing: MissingRumor): readonly number[] {
+    return this.spreadOf(missing).holders;
+  }
+
+  find(missing: MissingRumor): readonly Obstacle[] {
+    const state = this.engine.state(missing.node);
+    if (state === 'down') return [{ kind: 'node-down' }];
+    if (state === 'paused') return [{ kind: 'node-paused' }];
+    const { holders, hops } = this.spreadOf(missing);
+    if (holders.length === 0) return [{ kind: 'no-holder' }];
+    const distance = hops.byNode[missing.node] as number;
+    if (distance < 0)
+      return hops.isComplete ? this.cutsAround(missing.node) : this.cutsBeside(missing.node, hops.byNode);
+    if (distance === 1) return this.obstaclesBeside(missing.node, hops.byNode);
+    const onItsWay: Obstacle = { kind: 'on-its-way', hops: distance };
+    return [onItsWay, ...this.lossesBeside(missing.node, hops.byNode)].slice(0, MOST_OBSTACLES);
+  }
+
+  private spreadOf({ origin, first }: MissingRumor): {
+    readonly holders: readonly number[];
+    readonly hops: HopDistances;
+  } {
+    const key = `${first} ${origin}`;
+    const known = this.cache.get(key);
+    if (known !== undefined) return known;
+    const { engine } = this;
+    const holders = [...engine.names.keys()].filter(
+      (node) => engine.state(node) === 'up' && holds(this.network, node, origin, first),
+    );
+    const found = { holders, hops: hopsFrom(engine, holders, (from, to) => !this.isCut(from, to)) };
+    this.cache.set(key, found);
+    return found;
+  }
+
+  /** The cuts around the part of the network from which a rumor could still come. */
+  private cutsAround(node: number): readonly Obstacle[] {
+    const { engine } = this;
+    const { byNode: reachable } = hopsFrom(engine, [node], (to, from) => !this.isCut(from, to));
+    const cuts: Obstacle[] = [];
+    const silent = new Set<number>();
+    for (
+      let inside = 0, remaining = MOST_LINKS_WALKED;
+      inside < reachable.length && cuts.length < MOST_OBSTACLES && remaining > 0;
+      inside++
+    ) {
+      if (reachable[inside] === -1) continue;
+      remaining -= engine.neighbours(inside).size;
+      for (const outside of engine.neighbours(inside)) {
+        if (reachable[outside] !== -1) continue;
+        if (engine.state(outside) !== 'up') silent.add(outside);
+        else if (cuts.length < MOST_OBSTACLES)
+          cuts.push({ kind: 'cut', from: outside, to: inside, faults: this.lossBetween(outside, inside).faults });
+      }
+    }
+    return cuts.length > 0 ? cuts : [{ kind: 'no-path', silent: [...silent].slice(0, MOST_OBSTACLES) }];
+  }
+
+  /** The cuts between the node and neighbours that hold the rumor: for networks with too many links to examine all. */
+  private cutsBeside(node: number, hops: Int32Array): readonly Obstacle[] {
+    const cuts: Obstacle[] = [];
+    for (const from of this.engine.neighbours(node)) {
+      if (hops[from] !== 0 || !this.isCut(from, node)) continue;
+      if (cuts.push({ kind: 'cut', from, to: node, faults: this.lossBetween(from, node).faults }) === MOST_OBSTACLES)
+        break;
+    }
+    return cuts.length > 0 ? cuts : this.obstaclesBeside(node, hops);
+  }
+
+  /** The obstacles where a neighbour holds the rumor. */
+  private obstaclesBeside(node: number, hops: Int32Array): readonly Obstacle[] {
+    const near = [...this.engine.neighbours(node)].filter((other) => hops[other] === 0);
+    const waiting = near.map(
+      (from): Obstacle => ({ kind: 'waiting', from, to: node, due: this.nextAntiEntropy(from, node) }),
+    );
+    return [...this.lossesBeside(node, hops), ...waiting].slice(0, MOST_OBSTACLES);
+  }
+
+  /** The links that lose the rumor, or the Status that asks for it. */
+  private lossesBeside(node: number, hops: Int32Array): Obstacle[] {
+    const lossy: Obstacle[] = [];
+    for (const from of this.engine.neighbours(node)) {
+      if ((hops[from] ?? -1) < 0) continue;
+      for (const sender of [from, node]) {
+        const receiver = sender === from ? node : from;
+        const { share, faults } = this.lossBetween(sender, receiver);
+        if (share > 0) lossy.push({ kind: 'lossy', from: sender, to: receiver, faults, share });
+      }
+    }
+    return lossy;
+  }
+
+  private isCut(from: number, to: number): boolean {
+    return this.lossBetween(from, to).share >= 1;
+  }
+
+  private lossBetween(from: number, to: number): ReturnType<typeof linkLoss> {
+    return linkLoss(this.faultsOn(from, to));
+  }
+
+  private nextAntiEntropy(...nodes: readonly number[]): number | undefined {
+    const dues = nodes.flatMap((node) => {
+      const control = this.engine.control(node);
+      if (control === undefined) return [];
+      return [control.query((core) => core.nextAntiEntropy) - control.clock.now()];
+    });
+    return dues.length === 0 ? undefined : Math.max(0, Math.min(...dues));
+  }
+}
+
+/** Which faults concern datagrams from one node to another. */
+type FaultsBetween = (from: number, to: number) => readonly ActiveFault[];
+
+/** The share of datagrams that are lost between two nodes, and the faults that cause it. */
+interface LinkLoss {
+  readonly share: number;
+  readonly faults: readonly string[];
+}
+
+function linkLoss(faults: readonly ActiveFault[]): LinkLoss {
+  const shares = faults.map(({ id, fault }) => ({ id, share: lossShareOf(fault) })).filter(({ share }) => share > 0);
+  return { share: 1 - shares.reduce((kept, { share }) => kept * (1 - share), 1), faults: shares.map(({ id }) => id) };
+}
+
+/** Most links examined: a complete graph has as many as nodes times nodes. */
+const MOST_LINKS_WALKED = 5_000_000;
+
+/** Hops to each node; −1: not reached. `isComplete`: all links were examined. */
+interface HopDistances {
+  readonly byNode: Int32Array;
+  readonly isComplete: boolean;
+}
+
+/** The hops from the nearest start to each node, over nodes that are up and links that are open. */
+function hopsFrom(
+  engine: Engine,
+  starts: readonly number[],
+  isOpen: (from: number, to: number) => boolean,
+): HopDistances {
+  const hops = new Int32Array(engine.names.length).fill(-1);
+  const queue = [...starts];
+  for (const start of starts) hops[start] = 0;
+  const { up } = countNetwork(engine);
+  for (let read = 0, walked = 0; read < queue.length && queue.length < up; read++) {
+    const node = queue[read] as number;
+    for (const next of engine.neighbours(node)) {
+      if (++walked > MOST_LINKS_WALKED) return { byNode: hops, isComplete: false };
+      if (hops[next] !== -1 || engine.state(next) !== 'up' || !isOpen(node, next)) continue;
+      hops[next] = (hops[node] as number) + 1;
+      queue.push(next);
+    }
+  }
+  return { byNode: hops, isComplete: true };
+}
+
+export type NameOf = (node: number) => string;
+
+export function formatRumors(origin: string, first: number, last: number): string {
+  return `${first === last ? `rumor ${first}` : `rumors ${first} to ${last}`} of ${origin}`;
+}
+
+export function formatObstacle(obstacle: Obstacle, nameOf: NameOf): string {
+  switch (obstacle.kind) {
+    case 'node-down':
+      return 'down until a restart';
+    case 'node-paused':
+      return 'paused until resumed';
+    case 'no-holder':
+      return 'no node that is up holds it';
+    case 'no-path':
+      return formatNoWay(obstacle.silent.map(nameOf));
+    case 'cut':
+      return `nothing gets from ${nameOf(obstacle.from)} to ${nameOf(obstacle.to)}${formatFaults(obstacle.faults)}`;
+    case 'lossy':
+      return `${formatShare(obstacle.share)} of what ${nameOf(obstacle.from)} sends to ${nameOf(obstacle.to)} is lost${formatFaults(obstacle.faults)}`;
+    case 'waiting':
+      if (obstacle.due === Number.POSITIVE_INFINITY)
+        return `neighbour ${nameOf(obstacle.from)} holds it, and anti-entropy is off`;
+      return `neighbour ${nameOf(obstacle.from)} holds it${obstacle.due === undefined ? ': anti-entropy will bring it' : `; one of the two tells what it holds in ${Math.ceil(obstacle.due)} ms`}`;
+    case 'on-its-way':
+      return `on its way: the nearest node that holds it is ${obstacle.hops} hops away`;
+  }
+}
+
+function formatNoWay(silent: readonly string[]): string {
+  if (silent.length === 0) return 'no links lead there from a node that holds it';
+  return `every way there leads over nodes that are down or paused: ${formatNames(silent)}`;
+}
+
+function formatFaults(faults: readonly string[]): string {
+  return faults.length === 0 ? '' : ` (${faults.length === 1 ? 'fault' : 'faults'} ${formatNames(faults)})`;
+}

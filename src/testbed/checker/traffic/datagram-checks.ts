@@ -1,0 +1,144 @@
+// Datagrams that nobody can read, and packets that are passed on with a wrong hop limit or budget.
+import type { DropReason } from '../../../core/protocol/events.js';
+import type { Packet, SearchRequest, UnicastPacket } from '../../../core/protocol/packet.js';
+import { validatePacket } from '../../../core/protocol/validity.js';
+import { outOfOrder } from '../../../coursework/conformance/passive.js';
+import { FIELD_OF } from '../../../wire/codec.js';
+import { explain } from '../../../wire/explain.js';
+import type { ObservedDatagram } from '../../engines/network-observer.js';
+import type { TrafficRequirement } from '../../scenario/traffic-requirements.js';
+import { CheckOfState, KEEP, RecordTable, type Seen, type TrafficCheck } from './checker-state.js';
+
+/** Requirements by the reason for which a datagram cannot be read. A kind that is not known here may be that of a later course. */
+const VIOLATIONS: Partial<Record<DropReason, readonly [TrafficRequirement, what: string]>> = {
+  malformed: ['W12', 'sent a datagram that ends too early or holds what cannot be'],
+  'not-one-message': ['W2', 'sent a datagram with no message or with several'],
+  oversize: ['W17', 'sent a datagram longer than UDP allows'],
+  'bad-status': ['X9', 'sent a Status that is a list and a range'],
+};
+
+/** Datagrams of each kind of each node whose fields are checked: how a node writes does not change. */
+const MOST_CHECKED = 20;
+
+/** Checks the form of datagrams, also of nodes in simple mode: W2, W5, W12, W17, X9 and I1. */
+export class DatagramCheck extends CheckOfState {
+  /** Datagrams whose fields were checked, by kind and node. */
+  private readonly checked = new Map<string, number>();
+
+  sent(seen: Seen): void {
+    const { violations } = this.state;
+    violations.countKept('W2');
+    if (validatePacket(seen.packet) === 'bad-name')
+      violations.add('I1', seen.from, seen.at, 'sent a packet with a name that is none', [seen]);
+    this.checkFieldOrder(seen);
+  }
+
+  unreadableSent(reason: DropReason, datagram: ObservedDatagram): void {
+    const [requirement, what] = VIOLATIONS[reason] ?? [];
+    if (requirement !== undefined)
+      this.state.violations.add(requirement, datagram.from, datagram.at, what ?? '', [datagram]);
+  }
+
+  /** W5: the codec of Go nodes drops a field that follows one of a higher number. */
+  private checkFieldOrder(seen: Seen): void {
+    const { packet, from, at, bytes } = seen;
+    // A rumor is forwarded as it came, whichever node wrote it.
+    if (packet.kind === 'rumor' && packet.origin !== this.state.node(from).name) return;
+    const key = `${packet.kind} ${from}`;
+    const checked = this.checked.get(key) ?? 0;
+    if (checked >= MOST_CHECKED) return;
+    this.checked.set(key, checked + 1);
+    const { fields } = explain(bytes, 'course');
+    // Beside an own rumor a bundle may have others.
+    if (fields[0]?.number === FIELD_OF.bundle) return;
+    if (outOfOrder(fields) === undefined) return this.state.violations.countKept('W5');
+    this.state.violations.add('W5', from, at, 'wrote a field after one of a higher number', [seen]);
+  }
+}
+
+/** Packets remembered that came to one node; the oldest go first. */
+const MOST_PACKETS = 4_096;
+
+/** M2, M3 and M6: the hop limits of packets for one node. */
+export class HopLimitCheck extends CheckOfState implements TrafficCheck {
+  /** Packets that came, by node and content. */
+  readonly records = new RecordTable<Map<string, readonly Seen<UnicastPacket>[]>>(KEEP);
+
+  arrived(seen: Seen): void {
+    const { packet } = seen;
+    if (!isAddressed(packet)) return;
+    const received = this.records.ensure(() => new Map(), seen.to);
+    const key = packetKeyOf(packet);
+    received.set(key, [...(received.get(key) ?? []).slice(-16), { ...seen, packet }]);
+    if (received.size > MOST_PACKETS) received.delete(received.keys().next().value as string);
+  }
+
+  sent(seen: Seen): void {
+    const { packet, from, at } = seen;
+    if (!isAddressed(packet)) return;
+    const { name, settings, history } = this.state.node(from);
+    const received = this.records.find(from)?.get(packetKeyOf(packet));
+    // A packet that comes back to its source, in a loop of routes, is forwarded as by any other node.
+    if (packet.origin === name && received === undefined)
+      return this.checkSource(seen, packet.hopLimit, settings.hopLimit);
+    if (received === undefined || history.isIncomplete) return;
+    const evidence = [...received, seen];
+    if (packet.destination === name)
+      return this.state.violations.add('M6', from, at, 'sent on what is for itself', evidence);
+    const hops = received.map((one) => one.packet.hopLimit);
+    if (hops.includes(packet.hopLimit + 1)) return this.state.violations.countKept('M2');
+    const what = `sent on with hop limit ${packet.hopLimit} what came with ${hops.join(', ')}`;
+    this.state.violations.add(hops.every((hop) => hop === 0) ? 'M3' : 'M2', from, at, what, evidence);
+  }
+
+  /** `hopLimit`: the one that it begins with. In 2018 the source took nothing off. */
+  private checkSource(seen: Seen, sent: number, hopLimit: number): void {
+    if (sent === hopLimit - 1 || sent === hopLimit) return this.state.violations.countKept('M2');
+    const what = `sent a packet of its own with hop limit ${sent}, not with ${hopLimit - 1} or ${hopLimit}`;
+    this.state.violations.add('M2', seen.from, seen.at, what, [seen]);
+  }
+}
+
+function isAddressed(packet: Packet): packet is UnicastPacket {
+  return ['private', 'dataRequest', 'dataReply', 'searchReply'].includes(packet.kind);
+}
+
+/** The parts of a packet that do not change on its way. */
+function packetKeyOf(packet: UnicastPacket): string {
+  const content =
+    packet.kind === 'private' ? packet.text : packet.kind === 'searchReply' ? '' : packet.hashValue.join();
+  return `${packet.kind} ${packet.origin} ${packet.destination} ${content}`;
+}
+
+/** Searches remembered of one node; the oldest go first. */
+const MOST_SEARCHES = 1_024;
+
+/** Q3: a search request is forwarded with less budget than it came with. */
+export class SearchBudgetCheck extends CheckOfState implements TrafficCheck {
+  /** By node and search: the request with the largest budget that came. */
+  readonly records = new RecordTable<Map<string, Seen<SearchRequest>>>(KEEP);
+
+  arrived(seen: Seen): void {
+    const { packet } = seen;
+    if (packet.kind !== 'searchRequest') return;
+    const received = this.records.ensure(() => new Map(), seen.to);
+    const key = searchKeyOf(packet);
+    if ((received.get(key)?.packet.budget ?? 0) < packet.budget) received.set(key, { ...seen, packet });
+    if (received.size > MOST_SEARCHES) received.delete(received.keys().next().value as string);
+  }
+
+  sent(seen: Seen): void {
+    const { packet, from, at } = seen;
+    if (packet.kind !== 'searchRequest') return;
+    const { name, history } = this.state.node(from);
+    const received = this.records.find(from)?.get(searchKeyOf(packet));
+    if (packet.origin === name || received === undefined || history.isIncomplete) return;
+    if (packet.budget < received.packet.budget) return this.state.violations.countKept('Q3');
+    const what = `sent on with budget ${packet.budget} a search request that came with ${received.packet.budget}`;
+    this.state.violations.add('Q3', from, at, what, [received, seen]);
+  }
+}
+
+function searchKeyOf({ origin, keywords }: SearchRequest): string {
+  return `${origin} ${keywords.join()}`;
+}

@@ -1,0 +1,334 @@
+import { rm } from 'node:fs/promises';
+import { join } from 'node:path';
+import { isRuleName } from '../../../../core/dissemination/spreading-rules.js';
+import { formatAddress } from '../../../../core/protocol/address.js';
+import { type ErrorCode, PeersterError } from '../../../../core/protocol/errors.js';
+import { Random } from '../../../../core/protocol/random.js';
+import type { Settings } from '../../../../core/protocol/settings.js';
+import { makeTemporaryFolder } from '../../../../node/storage/partial-files.js';
+import type { Address } from '../../../../node/udp/addresses/address.js';
+import type { UdpPeer } from '../../../../node/udp/addresses/address-book.js';
+import type { UdpNodeOptions } from '../../../../node/udp/open-udp-node.js';
+import type { UdpNode } from '../../../../node/udp/udp-node.js';
+import { type DatagramPath, UdpSocket } from '../../../../node/udp/udp-socket.js';
+import { parseRuleReference } from '../../../scenario/rule-reference.js';
+import type { NodeState, RestartMemory } from '../../../scenario/scenario-node.js';
+import { forkForNode } from '../../options.js';
+import { OwnLinks, type OwnView } from './own-links.js';
+
+/** What a run asks of a node. */
+interface AttachmentOptions {
+  /** The id of the run. */
+  readonly run: string;
+  /** Who runs it, for others who want the node meanwhile. */
+  readonly holder: string;
+  /** The node leaves the run if nothing is heard of it for so many ms. */
+  readonly lease: number;
+  readonly settings: Settings;
+  /** A name, or the path of a module on this machine. */
+  readonly spreading: string;
+  /** Whether it has a log on disk. */
+  readonly hasData: boolean;
+  /** Of the network. */
+  readonly seed: number;
+}
+
+/** How a node was started. */
+type OwnOptions = Pick<UdpNodeOptions, 'folders'> & { readonly peers: readonly string[] };
+
+/** What ties a node to a run, from `attach` to `detach`, over all its instances there. */
+export class RunAttachment {
+  readonly links: OwnLinks;
+  state: Exclude<NodeState, 'gone'> = 'up';
+  /** How many instances of the node have begun. */
+  instances = 0;
+  /** Aborted when the run is over for this node. */
+  readonly ending = new AbortController();
+  /** The neighbours that the present node knows by this. */
+  private peers: readonly UdpPeer[] = [];
+  private readonly folder: string | undefined;
+  private lease: NodeJS.Timeout | undefined;
+  private expiresAt = 0;
+
+  /** `onExpiry`: called when nothing has been heard of the run for the time of its lease. Throws WRONG_STATE. */
+  constructor(
+    readonly options: AttachmentOptions,
+    private readonly name: string,
+    send: (bytes: Uint8Array, to: UdpPeer) => void,
+    private readonly onExpiry: () => void,
+  ) {
+    if (options.hasData || options.settings.signatures !== 0) this.folder = makeFolder(name);
+    this.links = new OwnLinks({ run: options.run, name, seed: options.seed, send });
+    this.renew();
+  }
+
+  /** How the next instance differs from how the node was started. */
+  changesOf({ folders }: OwnOptions) {
+    const { settings, spreading, seed, hasData } = this.options;
+    return {
+      settings: { ...settings },
+      spreading,
+      seed: forkForNode(new Random(seed).fork('nodes'), this.name, this.instances).next(),
+      peers: this.links.neighbours.map(({ peer }) => formatAddress(peer)),
+      folders: { ...folders, data: hasData ? this.inFolder('data') : undefined },
+      signing: { key: settings.signatures === 0 ? undefined : this.inFolder('sign-key.pem') },
+    };
+  }
+
+  /** Throws WRONG_STATE for another run. */
+  check(run: string): void {
+    if (run === this.options.run) return;
+    const seconds = Math.max(1, Math.ceil((this.expiresAt - performance.now()) / 1_000));
+    const advice = `end that one, or wait; it lasts ${seconds} s more unless it is renewed`;
+    throw nodeError('WRONG_STATE', this.name, `takes part in a run of ${this.options.holder}: ${advice}`, {
+      seconds: String(seconds),
+    });
+  }
+
+  renew(): void {
+    const { lease } = this.options;
+    clearTimeout(this.lease);
+    this.lease = setTimeout(this.onExpiry, lease).unref();
+    this.expiresAt = performance.now() + lease;
+  }
+
+  async begin(node: UdpNode): Promise<void> {
+    this.instances++;
+    this.state = 'up';
+    this.peers = [];
+    await this.updatePeers(node);
+  }
+
+  /** Throws what `ActiveFaults.add` throws. */
+  async update(node: UdpNode, view: OwnView): Promise<void> {
+    this.links.update(view);
+    await this.updatePeers(node);
+  }
+
+  /** Makes the neighbours peers of the node, and former ones no more. One that stands still learns it when it goes on. */
+  async updatePeers(node: UdpNode): Promise<void> {
+    const addresses = this.links.neighbours.map(({ peer }) => formatAddress(peer));
+    const neighbours = await Promise.all(addresses.map((address) => node.resolve(address)));
+    if (this.state !== 'up' || node.closing.aborted) return;
+    const known = node.query((core) => core.listPeers());
+    for (const peer of this.peers) if (!neighbours.includes(peer)) node.command((core) => core.removePeer(peer));
+    this.peers = neighbours;
+    for (const peer of neighbours)
+      if (!known.some((each) => each.peer === peer && each.configured)) node.command((core) => core.addPeer(peer));
+  }
+
+  async end(): Promise<void> {
+    clearTimeout(this.lease);
+    this.links.close();
+    this.ending.abort();
+    if (this.folder !== undefined) await rm(this.folder, { recursive: true, force: true, maxRetries: 5 }); // its log may still note how far it came
+  }
+
+  private inFolder(entry: string): string {
+    return join(this.folder as string, entry);
+  }
+}
+
+/** A folder for the log and the keys of a node in one run. Throws WRONG_STATE. */
+function makeFolder(node: string): string {
+  try {
+    return makeTemporaryFolder('run');
+  } catch (error) {
+    const { message } = error as Error;
+    throw nodeError(
+      'WRONG_STATE',
+      node,
+      `has no place for the log and the keys of a run (TMPDIR says where): ${message}`,
+    );
+  }
+}
+
+/** An error about a node, whose name begins the message and is its fact `node`. */
+function nodeError(code: ErrorCode, node: string, what: string, facts: PeersterError['facts'] = {}): PeersterError {
+  return new PeersterError(code, `${node} ${what}`, { ...facts, node });
+}
+
+/**
+ * A node that others may take into their runs. Inside of it a node of its own begins anew whenever a run begins or ends, or takes the memory of the
+ * node: whoever hosts this opens it with `takeOptions` and hands it to `begin`.
+ */
+export class AttachableNode {
+  private attachment: RunAttachment | undefined;
+  private node: UdpNode | undefined;
+  private socket: UdpSocket | undefined;
+  /** Whether the present node is not what it is to be. */
+  private isOutdated = false;
+  private replace: () => void = () => {};
+  /** The last run that ended here before its runner has ended it, and why. */
+  private failure: { readonly run: string; readonly reason: string } | undefined;
+
+  /** The configured peers that the node had before the run, ip:port each: those that were added by command are remembered nowhere else. */
+  private ownPeers: readonly string[] = [];
+
+  /** `ownSpreading`: the rule with which it was started, a name or the path of a module. */
+  constructor(private readonly ownSpreading: string) {}
+
+  /** Whether the next node is one of a run. */
+  get isTaken(): boolean {
+    return this.attachment !== undefined;
+  }
+
+  /** The options of the next node: as it was started, or as a run asks for it. To be asked just before it is opened. */
+  takeOptions<Own extends OwnOptions>(own: Own) {
+    this.isOutdated = false;
+    const changes = this.attachment?.changesOf(own) ?? { peers: [...own.peers, ...this.ownPeers] };
+    return { ...own, ...changes, wrapSocket: this.wrapSocket };
+  }
+
+  /** During a run datagrams go over its links. */
+  private readonly wrapSocket = (socket: UdpSocket): DatagramPath => {
+    this.socket = socket;
+    return {
+      send: (bytes, to) => (this.attachment?.links ?? socket).send(bytes, to),
+      receive: (onDatagram) =>
+        socket.receive((bytes, host, port) => {
+          const datagram = this.attachment === undefined ? bytes : this.attachment.links.receive(bytes, host, port);
+          if (datagram !== undefined) onDatagram(datagram, host, port);
+        }),
+    };
+  };
+
+  /** A new node has been opened. Resolves when the next one is to take its place. */
+  async begin(node: UdpNode): Promise<void> {
+    this.node = node;
+    const replaced = new Promise<void>((resolve) => (this.replace = resolve));
+    if (!this.isOutdated) await this.attachment?.begin(node);
+    if (!this.isOutdated) await replaced;
+  }
+
+  /** Whether a run lets the node stand still just now. */
+  get standsStill(): boolean {
+    return this.attachment !== undefined && this.attachment.state !== 'up';
+  }
+
+  /** Takes the node into a run. Throws WRONG_STATE, INVALID_SETTING. */
+  attach(request: AttachmentOptions): void {
+    if (this.attachment?.options.run === request.run) return;
+    this.attachment?.check(request.run);
+    this.checkHoldsNothing();
+    const ownPeers = this.current.query((core) => core.listPeers().filter(({ configured }) => configured));
+    const attachment = new RunAttachment(
+      { ...request, spreading: this.ruleFor(request.spreading) },
+      this.current.info.name,
+      (bytes, to) => this.socket?.send(bytes, to),
+      () => this.fail(new Error('it had not heard of it for too long')),
+    );
+    this.attachment = attachment;
+    this.ownPeers = ownPeers.map(({ peer }) => formatAddress(peer as UdpPeer));
+    this.beginAnew();
+  }
+
+  /** What ties the node to this run, with a renewed lease. Throws WRONG_STATE where it takes no part in it. */
+  attachmentTo(run: string): RunAttachment {
+    if (this.attachment === undefined) throw this.notInRun(run);
+    this.attachment.check(run);
+    this.attachment.renew();
+    return this.attachment;
+  }
+
+  /** Of its real socket. */
+  get boundAddress(): Address {
+    return (this.socket as UdpSocket).address;
+  }
+
+  /** Throws CLOSED while the node begins anew. */
+  get current(): UdpNode {
+    if (this.node !== undefined && !this.node.closing.aborted) return this.node;
+    throw new PeersterError('CLOSED', 'the node is beginning anew: try again');
+  }
+
+  /** Throws WRONG_STATE, and INVALID_ADDRESS where its port is taken meanwhile. */
+  async setState(run: string, state: RunAttachment['state'], memory: RestartMemory): Promise<void> {
+    const attachment = this.attachmentTo(run);
+    const node = this.current;
+    if (attachment.state === state) return;
+    if (state === 'paused' && attachment.state === 'down')
+      throw nodeError('WRONG_STATE', node.info.name, 'is down; let it come back first');
+    if (attachment.state === 'down' && memory === 'lost') return this.beginAnew();
+    const before = attachment.state;
+    attachment.state = state;
+    if (state === 'down') node.detachSocket();
+    else if (state === 'paused') node.pause();
+    else if (before === 'paused') node.resume();
+    else this.reopenSocket(node);
+    await attachment.updatePeers(node);
+  }
+
+  /** Ends the part of the node in this run, if it has one. */
+  detach(run: string): void {
+    if (this.attachment?.options.run === run) void this.leave();
+  }
+
+  /** The node of a run could not begin, or failed, or has lost its runner: the run is over for it. */
+  fail(error: Error): void {
+    if (this.attachment === undefined) return;
+    this.failure = { run: this.attachment.options.run, reason: error.message };
+    void this.leave();
+  }
+
+  /** Ends its part in a run without another beginning. */
+  async close(): Promise<void> {
+    const { attachment } = this;
+    this.attachment = undefined;
+    await attachment?.end();
+  }
+
+  private notInRun(run: string): PeersterError {
+    const reason = this.failure?.run === run ? this.failure.reason : 'it has been started again meanwhile';
+    return nodeError('WRONG_STATE', this.current.info.name, `takes no part in this run any more: ${reason}`);
+  }
+
+  private async leave(): Promise<void> {
+    const ended = this.close();
+    this.beginAnew();
+    await ended;
+  }
+
+  private beginAnew(): void {
+    this.isOutdated = true;
+    this.replace();
+  }
+
+  private reopenSocket(node: UdpNode): void {
+    const { gossipAddress } = node.info;
+    node.attachSocket(UdpSocket.open(this.boundAddress, () => {}));
+    node.info.gossipAddress = gossipAddress; // the advertised one
+  }
+
+  /** A node with a log on disk finds everything again after the run: messages and files. */
+  private checkHoldsNothing(): void {
+    const { info, storage } = this.current;
+    if (storage !== undefined) return;
+    const [messages, files] = this.current.query((core) => [
+      core.log.end - core.log.oldest,
+      [...core.files.own].length,
+    ]);
+    if (messages === 0 && files === 0) return;
+    const held = messages > 0 ? formatCount(messages, 'message') : formatCount(files, 'file');
+    const advice = 'start it again, or with -data, where they are kept';
+    throw nodeError('WRONG_STATE', info.name, `holds ${held} that a run would take from it: ${advice}`);
+  }
+
+  /** Modules of users are on this machine, maybe elsewhere than on that of the run. */
+  private ruleFor(spreading: string): string {
+    if (isRuleName(spreading)) return spreading;
+    const [own, wanted] = [this.ownSpreading, spreading].map((each) => fileNameOf(parseRuleReference(each).path));
+    const [, parameters = ''] = /(\?.*)$/.exec(spreading) ?? [];
+    if (own === wanted) return parseRuleReference(this.ownSpreading).path + parameters;
+    const { name } = this.current.info;
+    throw nodeError('INVALID_SETTING', name, `has no spreading rule ${wanted}: start it with -spreading=./${wanted}`);
+  }
+}
+
+function formatCount(count: number, noun: string): string {
+  return `${count} ${noun}${count === 1 ? '' : 's'}`;
+}
+
+function fileNameOf(path: string): string {
+  return path.split(/[\\/]/).at(-1) as string;
+}

@@ -1,0 +1,164 @@
+// The side of the node: `peerster node -faults` serves its own API together with AttachmentService, by which a run takes it, one run at a time.
+import { setMaxListeners } from 'node:events';
+import { toDuration, toMilliseconds, toTimestamp } from '../../../../api/messages/durations.js';
+import { toEnum, toWord } from '../../../../api/messages/enums.js';
+import { type CallObserver, type Handlers, type MethodShape, methodsOf } from '../../../../api/method.js';
+import { describeNode } from '../../../../api/methods/describe-node.js';
+import { LocalNodeRoute, nodeMethods, routedMethods } from '../../../../api/node-route.js';
+import { nodeService } from '../../../../api/node-service.js';
+import type { ServeOptions } from '../../../../api/serve-node.js';
+import { type ListeningServer, listen } from '../../../../api/server/listen.js';
+import { reflectionMethods } from '../../../../api/server/reflection.js';
+import { ServiceContext } from '../../../../api/service-context.js';
+import { formatAddress } from '../../../../core/protocol/address.js';
+import { invalidRequest, PeersterError } from '../../../../core/protocol/errors.js';
+import { settings } from '../../../../core/protocol/settings.js';
+import { NodeServiceDefinition } from '../../../../gen/peerster/v1/node.js';
+import {
+  type AttachedLinks,
+  AttachmentServiceDefinition,
+  type AttachRequest,
+  type SentDatagram,
+  type SetNodeStateRequest,
+  type UpdateAttachmentRequest,
+  type UpdateAttachmentResponse,
+  type WatchDatagramsResponse,
+} from '../../../../gen/peerster/v1alpha/attachment.js';
+import { type Fault, NodeState } from '../../../../gen/peerster/v1alpha/network.js';
+import type { NodeControl } from '../../../../node/control/node-control.js';
+import { parseAddress } from '../../../../node/udp/addresses/address.js';
+import { peerAt } from '../../../../node/udp/addresses/address-book.js';
+import { resolveHost } from '../../../../node/udp/addresses/hosts.js';
+import { VERSION } from '../../../../version.js';
+import { DROP } from '../../../scenario/links/link-rule.js';
+import { readFaultKind, readLinkSelection, readMemory } from '../../fault-messages.js';
+import type { AttachableNode, RunAttachment } from './attachable-node.js';
+import type { OwnNeighbour, OwnView, ReportedDatagram } from './own-links.js';
+
+/** AttachmentService: a line for each method. */
+function attachmentService(node: AttachableNode): Handlers<typeof AttachmentServiceDefinition> {
+  return {
+    attach: (request) => attach(node, request),
+    updateAttachment: (request) => update(node, request),
+    setNodeState: (request) => setState(node, request),
+    watchDatagrams: ({ run }, { signal }) => watchDatagrams(node.attachmentTo(run), signal),
+    detach: ({ run }) => {
+      node.detach(run);
+      return {};
+    },
+  };
+}
+
+const LEASE = { min: 1_000, max: 600_000 };
+
+function attach(node: AttachableNode, request: AttachRequest) {
+  const lease = request.lease === undefined ? 0 : toMilliseconds(request.lease, 'lease');
+  if (request.run === '') throw invalidRequest('run is empty: give the run an id of its own');
+  if (lease < LEASE.min || lease > LEASE.max)
+    throw invalidRequest(`lease is ${lease} ms; it must be from 1 s to 10 min`);
+  const described = describeNode(node.current, VERSION);
+  node.attach({
+    run: request.run,
+    holder: request.holder === '' ? 'somebody' : request.holder,
+    lease,
+    settings: settings(request.settings),
+    spreading: request.spreading,
+    hasData: request.data,
+    seed: Number(request.seed),
+  });
+  return { node: described };
+}
+
+async function update(
+  node: AttachableNode,
+  { run, links }: UpdateAttachmentRequest,
+): Promise<UpdateAttachmentResponse> {
+  const attachment = node.attachmentTo(run);
+  const control = node.current;
+  if (links !== undefined) await attachment.update(control, await readView(links, node));
+  return {
+    time: toTimestamp(control.clock.toWall(control.clock.now())),
+    instance: attachment.instances,
+    state: toEnum(NodeState, attachment.state),
+    neighbours: attachment.links.neighbours.map(({ peer, heardName }) => ({ address: formatAddress(peer), heardName })),
+    unknownSenders: [...attachment.links.unknownSenders],
+    gossipAddress: control.info.gossipAddress,
+  };
+}
+
+async function readView({ names, neighbours, faults }: AttachedLinks, node: AttachableNode): Promise<OwnView> {
+  return {
+    names,
+    neighbours: await Promise.all(neighbours.map((each) => resolve(each, node))),
+    faults: faults.map(readFault),
+  };
+}
+
+async function resolve(
+  { name, address }: AttachedLinks['neighbours'][number],
+  node: AttachableNode,
+): Promise<OwnNeighbour> {
+  const [parsed, bound] = [parseAddress(address, 'peer'), node.boundAddress];
+  return { name, peer: peerAt(await resolveHost(parsed, bound), parsed.port, bound.family === 6 ? 6 : 4) };
+}
+
+function readFault({ id, selection, kind }: Fault): OwnView['faults'][number] {
+  if (id === '') throw invalidRequest('a fault has no id');
+  return { id, on: readLinkSelection(selection, (nodes) => nodes?.names ?? []), fault: readFaultKind(kind) };
+}
+
+async function setState(node: AttachableNode, { run, state, memory }: SetNodeStateRequest) {
+  await node.setState(run, readState(state), readMemory(memory));
+  return {};
+}
+
+function readState(state: NodeState): RunAttachment['state'] {
+  const wanted = (['up', 'paused', 'down'] as const).find((each) => each === toWord(NodeState, state));
+  if (wanted === undefined) throw invalidRequest(`state is ${state}; it must be 1 (up), 2 (paused) or 3 (down)`);
+  return wanted;
+}
+
+async function* watchDatagrams(
+  { links, ending }: RunAttachment,
+  signal: AbortSignal,
+): AsyncGenerator<WatchDatagramsResponse> {
+  for await (const datagrams of links.reports.watch(AbortSignal.any([signal, ending.signal])))
+    yield { datagrams: datagrams.map(toMessage) };
+}
+
+function toMessage({ wall, to, kind, bytes, delay, rumors }: ReportedDatagram): SentDatagram {
+  return { time: toTimestamp(wall), to, kind, bytes, delay: delay === DROP ? undefined : toDuration(delay), rumors };
+}
+
+/** The API of a node that may be replaced: the port stays open meanwhile. */
+export interface AttachableServer extends ListeningServer {
+  /** From now on calls go to this node, until it closes. `observer`: counts them. */
+  routeTo(control: NodeControl, observer: CallObserver | undefined): void;
+}
+
+/** Serves AttachmentService beside all that a node serves. Throws what `serveNode` throws. */
+export async function serveAttachableNode(node: AttachableNode, options: ServeOptions): Promise<AttachableServer> {
+  const ending = new AbortController();
+  setMaxListeners(0, ending.signal); // each call that waits may listen
+  let route: LocalNodeRoute | undefined;
+  let { calls } = options;
+  const routed = routedMethods(() => {
+    if (route !== undefined) return route;
+    throw new PeersterError('CLOSED', 'the node is beginning: try again');
+  });
+  const forwarded = calls && { add: () => {}, begin: (method: MethodShape) => (calls as CallObserver).begin(method) };
+  const server = await listen({ ...options, calls: forwarded, ending }, [
+    ...routed,
+    ...methodsOf(AttachmentServiceDefinition, attachmentService(node)),
+    ...reflectionMethods([NodeServiceDefinition.fullName, AttachmentServiceDefinition.fullName]),
+  ]);
+  const routeTo: AttachableServer['routeTo'] = (control, observer) => {
+    calls = observer;
+    for (const method of server.methods) calls?.add(method);
+    route = new LocalNodeRoute(control.closing, (over) => {
+      const service = nodeService(new ServiceContext(control, options.version, over));
+      return nodeMethods(service, over, control, [AttachmentServiceDefinition.fullName]);
+    });
+  };
+  return { ...server, routeTo };
+}

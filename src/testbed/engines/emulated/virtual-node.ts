@@ -1,0 +1,234 @@
+import { baseName } from '../../../core/files/base-name.js';
+import type { OwnFile } from '../../../core/files/catalogue.js';
+import type { Node } from '../../../core/node.js';
+import type { Peer } from '../../../core/protocol/context.js';
+import { PeersterError } from '../../../core/protocol/errors.js';
+import type { EventKind, NodeEvent } from '../../../core/protocol/events.js';
+import type {
+  FileControl,
+  MessageRequest,
+  NodeClock,
+  NodeControl,
+  NodeInfo,
+  StorageControl,
+  StoredAnswer,
+} from '../../../node/control/node-control.js';
+import { ListenedNode } from '../../../node/control/node-listeners.js';
+import type { PacketCounters } from '../../../wire/packet-counters.js';
+import { concatenate, type MemoryDisk } from './disks.js';
+import type { LogDisks } from './log-disks.js';
+import type { VirtualTime } from './virtual-time.js';
+
+/** The part of a network that its virtual nodes need. */
+export interface VirtualNodeHost {
+  readonly time: VirtualTime;
+  node(index: number): Node;
+  /** Runs a command as a turn of a node. Throws WRONG_STATE for one that is not up. */
+  act<T>(index: number, command: (node: Node) => T): T;
+  /** The peer of a node's name or `virtual:NUMBER`. Throws INVALID_ADDRESS. */
+  resolve(address: string): Peer;
+  shutDown(index: number): void;
+  /** The disk with a node's shared files; undefined until it has to do with files. */
+  fileDisk(index: number): MemoryDisk | undefined;
+  /** Where logs are kept. */
+  readonly logDisks: LogDisks | undefined;
+}
+
+/** The control of a node in virtual time, over which the API acts on it. It lasts from a start to the next crash or shutdown. */
+export class VirtualNode extends ListenedNode implements NodeControl {
+  readonly clock: NodeClock;
+  readonly sendErrors = 0;
+  readonly files: FileControl;
+  readonly storage: VirtualStorage | undefined;
+
+  constructor(
+    private readonly index: number,
+    readonly info: NodeInfo,
+    readonly counters: PacketCounters,
+    private readonly host: VirtualNodeHost,
+  ) {
+    super();
+    const { time } = host;
+    this.files = new VirtualFiles(
+      (act) => this.command(act),
+      () => host.fileDisk(index),
+    );
+    this.clock = {
+      isVirtual: true,
+      now: () => time.now,
+      after: (ms, act) => time.at(time.now + ms, act),
+      beginWait: () => time.keepRunning(),
+    };
+    const storage = host.logDisks?.of(index);
+    this.storage = storage && new VirtualStorage(storage, this.clock, this.closing, (act) => this.command(act));
+  }
+
+  protected get node(): Node {
+    return this.host.node(this.index);
+  }
+
+  /** Undefined: there is no socket. */
+  receiveBufferErrors(): undefined {
+    return undefined;
+  }
+
+  command<T>(act: (node: Node) => T): T {
+    this.closing.throwIfAborted();
+    return this.host.act(this.index, act);
+  }
+
+  query<T>(read: (node: Node) => T): T {
+    return read(this.node);
+  }
+
+  override async ready(signal?: AbortSignal): Promise<void> {
+    this.closing.throwIfAborted();
+    if (this.query((node) => node.isSettled)) return;
+    const { time } = this.host;
+    if (time.isForPlan) return super.ready(signal);
+    const done = time.keepRunning();
+    try {
+      await super.ready(signal);
+      await time.until(() => true, 0, signal); // planned texts go first, as they do in a replay
+    } finally {
+      done();
+    }
+  }
+
+  override onChange(listener: () => void): () => void {
+    return super.onChange(() => {
+      this.host.time.requestPause();
+      listener();
+    });
+  }
+
+  override onEvent(kinds: ReadonlySet<EventKind>, listener: (event: NodeEvent) => void): () => void {
+    return super.onEvent(kinds, (event) => {
+      this.host.time.requestPause();
+      listener(event);
+    });
+  }
+
+  async resolve(address: string): Promise<Peer> {
+    return this.host.resolve(address);
+  }
+
+  wallTime(at: number): number {
+    return this.host.time.wall(at);
+  }
+
+  close(): void {
+    if (!this.closing.aborted) this.host.shutDown(this.index);
+  }
+
+  override onTurnEnd(): boolean {
+    const isReady = super.onTurnEnd();
+    if (isReady || this.storage?.isAwaited === true) this.host.time.requestPause();
+    return isReady;
+  }
+}
+
+/** Bytes per piece of a download. */
+const READ_BYTES = 65_536;
+
+type Act = <T>(command: (node: Node) => T) => T;
+
+/** The file API of a node in virtual time. Its disk is in memory and has no folders. */
+class VirtualFiles implements FileControl {
+  /** `disk`: returns undefined until the node uses files. */
+  constructor(
+    private readonly act: Act,
+    private readonly disk: () => MemoryDisk | undefined,
+  ) {}
+
+  async share(path: string): Promise<OwnFile> {
+    throw new PeersterError(
+      'UNSUPPORTED',
+      `a node in virtual time has no folder in which "${path}" could be: send it a name and the bytes`,
+    );
+  }
+
+  async shareBytes(name: string, pieces: AsyncIterable<Uint8Array>): Promise<OwnFile> {
+    const base = baseName(name);
+    const all: Uint8Array[] = [];
+    for await (const piece of pieces) all.push(piece);
+    return this.act(({ files }) => files.share((this.disk() as MemoryDisk).index(base, concatenate(all))));
+  }
+
+  content(metahash: string): AsyncIterable<Uint8Array> {
+    const file = this.act(({ files }) => files.find(metahash));
+    if (file === undefined)
+      throw new PeersterError('UNKNOWN_FILE', 'the node has no file of this metahash: download it first');
+    const bytes = file.isComplete ? this.disk()?.bytesOf(metahash) : undefined;
+    if (bytes === undefined)
+      throw new PeersterError('WRONG_STATE', `${file.chunkCount - file.chunksHeld} chunks of ${file.name} are missing`);
+    return inPieces(bytes);
+  }
+}
+
+async function* inPieces(bytes: Uint8Array): AsyncGenerator<Uint8Array> {
+  for (let at = 0; at < bytes.length; at += READ_BYTES) yield bytes.subarray(at, at + READ_BYTES);
+}
+
+/** What outlives a node in virtual time, as its callers use it. Time passes while they wait for the disk. */
+class VirtualStorage implements StorageControl {
+  private readonly waiting = new Set<(reason: unknown) => void>();
+
+  /** `act`: runs something as a turn of the node. `closing`: aborted when it crashes. */
+  constructor(
+    private readonly storage: StorageControl,
+    private readonly clock: NodeClock,
+    private readonly closing: AbortSignal,
+    private readonly act: (command: () => void) => void,
+  ) {
+    closing.addEventListener('abort', () => this.waiting.forEach((reject) => reject(closing.reason)), { once: true });
+  }
+
+  /** Whether somebody waits for the disk. */
+  get isAwaited(): boolean {
+    return this.waiting.size > 0;
+  }
+
+  get folder(): string {
+    return this.storage.folder;
+  }
+
+  get full(): StorageControl['full'] {
+    return this.storage.full;
+  }
+
+  get sync(): StorageControl['sync'] {
+    return this.storage.sync;
+  }
+
+  get bytes(): number {
+    return this.storage.bytes;
+  }
+
+  async saved(): Promise<void> {
+    this.closing.throwIfAborted();
+    const done = this.clock.beginWait();
+    let onCrash: ((reason: unknown) => void) | undefined;
+    try {
+      await new Promise<void>((resolve, reject) => {
+        this.waiting.add((onCrash = reject));
+        this.storage.saved().then(resolve, reject);
+      });
+    } finally {
+      if (onCrash !== undefined) this.waiting.delete(onCrash);
+      done();
+    }
+  }
+
+  answers(): Iterable<StoredAnswer> {
+    return this.storage.answers();
+  }
+
+  withRequest<T>(request: MessageRequest, publish: () => T): T {
+    return this.storage.withRequest(request, publish);
+  }
+
+  notePeers(): void {
+    this.act(() => this.storage.notePeers());
+  }
+}

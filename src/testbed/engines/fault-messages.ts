@@ -1,0 +1,139 @@
+import { toDuration, toMilliseconds } from '../../api/messages/durations.js';
+import { toWord } from '../../api/messages/enums.js';
+import { invalidRequest } from '../../core/protocol/errors.js';
+import type { Duration } from '../../gen/google/protobuf/duration.js';
+import {
+  type LinkSelection,
+  type Fault as Message,
+  NodeMemory,
+  type NodeSelection,
+} from '../../gen/peerster/v1alpha/network.js';
+import {
+  definitionOf,
+  describeFault,
+  FAULT_NAMES,
+  type Fault,
+  type FaultField,
+  type FaultFields,
+  fieldsOf,
+  type LinkFault,
+} from '../scenario/faults/fault.js';
+import { describeLinks, type LinkSelector, selectionDefinition } from '../scenario/faults/link-selector.js';
+import { exactMs } from '../scenario/links/link-rule.js';
+import type { NodePatterns } from '../scenario/node-patterns.js';
+import type { RestartMemory } from '../scenario/scenario-node.js';
+import { wholeMs } from '../scenario/yaml/shape/units.js';
+
+/**
+ * Faults as messages of the API, by the definitions of their kinds: a field of `Fault.kind` has the name of its kind, and its message the names of
+ * the numbers; a single number is the field itself, and times are durations.
+ */
+
+/** `remainingMs`: until the fault heals by itself. */
+export function toFaultMessage(id: string, { on, fault }: LinkFault, remainingMs?: number): Message {
+  return {
+    id,
+    selection: toLinkSelectionMessage(on),
+    kind: toKindMessage(fault),
+    duration: remainingMs === undefined ? undefined : toDuration(remainingMs),
+    text: `${describeFault(fault)} ${describeLinks(on)}`,
+  };
+}
+
+export function toKindMessage(fault: Fault): Message['kind'] {
+  const numbers = Object.entries(fieldsOf(fault)).map(([name, { unit }]) => {
+    const value = fault[name as keyof Fault] as unknown as number;
+    return [name, unit === 'ms' ? toDuration(value) : unit === 'bytes' ? BigInt(value) : value] as const;
+  });
+  const value = numbers.length === 1 ? numbers[0]?.[1] : Object.fromEntries(numbers);
+  const whole = 'distribution' in fault ? { distribution: { $case: fault.distribution, value } } : value;
+  return { $case: fault.kind, value: whole } as Message['kind'];
+}
+
+/** The fields of faults that are durations. */
+export const FAULT_DURATIONS: readonly string[] = FAULT_NAMES.flatMap((kind) => {
+  const { fields = {}, distributions = { [kind]: { fields } } } = definitionOf({ kind });
+  return Object.entries(distributions).flatMap(([name, each]) => durationsOf(name, each.fields));
+});
+
+function durationsOf(path: string, fields: FaultFields): readonly string[] {
+  const numbers = Object.entries(fields);
+  return numbers.flatMap(([name, { unit }]) => (unit === 'ms' ? [numbers.length === 1 ? path : name] : []));
+}
+
+/** What a fault does. Throws INVALID_REQUEST for one without a kind, or without a number that it needs. */
+export function readFaultKind(kind: Message['kind']): Fault {
+  if (kind === undefined) throw invalidRequest(`a fault does nothing; give ${listed(FAULT_NAMES)}`);
+  const { fields, distributions = {} } = definitionOf({ kind: kind.$case });
+  if (fields !== undefined) return { kind: kind.$case, ...readNumbers(kind.$case, fields, kind.value) } as Fault;
+  const { distribution } = kind.value as {
+    readonly distribution?: { readonly $case: string; readonly value: unknown };
+  };
+  if (distribution === undefined)
+    throw invalidRequest(`a ${kind.$case} is empty; give ${listed(Object.keys(distributions))}`);
+  const { $case: name, value } = distribution;
+  return {
+    kind: kind.$case,
+    distribution: name,
+    ...readNumbers(`${kind.$case}.${name}`, distributions[name]?.fields ?? {}, value),
+  } as Fault;
+}
+
+function readNumbers(path: string, fields: FaultFields, value: unknown): object {
+  const entries = Object.entries(fields);
+  if (entries.length === 1)
+    return Object.fromEntries(entries.map(([name, field]) => [name, readNumber(path, field, value)]));
+  const values = value as Readonly<Record<string, unknown>>;
+  return Object.fromEntries(entries.map(([name, field]) => [name, readNumber(`${path}.${name}`, field, values[name])]));
+}
+
+function readNumber(path: string, { unit, about, default: usual }: FaultField, value: unknown): number {
+  if (value !== undefined) return unit === 'ms' ? exactMs(toMilliseconds(value as Duration, path)) : Number(value);
+  if (usual !== undefined) return usual;
+  throw invalidRequest(`a fault needs ${path}: ${about}`);
+}
+
+/** A duration in whole ms; 0 if it is not set. */
+export function readWholeMs(duration: Duration | undefined, field: string): number {
+  return duration === undefined ? 0 : wholeMs(toMilliseconds(duration, field));
+}
+
+function listed(names: readonly string[]): string {
+  return `${names.slice(0, -1).join(', ')} or ${names.at(-1)}`;
+}
+
+/**
+ * The links that a message selects. `readNames`: the names or patterns of a selection of nodes. Throws INVALID_REQUEST for a selection that contradicts
+ * itself, and what `readNames` throws.
+ */
+export function readLinkSelection(
+  message: LinkSelection | undefined,
+  readNames: (selection: NodeSelection | undefined) => NodePatterns,
+): LinkSelector {
+  const { senders: from, receivers: to, groups = [], oneWay = false } = message ?? {};
+  if (groups.length > 0 && (from !== undefined || to !== undefined))
+    throw invalidRequest('a selection has either senders and receivers, or groups');
+  if (groups.length > 0) return { links: oneWay ? 'oneWayAcross' : 'across', groups: groups.map(readNames) };
+  if (from !== undefined && to !== undefined)
+    return { links: oneWay ? 'oneWay' : 'between', groups: [readNames(from), readNames(to)] };
+  if (from !== undefined) return { links: oneWay ? 'outOf' : 'of', groups: [readNames(from)] };
+  if (to !== undefined) return { links: oneWay ? 'into' : 'of', groups: [readNames(to)] };
+  if (oneWay) throw invalidRequest('one_way needs senders, receivers or groups');
+  return { links: 'all' };
+}
+
+export function toLinkSelectionMessage(selection: LinkSelector): LinkSelection {
+  if (selection.links === 'all') return { senders: undefined, receivers: undefined, oneWay: false, groups: [] };
+  const { groups: count, isOneWay: oneWay } = selectionDefinition(selection);
+  const groups = selection.groups.map((names) => ({ names: [...names], all: false, count: 0 }));
+  if (count === undefined) return { senders: undefined, receivers: undefined, oneWay, groups };
+  const [senders, receivers] = selection.links === 'into' ? [undefined, ...groups] : groups;
+  return { senders, receivers, oneWay, groups: [] };
+}
+
+/** Kept unless the message says otherwise. Throws INVALID_REQUEST. */
+export function readMemory(memory: NodeMemory): RestartMemory {
+  const word = toWord(NodeMemory, memory);
+  if (word === '') throw invalidRequest(`memory ${String(memory)} does not exist; use 1 (kept) or 2 (lost)`);
+  return word === 'lost' ? 'lost' : 'kept';
+}

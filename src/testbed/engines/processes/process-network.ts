@@ -1,0 +1,145 @@
+// Networks whose nodes are processes: our own program, once for each node, or the programs of others.
+import { availableParallelism } from 'node:os';
+import { connect } from '../../../../clients/typescript/src/connect.js';
+import type { RouteCredentials } from '../../../api/node-route.js';
+import { ExternalPrograms } from '../../external/build/external-programs.js';
+import { launchExternalNode } from '../../external/external-node-launcher.js';
+import { programFor } from '../../scenario/programs/external-program.js';
+import { findBuiltProgram, formatChangedSettings } from '../../supervisor/built-program.js';
+import { nodeEnded, type ProcessHandle, Semaphore, SupervisorClient } from '../../supervisor/process-handle.js';
+import type { OutputLine } from '../../supervisor/protocol.js';
+import type { EngineOptions } from '../options.js';
+import { checkCapacity, readSystemLimits } from '../sockets/capacity.js';
+import type { NodeInit, NodeInstance } from '../sockets/node-instance.js';
+import { RealNetwork } from '../sockets/real-network.js';
+import { RemoteInstance } from './remote-node.js';
+
+/** What `peerster node -ready` prints once it is up. */
+const READY = /^\{"ready":true,.*\}$/;
+
+/** Processes that start at a time, for each core: one of them mostly waits for the disk. */
+const STARTING_PER_CORE = 2;
+
+/** A connection to its UIPort. Measured: 18 MiB of its own when idle; traffic doubles that. */
+const RESOURCES_PER_NODE = { descriptors: 1, memory: 40 * 2 ** 20 };
+
+/** Many nodes, each the program in a process of its own. None outlives this process, however it ends. */
+export class ProcessNetwork extends RealNetwork {
+  readonly kind = 'processes';
+  private readonly program = findBuiltProgram();
+  private readonly supervisor: SupervisorClient;
+  /** Those of external nodes. Made for the first of them. */
+  private externalPrograms: ExternalPrograms | undefined;
+  private readonly nodeToken = this.options.hasPrivateNodes === true ? this.folders.createToken() : undefined;
+  private readonly startSemaphore = new Semaphore(STARTING_PER_CORE * availableParallelism());
+
+  private constructor(options: EngineOptions) {
+    super(options);
+    this.supervisor = SupervisorClient.open(this.program);
+    this.supervisor.removeAtExit(this.folders.temporary);
+  }
+
+  /**
+   * Throws INVALID_NAME, INVALID_SETTING (also for more than fits this machine), and UNSUPPORTED where there is no built program; nothing
+   * is left running then.
+   */
+  static async open(options: EngineOptions): Promise<ProcessNetwork> {
+    checkCapacity(options.links, RESOURCES_PER_NODE, readSystemLimits());
+    const network = new ProcessNetwork(options);
+    await network.start();
+    return network;
+  }
+
+  credentialsOf(node: number): RouteCredentials | undefined {
+    return this.externalNode(node) === undefined ? this.nodeToken : undefined;
+  }
+
+  protected startNode(init: NodeInit): Promise<NodeInstance> {
+    const program = programFor(init, this.options.programs);
+    if (program !== undefined) {
+      const programs = (this.externalPrograms ??= new ExternalPrograms(undefined, this.supervisor));
+      return this.startSemaphore.run(() => launchExternalNode(init, program, programs));
+    }
+    const argv = [
+      process.execPath,
+      this.program,
+      'node',
+      ...nodeFlags(init, this.folders.keyOf(init), this.nodeToken?.file),
+    ];
+    return this.startSemaphore.run(async () => {
+      const { process: started, line } = await this.supervisor.start(argv, READY);
+      return new ProcessInstance(started, JSON.parse(line) as ReadyMessage, this.nodeToken, init);
+    });
+  }
+
+  protected override async release(): Promise<void> {
+    await this.supervisor.close();
+    await this.externalPrograms?.close();
+  }
+}
+
+/** The arguments of `peerster node` for a new node. `keyFile`: where a node that signs has its private key. `tokenFile`: for a node that asks who calls. */
+export function nodeFlags(
+  { name, peers, seed, rule, data, settings: requested }: NodeInit,
+  keyFile: string | undefined,
+  tokenFile: string | undefined,
+): readonly string[] {
+  return [
+    `-name=${name}`,
+    '-UIPort=0',
+    '-gossipAddr=127.0.0.1:0',
+    `-peers=${peers.join(',')}`,
+    `-seed=${seed}`,
+    `-set=${formatChangedSettings(requested)}`,
+    '-ready',
+    `-spreading=${rule.name}`,
+    ...(keyFile === undefined ? [] : [`-sign-key=${keyFile}`]),
+    ...(tokenFile === undefined ? [] : [`-token-file=${tokenFile}`]),
+    ...(data === undefined ? [] : [`-data=${data}`, '-forget-peers']),
+  ];
+}
+
+/** What `peerster node -ready` prints. */
+interface ReadyMessage {
+  readonly gossipAddress: string;
+  readonly uiAddress: string;
+}
+
+/** A node in a process of its own, driven by its UIPort and by signals. A crash takes its memory too. */
+class ProcessInstance extends RemoteInstance {
+  failure: string | undefined;
+
+  constructor(
+    private readonly process: ProcessHandle,
+    { gossipAddress, uiAddress }: ReadyMessage,
+    credentials: RouteCredentials | undefined,
+    init: NodeInit,
+  ) {
+    super(gossipAddress, uiAddress, connect(uiAddress, credentials), init);
+    void process.exited.then((exit) => {
+      if (exit.isExpected !== true) this.failure = nodeEnded(init.name, exit).message;
+      this.disconnect();
+      init.onEnd();
+    });
+  }
+
+  pause(): Promise<void> {
+    return this.process.signal('SIGSTOP');
+  }
+
+  resume(): Promise<void> {
+    return this.process.signal('SIGCONT');
+  }
+
+  crash(): Promise<void> {
+    return this.process.kill();
+  }
+
+  end(): Promise<void> {
+    return this.crash();
+  }
+
+  printed(): Promise<readonly OutputLine[]> {
+    return this.process.output();
+  }
+}

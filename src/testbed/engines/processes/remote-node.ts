@@ -1,0 +1,290 @@
+// A node in another process, as its API shows it: its events are followed, its vector is kept up by them, and commands are calls.
+import { EventEmitter, once, setMaxListeners } from 'node:events';
+import { setTimeout as sleep } from 'node:timers/promises';
+import type { Connection } from '../../../../clients/typescript/src/connect.js';
+import { watch } from '../../../../clients/typescript/src/watch.js';
+import { fromTimestamp } from '../../../api/messages/durations.js';
+import { API_KINDS, toVerdict } from '../../../api/messages/event-messages.js';
+import { PeersterError } from '../../../core/protocol/errors.js';
+import {
+  type DropReason,
+  EVENT_KINDS,
+  type EventKind,
+  type Match,
+  type NodeEvent,
+} from '../../../core/protocol/events.js';
+import { privateMessage, rumor, simple, status, type Want, want } from '../../../core/protocol/packet.js';
+import { NO_PEER, type Peer } from '../../../core/protocol/peer.js';
+import { checkText } from '../../../core/protocol/validity.js';
+import {
+  type EventKind as ApiKind,
+  MessageKind,
+  type NodeMessage,
+  SearchMatch,
+  type TraceEvent,
+} from '../../../gen/peerster/v1/node.js';
+import { parseAddress } from '../../../node/udp/addresses/address.js';
+import { timeoutSignal } from '../../../node/udp/system-clock.js';
+import type { NodeInit, NodeInstance } from '../sockets/node-instance.js';
+
+/** One instance of a node in another process, driven by its API. Subclasses decide how it is stopped. */
+export abstract class RemoteInstance implements NodeInstance {
+  readonly control = undefined;
+  private readonly vectorMirror: VectorMirror;
+  /** Aborted when other events are wanted, or none. */
+  private watching = new AbortController();
+  private readonly ending = new AbortController();
+
+  /** `connection`: to its API; closed with it. `clockOffset`: the ms by which its clock is ahead of ours. */
+  constructor(
+    readonly gossipAddress: string,
+    readonly uiAddress: string,
+    private readonly connection: Connection,
+    protected readonly init: NodeInit,
+    clockOffset: () => number = () => 0,
+  ) {
+    const { signal } = this.ending;
+    setMaxListeners(0, signal); // each call that waits listens
+    this.vectorMirror = new VectorMirror(connection, signal, init, clockOffset);
+  }
+
+  abstract pause(): Promise<void>;
+  abstract resume(): Promise<void>;
+  abstract crash(): Promise<void>;
+  abstract end(): Promise<void>;
+
+  vector(): readonly Want[] {
+    return this.vectorMirror.vector();
+  }
+
+  nextId(origin: string): number {
+    return this.vectorMirror.nextId(origin);
+  }
+
+  async publish(text: string): Promise<number> {
+    checkText(text);
+    const { signal } = this.ending;
+    const { id } = await this.connection.node.sendMessage({ text }, { signal }).catch((error: unknown) => {
+      throw signal.aborted ? signal.reason : error;
+    });
+    if (id > 0) await this.vectorMirror.waitFor(this.init.name, id + 1); // a caller finds it in the vector afterwards
+    return id;
+  }
+
+  async addPeer(address: string): Promise<void> {
+    await this.callInTime((until) => this.connection.node.addPeer({ address }, until));
+  }
+
+  async removePeer(address: string): Promise<void> {
+    await this.callInTime((until) => this.connection.node.removePeer({ address }, until));
+  }
+
+  /** Else a process that hangs would hold up all commands after this one, its own end among them. Throws TIMED_OUT. */
+  private async callInTime(call: (until: { readonly signal: AbortSignal }) => Promise<unknown>): Promise<void> {
+    const late = timeoutSignal(COMMAND_TIMEOUT);
+    await call({ signal: AbortSignal.any([this.ending.signal, late]) }).catch((error: unknown) => {
+      if (!late.aborted) throw error;
+      throw new PeersterError(
+        'TIMED_OUT',
+        `${this.init.name} has not answered within ${COMMAND_TIMEOUT / 1_000} s: does its process hang?`,
+      );
+    });
+  }
+
+  /** Resolves once the subscription is confirmed or has timed out. */
+  async subscribe(kinds: ReadonlySet<EventKind>): Promise<void> {
+    this.watching.abort();
+    if (kinds.size === 0) return;
+    this.watching = new AbortController();
+    const { signal } = this.watching;
+    let timer: NodeJS.Timeout | undefined;
+    await new Promise<void>((resolve) => {
+      timer = setTimeout(resolve, SUBSCRIBE_TIMEOUT);
+      void this.watchEvents(kinds, signal, resolve).finally(resolve);
+    });
+    clearTimeout(timer);
+  }
+
+  private async watchEvents(
+    kinds: ReadonlySet<EventKind>,
+    signal: AbortSignal,
+    onSubscribed: () => void,
+  ): Promise<void> {
+    try {
+      for await (const { item } of this.connection.node.watchEvents(
+        { kinds: [...kinds].map((kind) => API_KINDS[kind]) },
+        { signal },
+      )) {
+        if (item?.$case === 'subscribed') onSubscribed();
+        const event = item?.$case === 'event' ? fromApiEvent(item.value) : undefined;
+        if (event !== undefined && !signal.aborted) this.init.onEvent(event);
+      }
+    } catch {
+      // The watch was stopped, or the process has ended.
+    }
+  }
+
+  /** The node has ended, or is not wanted any more. */
+  protected disconnect(): void {
+    this.ending.abort(new PeersterError('CLOSED', `${this.init.name} has ended`));
+    this.watching.abort();
+    this.connection.close();
+  }
+}
+
+/** ms for a node to add or remove a peer. */
+const COMMAND_TIMEOUT = 5_000;
+
+/** Timeout of a subscription, ms: a node stopped from outside must not delay the others. */
+const SUBSCRIBE_TIMEOUT = 2_000;
+
+const BY_API_KIND = new Map<ApiKind, EventKind>(EVENT_KINDS.map((kind) => [API_KINDS[kind], kind]));
+
+const VERDICTS = new Map(
+  (['found', 'exhausted', 'cancelled'] as const).map((verdict) => [toVerdict(verdict), verdict]),
+);
+
+const matchOf = ({ chunkCount, ...match }: SearchMatch): Match => ({ ...match, chunkCount: Number(chunkCount) });
+
+const rumorOf = ({ origin, id, text }: TraceEvent) => rumor(origin, id, text);
+
+const CONVERT: { readonly [K in EventKind]: (event: TraceEvent, peer: Peer) => Extract<NodeEvent, { kind: K }> } = {
+  client: ({ text, destination }) => ({
+    kind: 'client',
+    text,
+    destination: destination === '' ? undefined : destination,
+  }),
+  simple: ({ origin, text }, from) => ({ kind: 'simple', message: simple(origin, '', text), from }),
+  rumor: (event, from) => ({ kind: 'rumor', rumor: rumorOf(event), from, isNew: event.accepted }),
+  released: (event, from) => ({ kind: 'released', rumor: rumorOf(event), from }),
+  status: (event, from) => ({
+    kind: 'status',
+    status: status(event.status.map(({ origin, lastId }) => want(origin, lastId + 1))),
+    from,
+  }),
+  mongering: (event, to) => ({ kind: 'mongering', rumor: rumorOf(event), to }),
+  coin: (event, to) => ({
+    kind: 'coin',
+    heads: event.heads,
+    rumor: rumorOf(event),
+    to: event.peer === '' ? undefined : to,
+  }),
+  'in-sync': (_event, peer) => ({ kind: 'in-sync', with: peer }),
+  route: (event, nextHop) => ({ kind: 'route', rumor: rumorOf(event), nextHop }),
+  private: ({ origin, text, destination, hopLimit }, from) => ({
+    kind: 'private',
+    message: privateMessage(origin, 0, text, destination, hopLimit),
+    from,
+  }),
+  downloading: ({ fileName: file, metahash, chunk, origin }) => ({
+    kind: 'downloading',
+    file,
+    metahash,
+    chunk: Number(chunk),
+    from: origin,
+  }),
+  reconstructed: ({ fileName: file, metahash }) => ({ kind: 'reconstructed', file, metahash }),
+  'download-failed': ({ fileName: file, metahash, reason, text }) => ({
+    kind: 'download-failed',
+    file,
+    metahash,
+    code: reason,
+    why: text,
+  }),
+  found: ({ found }) => ({ kind: 'found', match: matchOf(found ?? SearchMatch.fromPartial({})) }),
+  'search-finished': ({ searchId }) => ({ kind: 'search-finished', search: searchId }),
+  'search-over': ({ searchId, searchEndReason: verdict }) => ({
+    kind: 'search-over',
+    search: searchId,
+    verdict: VERDICTS.get(verdict) ?? 'exhausted',
+  }),
+  'peer-learnt': (_event, peer) => ({ kind: 'peer-learnt', peer }),
+  'peer-removed': (_event, peer) => ({ kind: 'peer-removed', peer }),
+  collision: (event, from) => ({ kind: 'collision', rumor: rumorOf(event), from }),
+  namesake: (event, from) => ({ kind: 'namesake', rumor: rumorOf(event), from }),
+  forked: (event, from) => ({ kind: 'forked', rumor: rumorOf(event), from }),
+  dropped: ({ reason, bytes }, from) => ({ kind: 'dropped', reason: reason as DropReason, from, bytes }),
+};
+
+/** The core's event for one of the API; undefined for a kind that this version does not know. */
+function fromApiEvent(event: TraceEvent): NodeEvent | undefined {
+  const kind = BY_API_KIND.get(event.kind);
+  if (kind === undefined) return undefined;
+  return CONVERT[kind](event, event.peer === '' ? NO_PEER : parseAddress(event.peer, 'peer'));
+}
+
+/** Between attempts to watch a node that does not answer yet, ms. */
+const RETRY_DELAY = 100;
+
+/** Between two polls of the vector where there are route rumors, ms. */
+const POLL_INTERVAL = 200;
+
+/** A copy of the vector of a node in a process of its own. It follows the node's log from the first entry, also after reconnects. */
+class VectorMirror {
+  private readonly nextIds = new Map<string, number>();
+  private isPolling = false;
+  /** Emits `read` after each entry of the log. */
+  private readonly log = new EventEmitter().setMaxListeners(0);
+
+  /** `signal`: ends it. */
+  constructor(
+    private readonly connection: Connection,
+    private readonly signal: AbortSignal,
+    private readonly init: NodeInit,
+    private readonly clockOffset: () => number,
+  ) {
+    void this.follow();
+    const polling = setInterval(() => void this.poll(), POLL_INTERVAL);
+    signal.addEventListener('abort', () => clearInterval(polling), { once: true });
+  }
+
+  vector(): readonly Want[] {
+    return [...this.nextIds].map(([origin, nextId]) => want(origin, nextId));
+  }
+
+  nextId(origin: string): number {
+    return this.nextIds.get(origin) ?? 1;
+  }
+
+  /** Resolves once the next id of an origin is at least `nextId`, or the signal aborts. */
+  async waitFor(origin: string, nextId: number): Promise<void> {
+    const { signal } = this;
+    while (this.nextId(origin) < nextId && !signal.aborted) await once(this.log, 'read', { signal }).catch(() => {});
+  }
+
+  /** Ends with the signal. */
+  private async follow(): Promise<void> {
+    const { connection, signal } = this;
+    let isWatched = false;
+    const onSubscribed = (): void => void (isWatched = true);
+    while (!isWatched && !signal.aborted) {
+      try {
+        for await (const message of watch(connection, { from: 'beginning', signal, onSubscribed })) this.read(message);
+      } catch {
+        await sleep(RETRY_DELAY, undefined, { ref: false }); // the watch itself retries after the first success
+      }
+    }
+  }
+
+  private read({ kind, origin, id, receivedFrom, acceptTime }: NodeMessage): void {
+    if (kind === MessageKind.MESSAGE_KIND_PRIVATE) return;
+    if (id > 0) this.advance(origin, id + 1);
+    const via = receivedFrom === '' ? undefined : parseAddress(receivedFrom, 'peer');
+    this.init.onAccepted(origin, id, via, this.init.time.fromWall(fromTimestamp(acceptTime) - this.clockOffset()));
+    this.log.emit('read');
+  }
+
+  /** The log does not contain route rumors. */
+  private async poll(): Promise<void> {
+    if (this.isPolling || !this.init.mayHaveRouteRumors()) return;
+    this.isPolling = true;
+    const { connection, signal } = this;
+    const { origins } = await connection.node.getStatus({}, { signal }).catch(() => ({ origins: [] }));
+    for (const { origin, lastId } of origins) this.advance(origin, lastId + 1);
+    this.isPolling = false;
+  }
+
+  private advance(origin: string, nextId: number): void {
+    if (nextId > this.nextId(origin)) this.nextIds.set(origin, nextId);
+  }
+}

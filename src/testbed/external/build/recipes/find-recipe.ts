@@ -1,0 +1,413 @@
+// How a handed-in program is built and started, as its files show it. Each language is asked in turn; here are those with a compiler or a Makefile.
+import { PeersterError } from '../../../../core/protocol/errors.js';
+import { formatShellWord, splitShellWords } from '../../../scenario/programs/commands.js';
+import {
+  chooseOutermost,
+  clientFlags,
+  describePrograms,
+  findNode,
+  isClient,
+  isNode,
+  nodeCommand,
+} from './course-programs.js';
+import { findGoRecipe, startInside } from './go-recipe.js';
+import { convertLineEnds, noRecipe, OUTPUT, type Purpose, type Recipe } from './recipe.js';
+import { findJavaScriptRecipe, findPythonRecipe, installForPython, isTest } from './script-recipes.js';
+import {
+  commonFolder,
+  depthOf,
+  findFolderWith,
+  folderOf,
+  isInside,
+  joinPath,
+  nameOf,
+  pathFrom,
+  type Source,
+  type SourceTree,
+  sourcesIn,
+} from './source-tree.js';
+
+/** By language; the first one with a node wins. A web page in JavaScript belongs to many nodes, so that comes late. */
+const FINDERS = [
+  findGoRecipe,
+  findRustRecipe,
+  findJavaRecipe,
+  findPythonRecipe,
+  findJavaScriptRecipe,
+  findMakeRecipe,
+  findScriptRecipe,
+  findExecutableRecipe,
+] as const;
+
+/** The recipe for what was handed in. Throws PROGRAM_FAILED where none fits, with what to do. */
+export function findRecipe(tree: SourceTree, purpose: Purpose = {}): Recipe {
+  for (const find of FINDERS) {
+    const recipe = find(tree, purpose);
+    if (recipe === undefined) continue;
+    const found = isForWhole(tree, recipe, purpose) ? widen(recipe, '') : recipe;
+    return found.client === undefined && purpose.client === undefined ? withOtherClient(tree, found, purpose) : found;
+  }
+  if (tree.paths.length === 0) throw new PeersterError('PROGRAM_FAILED', 'there is no file');
+  if (tree.paths.some((path) => path.endsWith('.go'))) throw noRecipe('no main package with -gossipAddr found');
+  const node = tree.paths.find((path) => !isTest(path) && isNode(tree.read(path)));
+  throw noRecipe(
+    node === undefined ? 'no program with -gossipAddr found' : `nothing shows how its node is built, ${node}`,
+  );
+}
+
+/** Whether the files of known commands, or the Makefile that may build them, lie outside of its folder. Where they name the node that it builds, they are for that. */
+function isForWhole({ paths }: SourceTree, recipe: Recipe, known: Purpose): boolean {
+  const wordsOf = ({ node = '', client = '' }: Purpose): readonly string[] => splitShellWords(`${node} ${client}`);
+  const words = wordsOf(known);
+  const isBuilt = wordsOf(known.node ? { node: recipe.node } : recipe).some(
+    (word) => word.startsWith('./') && words.includes(word),
+  );
+  const isThere = (path: string): boolean => paths.some((each) => isInside(each, path));
+  const files = ['Makefile', ...words].map((word) => joinPath(...word.split('/')));
+  return words.length > 0 && !isBuilt && files.some((path) => isThere(path) && !isThere(joinPath(recipe.folder, path)));
+}
+
+/** The same program in a folder that has this one, too. Its nodes start where they did. */
+function widen(recipe: Recipe, other: string): Recipe {
+  const folder = commonFolder([recipe.folder, other]);
+  const home = pathFrom(folder, recipe.folder);
+  if (home === '') return recipe;
+  const inside = (command: string): string => `cd ${formatShellWord(home)} && ${command}`;
+  const files = Object.entries(recipe.files ?? {}).map(([name, text]) => [joinPath(home, name), text] as const);
+  const start = `${OUTPUT}/start`;
+  return {
+    ...recipe,
+    folder,
+    files: { ...Object.fromEntries(files), [start]: startInside(home) },
+    fetch: (recipe.fetch ?? []).map(inside),
+    bin: recipe.bin && joinPath(home, recipe.bin),
+    build: recipe.build.map(inside),
+    node: `sh ${start} ${recipe.node}`,
+  };
+}
+
+/** The recipe with a client in another language than the node, if there is one: a script, or else what a Makefile builds. */
+function withOtherClient(tree: SourceTree, narrow: Recipe, purpose: Purpose): Recipe {
+  const files = sourcesIn(tree, (path) => /\.(?:py|[cm]?js)$|^[^.]+$/.test(nameOf(path)) && !isTest(path));
+  const scripts = files.filter(
+    ({ path, text }) => (nameOf(path).includes('.') || /^#!.*python/.test(text)) && isClient(text),
+  );
+  const script = scripts.find(({ path }) => isInside(path, narrow.folder)) ?? scripts[0];
+  if (script === undefined) return withMadeClient(tree, narrow);
+  const recipe = widen(narrow, folderOf(script.path));
+  const isPython = !/\.[cm]?js$/.test(script.path);
+  const own = isPython
+    ? installForPython(tree, [script], purpose)
+    : { python: 'node', steps: [], fetch: [], fetchTrial: [] };
+  return {
+    ...recipe,
+    steps: [...recipe.steps, `took ${script.path} for its client`, ...own.steps],
+    bin: recipe.bin ?? own.bin,
+    fetch: [...(recipe.fetch ?? []), ...own.fetch],
+    fetchTrial: [...(recipe.fetchTrial ?? []), ...own.fetchTrial],
+    client: `${own.python} ${formatShellWord(pathFrom(recipe.folder, script.path))} ${clientFlags(script.text, '--')}`,
+  };
+}
+
+/** Its Makefile may build the node, too, from dependencies that are elsewhere here: nothing but the client has to come out of it. */
+function withMadeClient(tree: SourceTree, narrow: Recipe): Recipe {
+  const source = sourcesIn(tree, (path) => /\.(?:c|cc|cpp|cxx)$/.test(path)).find(({ text }) => isClient(text));
+  const makefiles = sourcesIn(tree, (path) => MAKEFILE.test(nameOf(path)));
+  const built = makefiles.flatMap(({ path, text }) =>
+    programsOf(text).map((name) => ({ path, program: joinPath(folderOf(path), name) })),
+  );
+  const client = built.find(
+    ({ program }) => /client/i.test(nameOf(program)) && !tree.paths.some((path) => path.startsWith(`${program}/`)),
+  );
+  if (source === undefined || client === undefined) return narrow;
+  const recipe = widen(narrow, folderOf(client.path));
+  const program = formatShellWord(`./${pathFrom(recipe.folder, client.program)}`);
+  const makefile = pathFrom(recipe.folder, client.path);
+  return {
+    ...recipe,
+    steps: [...recipe.steps, `built its client with make, as ${client.path} says`],
+    trial: [...(recipe.trial ?? []), 'cc --version'],
+    build: [
+      `${convertLineEnds(makefile)}; make -i -C ${formatShellWord(`./${folderOf(makefile)}`)}; test -x ${program}`,
+      ...recipe.build,
+    ],
+    client: `${program} ${clientFlags(source.text)}`,
+  };
+}
+
+/** The first bytes of programs, as Latin-1. */
+const SCRIPT = '#!';
+const LINUX = '\u007fELF';
+const OTHER_SYSTEMS = {
+  MZ: 'Windows',
+  '\u00cf\u00fa\u00ed\u00fe': 'macOS',
+  '\u00ca\u00fe\u00ba\u00be': 'macOS',
+} as const;
+
+/** The recipe for a node that was handed in built, or as a script; undefined where there is none. Throws PROGRAM_FAILED. */
+function findExecutableRecipe(tree: SourceTree): Recipe | undefined {
+  const files = sourcesIn(tree, (path) => /^[^.]+(?:\.(?:exe|sh))?$/.test(nameOf(path)));
+  const candidates = files.toSorted((a, b) => depthOf(a.path) - depthOf(b.path));
+  const node = candidates.find(
+    ({ path, text }) => isProgram(text) && (text.includes('gossipAddr') || /^peerster$/i.test(nameOf(path))),
+  );
+  if (node === undefined) return undefined;
+  const [, system] = Object.entries(OTHER_SYSTEMS).find(([start]) => node.text.startsWith(start)) ?? [];
+  if (system !== undefined)
+    throw new PeersterError(
+      'PROGRAM_FAILED',
+      `${node.path} was built for ${system}, and there are no sources of a node`,
+    );
+  const folder = folderOf(node.path);
+  const client = candidates.find(
+    ({ path, text }) =>
+      isInside(path, folder) &&
+      isProgram(text) &&
+      (nameOf(path) === 'client' || (text.includes('UIPort') && !text.includes('gossipAddr'))),
+  );
+  const programs = [node, ...(client === undefined ? [] : [client])];
+  const scripts = programs.filter(({ text }) => text.startsWith(SCRIPT)).map(({ path }) => pathFrom(folder, path));
+  const found = programs.map(({ path }) => formatShellWord(pathFrom(folder, path)));
+  return {
+    folder,
+    steps: [`took ${found.join(' and ')} as handed in: there are no sources of a node`],
+    build: [...(scripts.length > 0 ? [convertLineEnds(...scripts)] : []), `chmod +x ${found.join(' ')}`],
+    ...nodeCommand(`./${found[0]}`, [{ text: '"UIPort"' }]),
+    client: client === undefined ? undefined : `./${found[1]} ${clientFlags('')}`,
+  };
+}
+
+function isProgram(text: string): boolean {
+  return [SCRIPT, LINUX, ...Object.keys(OTHER_SYSTEMS)].some((start) => text.startsWith(start));
+}
+
+const MAKEFILE = /^(?:GNUm|[Mm])akefile$/;
+
+/** Targets that are no programs. */
+const NO_PROGRAM = /^(?:all|build|clean|default|install|test|run|help|format|lint|\..*|.*[.%$=|].*)$/;
+
+/** The recipe for a node with a Makefile; undefined where there is none. Throws PROGRAM_FAILED. */
+function findMakeRecipe(tree: SourceTree): Recipe | undefined {
+  const [makefile] = tree.paths
+    .filter((path) => MAKEFILE.test(nameOf(path)))
+    .toSorted((a, b) => depthOf(a) - depthOf(b));
+  return makefile === undefined ? undefined : recipeForBuilt(tree, makefile, programsOf(tree.read(makefile)), 'make');
+}
+
+/** The recipe for a node among the programs that a command builds, as a file says; undefined where no source is of one. Throws PROGRAM_FAILED. */
+function recipeForBuilt(
+  tree: SourceTree,
+  file: string,
+  programs: readonly string[],
+  command: string,
+): Recipe | undefined {
+  const folder = folderOf(file);
+  const files = tree.paths.filter((path) => isInside(path, folder) && /\.\w+$/.test(path));
+  const sources = files.map((path) => ({ text: tree.read(path) }));
+  if (!sources.some(({ text }) => isNode(text))) return undefined;
+  const client = programs.find((name) => /client/i.test(name));
+  const others = programs.filter((name) => name !== client);
+  const node =
+    others.find((name) => /peerster|gossip|node/i.test(name)) ?? (others.length === 1 ? others[0] : undefined);
+  if (node === undefined) throw noRecipe(`${file} does not show which program is the node`);
+  const make = (name: string): string => `test -x ${formatShellWord(name)} || make ${formatShellWord(name)}`;
+  return {
+    folder,
+    steps: [
+      `built ${node}${client === undefined ? '' : ` and ${client}`} with ${command.split(' ')[0]}, as ${file} says`,
+    ],
+    // The first target of a Makefile may be another one, as a help. A client that cannot be built so is no reason to have no node.
+    build: [convertLineEnds(nameOf(file)), command, `${client === undefined ? '' : `${make(client)}; `}${make(node)}`],
+    ...nodeCommand(`./${formatShellWord(node)}`, sources),
+    client:
+      client && `./${formatShellWord(client)} ${clientFlags(sources.find(({ text }) => isClient(text))?.text ?? '')}`,
+  };
+}
+
+/** The files that a Makefile links, by `-o`, its targets, and what these need: a pattern rule may build that. */
+function programsOf(makefile: string): string[] {
+  const lines = makefile.replaceAll('\\\n', ' ');
+  const variables = new Map<string, string>();
+  const fill = (part: string): string =>
+    part.replaceAll(/\$[({](\w+)[)}]/g, (all, name: string) => variables.get(name) ?? all);
+  for (const [, name = '', value = ''] of lines.matchAll(/^(\w+)\s*[:?]?=\s*(.*?)\s*$/gm))
+    variables.set(name, fill(value).slice(0, 10_000)); // or a few lines would make endless texts
+  const text = fill(lines);
+  const linked = [...text.matchAll(/^\t(?:cd\s+(\S+)\s*&&)?.*\s-o\s*(\S+)/gm)].map(([, folder = '', name = '']) =>
+    joinPath(folder, name),
+  );
+  const targets = [...text.matchAll(/^([^\s:#=][^:#=]*)::?(?!:?=)([^#;\n]*)/gm)].flatMap(([, ...names]) =>
+    names.join(' ').trim().split(/\s+/),
+  );
+  return [...new Set([...linked, ...targets].map((name) => name.replace(/^\.\//, '')))].filter(
+    (name) => !NO_PROGRAM.test(name),
+  );
+}
+
+/** The recipe for a node that CMake or a script builds; undefined where there is none. Its programs are taken from wherever they are put. Throws PROGRAM_FAILED. */
+function findScriptRecipe(tree: SourceTree): Recipe | undefined {
+  const scripts = sourcesIn(tree, (path) => /^(?:CMakeLists\.txt|build\.sh)$/.test(nameOf(path)));
+  const [script, ...others] = scripts.toSorted((a, b) => depthOf(a.path) - depthOf(b.path));
+  if (script === undefined) return undefined;
+  const texts = [script.text, ...others.map(({ text }) => script.text + text)]; // the outermost may leave it to others to name programs
+  const programs = texts.map(programsOfScript).find((names) => names.length > 0);
+  const name = nameOf(script.path);
+  const build = name === 'build.sh' ? 'bash build.sh' : `cmake -B ${OUTPUT} . && cmake --build ${OUTPUT}`;
+  const take = `mkdir -p built && find . -type f -perm -u+x -newer ${name} -exec ln -f {} built ';'`;
+  return programs && recipeForBuilt(tree, script.path, programs, `${build} && ${take}`);
+}
+
+/** The programs that a script links, or CMake: neither objects, nor what `set -o` names. */
+function programsOfScript(text: string): string[] {
+  const [, project = 'Project'] = [...text.matchAll(/\bproject\s*\(\s*"?([\w-]+)/g)].at(-1) ?? []; // as CMake calls it without one
+  const filled = text.replaceAll(/\$\{PROJECT_NAME\}/g, project).replaceAll(/\bset\s+-[^;&|\n]*/g, '');
+  const linked = filled.matchAll(/(?:\s-o\s*(?:\S*[/"'])?|\badd_executable\s*\(\s*"?)([\w.-]+)/g);
+  const names = [...new Set([...linked].map(([, name]) => name as string))];
+  return names.filter((name) => !NO_PROGRAM.test(name)).map((name) => `built/${name}`);
+}
+
+/** A program of a Cargo package. */
+interface Binary {
+  readonly name: string;
+  readonly text: string;
+}
+
+/** What cargo and rustup would run or read before the program is built. */
+const TOOL_SETTINGS = '.cargo rust-toolchain rust-toolchain.toml';
+
+/** The recipe for a node in Rust; undefined where there is none. Throws PROGRAM_FAILED. */
+function findRustRecipe(tree: SourceTree): Recipe | undefined {
+  const manifests = tree.paths
+    .filter((path) => nameOf(path) === 'Cargo.toml')
+    .toSorted((a, b) => depthOf(a) - depthOf(b));
+  const [outermost] = manifests;
+  if (outermost === undefined) return undefined;
+  const folder = folderOf(outermost);
+  const binaries = manifests.flatMap((manifest) => binariesOf(tree, manifest));
+  const sources = sourcesIn(tree, (path) => path.endsWith('.rs') && isInside(path, folder));
+  const node = binaries.find(({ text }) => isNode(text)) ?? onlyBinary(sources, binaries);
+  if (node === undefined) return undefined;
+  const client = binaries.find(({ text }) => isClient(text));
+  const programs = client === undefined ? [node] : [node, client];
+  const hasDependencies = manifests.some((manifest) =>
+    /^\[(?:[\w.-]+\.)?(?:dev-|build-)?dependencies(?:\]\s*\n\s*[\w"-]|\.)/m.test(tree.read(manifest)),
+  );
+  return {
+    folder,
+    steps: [
+      `found a node in Rust, ${node.name}, ${client === undefined ? 'and no client' : `and its client, ${client.name}`}`,
+      ...(hasDependencies ? ['fetched the crates of Cargo.toml'] : []),
+    ],
+    fetch: hasDependencies
+      ? [`rm -rf ${TOOL_SETTINGS} && mkdir .cargo && cargo vendor ${OUTPUT}/crates > .cargo/config.toml`]
+      : [],
+    fetchTrial: ['cargo init --quiet --vcs none --name trial && cargo add --quiet cfg-if && cargo fetch --quiet'],
+    build: [
+      `cargo build --release --offline --target-dir ${OUTPUT}/target ${programs.map(({ name }) => `--bin ${name}`).join(' ')}`,
+      `mv ${programs.map(({ name }) => `${OUTPUT}/target/release/${name}`).join(' ')} ${OUTPUT} && rm -r ${OUTPUT}/target`,
+    ],
+    ...nodeCommand(`${OUTPUT}/${formatShellWord(node.name)}`, [node, ...sources], '--'),
+    client: client === undefined ? undefined : `${OUTPUT}/${client.name} ${clientFlags(client.text, '--')}`,
+  };
+}
+
+/** Those that Cargo finds by itself, `src/main.rs` and `src/bin`, and those that the manifest names. */
+function binariesOf(tree: SourceTree, manifest: string): Binary[] {
+  const folder = folderOf(manifest);
+  const text = tree.read(manifest);
+  const [, ...parts] = text.split(/^\[\[bin\]\]\s*$/m);
+  const named = parts.map((part) => ({ name: valueIn(part, 'name'), path: valueIn(part, 'path') }));
+  const found = tree.paths.filter((path) => isInside(path, folder)).map((path) => pathFrom(folder, path));
+  const automatic = found.flatMap((path) => {
+    const name =
+      path === 'src/main.rs' ? valueIn(text, 'name') : /^src\/bin\/([^/]+?)(?:\.rs|\/main\.rs)$/.exec(path)?.[1];
+    return name === undefined || named.some((each) => each.path === path) ? [] : [{ name, path }];
+  });
+  return [...named, ...automatic].flatMap(({ name, path }) => {
+    const file = joinPath(folder, path ?? `src/bin/${name}.rs`);
+    return name !== undefined && tree.paths.includes(file) ? [{ name, text: tree.read(file) }] : [];
+  });
+}
+
+/** The node where another file than its main one reads the flags. */
+function onlyBinary(sources: readonly Source[], binaries: readonly Binary[]): Binary | undefined {
+  const [only, ...others] = binaries.filter(({ text }) => !isClient(text));
+  return others.length === 0 && sources.some(({ text }) => isNode(text)) ? only : undefined;
+}
+
+function valueIn(text: string, key: string): string | undefined {
+  return new RegExp(`^${key}\\s*=\\s*"([^"]+)"`, 'm').exec(text)?.[1];
+}
+
+const RESOURCES = 'src/main/resources';
+
+/** The file that lists the sources, since their paths may be too many for a command. */
+const SOURCES = `${OUTPUT}/sources.txt`;
+
+/**
+ * The recipe for a node in Java; undefined where there is none. The sources are compiled without Maven and Gradle: both would run code of the
+ * project, and plugins, before anything can be fetched. Throws PROGRAM_FAILED.
+ */
+function findJavaRecipe(tree: SourceTree): Recipe | undefined {
+  const all = sourcesIn(tree, (path) => path.endsWith('.java'));
+  const started = all.filter(({ text }) => /\bvoid\s+main\s*\(/.test(text));
+  const node = findNode(started, all, 'main class');
+  if (node === undefined) return undefined;
+  const folder = projectFolder(tree, node);
+  const sources = all.filter(({ path }) => isInside(path, folder) && !`/${path}`.includes('/src/test/'));
+  const client = chooseOutermost(started, 'class of a client', (each) => sources.includes(each) && isClient(each.text));
+  const jars = tree.paths.filter(
+    (path) => path.endsWith('.jar') && isInside(path, folder) && !/(?:^|\/)(?:\.mvn|gradle)\//.test(path),
+  );
+  const libraries = jars.map((path) => pathFrom(folder, path));
+  const missing = libraries.length > 0 ? [] : importsOfOthers(sources);
+  if (missing.length > 0) throw noRecipe(formatMissing(missing));
+  const start = ({ path, text }: Source): string => {
+    const name = [packageOf(text), nameOf(path).replace(/\.java$/, '')].filter((part) => part !== '').join('.');
+    return `java -cp ${formatShellWord([`${OUTPUT}/classes`, ...libraries].join(':'))} ${name}`;
+  };
+  return {
+    folder,
+    steps: [
+      describePrograms('Java', node, client),
+      `compiled its sources with javac${libraries.length === 0 ? '' : ` and the libraries that were handed in: ${libraries.join(', ')}`}`,
+    ],
+    files: { [SOURCES]: sources.map(({ path }) => `"${pathFrom(folder, path)}"\n`).join('') },
+    build: [
+      `javac -encoding UTF-8 -d ${OUTPUT}/classes ${libraries.length === 0 ? '' : `-cp "${libraries.join(':')}" `}@${SOURCES}`,
+      ...(tree.paths.some((path) => isInside(pathFrom(folder, path), RESOURCES))
+        ? [`cp -r ${RESOURCES}/. ${OUTPUT}/classes`]
+        : []),
+    ],
+    ...nodeCommand(start(node), [node, ...sources]),
+    client: client === undefined ? undefined : `${start(client)} ${clientFlags(client.text)}`,
+  };
+}
+
+/** The folder of the build file around the sources, or that in which the packages begin. */
+function projectFolder(tree: SourceTree, { path, text }: Source): string {
+  const project = findFolderWith(['pom.xml', 'build.gradle', 'build.gradle.kts'], tree, path);
+  if (project !== undefined) return project;
+  const inside = packageOf(text).replaceAll('.', '/');
+  const start = inside === '' ? folderOf(path) : folderOf(path).slice(0, -inside.length - 1);
+  return nameOf(start) === 'src' ? folderOf(start) : start;
+}
+
+function packageOf(text: string): string {
+  return /^[ \t]*package\s+([\w.]+)\s*;/m.exec(text)?.[1] ?? '';
+}
+
+/** The imports that are neither of Java itself nor of these sources. */
+function importsOfOthers(sources: readonly Source[]): string[] {
+  const own = new Set(sources.map(({ text }) => packageOf(text)));
+  const imports = sources.flatMap(({ text }) =>
+    [...text.matchAll(/^[ \t]*import\s+(?:static\s+)?([\w.]+)/gm)].map(([, name]) => name as string),
+  );
+  const isOwn = (name: string): boolean => [...own].some((each) => each !== '' && name.startsWith(`${each}.`));
+  return [...new Set(imports.filter((name) => !/^(?:java|javax|jdk|com\.sun|sun)\./.test(name) && !isOwn(name)))];
+}
+
+function formatMissing(missing: readonly string[]): string {
+  const shown = missing.slice(0, 3).join(', ');
+  return `the Java sources import ${shown}, and Maven and Gradle fetch no libraries without running code of the project: put the jars into lib, as "mvn dependency:copy-dependencies -DoutputDirectory=lib" does`;
+}

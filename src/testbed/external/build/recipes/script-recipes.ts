@@ -1,0 +1,247 @@
+// Nodes in Python, JavaScript and TypeScript: which file is started, and which packages it needs. None of these may run code while they are installed.
+import { PeersterError } from '../../../../core/protocol/errors.js';
+import { formatShellWord } from '../../../scenario/programs/commands.js';
+import {
+  chooseOutermost,
+  clientFlags,
+  describePrograms,
+  isClient,
+  isNode,
+  nodeCommand,
+  usesGossipnode,
+} from './course-programs.js';
+import { noRecipe, OUTPUT, type Purpose, type Recipe } from './recipe.js';
+import {
+  findFolderWith,
+  folderOf,
+  isInside,
+  joinPath,
+  nameOf,
+  pathFrom,
+  type Source,
+  type SourceTree,
+  sourcesIn,
+} from './source-tree.js';
+
+/** The name of a package on its index, perhaps with extras, versions and a condition; neither an option of pip nor an address or a folder. */
+const REQUIREMENT = /^[A-Za-z0-9][\w.-]*\s*(?:\[[\w\s,.-]*\])?\s*(?:\(?[<>=!~][^;@/]*)?(?:;[^@]*)?$/;
+
+/** Where projects in Python say what they need. */
+const LISTS = ['requirements.txt', 'pyproject.toml'];
+
+/** The recipe for a node in Python; undefined where there is none. Throws PROGRAM_FAILED. */
+export function findPythonRecipe(tree: SourceTree, purpose: Purpose): Recipe | undefined {
+  const scripts = sourcesIn(
+    tree,
+    (path) => path.endsWith('.py') && nameOf(folderOf(path)) !== 'gossipnode' && !isTest(path),
+  );
+  const node = findScript(scripts, isNode, 'Python file with -gossipAddr');
+  if (node === undefined) return undefined;
+  const client =
+    findScript(scripts, isClient, 'Python file of a client') ?? (usesGossipnode(node.text) ? node : undefined);
+  const folder = projectFolder(tree, node.path);
+  const inside = client !== undefined && isInside(client.path, folder) ? client : undefined;
+  const { python, steps, ...packages } = installForPython(
+    tree,
+    inside === undefined ? [node] : [node, inside],
+    purpose,
+  );
+  const start = (source: Source): string => startCommand(tree, python, source, folder);
+  return {
+    folder,
+    steps: [describePrograms('Python', node, inside), ...steps],
+    ...packages,
+    build: [],
+    ...nodeCommand(start(node), [node, ...scripts], '--'),
+    client: inside === undefined ? undefined : `${start(inside)} ${clientFlags(inside.text, '--')}`,
+  };
+}
+
+/**
+ * The program that runs these scripts, and how it gets the packages that their projects list. `-I`: otherwise Python would take a `pip.py` of the folder for pip. Wheels
+ * run no code when they are installed. Of others only the owner of this machine can install them, so the last command ends with 127. Throws PROGRAM_FAILED.
+ */
+export function installForPython(tree: SourceTree, scripts: readonly Source[], { mayLackPackages = false }: Purpose) {
+  const files = scripts.flatMap(({ path }) => {
+    const lists = LISTS.map((name) => joinPath(findFolderWith(LISTS, tree, path) ?? '', name));
+    return lists.find((file) => tree.paths.includes(file)) ?? [];
+  });
+  const source = [...new Set(files)].join(' or ');
+  const lines = [
+    ...new Set(files.flatMap((file) => (file.endsWith('.txt') ? linesOf : dependenciesIn)(tree.read(file)))),
+  ];
+  const packages = lines.filter((line) => REQUIREMENT.test(line));
+  const refused = lines.filter((line) => !packages.includes(line)).join(', ');
+  const reason = `${source} asks for ${refused}, which pip would have to build: that runs its code`;
+  if (refused !== '' && !mayLackPackages) throw noRecipe(reason);
+  const lacking = refused === '' ? [] : [`${reason}, so it counts only if it is installed on this machine`];
+  if (packages.length === 0) return { python: 'python3', steps: lacking, fetch: [], fetchTrial: [] };
+  const [folder, log] = [`${OUTPUT}/python`, `${OUTPUT}/pip.log`];
+  const hint = 'if only a wheel is missing, install it on this machine with python3 -m pip install';
+  return {
+    python: `${folder}/bin/python`,
+    bin: `${folder}/bin`,
+    steps: [`installed what ${source} lists, as far as there are wheels: ${packages.join(', ')}`, ...lacking],
+    fetch: [
+      `python3 -I -m venv --clear --without-pip --system-site-packages ${folder}`,
+      `python3 -I -m pip -q --disable-pip-version-check --python ${folder}/bin/python install --only-binary :all: ${packages.map(formatShellWord).join(' ')} 2> ${log} || { echo "$(tail -n 1 ${log}): ${hint}"; exit 127; }`,
+    ],
+    fetchTrial: ['python3 -I -m pip download --no-deps --only-binary :all: six'],
+  };
+}
+
+/** Of the files with the flags, the one that is made to be started. */
+function findScript(scripts: readonly Source[], hasFlags: (text: string) => boolean, what: string): Source | undefined {
+  const found = scripts.filter(({ text }) => hasFlags(text));
+  const started = found.filter(({ path, text }) => /__name__\s*==/.test(text) || nameOf(path) === '__main__.py');
+  const users = scripts.filter(
+    ({ text }) => !isNode(text) && !isClient(text) && found.some(({ path }) => imports(text, path)),
+  );
+  const candidates = [started, users, found].find((some) => some.length > 0) ?? [];
+  const last = candidates.filter(({ path }) => !candidates.some(({ text }) => imports(text, path))); // as the chapters of the guide build on one another
+  return chooseOutermost(last.length > 0 ? last : candidates, what);
+}
+
+/** Whether a file has only tests by its path, in any language: they start nodes, and are none. */
+export function isTest(path: string): boolean {
+  return /(?:^|\/)(?:tests?\/|test_[^/]*\.py$)|_test\.(?:py|go)$|\.(?:test|spec)\.\w+$/.test(path);
+}
+
+function imports(text: string, path: string): boolean {
+  return filesImported(text).some((file) => `/${path}`.endsWith(`/${file.replace(/^\/+/, '')}`));
+}
+
+/** The files that a text may import, as `gossip/wire.py` or `gossip/__init__.py`. Those relative to its own begin with `/`. */
+function filesImported(text: string): readonly string[] {
+  const modules = [...text.matchAll(/^[ \t]*(?:from\s+([\w.]+)\s+)?import\s+([^#\n]*)/gm)].flatMap(
+    ([, from, names = '']) => {
+      const named = names.split(/\s+as\s+\w+|[\s,()]+/).filter((name) => name !== '');
+      return from === undefined ? named : [from, ...named.map((name) => `${from}.${name}`)];
+    },
+  );
+  return modules.map((module) => module.replaceAll('.', '/')).flatMap((path) => [`${path}.py`, `${path}/__init__.py`]);
+}
+
+/** The folder with the requirements, unless the file is imported from one around it. */
+function projectFolder(tree: SourceTree, path: string): string {
+  const [home, project] = [importFolder(tree, path), findFolderWith(LISTS, tree, path)];
+  return project !== undefined && isInside(home, project) ? project : home;
+}
+
+/** The folder from which the imports of a file lead to others, as `src`: around its package, or in that if nothing there is imported relative to the file. */
+function importFolder(tree: SourceTree, path: string): string {
+  const files = filesImported(tree.read(path));
+  let whole = path;
+  while (folderOf(whole) !== '' && tree.paths.includes(joinPath(folderOf(whole), '__init__.py')))
+    whole = folderOf(whole);
+  const isScript = !files.some((file) => file.startsWith('/'));
+  return (
+    findFolderWith(files, tree, whole) ?? (isScript ? findFolderWith(files, tree, path) : undefined) ?? folderOf(whole)
+  );
+}
+
+/** A file of a package is started as a module: only so may it import the others relative to itself. */
+function startCommand(tree: SourceTree, python: string, { path }: Source, folder: string): string {
+  const home = importFolder(tree, path);
+  if (home === folderOf(path) || !isInside(home, folder)) return `${python} ${formatShellWord(pathFrom(folder, path))}`;
+  const module = pathFrom(home, path).replace(/(?:\/__main__)?\.py$/, '');
+  const variable = home === folder ? '' : `env ${formatShellWord(`PYTHONPATH=${pathFrom(folder, home)}`)} `;
+  return `${variable}${python} -m ${module.replaceAll('/', '.')}`;
+}
+
+function linesOf(text: string): string[] {
+  const lines = text.replaceAll(/\\\r?\n/g, ' ').split(/\r?\n/);
+  const bare = lines.map((line) => line.replace(/(?:^|\s)#.*/, '').replaceAll(/\s--hash=\S+/g, ''));
+  return bare.map((line) => line.trim()).filter((line) => line !== '');
+}
+
+/** The list `dependencies` of the table `[project]`. */
+function dependenciesIn(text: string): string[] {
+  const project = /^\[project\]\s*$([^]*?)(?=^\[|(?![^]))/m.exec(text)?.[1] ?? '';
+  const list = /^dependencies\s*=\s*\[((?:"[^"]*"|'[^']*'|#.*$|[^\]"'#])*)\]/m.exec(project)?.[1] ?? '';
+  return [...list.replaceAll(/^[ \t]*#.*$/gm, '').matchAll(/"([^"]*)"|'([^']*)'/g)].map(
+    ([, double, single]) => (double ?? single) as string,
+  );
+}
+
+/** What counts here of a package.json. */
+interface Manifest {
+  readonly scripts?: Readonly<Record<string, string>>;
+  readonly dependencies?: Readonly<Record<string, string>>;
+  readonly devDependencies?: Readonly<Record<string, string>>;
+}
+
+/** Sources of a program; not what is bundled for browsers. */
+const SOURCE = /\.[cm]?[jt]s$/;
+const NOT_STARTED = /\.(?:d\.ts|min\.js)$/;
+
+/** The recipe for a node in JavaScript or TypeScript; undefined where there is none. Throws PROGRAM_FAILED. */
+export function findJavaScriptRecipe(tree: SourceTree): Recipe | undefined {
+  const sources = sourcesIn(tree, (path) => SOURCE.test(path) && !NOT_STARTED.test(path) && !isTest(path));
+  const node = chooseOutermost(sources, 'file with -gossipAddr', ({ text }) => isNode(text));
+  if (node === undefined) return undefined;
+  const folder = findFolderWith(['package.json'], tree, node.path) ?? folderOf(node.path);
+  const client = chooseOutermost(
+    sources,
+    'file of a client',
+    ({ path, text }) => isInside(path, folder) && isClient(text),
+  );
+  const manifest = readManifest(tree, folder);
+  const isTyped = /\.[cm]?ts$/.test(node.path);
+  const language = isTyped ? 'TypeScript' : 'JavaScript';
+  const built = (source: Source): string => compiledPath(tree, folder, pathFrom(folder, source.path));
+  const packages = Object.keys({ ...manifest.dependencies, ...manifest.devDependencies });
+  return {
+    folder,
+    steps: [
+      describePrograms(language, node, client),
+      ...(packages.length === 0
+        ? []
+        : [`installed the packages of package.json without their install scripts: ${packages.join(', ')}`]),
+    ],
+    fetch: packages.length === 0 ? [] : [fetchCommand(tree, folder)],
+    fetchTrial: ['npm view semver version'],
+    build: buildCommands(manifest, isTyped),
+    ...nodeCommand(`node ${formatShellWord(built(node))}`, [node, ...sources], '--'),
+    client:
+      client === undefined ? undefined : `node ${formatShellWord(built(client))} ${clientFlags(client.text, '--')}`,
+  };
+}
+
+function readManifest(tree: SourceTree, folder: string): Manifest {
+  const path = joinPath(folder, 'package.json');
+  if (!tree.paths.includes(path)) return {};
+  try {
+    return JSON.parse(tree.read(path)) as Manifest;
+  } catch (error) {
+    throw new PeersterError('PROGRAM_FAILED', `${path} is no JSON: ${(error as Error).message}`);
+  }
+}
+
+/** Without its .npmrc, which may name programs for npm to run. */
+function fetchCommand(tree: SourceTree, folder: string): string {
+  const isLocked = ['package-lock.json', 'npm-shrinkwrap.json'].some((name) =>
+    tree.paths.includes(joinPath(folder, name)),
+  );
+  return `rm -f .npmrc && npm ${isLocked ? 'ci' : 'install'} --ignore-scripts --no-audit --no-fund`;
+}
+
+function buildCommands({ scripts = {}, devDependencies, dependencies }: Manifest, isTyped: boolean): string[] {
+  if (scripts['build'] !== undefined) return ['npm run build'];
+  if (!isTyped) return [];
+  if ({ ...dependencies, ...devDependencies }['typescript'] !== undefined) return ['node_modules/.bin/tsc'];
+  throw noRecipe('package.json has neither a script "build" nor the package typescript');
+}
+
+/** Where the compiler puts a file: by `outDir` and `rootDir` of tsconfig.json, or beside it. */
+function compiledPath(tree: SourceTree, folder: string, path: string): string {
+  const compiled = path.replace(/\.([cm]?)ts$/, '.$1js');
+  if (compiled === path) return path;
+  const config = joinPath(folder, 'tsconfig.json');
+  const text = tree.paths.includes(config) ? tree.read(config).replaceAll(/^[ \t]*\/\/.*$/gm, '') : '';
+  const option = (name: string): string | undefined =>
+    new RegExp(`"${name}"\\s*:\\s*"(?:\\./)?([^"]*?)/?"`).exec(text)?.[1];
+  const [out, root = path.startsWith('src/') ? 'src' : ''] = [option('outDir'), option('rootDir')];
+  if (out === undefined) return compiled;
+  return joinPath(out, root !== '.' && isInside(compiled, root) ? pathFrom(root, compiled) : compiled);
+}

@@ -1,0 +1,205 @@
+// Starts programs of others as nodes on sockets: their ports, their process, their client, and the wait until they answer.
+import { setTimeout } from 'node:timers/promises';
+import { PeersterError } from '../../core/protocol/errors.js';
+import { parseAddress } from '../../node/udp/addresses/address.js';
+import { type ExternalNodeFacts, type ExternalNodePlace, ExternalNodeRecord } from '../engines/external-node.js';
+import type { NodeInit } from '../engines/sockets/node-instance.js';
+import {
+  type ClientCall,
+  type ClientPlaceholder,
+  type CommandTemplate,
+  parseClientCommand,
+  parseNodeCommand,
+} from '../scenario/programs/commands.js';
+import { courseOf, type ExternalProgram } from '../scenario/programs/external-program.js';
+import { programFailed, type SupervisorClient } from '../supervisor/process-handle.js';
+import { areFree, type ExternalPrograms, isPortOpen, MOST_STARTS, surroundingsOf } from './build/external-programs.js';
+import { HttpInstance } from './http-node.js';
+import { launchMaelstrom } from './maelstrom.js';
+import { SupervisedInstance } from './supervised-instance.js';
+
+const HOST = '127.0.0.1';
+
+/** ms between two checks whether the ports of a node are open. */
+const POLL_INTERVAL = 25;
+
+/** Starts an external node. Resolves once it is ready. Throws PROGRAM_FAILED, INVALID_REQUEST, UNSUPPORTED; nothing is left of it then. */
+export async function launchExternalNode(
+  init: NodeInit,
+  given: ExternalProgram,
+  programs: ExternalPrograms,
+): Promise<SupervisedInstance> {
+  const program = programs.withRecipe(given);
+  if (program.interface === 'maelstrom')
+    return launchMaelstrom(init, await placeOf(init, program, programs), program, programs);
+  for (let start = 1; ; start++) {
+    const ports = [await programs.freePorts.take(), await programs.freePorts.take()] as const;
+    try {
+      return await launchOnce(init, program, programs, ports);
+    } catch (error) {
+      if (start === MOST_STARTS || (await areFree(ports))) throw error;
+    }
+  }
+}
+
+async function placeOf(
+  init: NodeInit,
+  program: ExternalProgram,
+  programs: ExternalPrograms,
+): Promise<ExternalNodePlace> {
+  const folder = await programs.folderOf(init.node, program);
+  const configured = init.peers.map((address) => parseAddress(address, 'peer'));
+  return {
+    folder,
+    clientTimeout: program.limits.client,
+    record: new ExternalNodeRecord(init.rule.isSimple === true, configured),
+  };
+}
+
+async function launchOnce(
+  init: NodeInit,
+  program: ExternalProgram,
+  programs: ExternalPrograms,
+  [gossip, ui]: readonly [number, number],
+): Promise<SupervisedInstance> {
+  const { supervisor } = programs;
+  const facts = { ...(await placeOf(init, program, programs)), gossipAddress: `${HOST}:${gossip}` };
+  const isHttp = program.interface === 'http';
+  const instance = isHttp
+    ? new HttpInstance(init, facts, `${HOST}:${ui}`)
+    : new ExternalInstance(init, facts, program, supervisor, ui);
+  const reports = program.holds === undefined ? 'known' : 'all';
+  const process = supervisor.launch(
+    {
+      argv: argvOf(init, program, gossip, ui),
+      ...surroundingsOf(program, facts.folder),
+      readyPattern: program.ready,
+      ...(!isHttp && { reportsLines: reports }),
+    },
+    (lines) => instance.addLines(lines),
+  );
+  const ports = isHttp || instance.supports('ui') ? [gossip, ui] : [gossip];
+  const { ready, limits } = program;
+  const wait = async (signal: AbortSignal): Promise<void> => {
+    await (ready === undefined ? waitForPorts(init.name, ports, signal) : process.ready);
+    if (instance instanceof HttpInstance) await instance.begin();
+  };
+  return instance.start(process, limits.start, wait, () =>
+    ready === undefined ? `it has not opened ${ports.join(' and ')}` : `no line of it fits ${ready}`,
+  );
+}
+
+function argvOf(
+  { name, peers, settings, rule, seed }: NodeInit,
+  program: ExternalProgram,
+  gossip: number,
+  ui: number,
+): readonly string[] {
+  const template = parseNodeCommand(program.node, courseOf(program).programs);
+  if (rule.isSimple && !template.has('simple'))
+    throw new PeersterError(
+      'UNSUPPORTED',
+      `${name} is to be in simple mode, and its node command has no {simple}: say there where it goes`,
+    );
+  return template.forNode({
+    name,
+    gossip: `${HOST}:${gossip}`,
+    peers,
+    ui,
+    seed,
+    isSimple: rule.isSimple === true,
+    ...settings,
+  });
+}
+
+async function waitForPorts(name: string, [gossip, ui]: readonly number[], signal: AbortSignal): Promise<void> {
+  for (;;) {
+    const isGossipOpen = await isPortOpen(gossip as number, 'udp');
+    if (isGossipOpen === undefined)
+      throw new PeersterError(
+        'UNSUPPORTED',
+        `this system does not show which ports are open: give the program of ${name} a ready pattern`,
+      );
+    if (isGossipOpen && (ui === undefined || (await isPortOpen(ui, 'any')))) return;
+    await setTimeout(POLL_INTERVAL, undefined, { signal });
+  }
+}
+
+/** Bytes of output of one call of a client. */
+const MOST_OUTPUT = 2 ** 20;
+
+/** ms until the exit of a node is reported at the latest. */
+const EXIT_GRACE = 200;
+
+/** An external node that speaks Peerster's protocol. It is driven by its client. Its state is inferred from its traffic and its printed lines. */
+class ExternalInstance extends SupervisedInstance {
+  /** Of its client. */
+  private readonly template: CommandTemplate | undefined;
+
+  constructor(
+    init: NodeInit,
+    facts: ExternalNodePlace & Pick<ExternalNodeFacts, 'gossipAddress'>,
+    private readonly program: ExternalProgram,
+    private readonly supervisor: SupervisorClient,
+    private readonly uiPort: number,
+  ) {
+    super(init, { ...facts, inferredState: init.traffic.inferState(init.node, facts.record, program.holds) });
+    this.template = program.client === undefined ? undefined : parseClientCommand(program.client);
+  }
+
+  supports(placeholder: ClientPlaceholder): boolean {
+    return this.template?.has(placeholder) ?? false;
+  }
+
+  async callClient(call: ClientCall): Promise<void> {
+    const { program, folder, name } = this;
+    const argv = this.argumentsOf(call);
+    const surroundings = surroundingsOf(program, folder);
+    const limits = { ...surroundings.limits, output: MOST_OUTPUT };
+    const exit = await this.supervisor.runClient({ argv, ...surroundings, limits }, program.limits.client);
+    if (exit.status !== 0) throw programFailed(`the client of ${name}, ${argv[0]}`, exit);
+  }
+
+  /** A course node has no command for this, but it learns every sender. */
+  async addPeer(address: string): Promise<void> {
+    this.init.links.greet?.(this.init.node, parseAddress(address, 'peer'));
+  }
+
+  /** A course node has no command for this: it goes on sending to a closed port. */
+  async removePeer(): Promise<void> {}
+
+  /** If the client fails because the node has ended, that is the error. */
+  protected override async give(text: string): Promise<void> {
+    try {
+      await Promise.race([this.callClient({ text }), this.ended]);
+    } catch (error) {
+      await Promise.race([this.process?.exited, setTimeout(EXIT_GRACE)]);
+      this.ending.throwIfAborted();
+      throw error;
+    }
+  }
+
+  protected override async explainUnseen(missing: string): Promise<PeersterError> {
+    const port = this.init.links.strayPortOf?.(this.init.node);
+    const stray = port === undefined ? '' : `: it sends from port ${port}, and not from where it listens (P1)`;
+    const why = `its client ended well, but ${missing}${stray}`;
+    return programFailed(this.name, { why, lines: await this.printed(), isLate: true });
+  }
+
+  private argumentsOf(call: ClientCall): readonly string[] {
+    const { name, template, uiPort } = this;
+    if (template === undefined)
+      throw new PeersterError(
+        'UNSUPPORTED',
+        `the program of ${name} has no client: add one, as ./client/client -UIPort={ui} -msg={text}`,
+      );
+    for (const [placeholder, value] of Object.entries(call)) {
+      if (value !== undefined && !template.has(placeholder))
+        throw new PeersterError(
+          'UNSUPPORTED',
+          `the client of ${name} has no {${placeholder}}: say in its command where it goes`,
+        );
+    }
+    return template.expand({ ...call, ui: String(uiPort), name });
+  }
+}

@@ -1,0 +1,154 @@
+// The programs of a network in virtual time. They take turns while time stands still, all on one processor: to wake a program on another one takes
+// longer than its turn.
+import { execFileSync } from 'node:child_process';
+import { mkdtempSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { readProcFile } from '../../../node/proc-file.js';
+import { parseLinesCommand } from '../../scenario/programs/commands.js';
+import type { ExternalProgram } from '../../scenario/programs/external-program.js';
+import { makePipesAtOnce } from '../../supervisor/process-handle.js';
+import type { ProcessPipePaths } from '../../supervisor/protocol.js';
+import { ExternalPrograms, surroundingsOf } from '../build/external-programs.js';
+import { LinePipes, LineProcess } from './line-process.js';
+import type { ProgramProcess } from './program-node.js';
+import { TurnWatchdog } from './turn-watcher.js';
+
+/** Pairs of pipes that are made at a time. */
+const PIPES_AT_ONCE = 32;
+
+/** What the order of a Python set depends on. */
+const ENVIRONMENT = ['PYTHONHASHSEED=0'];
+
+/** The programs of emulated networks: builds them once, starts them, and keeps the processes that can be used again. */
+export class ProgramPool {
+  private readonly programs = new ExternalPrograms();
+  private readonly pipesFolder = mkdtempSync(join(tmpdir(), 'peerster-lines-'));
+  private readonly watchdog = new TurnWatchdog(this.pipesFolder);
+  private readonly folders = new Map<ExternalProgram, string>();
+  /** Processes without a node. */
+  private readonly idle = new Map<ExternalProgram, LineProcess[]>();
+  private readonly open = new Set<LinePipes>();
+  private started = 0;
+  private processor: SharedProcessor | undefined;
+
+  constructor() {
+    this.programs.supervisor.removeAtExit(this.pipesFolder);
+  }
+
+  /** Has all programs that are started from now on, and this thread, on one processor until `close`: for a process that does nothing else meanwhile. */
+  shareProcessor(): void {
+    this.processor = SharedProcessor.choose();
+  }
+
+  /** Builds a program if that is not done yet, and has so many processes ready: they start side by side. Throws PROGRAM_FAILED, INVALID_REQUEST. */
+  async prepare(program: ExternalProgram, nodes: number): Promise<void> {
+    const prepared = this.programs.withRecipe(program);
+    const folder = (await this.programs.build(prepared)) ?? (await this.programs.folderOf(0, prepared));
+    this.folders.set(program, folder);
+    const idle = this.idle.get(program) ?? [];
+    this.idle.set(program, idle);
+    while (idle.length < nodes) idle.push(this.launch(program));
+  }
+
+  /** The folder in which a prepared program starts. */
+  folderOf(program: ExternalProgram): string {
+    return this.folders.get(program) as string;
+  }
+
+  /** Returns at once; that it could not be started is known from its first answer. */
+  start(program: ExternalProgram): ProgramProcess {
+    return this.idle.get(program)?.shift() ?? this.launch(program);
+  }
+
+  /** Kills every process that is left, and resolves once all are gone. */
+  async close(): Promise<void> {
+    for (const pipes of this.open) pipes.close();
+    this.open.clear();
+    this.processor?.release();
+    await Promise.all([this.programs.close(), this.watchdog.close()]);
+  }
+
+  private launch(program: ExternalProgram): LineProcess {
+    const { watchdog, open } = this;
+    const { limits } = program;
+    const number = this.started++;
+    const paths = this.pathsOf(number);
+    const argv = [
+      ...(this.processor?.prefix ?? []),
+      '/usr/bin/env',
+      ...ENVIRONMENT,
+      ...parseLinesCommand(this.programs.withRecipe(program).node),
+    ];
+    const surroundings = surroundingsOf(program, this.folderOf(program));
+    const pidFile = join(this.pipesFolder, `${number}.pid`);
+    const pipes = new LinePipes(paths);
+    open.add(pipes);
+    const handle = this.programs.supervisor.launch({
+      argv,
+      ...surroundings,
+      pipes: { ...paths, reportsEnd: true, pidFile },
+    });
+    const process = new LineProcess(pipes, watchdog, number, limits, (isReusable) => {
+      if (isReusable) return void this.idle.get(program)?.push(process);
+      if (open.delete(pipes)) pipes.close();
+      void handle.kill();
+    });
+    return process;
+  }
+
+  /** The pipes of a process. Throws UNSUPPORTED where the system has none. */
+  private pathsOf(number: number): ProcessPipePaths {
+    const pathsAt = (at: number) => ({
+      input: join(this.pipesFolder, `${at}.in`),
+      output: join(this.pipesFolder, `${at}.out`),
+    });
+    if (number % PIPES_AT_ONCE === 0)
+      makePipesAtOnce(Array.from({ length: PIPES_AT_ONCE }, (_, more) => Object.values(pathsAt(number + more))).flat());
+    return pathsAt(number);
+  }
+}
+
+/**
+ * The one processor on which this thread and its programs run while they take turns. Where each has its own, every turn begins only after the
+ * system has woken the program on the other one: measured with a node in Go on two cores, 2,500 turns a second in place of 11,000.
+ */
+class SharedProcessor {
+  private constructor(
+    private readonly number: string,
+    private readonly allowed: string,
+  ) {}
+
+  /** Takes the one on which the system lets this thread run now, which it has chosen by their load. Undefined where processes may not choose. */
+  static choose(): SharedProcessor | undefined {
+    const [, allowed] = /^Cpus_allowed_list:\s+(\S+)/m.exec(readProcFile('/proc/self/status')) ?? [];
+    const number = readProcFile('/proc/self/stat')
+      .replace(/^.*\) /s, '')
+      .split(' ')[PROCESSOR_FIELD];
+    if (allowed === undefined || number === undefined) return undefined;
+    return setProcessors(number) ? new SharedProcessor(number, allowed) : undefined;
+  }
+
+  /** What a command begins with that is to run there. */
+  get prefix(): readonly string[] {
+    return ['taskset', '-c', this.number];
+  }
+
+  /** This thread may run everywhere again, and so may the processes that it starts. */
+  release(): void {
+    setProcessors(this.allowed);
+  }
+}
+
+/** Of those in /proc/self/stat that follow the name of the program. */
+const PROCESSOR_FIELD = 36;
+
+/** Where this thread may run. Returns false where that cannot be set. */
+function setProcessors(list: string): boolean {
+  try {
+    execFileSync('taskset', ['-cp', list, String(process.pid)], { stdio: 'ignore' });
+    return true;
+  } catch {
+    return false;
+  }
+}

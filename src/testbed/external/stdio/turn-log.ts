@@ -1,0 +1,52 @@
+import { PeersterError } from '../../../core/protocol/errors.js';
+import { shorten, toLine } from './line-process.js';
+import type { ProgramEvent } from './program-node.js';
+
+/** Characters that are kept of all turns of a run: later turns are not compared. */
+const MOST_CHARACTERS = 256 * 2 ** 20;
+
+/** Gets every turn of the external programs in a run. */
+export interface TurnObserver {
+  /** `node`: its name. `lines`: what the program answered. May throw PROGRAM_FAILED, which ends the node. */
+  add(node: string, event: ProgramEvent, lines: readonly string[]): void;
+  /** A node has failed in answer to an event. */
+  fail?(node: string, event: ProgramEvent, error: Error): void;
+}
+
+/** The turns of all programs in a run, in their order. The same run is compared with it turn by turn. */
+export class TurnLog implements TurnObserver {
+  /** The first answer that differs from that of the first run. */
+  difference: PeersterError | undefined;
+  private readonly answers: string[] = [];
+  private characters = 0;
+  /** Turns so far. */
+  private turns = 0;
+
+  /** `first`: the log of the same run, played before. */
+  constructor(private readonly first?: TurnLog) {}
+
+  /** Throws PROGRAM_FAILED for an answer that differs from that of the first run. */
+  add(node: string, event: ProgramEvent, lines: readonly string[]): void {
+    const answer = lines.join('\n');
+    const before = this.first?.answers[this.turns++];
+    if (before !== undefined && before !== answer) throw (this.difference ??= differs(node, event, [before, answer]));
+    if (this.first !== undefined) return;
+    this.characters += answer.length;
+    if (this.characters <= MOST_CHARACTERS) this.answers.push(answer);
+  }
+}
+
+/** Shows the first line that differs. */
+function differs(node: string, event: ProgramEvent, answers: readonly [string, string]): PeersterError {
+  const [linesBefore, linesNow] = answers.map((answer) => answer.split('\n')) as [string[], string[]];
+  const at = linesBefore.findIndex((line, number) => line !== linesNow[number]);
+  const [before, now] = [linesBefore, linesNow].map((lines) => shorten(lines[at] ?? ''));
+  const isOrder = linesBefore.toSorted().join() === linesNow.toSorted().join();
+  const advice = isOrder
+    ? 'the lines are the same in another order, as a map or a set gives them: sort what comes from one'
+    : 'take all dice from the seed of the start event, neither from a clock nor from the order of a map, and keep nothing from before that event';
+  return new PeersterError(
+    'PROGRAM_FAILED',
+    `${node} answered the same event otherwise than when the same seed was played first: ${advice}\n  event  ${shorten(toLine(event).trimEnd())}\n  first  ${before}\n  now    ${now}`,
+  );
+}

@@ -1,0 +1,81 @@
+// The engines: virtual time, sockets in this process, processes, and nodes that run already. Each is loaded when it is asked for.
+import { PeersterError } from '../../core/protocol/errors.js';
+import { checkHeap } from '../engines/emulated/check-heap.js';
+import type { Engine } from '../engines/engine.js';
+import type { EngineOptions } from '../engines/options.js';
+import { runInSlices } from '../engines/time-slicing.js';
+import type { OpenedPrograms } from '../external/stdio/program-nodes.js';
+import { RELIABLE_DISK } from '../scenario/disk-behaviour.js';
+import { checkCompany, checkEngine } from '../scenario/programs/program-check.js';
+import { hasExternalNodes } from '../scenario/scenario.js';
+import type { EngineKind } from '../scenario/scenario-node.js';
+
+type Open = (options: EngineOptions) => Engine | Promise<Engine>;
+
+/** The way to open each engine, which loads its code. */
+const ENGINES: Readonly<Record<EngineKind, () => Promise<Open>>> = {
+  emulated: async () => {
+    const { EmulatedNetwork } = await import('../engines/emulated/emulated-network.js');
+    return async (options) => {
+      checkHeap(options.nodes.length);
+      const programs = hasExternalNodes(options) ? await openProgramsOf(options) : undefined;
+      try {
+        return await runInSlices(EmulatedNetwork.openIncrementally({ ...options, ...programs }), options.setUp);
+      } catch (error) {
+        await programs?.closePrograms();
+        throw error;
+      }
+    };
+  },
+  local: async () => {
+    const { LocalNetwork } = await import('../engines/local/local-network.js');
+    return (options) => LocalNetwork.open(options);
+  },
+  processes: async () => {
+    const { ProcessNetwork } = await import('../engines/processes/process-network.js');
+    return (options) => ProcessNetwork.open(options);
+  },
+  attached: async () => {
+    const { AttachedNetwork } = await import('../engines/attached/attached-network.js');
+    return (options) => AttachedNetwork.open(options);
+  },
+};
+
+/**
+ * Throws UNSUPPORTED for an audit of real time or an external program that the engine cannot run, INVALID_SETTING for one that the other nodes do not
+ * understand, and what the engine throws.
+ */
+export async function openEngine(kind: EngineKind, options: EngineOptions): Promise<Engine> {
+  if (options.audit !== undefined && kind !== 'emulated') {
+    const advice = 'take the engine "emulated" for digests and invariants';
+    throw new PeersterError(
+      'UNSUPPORTED',
+      `what happens outside virtual time cannot be looked at turn by turn; ${advice}`,
+    );
+  }
+  if (options.data !== undefined && options.data !== RELIABLE_DISK && kind !== 'emulated')
+    throw new PeersterError(
+      'UNSUPPORTED',
+      'disks of real nodes do not fail when they are told to: write "data: true", or take the engine "emulated"',
+    );
+  const { nodes, programs = [] } = options;
+  for (const { program } of programs) checkEngine(program, kind);
+  for (const { program } of nodes) {
+    if (program === undefined) continue;
+    checkEngine(program, kind);
+    checkCompany(program, programs);
+  }
+  const open = await ENGINES[kind]();
+  return open(options);
+}
+
+/** Loaded only for networks that have programs: a browser can have none. */
+async function openProgramsOf(options: EngineOptions): Promise<OpenedPrograms> {
+  if (options.audit?.invariants === true)
+    throw new PeersterError(
+      'UNSUPPORTED',
+      'invariants are checked inside of nodes of this program, which external programs are not; leave out --invariants',
+    );
+  const { openPrograms } = await import('../external/stdio/program-nodes.js');
+  return openPrograms(options);
+}

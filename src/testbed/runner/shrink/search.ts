@@ -1,0 +1,448 @@
+// Takes away what is not needed for a failure: nodes, links, faults, entries of the timeline. What is left gets simple: round times, faults that last for
+// ever, settings as they are by default.
+import { PeersterError } from '../../../core/protocol/errors.js';
+import type { Settings } from '../../../core/protocol/settings.js';
+import { type Assertion, timesOfAssertion } from '../../scenario/assertion.js';
+import { checkScenario, initialStateOf } from '../../scenario/checks/scenario.js';
+import { definitionOf, type Fault, type LinkFault } from '../../scenario/faults/fault.js';
+import { type LinkSelector, selectionDefinition } from '../../scenario/faults/link-selector.js';
+import type { NodePatterns } from '../../scenario/node-patterns.js';
+import { addedNodes, hasExternalNodes, latestEnd, type Scenario } from '../../scenario/scenario.js';
+import { spreadingOf } from '../../scenario/spreading.js';
+import { playableEntries } from '../../scenario/timeline/plan-timeline.js';
+import type { TimelineAction, TimelineEntry } from '../../scenario/timeline/timeline-entry.js';
+import { runToCompletion } from '../../scenario/topology/incremental.js';
+import { linksOf } from '../../scenario/topology/resolve-links.js';
+import { type Failure, isSameFailure, PLAIN, type PlayOptions, playForLosses, playScenario } from './play.js';
+
+/** A pass of the search: it takes away what is not needed of one kind of things. */
+type Pass = (search: ShrinkSearch) => Promise<unknown>;
+
+/** `itemsOf`: the things of a scenario. `keep`: the scenario with only these of them. */
+function pass<T>(
+  itemsOf: (scenario: Scenario) => readonly T[],
+  keep: (scenario: Scenario, kept: readonly T[]) => Scenario | undefined,
+): Pass {
+  return async (search) => {
+    const scenario = search.best;
+    await shrinkList(itemsOf(scenario), (kept) => search.accepts(keep(scenario, kept)));
+  };
+}
+
+/** A pass over one of the lists of a scenario. */
+function passOf(list: 'timeline' | 'workload' | 'links' | 'overrides'): Pass {
+  return pass<unknown>(
+    (scenario) => scenario[list],
+    (scenario, kept) => ({ ...scenario, [list]: kept }),
+  );
+}
+
+/** In this order: what makes a run shorter comes first. */
+const PASSES: readonly Pass[] = [
+  pass(nodeNames, (scenario, kept) => {
+    const names = new Set(kept);
+    return withoutNodes(scenario, new Set(nodeNames(scenario).filter((name) => !names.has(name))));
+  }),
+  pass(
+    ({ timeline }) => [...new Set(timeline.map(({ action }) => action.do))],
+    (scenario, kept) => ({ ...scenario, timeline: scenario.timeline.filter(({ action }) => kept.includes(action.do)) }),
+  ),
+  passOf('timeline'),
+  passOf('workload'),
+  pass(
+    ({ topology }) => (typeof topology === 'string' ? [] : topology),
+    (scenario, topology) => ({ ...scenario, topology }),
+  ),
+  passOf('links'),
+  passOf('overrides'),
+  pass(
+    ({ settings }) => Object.entries(settings),
+    (scenario, settings) => ({ ...scenario, settings: Object.fromEntries(settings) as Partial<Settings> }),
+  ),
+];
+
+/** Takes away whatever is not needed for the failure, until each single thing that is left is. */
+export async function removeAll(search: ShrinkSearch): Promise<void> {
+  for (let before: Scenario | undefined; before !== search.best; ) {
+    before = search.best;
+    for (const remove of PASSES) await remove(search);
+  }
+}
+
+/** Also those that join later. */
+export function nodeNames(scenario: Scenario): readonly string[] {
+  return [...scenario.nodes, ...addedNodes(scenario)].map(({ name }) => name);
+}
+
+type Names = ReadonlySet<string>;
+
+/**
+ * A scenario without some of its nodes and all that belongs to them. What was connected only through them is linked directly. Undefined: it is about these
+ * nodes.
+ */
+export function withoutNodes(scenario: Scenario, gone: Names): Scenario | undefined {
+  const assertions = scenario.assertions.map((each) => assertionWithout(each, gone));
+  if (assertions.includes(undefined) || typeof scenario.topology === 'string') return undefined;
+  return {
+    ...scenario,
+    nodes: scenario.nodes.filter(({ name }) => !gone.has(name)),
+    topology: bridgeLinks(scenario.topology, gone),
+    describedLinks: scenario.describedLinks.filter(({ ends }) => !ends.some((end) => gone.has(end))),
+    overrides: scenario.overrides.flatMap((each) => withRemaining(each, gone)),
+    programs: scenario.programs.flatMap((each) => withRemaining(each, gone)),
+    links: scenario.links.flatMap((each) => faultWithout(each, gone)),
+    workload: scenario.workload.flatMap((each) => (each.from === 'any' ? [each] : withSenders(each, each.from, gone))),
+    timeline: scenario.timeline.flatMap(({ at, action }) =>
+      actionWithout(action, gone).map((each) => ({ at, action: each })),
+    ),
+    assertions: assertions as readonly Assertion[],
+  };
+}
+
+function remaining(patterns: NodePatterns, gone: Names): NodePatterns {
+  return patterns.filter((name) => !gone.has(name));
+}
+
+/** The same of other nodes; nothing where there is none. */
+function withRemaining<T extends { readonly nodes: NodePatterns }>(part: T, gone: Names): T[] {
+  const nodes = remaining(part.nodes, gone);
+  return nodes.length === 0 ? [] : [{ ...part, nodes }];
+}
+
+function withSenders<T extends object>(workload: T, from: NodePatterns, gone: Names): T[] {
+  const senders = remaining(from, gone);
+  return senders.length === 0 ? [] : [{ ...workload, from: senders }];
+}
+
+function assertionWithout(assertion: Assertion, gone: Names): Assertion | undefined {
+  if (!('to' in assertion)) return assertion;
+  const to = remaining(assertion.to, gone);
+  return to.length === 0 ? undefined : { ...assertion, to };
+}
+
+function faultWithout(fault: LinkFault, gone: Names): LinkFault[] {
+  const on = selectorWithout(fault.on, gone);
+  return on === undefined ? [] : [{ ...fault, on }];
+}
+
+/** Undefined: it selects nothing more. */
+function selectorWithout(selector: LinkSelector, gone: Names): LinkSelector | undefined {
+  if (selector.links === 'all') return selector;
+  const groups = selector.groups.map((group) => remaining(group, gone)).filter(({ length }) => length > 0);
+  return groups.length < (selectionDefinition(selector).groups ?? 2) ? undefined : { ...selector, groups };
+}
+
+function actionWithout(action: TimelineAction, gone: Names): TimelineAction[] {
+  if (action.do === 'fault') return faultWithout(action.fault, gone).map((fault) => ({ ...action, fault }));
+  if ('nodes' in action) return withRemaining(action, gone);
+  if (action.do === 'heal') return [action];
+  if (action.do === 'add')
+    return gone.has(action.name) ? [] : [{ ...action, neighbours: remaining(action.neighbours, gone) }];
+  const names = 'ends' in action ? action.ends : [action.from];
+  return names.some((name) => gone.has(name)) ? [] : [action];
+}
+
+type Link = readonly [string, string];
+
+/** Links without those of some nodes. Nodes that were connected only through these are linked directly, so that what is left stays connected. */
+export function bridgeLinks(links: readonly Link[], gone: ReadonlySet<string>): readonly Link[] {
+  const kept = links.filter(([a, b]) => !gone.has(a) && !gone.has(b));
+  const parts = new Parts();
+  for (const [a, b] of kept) parts.join(a, b);
+  const bridged = new Parts();
+  for (const [a, b] of links) if (gone.has(a) && gone.has(b)) bridged.join(a, b);
+  /** By part of the nodes that are gone, the last node that was linked with it. */
+  const lastBeside = new Map<string, string>();
+  const bridges: Link[] = [];
+  for (const [a, b] of links) {
+    if (gone.has(a) === gone.has(b)) continue;
+    const [outside, inside] = gone.has(a) ? [b, a] : [a, b];
+    const part = bridged.of(inside);
+    const last = lastBeside.get(part);
+    if (last !== undefined && parts.of(last) !== parts.of(outside)) {
+      bridges.push([last, outside]);
+      parts.join(last, outside);
+    }
+    lastBeside.set(part, outside);
+  }
+  return [...kept, ...bridges];
+}
+
+/** Sets of nodes that are connected, each known by one of them (union and find). */
+class Parts {
+  private readonly parents = new Map<string, string>();
+
+  of(node: string): string {
+    const parent = this.parents.get(node);
+    return parent === undefined ? node : this.of(parent);
+  }
+
+  join(a: string, b: string): void {
+    const [one, other] = [this.of(a), this.of(b)];
+    if (one !== other) this.parents.set(one, other);
+  }
+}
+
+/** ms to which times are rounded, and that lie between two things that happen: the first with which it still fails. */
+const GRAINS = [1_000, 500, 100, 50, 10];
+/** ms that a run goes on after the last thing that happens. */
+const LAST_WAITS = [0, 100, 200, 500, 1_000, 2_000, 3_000, 5_000, 10_000, 20_000, 30_000];
+
+/** Makes the best scenario one that a person likes to read, as far as it still fails in the same way: simpler values and rounder times. */
+export async function simplify(search: ShrinkSearch): Promise<void> {
+  await search.accepts(withNamedLosses(search));
+  await search.accepts(withShortTexts(search.best));
+  await simplifyFaults(search);
+  await search.accepts(withoutIds(search.best));
+  await first(GRAINS, (grain) => search.accepts(spaceEvenly(search.best, grain)));
+  const [start = 0] = timesOf(search.best);
+  await search.accepts(withTimes(search.best, (ms) => Math.max(0, ms - start)));
+  await roundTimes(search);
+  await first(LAST_WAITS, (ms) => search.accepts(endAfter(search.best, ms)));
+}
+
+/** ms before and after a lost datagram for which its way is cut in its place: steps of a timeline come after all else of their ms. */
+const CUT_AROUND = 1;
+
+/** The same scenario with a cut for each datagram that was lost by chance: so it shows which of them matter. Undefined: none was. */
+async function withNamedLosses(search: ShrinkSearch): Promise<Scenario | undefined> {
+  const { best } = search;
+  const isByChance = ({ fault }: LinkFault): boolean => simplerKinds(fault).some(({ kind }) => kind === 'cut');
+  const timeline = best.timeline.filter(({ action }) => action.do !== 'fault' || !isByChance(action.fault));
+  const links = best.links.filter((fault) => !isByChance(fault));
+  if (timeline.length === best.timeline.length && links.length === best.links.length) return undefined;
+  const { losses } = await playForLosses(best, search.options);
+  const cuts = losses.map(({ at, from, to }): TimelineEntry => {
+    const fault: LinkFault = { on: { links: 'oneWay', groups: [[from], [to]] }, fault: { kind: 'cut' } };
+    return { at: Math.max(0, at - CUT_AROUND), action: { do: 'fault', fault, duration: 2 * CUT_AROUND } };
+  });
+  return { ...best, links, timeline: [...timeline, ...cuts].toSorted((a, b) => a.at - b.at) };
+}
+
+async function simplifyFaults(search: ShrinkSearch): Promise<void> {
+  for (const [place, fault] of search.best.links.entries())
+    await first(simplerFaults(fault), (simpler) =>
+      search.accepts({ ...search.best, links: search.best.links.with(place, simpler) }),
+    );
+  for (const entry of search.best.timeline)
+    await first(simplerActions(entry.action), (action) => {
+      const timeline = search.best.timeline.map((each) => (each === entry ? { ...entry, action } : each));
+      return search.accepts({ ...search.best, timeline });
+    });
+}
+
+/** All times at once, then those one by one that are not round yet. */
+async function roundTimes(search: ShrinkSearch): Promise<void> {
+  const tryAll = (toTime: (grain: number) => (ms: number) => number): Promise<boolean> =>
+    first(GRAINS, (grain) => search.accepts(withTimes(search.best, toTime(grain))));
+  await tryAll((grain) => (ms) => round(ms, grain));
+  for (const time of timesOf(search.best)) await tryAll((grain) => (ms) => (ms === time ? round(ms, grain) : ms));
+}
+
+function round(ms: number, grain: number): number {
+  return Math.round(ms / grain) * grain;
+}
+
+/** Tries one after another until one is accepted. */
+async function first<T>(items: readonly T[], accepts: (item: T) => Promise<boolean>): Promise<boolean> {
+  for (const item of items) if (await accepts(item)) return true;
+  return false;
+}
+
+/** The same scenario with other times. `toTime` keeps their order. */
+function withTimes(scenario: Scenario, toTime: (ms: number) => number): Scenario {
+  const { end } = scenario;
+  return {
+    ...scenario,
+    timeline: scenario.timeline.map((entry) => entryAt(entry, toTime)),
+    workload: scenario.workload.map((workload) => ({ ...workload, start: toTime(workload.start) })),
+    assertions: scenario.assertions.map((assertion) => assertionAt(assertion, toTime)),
+    end: end.kind === 'at' ? { kind: 'at', ms: toTime(end.ms) } : { kind: 'converged', within: toTime(end.within) },
+  };
+}
+
+function entryAt({ at, action }: TimelineEntry, toTime: (ms: number) => number): TimelineEntry {
+  if (action.do !== 'fault' || action.duration === undefined) return { at: toTime(at), action };
+  const duration = Math.max(1, toTime(at + action.duration) - toTime(at)); // rounding may leave none, which files refuse
+  return { at: toTime(at), action: { ...action, duration } };
+}
+
+function assertionAt(assertion: Assertion, toTime: (ms: number) => number): Assertion {
+  const times = timesOfAssertion(assertion).map(([name, time]) => [name, toTime(time)]);
+  return { ...assertion, ...Object.fromEntries(times) } as Assertion;
+}
+
+/** When something happens, ascending, each time once: steps, ends of faults, and messages. */
+export function timesOf({ timeline, workload }: Scenario): readonly number[] {
+  const steps = timeline.flatMap(({ at, action }) => [at, at + (action.do === 'fault' ? (action.duration ?? 0) : 0)]);
+  return [...new Set([...steps, ...workload.map(({ start }) => start)])].toSorted((a, b) => a - b);
+}
+
+/** The same scenario with `gap` ms from one thing that happens to the next. */
+function spaceEvenly(scenario: Scenario, gap: number): Scenario {
+  const times = timesOf(scenario);
+  const last = times.at(-1);
+  if (last === undefined) return scenario;
+  const end = gap * (times.length - 1);
+  return withTimes(scenario, (ms) => (ms > last ? ms - last + end : gap * times.findIndex((time) => time >= ms)));
+}
+
+/** The same scenario, at the latest over so many ms after the last thing that happens. Undefined: it is not longer than that. */
+function endAfter(scenario: Scenario, ms: number): Scenario | undefined {
+  const end = (timesOf(scenario).at(-1) ?? 0) + ms;
+  if (end >= latestEnd(scenario)) return undefined;
+  return {
+    ...scenario,
+    end: scenario.end.kind === 'at' ? { kind: 'at', ms: end } : { kind: 'converged', within: end },
+  };
+}
+
+/** Simpler actions that may do in place of one, the simplest first. */
+function simplerActions(action: TimelineAction): readonly TimelineAction[] {
+  if (action.do === 'restart') return action.memory === 'lost' ? [{ ...action, memory: 'kept' }] : [];
+  if (action.do !== 'fault') return [];
+  const { duration: _, ...lasting } = action;
+  return [
+    ...(action.duration === undefined ? [] : [lasting]),
+    ...simplerFaults(action.fault).map((fault) => ({ ...action, fault })),
+  ];
+}
+
+/** Simpler faults that may do in place of one. */
+function simplerFaults(linkFault: LinkFault): readonly LinkFault[] {
+  const wider = linkFault.on.links === 'all' ? [] : [{ ...linkFault, on: { links: 'all' as const } }];
+  return [...simplerKinds(linkFault.fault).map((fault) => ({ ...linkFault, fault })), ...wider];
+}
+
+function simplerKinds(fault: Fault): readonly Fault[] {
+  const simpler = definitionOf(fault).simpler?.(fault) ?? [];
+  return simpler.map((value) => (value === 'cut' ? { kind: 'cut' } : ({ kind: fault.kind, ...value } as Fault)));
+}
+
+/** The same scenario with texts of one letter: a, b, c, … */
+function withShortTexts(scenario: Scenario): Scenario {
+  const textOf = (place: number) => (place < 26 ? String.fromCodePoint(97 + place) : `text ${place + 1}`);
+  return { ...scenario, workload: scenario.workload.map((workload, at) => ({ ...workload, text: textOf(at) })) };
+}
+
+/** The same scenario with faults that have no ids. */
+function withoutIds(scenario: Scenario): Scenario {
+  const anonymous = ({ on, fault }: LinkFault): LinkFault => ({ on, fault });
+  return {
+    ...scenario,
+    links: scenario.links.map(anonymous),
+    timeline: scenario.timeline.map(({ at, action }) => ({
+      at,
+      action: action.do === 'fault' ? { ...action, fault: anonymous(action.fault) } : action,
+    })),
+  };
+}
+
+export interface ShrinkSearchOptions extends PlayOptions {
+  /** Ends the search with the best so far. */
+  readonly signal: AbortSignal;
+  /** Called after each scenario that was played. */
+  readonly onPlayed: (search: ShrinkSearch) => void;
+}
+
+/** A scenario, and how it fails. */
+export interface FailingScenario {
+  readonly scenario: Scenario;
+  readonly failure: Failure;
+}
+
+/** The search for the smallest scenario that fails in the same way: it keeps the best so far. */
+export class ShrinkSearch {
+  /** Scenarios that were played. */
+  played = 0;
+  best: Scenario;
+  failure: Failure;
+  /** With which nodes of this program keep everything in the original. */
+  private fairSeeds: readonly number[] | undefined;
+  /** Those that were played, as JSON. */
+  private readonly known = new Set<string>();
+
+  constructor(
+    private readonly original: FailingScenario,
+    readonly options: ShrinkSearchOptions,
+  ) {
+    ({ scenario: this.best, failure: this.failure } = original);
+  }
+
+  /** Plays a scenario, which is the best from now on if it fails in the same way. Returns whether it is the best. */
+  async accepts(proposed: Scenario | undefined | Promise<Scenario | undefined>): Promise<boolean> {
+    const { signal } = this.options;
+    try {
+      const scenario = await proposed;
+      if (scenario === undefined || signal.aborted) return false;
+      return await this.compare(withPlayableTimeline(scenario));
+    } catch (error) {
+      if (error instanceof PeersterError || signal.aborted) return false; // it contradicts itself, or there is no time left
+      throw error;
+    }
+  }
+
+  private async compare(scenario: Scenario): Promise<boolean> {
+    const text = JSON.stringify(scenario);
+    if (text === JSON.stringify(this.best)) return true;
+    if (this.known.has(text)) return false;
+    this.known.add(text);
+    const failure = await playScenario(scenario, this.options);
+    const isReadable = (): boolean => runToCompletion(checkScenario(scenario)).length === 0; // a message that nobody sends could be in no file
+    const isAlike = failure !== undefined && isSameFailure(failure, this.original.failure) && isReadable();
+    const isSame = isAlike && (await this.isOfNodes(scenario, failure));
+    if (isSame) [this.best, this.failure] = [scenario, failure];
+    this.played++;
+    this.options.onPlayed(this);
+    return isSame;
+  }
+
+  /** Whether a failure is one of the nodes, as far as the original is: those of this program keep everything with the same seeds as there. */
+  private async isOfNodes(scenario: Scenario, { assertion }: Failure): Promise<boolean> {
+    if (!hasExternalNodes(scenario) || assertion === undefined || assertion.kind === 'keeps') return true; // no network makes a node do that
+    const seeds = [0, 1, 2, 3, 4].map((more) => this.options.seed + more); // with one alone they may be lucky
+    this.fairSeeds ??= await this.keptSeeds(this.original.scenario, seeds);
+    return (await this.keptSeeds(scenario, this.fairSeeds)).length === this.fairSeeds.length;
+  }
+
+  /** Those of some seeds with which nodes of this program keep everything in a scenario. */
+  private async keptSeeds(scenario: Scenario, seeds: readonly number[]): Promise<readonly number[]> {
+    const own = {
+      ...scenario,
+      programs: [],
+      spreading: spreadingOf(scenario),
+      settings: { ...scenario.settings, ...PLAIN },
+    };
+    const failures = await Promise.all(seeds.map((seed) => playScenario(own, { ...this.options, seed }).catch(String)));
+    this.options.signal.throwIfAborted(); // what was not played to its end says nothing
+    return seeds.filter((_, at) => failures[at] === undefined);
+  }
+}
+
+/**
+ * A smaller list that still passes a test, found by taking away halves, then quarters, and so on down to single items (delta debugging: Zeller
+ * and Hildebrandt 2002). `isEnough`: whether these items are enough.
+ */
+export async function shrinkList<T>(
+  items: readonly T[],
+  isEnough: (kept: readonly T[]) => Promise<boolean>,
+): Promise<readonly T[]> {
+  let kept = items;
+  for (
+    let size = Math.ceil(kept.length / 2);
+    size >= 1 && kept.length > 0;
+    size = size === 1 ? 0 : Math.ceil(size / 2)
+  ) {
+    for (let start = 0; start < kept.length; ) {
+      const fewer = [...kept.slice(0, start), ...kept.slice(start + size)];
+      if (await isEnough(fewer)) kept = fewer;
+      else start += size;
+    }
+  }
+  return kept;
+}
+
+/** The same scenario without the steps that contradict the others, as the restart of a node whose crash was taken away. */
+export function withPlayableTimeline(scenario: Scenario): Scenario {
+  return { ...scenario, timeline: playableEntries(scenario.timeline, initialStateOf(scenario, linksOf(scenario))) };
+}

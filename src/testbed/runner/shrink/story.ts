@@ -1,0 +1,431 @@
+// What a person reads of the smallest case: the first wrong answer of a node. Each external node is played alone, with what came to it in the network, and so
+// is a correct one in its place: a node of this program. The story ends where their answers differ first, and begins with what is needed for that:
+// whatever else came to the node is taken away.
+
+import type { Node } from '../../../core/node.js';
+import type { Rumor, Status } from '../../../core/protocol/packet.js';
+import { decode } from '../../../wire/codec.js';
+import { describeDatagram } from '../../../wire/explain-text.js';
+import type { DetectedViolation } from '../../checker/traffic/checker-state.js';
+import { EmulatedNetwork } from '../../engines/emulated/emulated-network.js';
+import { NodeAddresses } from '../../engines/emulated/node-addresses.js';
+import type { RunObserverFactory } from '../../engines/network-observer.js';
+import { EVENT_LOOP } from '../../engines/time-slicing.js';
+import { shorten, toLine } from '../../external/stdio/line-process.js';
+import { type ProgramEvent, ProgramNode, type StartEvent } from '../../external/stdio/program-node.js';
+import { NO_PROGRAMS } from '../../external/stdio/program-nodes.js';
+import type { ProgramPool } from '../../external/stdio/program-pool.js';
+import type { TurnObserver } from '../../external/stdio/turn-log.js';
+import { sequencePicture } from '../../report/charts/sequence.js';
+import { COURSE_2018, datagramKind } from '../../scenario/courses/peerster.js';
+import { DROP } from '../../scenario/links/link-rule.js';
+import { type ExternalProgram, programFor } from '../../scenario/programs/external-program.js';
+import { addedNodes, type Scenario } from '../../scenario/scenario.js';
+import { linksOf } from '../../scenario/topology/resolve-links.js';
+import { TRAFFIC_REQUIREMENTS, type TrafficRequirement } from '../../scenario/traffic-requirements.js';
+import { splitFailure } from '../../supervisor/process-handle.js';
+import { standardPartOf } from '../diff/diff-runs.js';
+import type { Network } from '../network.js';
+import { PLAIN, type PlayOptions, playScenario } from './play.js';
+import { nodeNames, shrinkList } from './search.js';
+
+/** A datagram, or something else that a node did. */
+export interface StoryStep {
+  /** ms of the network's time, as in the events of a program and in the report of a run. */
+  readonly at: number;
+  readonly from: string;
+  /** Undefined: it is no datagram, and the text follows the name of the node. */
+  readonly to?: string;
+  readonly text: string;
+  /** `lost`: on its way. `wrong`: what shows the fault. `correct`: what a correct node does in its place. */
+  readonly kind: 'given' | 'lost' | 'wrong' | 'correct';
+}
+
+export interface Story {
+  readonly nodes: readonly string[];
+  readonly steps: readonly StoryStep[];
+  /** The requirement that the last steps are about, with its number, if it has one. */
+  readonly requirement: string;
+}
+
+/** As an SVG. `about`: what is wrong, for those who do not see it. */
+export function drawStory({ nodes, steps, requirement }: Story, about: string): string {
+  const drawn = steps.map(({ kind, text, ...step }) => ({
+    ...step,
+    text: kind === 'correct' ? `correct: ${text}` : text,
+    look: kind,
+  }));
+  return sequencePicture({ about: `${about}. ${requirement}`, nodes, steps: drawn });
+}
+
+/** What comes to a node from outside. */
+type Input = ProgramEvent & { readonly event: 'datagram' | 'send' };
+
+/** An instance of an external node, with all that came to it in a run. */
+interface Instance {
+  readonly start: StartEvent;
+  readonly inputs: Input[];
+}
+
+/** Where a node does something else than a correct one. */
+interface Mistake {
+  readonly instance: Instance;
+  readonly before: readonly Input[];
+  readonly input: Input;
+}
+
+/** A datagram. */
+interface Sent {
+  readonly at: number;
+  /** The node's number. */
+  readonly to: number;
+  readonly bytes: Uint8Array;
+}
+
+/** What a node sends at once when something comes to it, and the rumors that it sent before and that may still be on their way. */
+interface Answer {
+  readonly sent: readonly Sent[];
+  readonly before: readonly Sent[];
+}
+
+const addresses = new NodeAddresses();
+
+/**
+ * The story of a scenario that fails. Undefined: each node answers as a correct one would, and no requirement is broken. Throws what playScenario
+ * throws.
+ */
+export async function tellStory(
+  scenario: Scenario,
+  options: PlayOptions & { readonly programStarter: ProgramPool },
+): Promise<Story | undefined> {
+  const instances: Instance[] = [];
+  const lost: StoryStep[] = [];
+  const instanceOf = (name: string): Instance => instances.findLast(({ start }) => start.name === name) as Instance;
+  let end: Parameters<StoryTeller['tellEnd']> | undefined;
+  const turns: TurnObserver = {
+    add: (name, event) => {
+      if (event.event === 'start') instances.push({ start: event, inputs: [] });
+      else if (isInput(event)) instanceOf(name).inputs.push(event);
+    },
+    // A program that fails with its first event has no instance yet.
+    fail: (name, event, error) =>
+      void (end ??= [name, event.event === 'start' ? [] : instanceOf(name).inputs, event, error]),
+  };
+  let network: Network | undefined;
+  const observers = [observeLosses(lost)];
+  const failure = await playScenario(scenario, {
+    ...options,
+    turns,
+    observers,
+    onOpen: (opened) => (network = opened),
+  });
+  const { assertion } = failure ?? {};
+  const { violations = [] } = network ?? {};
+  const asserted = assertion?.kind === 'keeps' ? assertion.requirement : undefined;
+  const violation = violations.find(({ requirement }) => requirement === asserted) ?? violations[0];
+  const teller = new StoryTeller(scenario, options.seed, options.programStarter, lost, violation);
+  if (end !== undefined && assertion === undefined) return teller.tellEnd(...end);
+  // The correct one joins no network later, and is never in simple mode.
+  const isComparable = addedNodes(scenario).length === 0 && !instances.some(({ start }) => start.simple);
+  const mistakes = isComparable ? instances.flatMap((instance) => teller.firstMistake(instance) ?? []) : [];
+  const [first] = mistakes.toSorted((a, b) => a.input.now - b.input.now);
+  return first === undefined ? violation && teller.tellViolation(violation) : teller.tell(first, options.signal);
+}
+
+function isInput(event: ProgramEvent): event is Input {
+  return event.event === 'datagram' || event.event === 'send';
+}
+
+/** Notes the rumors that links lose. */
+function observeLosses(lost: StoryStep[]): RunObserverFactory {
+  let last: Uint8Array;
+  return (nodes) => ({
+    sent: (_at, _from, _to, bytes) => void (last = bytes),
+    onPacket: (at, from, to, kind, _bytes, delay) => {
+      if (delay !== DROP || kind !== 'rumor') return;
+      lost.push({ at, from: nodes.nameOf(from), to: nodes.nameOf(to), text: describePacket(last), kind: 'lost' });
+    },
+  });
+}
+
+/** Datagrams that show a violation: the last ones. */
+const MOST_EVIDENCE = 3;
+
+class StoryTeller {
+  private readonly links;
+  private readonly names: readonly string[];
+
+  /** `lost`: rumors that links have lost. `violation`: what is known to be broken; the story is about that. */
+  constructor(
+    private readonly scenario: Scenario,
+    private readonly seed: number,
+    private readonly pool: ProgramPool,
+    private readonly lost: readonly StoryStep[],
+    private readonly violation: DetectedViolation | undefined,
+  ) {
+    this.names = nodeNames(scenario);
+    this.links = linksOf(scenario);
+  }
+
+  firstMistake(instance: Instance): Mistake | undefined {
+    if (this.violation !== undefined && this.names[this.violation.node] !== instance.start.name) return undefined;
+    const inputs = instance.inputs.filter(isReadable);
+    const differences = this.differences(instance, inputs);
+    const at = inputs.findIndex((input, place) => this.isMistake(input, differences[place] as Difference));
+    return at < 0 ? undefined : { instance, before: inputs.slice(0, at), input: inputs[at] as Input };
+  }
+
+  /** By input, how the answer of a node differs from that of a correct one which issues its route rumors when this one does. */
+  private differences(instance: Instance, inputs: readonly Input[]): readonly Difference[] {
+    const sent: Sent[] = [];
+    const own = this.answers(instance, inputs, sent);
+    const { peers, now } = instance.start;
+    // To the correct one a peer says first that it has never heard its name: else it may publish texts again.
+    const first = peers
+      .slice(0, 1)
+      .map((from): Input => ({ event: 'datagram', now, from, data: COURSE_2018.datagrams.greeting }));
+    const correct = this.answers(instance, [...first, ...inputs], [], sent).slice(first.length);
+    return inputs.map((input, place) => this.differenceOf(input, own[place] as Answer, correct[place] as Answer));
+  }
+
+  /** Without a missing Status, which may still come, unless that is what is broken. */
+  private differenceOf(input: Input, own: Answer, correct: Answer): Difference {
+    const difference = differenceOf(input, own, correct);
+    const [wrong, missing] = difference;
+    if (requirementOf(input, difference) !== 'G5' || this.violation?.requirement === 'G5') return difference;
+    return [wrong, missing.filter(({ bytes }) => datagramKind(bytes) !== 'status')];
+  }
+
+  /** Whether an answer that differs so is part of what is broken. Where that is not known, what is missing may still come, but for what a Status asks for. */
+  private isMistake(input: Input, [wrong, missing]: Difference): boolean {
+    const { violation } = this;
+    if (violation !== undefined)
+      return wrong.length + missing.length > 0 && violation.evidence.some(({ at }) => at === input.now);
+    const isAsked =
+      requirementOf(input, [wrong, missing]) === 'G10' && missing.some(({ bytes }) => datagramKind(bytes) === 'rumor');
+    return wrong.length > 0 || isAsked;
+  }
+
+  async tell({ instance, before, input }: Mistake, signal: AbortSignal | undefined): Promise<Story> {
+    const differenceAfter = (inputs: readonly Input[]) =>
+      this.differences(instance, [...inputs, input]).at(-1) as Difference;
+    const shown = inShort(differenceAfter(before));
+    const needed = await shrinkList(before, async (kept) => {
+      await new Promise<void>((resolve) => EVENT_LOOP.soon(resolve)); // in which the signal may be aborted
+      signal?.throwIfAborted();
+      return inShort(differenceAfter(kept)) === shown;
+    });
+    const difference = differenceAfter(needed);
+    const [wrong, missing] = difference;
+    const { name } = instance.start;
+    const at = input.now;
+    const correct = this.describeAnswer(at, name, [missing, wrong], 'correct');
+    const isRepeated = ({ from, to, text }: StoryStep): boolean =>
+      correct.some((step) => step.from === from && step.to === to && step.text === text);
+    const lost = this.lost.filter((step) => step.at < at && (step.to === name || isRepeated(step))).slice(-1);
+    const given = [...needed, input].map((each) => this.describeInput(each, name));
+    return this.storyOf(inWords(this.violation?.requirement ?? requirementOf(input, difference)), [
+      ...[...given, ...lost].toSorted((a, b) => a.at - b.at),
+      ...this.describeAnswer(at, name, [wrong, missing], 'wrong'),
+      ...correct,
+    ]);
+  }
+
+  /** Where no single answer is wrong: too many are, or something never came. */
+  tellViolation({ requirement, node, at, description, evidence }: DetectedViolation): Story {
+    const name = this.names[node] as string;
+    const datagrams = evidence.slice(-MOST_EVIDENCE).map(({ at: sentAt, from, to, bytes }): StoryStep => {
+      const ends = { from: this.names[from] as string, to: this.names[to] as string };
+      return {
+        at: sentAt,
+        ...ends,
+        text: describePacket(bytes),
+        kind: from === node && sentAt === at ? 'wrong' : 'given',
+      };
+    });
+    return this.storyOf(inWords(requirement), [...datagrams, { at, from: name, text: description, kind: 'wrong' }]);
+  }
+
+  /** Of a program that ended, or broke the rules of docs/lines.md, in answer to an event. */
+  tellEnd(name: string, inputs: readonly Input[], event: ProgramEvent, { message }: Error): Story {
+    const given = [...inputs, event].slice(-MOST_EVIDENCE).map((each) => this.describeInput(each, name));
+    const text = splitFailure(message).title.replace(`${name} `, '');
+    const end: StoryStep = { at: event.now, from: name, text, kind: 'wrong' };
+    return this.storyOf('a program answers each event, until its network is over', [...given, end]);
+  }
+
+  /**
+   * What a node sends in answer to each of these inputs, when nothing else comes to it. `sent`: gets all that it sends. `replaced`: what the external node sent
+   * whose place a correct one takes, which issues route rumors when that one did.
+   */
+  private answers(
+    instance: Instance,
+    inputs: readonly Input[],
+    sent: Sent[],
+    replaced?: readonly Sent[],
+  ): readonly Answer[] {
+    const { start } = instance;
+    const own = this.names.indexOf(start.name);
+    const { now: startedAt, ...facts } = start; // the time of this network begins with the instance
+    const program = programFor({ name: start.name }, this.scenario.programs) as ExternalProgram;
+    let played: ProgramNode | undefined;
+    const network = EmulatedNetwork.open({
+      links: this.links,
+      nodes: this.names.map((name) => ({ name })),
+      seed: this.seed,
+      settings: { ...start.settings, ...PLAIN, routeRumors: 0 },
+      behaviour: { transitTime: () => DROP, extraCopies: () => 0, changeOf: () => undefined },
+      createObservers: () => ({
+        datagramObservers: [{ sent: (at, from, to, bytes) => void (from === own && sent.push({ at, to, bytes })) }],
+      }),
+      createProgramNodes: (network) => ({
+        ...NO_PROGRAMS,
+        create: (node, { peers }) => {
+          if (node !== own || replaced !== undefined) return undefined;
+          // What goes to itself, or to nobody, is lost.
+          const send = (data: Uint8Array, to: number) =>
+            to !== own && to in this.names && network.transmit(data, network.peer(to), data.length);
+          const host = { addresses, format: COURSE_2018.datagrams, send, onPrinted: () => {}, onFailure: () => {} };
+          return (played = new ProgramNode(this.pool.start(program), host, facts, peers));
+        },
+      }),
+    });
+    let early = inputs.length;
+    const answers = inputs.map((input, place) => {
+      runBeside(replaced ?? [], network, own, input.now - startedAt);
+      if (replaced !== undefined && early === inputs.length && isEarly(input, network.node(own))) early = place;
+      const before = sent.filter(
+        ({ at, bytes }) => at > network.now - start.settings.ackTimeout && datagramKind(bytes) === 'rumor',
+      );
+      const { length } = sent;
+      if (input.event === 'datagram')
+        network.deliver(own, addresses.nodeOf(input.from) as number, input.data, input.data.length);
+      else network.act(own, (node) => void (played === undefined ? node.publish(input.text) : played.send(input.text)));
+      return { sent: sent.slice(length), before };
+    });
+    played?.end();
+    if (early >= inputs.length - 1) return answers;
+    // Nodes of this program keep a rumor that came before its turn, and others may forget it: what follows is answered as if it had never come.
+    return [
+      ...answers.slice(0, early + 1),
+      ...this.answers(instance, inputs.toSpliced(early, 1), [], replaced).slice(early),
+    ];
+  }
+
+  private storyOf(requirement: string, steps: readonly StoryStep[]): Story {
+    const nodes = this.names.filter((name) => steps.some(({ from, to }) => from === name || to === name));
+    return { nodes, steps, requirement };
+  }
+
+  private describeInput(input: ProgramEvent, name: string): StoryStep {
+    const at = input.now;
+    if (input.event === 'send') return { at, from: name, text: `publishes “${input.text}”`, kind: 'given' };
+    if (input.event !== 'datagram')
+      return { at, from: name, text: `gets ${shorten(toLine(input).trimEnd())}`, kind: 'given' };
+    const from = this.names[addresses.nodeOf(input.from) as number] as string;
+    return { at, from, to: name, text: describePacket(input.data), kind: 'given' };
+  }
+
+  /** `other`: what the other node sends in its place. */
+  private describeAnswer(at: number, from: string, [answer, other]: Difference, kind: StoryStep['kind']): StoryStep[] {
+    const kinds = new Set(other.map(({ bytes }) => datagramKind(bytes)));
+    if (answer.length === 0) return [{ at, from, text: `sends no ${[...kinds].join(' or ')}`, kind }];
+    return answer.map(({ to, bytes }) => ({
+      at,
+      from,
+      to: this.names[to] as string,
+      text: describePacket(bytes),
+      kind,
+    }));
+  }
+}
+
+/** Lets time pass for a node until `end`. It issues route rumors when the external node did that has sent all this. */
+function runBeside(sent: readonly Sent[], network: EmulatedNetwork, own: number, end: number): void {
+  const runTo = (at: number): unknown => network.runUntil(() => false, at - network.now);
+  for (const { at, bytes } of sent.filter((each) => each.at >= network.now && each.at <= end)) {
+    const [rumor, node] = [rumorIn(bytes), network.node(own)];
+    if (rumor?.text !== '' || rumor.origin !== node.name || rumor.id !== node.nextId(node.name)) continue;
+    runTo(at);
+    network.act(own, () => node.issueRoute());
+  }
+  runTo(end);
+}
+
+/** What links have damaged some nodes read, and others drop: it is nothing by which to judge them. */
+function isReadable(input: Input): boolean {
+  return input.event !== 'datagram' || typeof decode(input.data, 'course') === 'object';
+}
+
+/** What an answer has that is wrong, and what it lacks. */
+type Difference = readonly [wrong: readonly Sent[], missing: readonly Sent[]];
+
+/**
+ * How the answer of a node differs from that of a correct one, as far as the protocol settles it: to a Status that is the first datagram to its sender. More
+ * may follow, coins decide what others get, and while a rumor is on its way there nothing more need be sent: what the sender lacks of that is the answer. Of which
+ * origin it gets the next one is open, and a rumor may be passed on again.
+ */
+function differenceOf(input: Input, own: Answer, correct: Answer): Difference {
+  const sender = input.event === 'datagram' ? addresses.nodeOf(input.from) : undefined;
+  const isStatus = input.event === 'datagram' && datagramKind(input.data) === 'status';
+  const relevantOf = (sent: readonly Sent[]): readonly Sent[] =>
+    isStatus ? sent.filter(({ to }) => to === sender).slice(0, 1) : sent;
+  const keyOf = ({ to, bytes }: Sent): string => `${to === sender} ${standardPartOf(bytes)}`;
+  const without = (some: readonly Sent[], others: readonly Sent[]): readonly Sent[] => {
+    const known = new Set(others.map(keyOf));
+    return some.filter((each) => !known.has(keyOf(each)));
+  };
+  const onItsWay = isStatus ? correct.before.filter(({ bytes }) => isLacked(bytes, input.data)) : [];
+  const [given, expected] = [relevantOf(own.sent), relevantOf([...correct.sent, ...onItsWay])];
+  const isAwaited = given.length === 0 && own.before.some(({ to }) => to === sender);
+  const isOnItsWay = isAwaited || without(given, correct.before).length < given.length;
+  const [origin, other] = [given, expected].map(([answer]) => answer && rumorIn(answer.bytes)?.origin);
+  const isOtherOrigin = origin !== undefined && other !== undefined && origin !== other;
+  if (isStatus && (isOnItsWay || isOtherOrigin)) return [[], []];
+  const passedOn = input.event === 'datagram' ? [{ at: input.now, to: Number.NaN, bytes: input.data }] : [];
+  return [without(given, [...expected, ...passedOn]), without(expected, given)];
+}
+
+/** The packets by which two answers differ, whoever they are for: dice may decide that. */
+function inShort(difference: Difference): string {
+  return difference.map((some) => some.map(({ bytes }) => describePacket(bytes)).join()).join('; ');
+}
+
+/** Whether the sender of a Status lacks a rumor. */
+function isLacked(rumor: Uint8Array, status: Uint8Array): boolean {
+  const [sent, held] = [decode(rumor, 'course') as Rumor, decode(status, 'course') as Status];
+  return (held.want.find(({ identifier }) => identifier === sent.origin)?.nextId ?? 1) <= sent.id;
+}
+
+/** Whether it is a rumor before its turn. */
+function isEarly(input: Input, node: Node): boolean {
+  const rumor = input.event === 'datagram' ? rumorIn(input.data) : undefined;
+  return rumor !== undefined && rumor.id > node.nextId(rumor.origin);
+}
+
+function rumorIn(bytes: Uint8Array): Rumor | undefined {
+  const packet = decode(bytes, 'course');
+  return typeof packet === 'object' && packet.kind === 'rumor' ? packet : undefined;
+}
+
+/** The requirement that a wrong answer breaks. `missing`: what a correct one has. */
+function requirementOf(input: Input, [wrong, missing]: Difference): TrafficRequirement {
+  const hasStatus = (answer: readonly Sent[]): boolean => answer.some(({ bytes }) => datagramKind(bytes) === 'status');
+  if (input.event === 'send') return 'G1';
+  if (datagramKind(input.data) === 'status') return missing.length === 0 ? 'G14' : 'G10';
+  return hasStatus(missing) && !hasStatus(wrong) ? 'G5' : 'G3';
+}
+
+function inWords(requirement: TrafficRequirement): string {
+  return `${requirement}: ${TRAFFIC_REQUIREMENTS[requirement]}`;
+}
+
+/** A datagram in a few words, as `rumor n1 2 “b”` or `status: n1 3 is next`. */
+function describePacket(bytes: Uint8Array): string {
+  const packet = decode(bytes, 'course');
+  if (typeof packet === 'string' || (packet.kind !== 'rumor' && packet.kind !== 'status'))
+    return describeDatagram(bytes);
+  if (packet.kind === 'rumor') return `rumor ${packet.origin} ${packet.id} “${packet.text}”`;
+  if (packet.want.length === 0) return 'status: I hold nothing';
+  return `status: ${packet.want.map(({ identifier, nextId }) => `${identifier} ${nextId}`).join(', ')} is next`;
+}

@@ -1,0 +1,407 @@
+// Which runs a sweep has: every combination of its parameters with the same seeds, in parts that machines can share. And its folder: a file for each part,
+// to which each run adds a line. Whoever was killed goes on after its last whole line, and results come from the lines alone.
+import { createHash } from 'node:crypto';
+import { existsSync, readdirSync, readFileSync, statfsSync } from 'node:fs';
+import { basename, join } from 'node:path';
+import { invalidRequest, PeersterError } from '../../../core/protocol/errors.js';
+import { Random } from '../../../core/protocol/random.js';
+import { CONSTANTS } from '../../../core/protocol/settings.js';
+import { ensureFolder } from '../../../node/storage/ensure-folder.js';
+import { PUBLIC, removeAbandoned, replaceFile } from '../../../node/storage/partial-files.js';
+import { type Provenance, provenanceInWords } from '../../report/provenance.js';
+import { isPreciseEnough, type SweepParameter, type SweepResults, type SweepRun } from '../../report/sweep/measures.js';
+import type { EngineKind } from '../../scenario/scenario-node.js';
+import { type FileChange, findPath, parseAssignment } from '../../scenario/yaml/changes/parse-changed-file.js';
+import { bytes, duration, fraction } from '../../scenario/yaml/shape/units.js';
+
+/** All runs of a sweep: each combination of the parameters' values with the same seeds. */
+interface SweepPlan {
+  readonly parameters: readonly SweepParameter[];
+  /** The first seed; each further run of a combination has the next one. */
+  readonly seed: number;
+  /** Of each combination; with `until` the most of them. */
+  readonly runs: number;
+  /** Half the width of the main measure's interval, as a share of its median, with which a combination ends. */
+  readonly until?: number | undefined;
+}
+
+/** The place of a run in its sweep. */
+export interface PlannedRun {
+  /** Runs are numbered seed by seed, so that more runs only add numbers. */
+  readonly number: number;
+  /** A place in `combinationsOf`. */
+  readonly combination: number;
+  readonly seed: number;
+}
+
+/** A share of the runs of a sweep. */
+export interface SweepPart {
+  /** From 1. */
+  readonly part: number;
+  readonly parts: number;
+}
+
+/** The values of each combination, in the order of the parameters. The last parameter changes fastest. */
+export function combinationsOf(parameters: readonly SweepParameter[]): readonly (readonly string[])[] {
+  return parameters.reduce<readonly (readonly string[])[]>(
+    (before, { values }) => before.flatMap((combination) => values.map((value) => [...combination, value])),
+    [[]],
+  );
+}
+
+/** What the values of a combination change in the network file. */
+export function changesOf(parameters: readonly SweepParameter[], values: readonly string[]): readonly FileChange[] {
+  return parameters.map(({ name }, at) => ({ name, value: values[at] as string }));
+}
+
+export function countCombinations(parameters: readonly SweepParameter[]): number {
+  return parameters.reduce((count, { values }) => count * values.length, 1);
+}
+
+/** In the order of their numbers. */
+export function runsOf({ parameters, seed, runs }: SweepPlan): readonly PlannedRun[] {
+  const combinations = countCombinations(parameters);
+  return Array.from({ length: combinations * runs }, (_, number) => ({
+    number,
+    combination: number % combinations,
+    seed: seed + Math.floor(number / combinations),
+  }));
+}
+
+/**
+ * The part of a run, from 1. Of each `parts` runs that follow one another every part has one, chosen at random, so that all parts have runs of slow and of
+ * quick combinations.
+ */
+export function partOf(number: number, parts: number): number {
+  const turn = new Random(Math.floor(number / parts)).below(parts);
+  return ((number + turn) % parts) + 1;
+}
+
+/** The part that plays a run. With `until` all runs of a combination are in one part: only there it is known when they are enough. */
+export function partOfRun({ until }: SweepPlan, { number, combination }: PlannedRun, parts: number): number {
+  return partOf(until === undefined ? number : combination, parts);
+}
+
+/** The values of a parameter for a table, with the unit that they have in common. */
+interface Cells {
+  readonly unit: string | undefined;
+  readonly cells: readonly string[];
+}
+
+/** Durations are numbers of ms, sizes are numbers of bytes, and shares are from 0 to 1. Anything else is as it is written: `007` may be a name. `unit`: of bare numbers. */
+export function cellsOf(written: readonly string[], unit?: string): Cells {
+  const values = written.map((value) => value.replaceAll(/^["']|["']$/g, ''));
+  const numbers = values.map((value) => (/^[-+]?[\d.]+(e[-+]?\d+)?$/i.test(value) ? Number(value) : undefined));
+  const convert = (parse: (value: unknown) => number | undefined): readonly string[] | undefined => {
+    const cells = values.map((value, at) => numbers[at] ?? parse(value));
+    return cells.includes(undefined) ? undefined : cells.map(String);
+  };
+  const hasUnits = numbers.includes(undefined);
+  if (!hasUnits && unit === undefined) return { unit, cells: values };
+  const ms = hasUnits || unit === 'ms' ? convert((value) => duration.parse(value)) : undefined;
+  if (ms !== undefined) return { unit: 'ms', cells: ms };
+  const sizes = hasUnits || unit === 'bytes' ? convert((value) => bytes.parse(value)) : undefined;
+  if (sizes !== undefined) return { unit: 'bytes', cells: sizes };
+  return { unit: undefined, cells: convert((value) => fraction.parse(value)) ?? values };
+}
+
+/** What every run has of its own, or what only names a network: [name, what to do instead]. */
+const NOT_VARIED: Readonly<Record<string, string>> = {
+  seed: 'every run has its own: say --runs and --seed',
+  engine: 'say --engine',
+  name: 'it changes no run',
+  about: 'it changes no run',
+  pcap: 'a sweep writes no captures',
+};
+
+/** A parameter as `loss=0,5%`: its name and its values as in a network file. Throws INVALID_REQUEST. */
+export function parseParameter(text: string): SweepParameter {
+  const { name, values } = parseAssignment(text);
+  const instead = NOT_VARIED[name];
+  if (instead !== undefined) throw invalidRequest(`${name} cannot be varied: ${instead}`);
+  const [part, setting] = findPath(name);
+  const { unit, cells } = cellsOf(values, part === 'settings' ? unitOfSetting(setting) : undefined);
+  const twice = values.find((_, at) => cells.indexOf(cells[at] as string) < at);
+  if (twice !== undefined) throw invalidRequest(`${name} has the value ${twice} twice: name each one once`);
+  return { name, column: unit === undefined ? name : `${name}_${unit}`, values, cells };
+}
+
+/** Throws INVALID_REQUEST where two of them are the same place in the file. */
+export function checkParameters(parameters: readonly SweepParameter[]): void {
+  const places = parameters.map(({ name }) => findPath(name).join('.'));
+  const twice = parameters.find((_, at) => places.indexOf(places[at] as string) < at);
+  if (twice !== undefined) throw invalidRequest(`${twice.name} is varied twice: put all its values into one list`);
+}
+
+function unitOfSetting(name = ''): string | undefined {
+  return Object.hasOwn(CONSTANTS, name) ? CONSTANTS[name as keyof typeof CONSTANTS].unit : undefined;
+}
+
+const PROVENANCE = 'provenance.json';
+const PART_NAME = /^part-(\d+)-of-(\d+)\.jsonl$/;
+/** Bytes that a run takes in the file of its part, with some more for long lists of broken assertions. */
+const RUN_BYTES = 600;
+
+/** A folder with the finished runs of a sweep: a file for each part, which is there as a whole or not at all. Several machines may share it. */
+export class SweepFolder {
+  readonly header: PartHeader;
+
+  private constructor(
+    readonly path: string,
+    readonly sweep: SweepProvenance,
+  ) {
+    this.header = { sweep: fingerprintOfSweep(sweep), version: sweep.version };
+  }
+
+  /** The folder of a sweep that has begun. Throws INVALID_REQUEST where there is none. */
+  static open(path: string): SweepFolder {
+    const sweep = readProvenance(path);
+    if (sweep === undefined) throw invalidRequest(`${path} is not the folder of a sweep: it has no ${PROVENANCE}`);
+    return new SweepFolder(path, sweep);
+  }
+
+  /** Begins a sweep in a folder, or goes on with it: the folder's sweep has as many runs as the last command says. Throws INVALID_REQUEST for the folder of another sweep, and DISK_FAILED where nothing can be written. */
+  static begin(path: string, sweep: SweepProvenance): SweepFolder {
+    const before = readProvenance(path);
+    const difference =
+      before && CONDITIONS.find(([, valueOf]) => JSON.stringify(valueOf(before)) !== JSON.stringify(valueOf(sweep)));
+    if (difference !== undefined)
+      throw invalidRequest(`${path} has the runs of another sweep, with another ${difference[0]}: take another folder`);
+    const isNew = before?.runs !== sweep.runs || before.until !== sweep.until;
+    const folder = new SweepFolder(path, isNew ? sweep : before);
+    folder.prepare(countCombinations(sweep.parameters) * sweep.runs * RUN_BYTES);
+    if (isNew) folder.write(PROVENANCE, `${JSON.stringify(sweep, undefined, 2)}\n`);
+    return folder;
+  }
+
+  /** The runs of all parts. Throws INVALID_REQUEST for a file that does not belong here. */
+  readRuns(): FinishedRuns {
+    const runs: FinishedRuns = new Map();
+    for (const { name } of this.listParts()) readPart(join(this.partFolder, name), this.header, runs);
+    return runs;
+  }
+
+  pathOf({ part, parts }: SweepPart): string {
+    return join(this.partFolder, `part-${part}-of-${parts}.jsonl`);
+  }
+
+  /** Into how many parts the sweep was divided, as the files show. */
+  get parts(): number {
+    return this.listParts().reduce((most, { parts }) => Math.max(most, parts), 1);
+  }
+
+  /** Writes a result beside the parts, and returns its path. Throws DISK_FAILED. */
+  write(name: string, text: string): string {
+    const path = join(this.path, name);
+    writeResult(path, text);
+    return path;
+  }
+
+  private get partFolder(): string {
+    return join(this.path, 'parts');
+  }
+
+  /** In an order that does not depend on the file system. */
+  private listParts(): readonly { readonly name: string; readonly parts: number }[] {
+    const names = existsSync(this.partFolder) ? readdirSync(this.partFolder).sort() : [];
+    return names
+      .filter((name) => PART_NAME.test(name))
+      .map((name) => ({ name, parts: Number(PART_NAME.exec(name)?.[2]) }));
+  }
+
+  /** Throws DISK_FAILED unless so many bytes can be written. */
+  private prepare(bytes: number): void {
+    try {
+      ensureFolder(this.partFolder);
+    } catch (error) {
+      throw new PeersterError('DISK_FAILED', `cannot write into ${this.path}: ${(error as Error).message}`);
+    }
+    removeAbandoned(this.partFolder);
+    const { bavail, bsize } = statfsSync(this.partFolder);
+    const free = bavail * bsize;
+    if (free < bytes)
+      throw new PeersterError(
+        'DISK_FAILED',
+        `the disk of ${this.path} is full: ${toMebibytes(bytes)} MiB are needed, ${toMebibytes(free)} are free`,
+      );
+  }
+}
+
+function toMebibytes(bytes: number): string {
+  return (bytes / 2 ** 20).toFixed(1);
+}
+
+function readProvenance(path: string): SweepProvenance | undefined {
+  const file = join(path, PROVENANCE);
+  if (!existsSync(file)) return undefined;
+  try {
+    const sweep = JSON.parse(readFileSync(file, 'utf8')) as SweepProvenance | null;
+    if (!Array.isArray(sweep?.parameters)) throw new Error('it describes no sweep');
+    return sweep;
+  } catch (error) {
+    throw invalidRequest(
+      `${file} cannot be read (${(error as Error).message}): remove it, and the command of the sweep makes it again`,
+    );
+  }
+}
+
+/** The runs that a sweep needs: with `until` fewer than planned. Where runs are missing, all later ones of their combination may be needed. */
+export function neededRuns(plan: SweepPlan, finished: FinishedRuns): readonly PlannedRun[] {
+  const { until } = plan;
+  if (until === undefined) return runsOf(plan);
+  return byCombination(runsOf(plan)).flatMap((runs) => [...runsUntil(runs, until, finished)]);
+}
+
+/**
+ * The runs of a combination, in the order of their seeds, until those that are over are precise enough. Who plays them adds each to `finished` before
+ * taking the next one, so that their number depends on the runs alone.
+ */
+export function* runsUntil(runs: readonly PlannedRun[], until: number, finished: FinishedRuns): Generator<PlannedRun> {
+  const over: SweepRun[] = [];
+  for (const [place, run] of runs.entries()) {
+    if (over.length === place && isPreciseEnough(over, until)) return;
+    yield run;
+    const result = finished.get(run.number);
+    if (result !== undefined) over.push(result);
+  }
+}
+
+/** Runs in a list for each combination, in their order. */
+export function byCombination(runs: readonly PlannedRun[]): readonly (readonly PlannedRun[])[] {
+  const all = new Map<number, PlannedRun[]>();
+  for (const run of runs) {
+    const list = all.get(run.combination);
+    if (list === undefined) all.set(run.combination, [run]);
+    else list.push(run);
+  }
+  return [...all.values()];
+}
+
+/** Finished runs by their numbers. */
+export type FinishedRuns = Map<number, SweepRun>;
+
+/** The first line of a part's file. */
+interface PartHeader {
+  readonly sweep: string;
+  readonly version: string;
+}
+
+/** Replaces the file of a part: lines of JSON, of which the first says to which sweep it belongs. Throws DISK_FAILED. */
+function writePart(path: string, header: PartHeader, runs: FinishedRuns): void {
+  const lines = [...runs].sort(([one], [other]) => one - other).map(([number, run]) => ({ run: number, ...run }));
+  writeResult(path, [header, ...lines].map((line) => `${JSON.stringify(line)}\n`).join(''));
+}
+
+/** Adds the runs of a part's file, if it is there, to others. Throws INVALID_REQUEST for a damaged file, and for one of another sweep or version. */
+function readPart(path: string, header: PartHeader, runs: FinishedRuns): void {
+  if (!existsSync(path)) return;
+  const [{ sweep, version }, ...lines] = parseLines(path);
+  const remedy = `take ${basename(path)} out of the folder`;
+  if (version !== header.version)
+    throw invalidRequest(`${path} was made by Peerster ${version}, the others by ${header.version}: ${remedy}`);
+  if (sweep !== header.sweep) throw invalidRequest(`${path} is a part of another sweep: ${remedy}`);
+  for (const { run, ...rest } of lines as (SweepRun & { readonly run: number })[])
+    if (!runs.has(run)) runs.set(run, reviveRun(rest));
+}
+
+function parseLines(path: string): [PartHeader, ...unknown[]] {
+  try {
+    const lines = readFileSync(path, 'utf8').trimEnd().split('\n');
+    const [first, ...others] = lines.map((line) => JSON.parse(line) as unknown);
+    if (typeof (first as PartHeader | null)?.sweep !== 'string') throw new Error('its first line names no sweep');
+    return [first as PartHeader, ...others];
+  } catch (error) {
+    throw invalidRequest(
+      `${path} cannot be read (${(error as Error).message}): remove it, and its runs are played again`,
+    );
+  }
+}
+
+/** JSON has no Infinity, which stands for what was never reached: it is written as null. */
+function reviveRun(run: SweepRun): SweepRun {
+  const measures = Object.entries(run.measures).map(([column, value]) => [column, value ?? Number.POSITIVE_INFINITY]);
+  return { ...run, measures: Object.fromEntries(measures) as SweepRun['measures'] };
+}
+
+/** Share of the time played so far that a process loses at most when it is killed. */
+const MOST_LOST = 0.1;
+/** Ms from one save to the next: many processes may share the disk. */
+const [SHORTEST_INTERVAL, LONGEST_INTERVAL] = [250, 30_000];
+/** Share of the time in which a slow disk is written to at most. */
+const MOST_SAVING = 0.02;
+
+/** The finished runs of one part, which are saved now and then. Another process that plays the same part at once adds to them. */
+export class PartRecorder {
+  private readonly runs: FinishedRuns = new Map();
+  private readonly startedAt = performance.now();
+  private nextSave = 0;
+
+  /** Throws what `save` throws: a folder that cannot be written is found before the first run. */
+  constructor(
+    private readonly path: string,
+    private readonly header: PartHeader,
+  ) {
+    this.save();
+  }
+
+  has(number: number): boolean {
+    return this.runs.has(number);
+  }
+
+  add(number: number, run: SweepRun): void {
+    this.runs.set(number, run);
+    if (performance.now() >= this.nextSave) this.save();
+  }
+
+  /** Throws what readPart and writePart throw. */
+  save(): void {
+    const began = performance.now();
+    readPart(this.path, this.header, this.runs);
+    writePart(this.path, this.header, this.runs);
+    const now = performance.now();
+    const interval = Math.min(Math.max((now - this.startedAt) * MOST_LOST, SHORTEST_INTERVAL), LONGEST_INTERVAL);
+    this.nextSave = now + Math.max(interval, (now - began) / MOST_SAVING);
+  }
+}
+
+/** What a sweep was made from and by. Its command is for all parts, without its folder; `settings` are those of the first combination. */
+export interface SweepProvenance extends SweepPlan, Provenance {
+  /** Of the network. */
+  readonly title: string;
+  readonly engine: EngineKind;
+}
+
+/** What decides the result of a run, in words. Folders and commands do not, nor does the number of runs. */
+const CONDITIONS: readonly (readonly [what: string, valueOf: (sweep: SweepProvenance) => unknown])[] = [
+  ['version of Peerster', ({ version }) => version],
+  ['network file, graph, trace or rule', ({ files }) => files.map(({ sha256 }) => sha256)],
+  ['list of varied values', ({ parameters }) => parameters.map(({ name, values }) => [name, values])],
+  ['engine', ({ engine }) => engine],
+  ['first seed', ({ seed }) => seed],
+];
+
+/** A hash that sweeps with the same runs have in common. */
+function fingerprintOfSweep(sweep: SweepProvenance): string {
+  const conditions = CONDITIONS.map(([, valueOf]) => valueOf(sweep));
+  return createHash('sha256').update(JSON.stringify(conditions)).digest('hex').slice(0, 16);
+}
+
+/** The finished runs by their combinations. They depend on nothing but the runs: not on the parts, the order, or the machine. */
+export function resultsOf(sweep: SweepProvenance, finished: FinishedRuns): SweepResults {
+  const { title, parameters } = sweep;
+  const combinations = combinationsOf(parameters).map((values) => ({ values, runs: [] as SweepRun[] }));
+  for (const { number, combination } of neededRuns(sweep, finished)) {
+    const run = finished.get(number);
+    if (run !== undefined) combinations[combination]?.runs.push(run);
+  }
+  return { title, provenance: provenanceInWords(sweep), parameters, combinations };
+}
+
+/** Writes a file as a whole, or leaves the old one as it is. Throws DISK_FAILED with its name. */
+function writeResult(path: string, text: string): void {
+  try {
+    replaceFile(path, text, PUBLIC);
+  } catch (error) {
+    throw new PeersterError('DISK_FAILED', `cannot write ${path}: ${(error as Error).message}`);
+  }
+}

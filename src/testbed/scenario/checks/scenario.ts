@@ -1,0 +1,448 @@
+// What contradicts itself in a scenario that was read without a mistake: unknown nodes, commands that find nothing to do, assertions that no run
+// could break.
+import { BOUNDS } from '../../../core/protocol/bounds.js';
+import { invalidSetting, PeersterError } from '../../../core/protocol/errors.js';
+import { checkNameInNetwork } from '../../../core/protocol/node-name.js';
+import { Random } from '../../../core/protocol/random.js';
+import { checkSettingsOfSimpleMode, settings } from '../../../core/protocol/settings.js';
+import { checkText } from '../../../core/protocol/validity.js';
+import { type Assertion, isBounded, timesOfAssertion } from '../assertion.js';
+import { planChurn } from '../churn/churn.js';
+import { ActiveFaults } from '../faults/active-faults.js';
+import { checkAttachedFault, describeFault, type LinkFault } from '../faults/fault.js';
+import { createMatcher, describeLinks } from '../faults/link-selector.js';
+import { planMobility } from '../mobility/plan-mobility.js';
+import { formatNames, hasShares, isNamed, unmatchedPatterns } from '../node-patterns.js';
+import { courseOf, courseOfAll, needsRecipe, programFor } from '../programs/external-program.js';
+import { checkEngine, checkProgram, ONE_PROTOCOL } from '../programs/program-check.js';
+import { addedNodes, latestEnd, type Scenario } from '../scenario.js';
+import type { EngineKind } from '../scenario-node.js';
+import { checkSettingsOfNodes, isOfCourse, settingsWithoutRule, spreadingOf } from '../spreading.js';
+import type { AddNote } from '../text-rows.js';
+import { type InitialState, planTimeline } from '../timeline/plan-timeline.js';
+import type { TimelineEntry } from '../timeline/timeline-entry.js';
+import type { Incremental } from '../topology/incremental.js';
+import type { Links } from '../topology/links.js';
+import { resolveLinksIncrementally } from '../topology/resolve-links.js';
+import { TRAFFIC_REQUIREMENTS } from '../traffic-requirements.js';
+import type { Workload } from '../workload.js';
+import { assignmentProblems, errorOf, problemOf, problemOfWork, type ScenarioProblem } from './problem.js';
+
+/** Larger graphs are only made when their network is opened. */
+const MOST_CHECKED_NODES = 20_000;
+
+/**
+ * All problems of a scenario, so that they can be corrected at once. An empty list: it can be opened and played; then notes say what has no effect.
+ * `isRuleReplaced`: options choose the spreading rule, or bring programs or attached nodes, so settings need not fit that of the scenario.
+ */
+export function* checkScenario(
+  scenario: Scenario,
+  addNote: AddNote = () => {},
+  isRuleReplaced = false,
+): Incremental<ScenarioProblem[]> {
+  const sizeError = sizeProblem(scenario.engine, scenario.nodes.length) ?? effortProblem(scenario);
+  if (sizeError !== undefined) return [{ where: scenario.nodes, message: sizeError }];
+  const { links, problem } = yield* tryResolveLinks(scenario);
+  const topologyProblems = problem === undefined ? [] : [problem];
+  const faultProblems = linkProblems(scenario);
+  const possibleLinks = scenario.links.filter(({ fault }) => !faultProblems.some(({ where }) => where === fault));
+  const problems = [
+    ...nodeProblems(scenario),
+    ...(isRuleReplaced ? [] : idleSettingProblems(scenario)),
+    ...programProblems(scenario),
+    ...faultProblems,
+    ...topologyProblems,
+    ...(yield* churnProblems(scenario)),
+    ...(yield* mobilityProblems(scenario)),
+    ...conflictProblems(scenario),
+    ...timelineProblems({ ...scenario, links: possibleLinks }, links),
+    ...workloadProblems(scenario),
+    ...assertionProblems(scenario),
+  ];
+  if (problems.length === 0) yield* notePartsWithoutEffect(scenario, links, addNote);
+  return problems;
+}
+
+function* tryResolveLinks(
+  scenario: Scenario,
+): Incremental<{ readonly links?: Links; readonly problem?: ScenarioProblem }> {
+  if (scenario.nodes.length === 0)
+    return {
+      problem: {
+        where: scenario,
+        message: 'there are no nodes: say nodes, as 20 or [ann, bob], or topology: { file: graph.txt }',
+      },
+    };
+  if (isUnlinked(scenario))
+    return {
+      problem: { where: scenario, message: 'nobody is linked with anybody: say topology, as ring, or mobility' },
+    };
+  if (scenario.nodes.length > MOST_CHECKED_NODES) return {};
+  const { topology, nodes, seed } = scenario;
+  try {
+    return { links: yield* resolveLinksIncrementally(topology, nodes, new Random(seed ?? 1).fork('topology')) };
+  } catch (error) {
+    if (!(error instanceof PeersterError)) throw error;
+    return { problem: { where: typeof topology === 'string' ? scenario : topology, message: error.message } };
+  }
+}
+
+function isUnlinked({ nodes, topology, mobility, timeline }: Scenario): boolean {
+  return (
+    nodes.length > 1 &&
+    topology.length === 0 &&
+    mobility === undefined &&
+    !timeline.some(({ action }) => action.do === 'link')
+  );
+}
+
+/** Nodes that an engine holds at the most. A real one takes two sockets a link and more, and its machine is one. Attached ones take a few connections each. */
+const MOST_NODES: Readonly<Record<EngineKind, number>> = {
+  emulated: 10_000_000,
+  local: 300,
+  processes: 100,
+  attached: 1_000,
+};
+
+/** Why an engine cannot hold so many nodes; undefined where it can. */
+export function sizeProblem(engine: EngineKind, nodes: number): string | undefined {
+  const most = MOST_NODES[engine];
+  if (nodes <= most) return undefined;
+  const instead = engine === 'emulated' ? `take at most ${most}` : `take at most ${most}, or the engine emulated`;
+  return `${nodes} nodes are too many for the engine ${engine}: ${instead}`;
+}
+
+/** Comparisons of a node with what selects nodes: about a second. */
+const MOST_COMPARISONS = 20_000_000;
+
+function effortProblem({
+  nodes,
+  overrides,
+  programs,
+  links,
+  workload,
+  assertions,
+  churn,
+}: Scenario): string | undefined {
+  const selections =
+    overrides.length + programs.length + links.length + workload.length + assertions.length + churn.length ** 2;
+  if (selections * nodes.length <= MOST_COMPARISONS) return undefined;
+  return `${selections} settings, links, workloads and the like are too many for ${nodes.length} nodes: put those that are alike into one`;
+}
+
+/** Problems of the links: invalid faults, and selections of unknown nodes. */
+function linkProblems({ links, nodes }: Scenario): readonly ScenarioProblem[] {
+  const names = nodes.map(({ name }) => name);
+  const faults = new ActiveFaults(new Random(0), names);
+  return links.flatMap((linkFault) => problemOf(linkFault.fault, () => faults.add(linkFault)));
+}
+
+function* idleSettingProblems(scenario: Scenario): Generator<ScenarioProblem> {
+  for (const each of settingsWithoutRule(scenario))
+    yield* problemOf(each, () => checkSettingsOfNodes(each, spreadingOf(scenario)));
+}
+
+/** Problems of the nodes: invalid or repeated names, invalid settings, overrides of unknown nodes. */
+function* nodeProblems(scenario: Scenario): Generator<ScenarioProblem> {
+  const { overrides, nodes } = scenario;
+  const seen = new Set<string>();
+  for (const node of nodes) {
+    yield* problemOf(node, () => checkNameInNetwork(node.name));
+    if (seen.has(node.name))
+      yield { where: nodes, message: `two nodes are called "${node.name}": give each its own name` };
+    seen.add(node.name);
+  }
+  yield* problemOf(scenario.settings, () => settings(scenario.settings));
+  for (const part of [scenario, ...overrides])
+    if ((part.spreading ?? spreadingOf(scenario)) === 'simple')
+      yield* problemOf(part, () => checkSettingsOfSimpleMode({ ...scenario.settings, ...part.settings }));
+  for (const override of overrides) yield* assignmentProblems(override, nodes, () => settings(override.settings));
+}
+
+/** Contradictions reported at once. */
+const MOST_PROBLEMS = 20;
+
+/** Entries after the end, and those that contradict the network as it will be by then. Without `links` no link is known. */
+function* timelineProblems(scenario: Scenario, links: Links | undefined): Generator<ScenarioProblem> {
+  const end = latestEnd(scenario);
+  for (const entry of scenario.timeline)
+    if (entry.at > end)
+      yield {
+        where: entry,
+        message: `at ${entry.at} ms the run is over, for it ends at ${end} ms: do it earlier, or end later`,
+      };
+  yield* contradictions(scenario, links);
+}
+
+/** The contradictions, each reported once: after each one the timeline is checked again without its entry. */
+function* contradictions(scenario: Scenario, links: Links | undefined): Generator<ScenarioProblem> {
+  let initial: InitialState | undefined;
+  if (errorOf(() => (initial = initialStateOf(scenario, links))) !== undefined) return;
+  let entries = scenario.timeline;
+  for (let count = 0; count < MOST_PROBLEMS; count++) {
+    const error = errorOf(() => planTimeline(entries, initial as InitialState));
+    const where = entries[Number(error?.facts['entry'])];
+    if (error === undefined || where === undefined) return;
+    yield { where, message: error.facts['why'] ?? error.message };
+    entries = entries.filter((entry) => entry !== where);
+  }
+}
+
+/** The network of a scenario before anything has happened. Throws what is thrown for impossible faults of its links. */
+export function initialStateOf({ nodes, links: base }: Scenario, links: Links | undefined): InitialState {
+  const names = nodes.map(({ name }) => name);
+  const numbers = new Map(names.map((name, node) => [name, node]));
+  const random = new Random(0);
+  const faults = new ActiveFaults(random, names, base);
+  return {
+    random,
+    names: () => names,
+    state: (name) => (numbers.has(name) ? 'up' : undefined),
+    areLinked: (a, b) => {
+      const [first, second] = [numbers.get(a), numbers.get(b)];
+      return first !== undefined && second !== undefined && links !== undefined && links.indexOf(first, second) >= 0;
+    },
+    faults: faults.list(),
+  };
+}
+
+/** Problems of the assertions: unknown nodes, no messages, no bounds, times after the end. */
+function* assertionProblems(scenario: Scenario): Generator<ScenarioProblem> {
+  const names = namesOf(scenario);
+  const requirements = courseOfAll(scenario.programs).isOurs ? Object.keys(TRAFFIC_REQUIREMENTS) : [];
+  const publishesByItself = scenario.programs.some(({ program }) => program.holds !== undefined);
+  const isNothingPublished =
+    !publishesByItself &&
+    scenario.workload.length === 0 &&
+    !scenario.timeline.some(({ action }) => action.do === 'say');
+  if (isNothingPublished && scenario.assertions.some(({ kind }) => kind !== 'keeps'))
+    yield { where: scenario, message: 'nothing is ever published: add a workload, or leave assert out' };
+  for (const where of scenario.assertions)
+    for (const message of problemsOfAssertion(where, names, requirements, latestEnd(scenario)))
+      yield { where, message };
+}
+
+/** Those that join later too. */
+function namesOf(scenario: Scenario): string[] {
+  const named = [...scenario.nodes, ...addedNodes(scenario)].map(({ name }) => name);
+  const joined = scenario.churn.flatMap((each) => (each.kind === 'joins' ? [`${each.prefix}1`] : [])); // patterns fit the first of each kind
+  return [...named, ...joined];
+}
+
+/** `requirements`: those that traffic can show to be broken. */
+function* problemsOfAssertion(
+  assertion: Assertion,
+  names: readonly string[],
+  requirements: readonly string[],
+  end: number,
+): Generator<string> {
+  if (assertion.kind === 'keeps' && !requirements.includes(assertion.requirement))
+    yield requirements.length === 0
+      ? 'only nodes that speak the protocol of Peerster have requirements: leave out "keeps"'
+      : `traffic shows no requirement "${assertion.requirement}": name one of ${requirements.join(', ')}`;
+  const unknown = 'to' in assertion ? unmatchedPatterns(assertion.to, names) : [];
+  if (unknown.length > 0) yield `no node is called ${unknown.join(', ')}: name those that it is about`;
+  for (const [, time] of timesOfAssertion(assertion))
+    if (time > end)
+      yield `at ${time} ms the run is over, for it ends at ${end} ms: ask for an earlier time, or end later`;
+  if (!isBounded(assertion)) return;
+  const { atLeast, atMost } = assertion;
+  if (atLeast === undefined && atMost === undefined) yield 'it has no bound: say atLeast or atMost';
+  else if (atLeast !== undefined && atMost !== undefined && atLeast > atMost)
+    yield `it is to be at least ${atLeast} and at most ${atMost}: nothing is both`;
+}
+
+/** Problems of the workload: unknown senders, invalid texts, impossible times, and no end. */
+function* workloadProblems(scenario: Scenario): Generator<ScenarioProblem> {
+  for (const where of scenario.workload)
+    for (const message of problemsOfWorkload(where, scenario)) yield { where, message };
+}
+
+function* problemsOfWorkload(workload: Workload, scenario: Scenario): Generator<string> {
+  const { from, start, end, messages, process, size, text } = workload;
+  const names = scenario.nodes.map(({ name }) => name);
+  const unknown = from === 'any' ? [] : unmatchedPatterns(from, names);
+  if (unknown.length > 0) yield `no node is called ${unknown.join(', ')}: name one that sends`;
+  if (process.every === 0) yield 'nothing can be sent every 0 ms: say how long is between';
+  if (end !== undefined && end < start) yield `it is to end at ${end} ms, before it starts at ${start} ms`;
+  if (start > latestEnd(scenario)) yield `it starts at ${start} ms, when the run is over: start earlier, or end later`;
+  if (end === undefined && messages === undefined && scenario.end.kind === 'converged')
+    yield 'it never ends: say messages or until, or end of the run';
+  if (size !== undefined && text !== undefined) yield 'it has a size and a text: leave one of the two out';
+  if (size !== undefined && size.max > BOUNDS.textBytes)
+    yield `${size.max} bytes are too many for a text: ${BOUNDS.textBytes} are the most`;
+  const error = text === undefined ? undefined : errorOf(() => checkText(text));
+  if (error !== undefined) yield error.message;
+}
+
+function* churnProblems({ churn: churns, nodes }: Scenario): Incremental<ScenarioProblem[]> {
+  const names = nodes.map(({ name }) => name);
+  const problems: ScenarioProblem[] = [];
+  for (const churn of churns) problems.push(...(yield* problemOfWork(churn, planChurn(churn, names, new Random(1)))));
+  const restarting = churns.filter(({ kind }) => kind !== 'joins');
+  for (const [at, churn] of restarting.entries()) {
+    const other = restarting
+      .slice(0, at)
+      .find((each) => names.some((name) => isNamed(churn.nodes, name) && isNamed(each.nodes, name)));
+    if (other !== undefined)
+      problems.push({
+        where: churn,
+        message: 'some of these nodes come and go by another churn already: give each node one',
+      });
+  }
+  return problems;
+}
+
+function* mobilityProblems({ mobility, nodes, topology }: Scenario): Incremental<ScenarioProblem[]> {
+  if (mobility === undefined) return [];
+  if (typeof topology === 'string') {
+    const message =
+      'moving nodes are linked by their range: leave the topology out, or name links of nodes that do not move';
+    return [{ where: mobility, message }];
+  }
+  const names = nodes.map(({ name }) => name);
+  return yield* problemOfWork(mobility, planMobility(mobility, names, new Random(1)));
+}
+
+/** Commands that change the state of churning nodes, or the links of moving ones. */
+function* conflictProblems(scenario: Scenario): Generator<ScenarioProblem> {
+  const churned = scenario.churn.filter(({ kind }) => kind !== 'joins').flatMap(({ nodes }) => nodes);
+  const moving = (scenario.mobility?.movements ?? []).flatMap((each) =>
+    each.kind === 'scripted' ? each.paths.map(({ node }) => node) : each.nodes,
+  );
+  for (const where of scenario.timeline) {
+    if (stateChanges(where.action).some((name) => isNamed(churned, name)))
+      yield { where, message: 'this node comes and goes by churn: leave it out of one of the two' };
+    else if (linkChanges(where.action).some((name) => isNamed(moving, name)))
+      yield { where, message: 'this node is linked by its movement: leave it out of one of the two' };
+  }
+}
+
+type Action = TimelineEntry['action'];
+
+function stateChanges(action: Action): readonly string[] {
+  if (action.do === 'say') return [action.from];
+  return 'nodes' in action ? action.nodes : [];
+}
+
+function linkChanges(action: Action): readonly string[] {
+  if (action.do === 'remove') return action.nodes;
+  return 'ends' in action ? action.ends : [];
+}
+
+/** Problems of external programs: invalid ones, those of unknown nodes, and engines that cannot run them. */
+function* programProblems(scenario: Scenario): Generator<ScenarioProblem> {
+  const { programs, nodes, engine, spreading } = scenario;
+  const [first] = programs;
+  if (first === undefined) return;
+  for (const choice of programs) yield* assignmentProblems(choice, nodes, () => checkProgram(choice.program));
+  yield* programs.flatMap((choice) => problemOf(choice, () => checkEngine(choice.program, engine))).slice(0, 1);
+  if (spreading !== undefined && !isOfCourse(spreading) && !hasOwnNodes(scenario))
+    yield { where: first, message: 'no node is ours, so nobody spreads by this rule: leave out "spreading"' };
+  yield* problemOf(first, () => checkProtocols(scenario));
+}
+
+/** Throws INVALID_SETTING where some nodes do not understand the others. */
+export function checkProtocols(scenario: Scenario): void {
+  const known = scenario.programs.filter(({ program }) => !needsRecipe(program) || program.interface !== 'sockets'); // the files of others will show it
+  const courses = [...new Set(known.map(({ program }) => courseOf(program)))];
+  if (courses.length > 1 || (hasOwnNodes(scenario) && courses.some(({ isOurs }) => !isOurs)))
+    throw invalidSetting(ONE_PROTOCOL);
+}
+
+/** Whether some node is not an external program. */
+export function hasOwnNodes({ programs, nodes }: Scenario): boolean {
+  return nodes.some((node) => programFor(node, programs) === undefined);
+}
+
+/**
+ * Adds a note on each part that is without effect: no mistake, since the same file may be played for longer or with another graph, but whoever wrote it expects
+ * something. `links`: of the network at the beginning; undefined: not known.
+ */
+function* notePartsWithoutEffect(scenario: Scenario, links: Links | undefined, addNote: AddNote): Incremental<void> {
+  for (const note of [...lateMovement(scenario), ...lateChurn(scenario)]) addNote(note);
+  if (links === undefined || changesLinks(scenario)) return;
+  const faults = [
+    ...scenario.links,
+    ...scenario.timeline.flatMap(({ action }) => (action.do === 'fault' ? [action.fault] : [])),
+  ];
+  for (const [at, fault] of faults.entries()) {
+    if (!isOnSomeLink(fault, scenario, links))
+      addNote(`the ${describeFault(fault.fault)} has no effect, for no link leads ${describeLinks(fault.on)}`);
+    yield { made: 'commands', count: at + 1 };
+  }
+}
+
+/** Nodes are on their way to the first place after the end. */
+function* lateMovement({ mobility }: Scenario): Generator<string> {
+  if (mobility === undefined) return;
+  const { movements, until } = mobility;
+  const paths = movements.flatMap((each) => (each.kind === 'scripted' ? each.paths : []));
+  const places = paths.flatMap(({ waypoints }) =>
+    waypoints.map(({ at }, index) => ({ at, since: waypoints[index - 1]?.at ?? at })),
+  );
+  const lines = places.map(({ at, since }) => ({ at: since >= until ? at : Math.min(at, until) }));
+  yield* lateLines('places of moving nodes', lines, until, 'movement ends');
+}
+
+function* lateChurn(scenario: Scenario): Generator<string> {
+  for (const churn of scenario.churn) {
+    if (churn.kind !== 'trace') continue;
+    const end = Math.min(churn.until, latestEnd(scenario)) - churn.from;
+    yield* lateLines('commands of a trace of churn', churn.entries, end, 'it ends');
+  }
+}
+
+function* lateLines(
+  what: string,
+  all: readonly { readonly at: number }[],
+  end: number,
+  ending: string,
+): Generator<string> {
+  const late = all.filter(({ at }) => at > end);
+  if (late.length > 0)
+    yield `${late.length} of ${all.length} ${what} have no effect: ${ending} at ${end} ms, and the first of them is at ${late[0]?.at} ms`;
+}
+
+function changesLinks({ mobility, churn, timeline }: Scenario): boolean {
+  return (
+    mobility !== undefined ||
+    churn.some(({ kind }) => kind === 'joins') ||
+    timeline.some(({ action }) => action.do === 'link' || action.do === 'add')
+  );
+}
+
+function isOnSomeLink({ on }: LinkFault, { nodes }: Scenario, links: Links): boolean {
+  const matcher = createMatcher(on);
+  if (matcher === undefined || (on.links !== 'all' && hasShares(on.groups))) return true;
+  for (const [node, { name }] of nodes.entries()) matcher.addNode(node, name);
+  for (let node = 0; node < links.nodes; node++) {
+    if (!matcher.includesNode(node)) continue;
+    for (let at = 0; at < links.degree(node); at++) {
+      const neighbour = links.neighbour(node, at);
+      if (matcher.matches(node, neighbour) || matcher.matches(neighbour, node)) return true;
+    }
+  }
+  return false;
+}
+
+/**
+ * Throws INVALID_SETTING for nodes of a scenario, also for those that join later, that are in no list, and UNSUPPORTED for what attached nodes cannot do:
+ * before any of them is touched. The timeline has to contain what comes of churn and movement.
+ */
+export function checkAttached({ attached, nodes, timeline, links, programs }: Scenario): void {
+  if (attached.length === 0)
+    throw invalidSetting(
+      'the engine "attached" needs a list of nodes: give it by --attach FILE, or make the file that "attach" names in the network file',
+    );
+  if (programs.length > 0)
+    throw new PeersterError('UNSUPPORTED', 'attached nodes run Peerster already: leave out the external programs');
+  const listed = new Set(attached.map(({ name }) => name));
+  const missing = [...nodes, ...addedNodes({ timeline })].map(({ name }) => name).filter((name) => !listed.has(name));
+  if (missing.length > 0)
+    throw invalidSetting(
+      `the list of attached nodes has ${listed.size}, and not ${formatNames(missing)}: start them and add them, or take fewer nodes`,
+    );
+  for (const fault of links) checkAttachedFault(fault);
+  for (const { action } of timeline) if (action.do === 'fault') checkAttachedFault(action.fault);
+}

@@ -1,0 +1,229 @@
+import { invalidRequest, invalidSetting } from '../../../core/protocol/errors.js';
+import type { Random } from '../../../core/protocol/random.js';
+import type { DurationDistribution, KindDefinition, KindFields, KindValues } from '../kinds.js';
+import { exp, ln } from '../links/quantiles.js';
+import { isNamed, unmatchedPatterns } from '../node-patterns.js';
+import type { TimelineEntry } from '../timeline/timeline-entry.js';
+import type { Incremental } from '../topology/incremental.js';
+
+/** What all processes of churn have, but for `memory` where no node comes back. */
+export const CHURN_FIELDS = {
+  from: { unit: 'time', about: 'when it begins', default: 0 },
+  until: { unit: 'time', about: 'when it ends: who is down comes back then' },
+  nodes: { unit: 'nodes', about: 'among whom', default: ['*'] },
+  memory: { unit: 'memory', about: 'what a node still holds that comes back', default: 'kept' },
+} as const satisfies KindFields;
+
+const EVERY = { unit: 'duration', about: 'so long apart on average: a Poisson process' } as const;
+
+/** Every kind but traces, by its name in files. */
+export const CHURN_KINDS = {
+  sessions: {
+    about: 'each node for itself is up and down',
+    fields: {
+      session: { unit: 'length', about: 'how long a node is up' },
+      absence: { unit: 'length', about: 'how long it is down' },
+    },
+  },
+  crashes: {
+    about: 'now and then one of those that are up goes down',
+    fields: { every: EVERY, absence: { unit: 'length', about: 'how long a node is down' } },
+  },
+  joins: {
+    about: 'new nodes join and leave',
+    fields: {
+      every: EVERY,
+      session: { unit: 'length', about: 'after which it leaves for good' },
+      links: {
+        unit: 'count',
+        about: 'to random ones of the nodes, and of those that joined before',
+        default: 2,
+        least: 1,
+      },
+      prefix: { unit: 'text', about: 'of the names', default: 'guest' },
+    },
+  },
+} as const satisfies Readonly<Record<string, Pick<KindDefinition, 'about' | 'fields'>>>;
+
+type Kinds = typeof CHURN_KINDS;
+
+/** A process of churn between two times of the network. Nodes that are down at its end restart then. */
+export type Churn = KindValues<typeof CHURN_FIELDS> &
+  (
+    | { readonly [K in keyof Kinds]: { readonly kind: K } & KindValues<Kinds[K]['fields']> }[keyof Kinds]
+    /** Crashes and restarts as they were seen somewhere, their times counted from `from`; `nodes` are those that they name. */
+    | { readonly kind: 'trace'; readonly entries: readonly TimelineEntry[] }
+  );
+
+type ChurnOf<Kind extends Churn['kind']> = Extract<Churn, { kind: Kind }>;
+
+/** Whole ms, at least 1. */
+export function drawDuration(durations: DurationDistribution, random: Random): number {
+  return Math.max(1, Math.round(sampleDuration(durations, random)));
+}
+
+/** The ms to the next of events that come at random, so many ms apart on average (a Poisson process); not whole. */
+export function drawGap(mean: number, random: Random): number {
+  return -mean * ln(drawProbability(random));
+}
+
+/** Throws INVALID_SETTING. */
+function checkDurations(name: string, durations: DurationDistribution): void {
+  if (durations.distribution === 'constant') return checkPositive(`length of ${name}`, durations.ms, 'ms');
+  if (durations.distribution === 'exponential') return checkPositive(`mean of ${name}`, durations.mean, 'ms');
+  checkPositive(`least of ${name}`, durations.least, 'ms');
+  checkPositive(`shape of ${name}`, durations.shape, '');
+}
+
+/** Throws INVALID_SETTING. */
+function checkPositive(name: string, value: number, unit: string): void {
+  if (Number.isFinite(value) && value > 0) return;
+  throw invalidSetting(`the ${name} is ${value}${unit === '' ? '' : ` ${unit}`}; it must be above 0`);
+}
+
+function sampleDuration(durations: DurationDistribution, random: Random): number {
+  if (durations.distribution === 'constant') return durations.ms;
+  if (durations.distribution === 'exponential') return drawGap(durations.mean, random);
+  return durations.least * exp(-ln(drawProbability(random)) / durations.shape);
+}
+
+/** Above 0, at most 1. */
+function drawProbability(random: Random): number {
+  return 1 - random.fraction();
+}
+
+/** Commands of one process of churn: more would take too long. */
+const MOST_ENTRIES = 1_000_000;
+/** Commands planned in one step of the work. One may take a look at every node. */
+const ENTRIES_PER_STEP = 16;
+
+/**
+ * The commands of a process of churn among the nodes of these names, in no order: `planTimeline` sorts and checks them. The same random numbers
+ * give the same commands. Throws INVALID_SETTING, and INVALID_REQUEST for unknown nodes or too many commands.
+ */
+export function* planChurn(churn: Churn, names: readonly string[], random: Random): Incremental<TimelineEntry[]> {
+  check(churn);
+  const [unknown] = churn.kind === 'trace' ? unmatchedPatterns(churn.nodes, names) : [];
+  if (unknown !== undefined) throw invalidRequest(`the trace names "${unknown}", which no node is called`);
+  const nodes = names.filter((name) => isNamed(churn.nodes, name));
+  if (nodes.length === 0)
+    throw invalidRequest(`churn among nobody: no node is called like ${churn.nodes.join(', ') || 'an empty list'}`);
+  const entries: TimelineEntry[] = [];
+  for (const entry of entriesOf(churn, nodes, random)) {
+    if (entries.push(entry) > MOST_ENTRIES)
+      throw invalidRequest(`churn with more than ${MOST_ENTRIES} commands; make it rarer or shorter`);
+    if (entries.length % ENTRIES_PER_STEP === 0) yield { made: 'commands', count: entries.length };
+  }
+  return entries;
+}
+
+function entriesOf(churn: Churn, nodes: readonly string[], random: Random): Iterable<TimelineEntry> {
+  if (churn.kind === 'sessions') return planSessions(churn, nodes, random);
+  if (churn.kind === 'crashes') return planCrashes(churn, nodes, random);
+  return churn.kind === 'joins' ? planJoins(churn, nodes, random) : planTrace(churn);
+}
+
+/** Each node has its own random sequence: another node does not change its sessions. */
+function* planSessions(churn: ChurnOf<'sessions'>, names: readonly string[], random: Random): Iterable<TimelineEntry> {
+  for (const name of names) {
+    const nodeRandom = random.fork(name);
+    const nodes = [name];
+    for (let time = churn.from; ; ) {
+      time += drawDuration(churn.session, nodeRandom);
+      if (time >= churn.until) break;
+      yield { at: time, action: { do: 'crash', nodes } };
+      time = Math.min(churn.until, time + drawDuration(churn.absence, nodeRandom));
+      yield { at: time, action: { do: 'restart', nodes, memory: churn.memory } };
+    }
+  }
+}
+
+function* planTrace({ from, until, entries, memory }: ChurnOf<'trace'>): Iterable<TimelineEntry> {
+  const down = new Set<string>();
+  for (const { at, action } of entries) {
+    if (from + at >= until || !('nodes' in action)) continue;
+    for (const name of action.nodes) {
+      if (action.do === 'crash') down.add(name);
+      else down.delete(name);
+    }
+    yield { at: from + at, action: action.do === 'restart' ? { ...action, memory } : action };
+  }
+  for (const name of down) yield { at: until, action: { do: 'restart', nodes: [name], memory } };
+}
+
+/** Beyond what each field is checked for where it is read. */
+function check(churn: Churn): void {
+  if (churn.until <= churn.from)
+    throw invalidRequest(`churn until ${churn.until} ms; it must be a whole number above ${churn.from}`);
+  if (churn.kind === 'trace') return;
+  if (churn.kind !== 'sessions') checkPositive('gap between events of churn', churn.every, 'ms');
+  if (churn.kind !== 'crashes') checkDurations('a session', churn.session);
+  if (churn.kind !== 'joins') checkDurations('an absence', churn.absence);
+}
+
+/** Draws for a node that is up, after which all nodes are looked at. */
+const MOST_DRAWS = 16;
+
+/** A crash that finds no node up does not happen. Each has its own random numbers. */
+function* planCrashes(churn: ChurnOf<'crashes'>, names: readonly string[], random: Random): Iterable<TimelineEntry> {
+  const downUntil = new Float64Array(names.length);
+  const gaps = random.fork('gaps');
+  for (let time = churn.from, number = 1; ; number++) {
+    time += drawGap(churn.every, gaps);
+    const at = Math.ceil(time);
+    if (at >= churn.until) return;
+    const crashRandom = random.fork(`${number}`);
+    const node = drawRunning(downUntil, at, crashRandom);
+    if (node === undefined) {
+      // Until one comes back nothing happens, however long that is. A Poisson process has no memory: it may begin anew.
+      time = downUntil.reduce((first, each) => Math.min(first, each), Number.POSITIVE_INFINITY);
+      continue;
+    }
+    const restartAt = Math.min(churn.until, at + drawDuration(churn.absence, crashRandom));
+    downUntil[node] = restartAt;
+    const nodes = [names[node] as string];
+    yield { at, action: { do: 'crash', nodes } };
+    yield { at: restartAt, action: { do: 'restart', nodes, memory: churn.memory } };
+  }
+}
+
+function drawRunning(downUntil: Float64Array, at: number, random: Random): number | undefined {
+  for (let draws = 0; draws < MOST_DRAWS; draws++) {
+    const node = random.below(downUntil.length);
+    if ((downUntil[node] as number) <= at) return node;
+  }
+  const up = [...downUntil.keys()].filter((node) => (downUntil[node] as number) <= at);
+  return up.length === 0 ? undefined : up[random.below(up.length)];
+}
+
+interface JoinedNode {
+  readonly name: string;
+  readonly leavesAt: number;
+}
+
+/** A node that joins is not linked with one that leaves in the same ms. Each has its own random numbers. */
+function* planJoins(churn: ChurnOf<'joins'>, names: readonly string[], random: Random): Iterable<TimelineEntry> {
+  let joined: JoinedNode[] = [];
+  let number = 0;
+  const gaps = random.fork('gaps');
+  for (let time = churn.from; ; ) {
+    time += drawGap(churn.every, gaps);
+    const at = Math.ceil(time);
+    if (at >= churn.until) return;
+    joined = joined.filter(({ leavesAt }) => leavesAt > at);
+    const name = `${churn.prefix}${++number}`;
+    const nodeRandom = random.fork(name);
+    const neighbours = chooseSome([...names, ...joined.map((node) => node.name)], churn.links, nodeRandom);
+    const leavesAt = at + drawDuration(churn.session, nodeRandom);
+    joined.push({ name, leavesAt });
+    yield { at, action: { do: 'add', name, neighbours } };
+    if (leavesAt < churn.until) yield { at: leavesAt, action: { do: 'remove', nodes: [name] } };
+  }
+}
+
+/** So many different ones, or all. */
+function chooseSome(names: readonly string[], count: number, random: Random): string[] {
+  const chosen = new Set<string>();
+  while (chosen.size < Math.min(count, names.length)) chosen.add(names[random.below(names.length)] as string);
+  return [...chosen];
+}

@@ -1,0 +1,130 @@
+// The course of 2018 and 2019, whose protocol this program speaks, too: its values, how its datagrams are read without being decoded, and what it asked for.
+import { formatAddress } from '../../../core/protocol/address.js';
+import { simple, status } from '../../../core/protocol/packet.js';
+import { countRumors, decode, encode, FIELD_OF } from '../../../wire/codec.js';
+import { COUNTED_AS, type CountedKind } from '../../../wire/packet-counters.js';
+import type { Course, DatagramFormat } from './course.js';
+
+/**
+ * What nodes of the course were built and tested against, with the requirements that each asks for. docs/conform.md names them.
+ * - scripts: test_1_ring.sh and test_2_ring.sh, which the course gave out.
+ * - tests: github.com/Zorvalt/peerster_tests, the tests that students of 2019 shared.
+ * - submissions: github.com/ageapps/Peerster, the node of 2018 from which this program descends, and most of 13 others that were checked.
+ * - codec: github.com/dedis/protobuf, with which the nodes read what others write.
+ */
+export const SOURCES: Readonly<Record<string, readonly string[]>> = {
+  scripts: ['W8', 'P1', 'S1', 'S2', 'G1', 'G2', 'G4', 'C2', 'C4', 'O3', 'O5', 'O6', 'O7', 'O8', 'O9', 'O10', 'O11'],
+  tests: [
+    'M1',
+    'M2',
+    'M3',
+    'F1',
+    'F2',
+    'F3',
+    'F6',
+    'F10',
+    'Q1',
+    'Q2',
+    'Q3',
+    'Q4',
+    'O4',
+    'O13',
+    'O14',
+    'O15',
+    'O16',
+    'O17',
+    'B1',
+    'B4',
+  ],
+  submissions: [
+    ...['P6', 'G3', 'G5', 'G7', 'G10', 'G11', 'G12', 'G13', 'G14', 'G16', 'A1', 'A2', 'A3'],
+    ...['R2', 'R3', 'M6', 'F4', 'Q6'],
+  ],
+  codec: ['W1', 'W2', 'W5', 'W7'],
+};
+
+/** By the first byte of a datagram: the tag of its one message, as every known encoder writes it. */
+const BY_FIRST_BYTE: (CountedKind | undefined)[] = [];
+for (const [kind, field] of Object.entries(FIELD_OF) as [keyof typeof FIELD_OF, number][]) {
+  BY_FIRST_BYTE[field < 16 ? (field << 3) | 2 : ((field << 3) & 0x7f) | 0x82] = COUNTED_AS[kind];
+}
+
+/** What a datagram carries, as counters name it, without decoding it; `unknown` for what no node would understand. */
+export function datagramKind(datagram: Uint8Array): CountedKind | 'unknown' {
+  const kind = BY_FIRST_BYTE[datagram[0] ?? 0] ?? 'unknown';
+  return kind === 'status' && isGreeting(datagram) ? 'rule_message' : kind;
+}
+
+/** Whether something follows the Status at the beginning of a datagram: a message of a rule. */
+function isGreeting(datagram: Uint8Array): boolean {
+  let length = 0;
+  let at = 1;
+  for (let byte = 0x80; byte >= 0x80 && at < datagram.length; at++) {
+    byte = datagram[at] as number;
+    length += (byte & 0x7f) * 128 ** (at - 1);
+  }
+  return at + length < datagram.length;
+}
+
+/** How many rumors a datagram holds. Only a bundle is decoded for that. */
+export function rumorsIn(datagram: Uint8Array): number {
+  const kind = datagramKind(datagram);
+  if (kind !== 'bundle') return kind === 'rumor' || kind === 'simple' ? 1 : 0;
+  const decoded = decode(datagram, 'course');
+  return typeof decoded === 'string' ? 0 : countRumors(decoded);
+}
+
+/**
+ * Replaces the sender's address in a SimpleMessage by `address`, its proxy port: with the real one the receiver could bypass the link.
+ * Every other datagram is returned unchanged.
+ */
+const readdress: DatagramFormat['readdress'] = (bytes, address) => {
+  const kind = datagramKind(bytes);
+  if (kind !== 'simple' && kind !== 'unknown') return bytes; // the order of fields is free: only a known beginning settles it
+  const packet = decode(bytes, 'course');
+  if (typeof packet === 'string' || packet.kind !== 'simple') return bytes;
+  return encode(simple(packet.originalName, formatAddress(address), packet.contents), 'course');
+};
+
+export const COURSE_2018 = {
+  isOurs: true,
+  isOrdered: true,
+  datagrams: { kindOf: datagramKind, rumorsIn, readdress, greeting: encode(status([]), 'course') },
+  programs: {
+    sign: 'gossipAddr',
+    environment: '',
+    nodeFlags: { ui: '-UIPort={ui}', gossip: '-gossipAddr={gossip}', name: '-name={name}', peers: '-peers={peers}' },
+    needed: ['gossip', 'name', 'peers'],
+    optionalFlags: { rtimer: '-rtimer={rtimer}', antiEntropy: '-antiEntropy={antientropy}', simple: '{simple}' },
+    clientFlags: {
+      ui: '-UIPort={ui}',
+      text: '-msg={text}',
+      dest: '-dest={dest}',
+      file: '-file={file}',
+      request: '-request={request}',
+      keywords: '-keywords={keywords}',
+      budget: '-budget={budget}',
+    },
+    folders: ['_SharedFiles', '_Downloads'],
+  },
+  times: { ackTimeout: 1_000, antiEntropy: 1_000 },
+  asked: new Set(Object.values(SOURCES).flat()),
+  countsOwnStep: false,
+} as const satisfies Course;
+
+/** The tests of this year ask for more: before, a route rumor used up no id. */
+export const COURSE_2019: Course = {
+  ...COURSE_2018,
+  times: { ackTimeout: 10_000, antiEntropy: 10_000 },
+  asked: new Set([...COURSE_2018.asked, 'R1', 'I4']),
+  countsOwnStep: true,
+};
+
+/** A protocol that nobody else knows: its nodes print what they hold, and any datagram may bring a text. */
+export const OWN_PROTOCOL: Course = {
+  ...COURSE_2018,
+  remark: 'by a protocol of its own',
+  isOurs: false,
+  isOrdered: false,
+  datagrams: { kindOf: () => 'datagram', rumorsIn: () => 1, readdress: (bytes) => bytes, greeting: new Uint8Array() },
+};

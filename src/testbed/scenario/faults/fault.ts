@@ -1,0 +1,391 @@
+import { invalidRequest, invalidSetting, PeersterError } from '../../../core/protocol/errors.js';
+import { type KindField, type KindValues, type MOST, rangeProblem } from '../kinds.js';
+import type { RandomSource } from '../links/link-random.js';
+import { type ByteChange, DROP, exactMs, type LinkRule, PASS } from '../links/link-rule.js';
+import { PairTable } from '../links/pair-table.js';
+import { EXPONENTIAL, NORMAL, quantileAt } from '../links/quantiles.js';
+import { bandwidth, RateLimitedQueue } from '../links/rate-limited-queue.js';
+import { writeDuration, writeDurationRange, writeShare } from '../yaml/write/values.js';
+import type { LinkSelector } from './link-selector.js';
+
+/**
+ * The faults of links. `FAULT_KINDS` defines each kind once: its numbers with unit, default and bounds, what it does to datagrams, and how it
+ * is said in words. Network files, the API, the command line, sweeps, shrinking and the references read all that from here; only the messages
+ * of network.proto are written by hand, and a test compares them.
+ *
+ * A fault is plain data: its kind with its numbers, as `{ kind: 'loss', probability: 0.2 }`. In files and messages a kind with a single number
+ * has just that as its value, as `loss: 20%`.
+ */
+
+/** A number of a fault. */
+export type FaultField = KindField<keyof typeof MOST>;
+export type FaultFields = Readonly<Record<string, FaultField>>;
+type Numbers<F extends FaultFields> = KindValues<F>;
+
+/** Ways to draw the numbers of a kind, by name. */
+type Distributions = Readonly<Record<string, { readonly about: string; readonly fields: FaultFields }>>;
+type Distributed<D extends Distributions> = {
+  readonly [N in keyof D]: { readonly distribution: N } & Numbers<D[N]['fields']>;
+}[keyof D];
+
+/** What a fault does, as a function that is called for every datagram and allocates nothing: exactly one of these. */
+export interface FaultEffect {
+  readonly rule?: LinkRule;
+  /** How many more copies of a datagram that leaves at `now` (ms) arrive; each takes its own time on the way. */
+  readonly copies?: (from: number, to: number, now: number) => number;
+  /** What becomes of the bytes of a copy. Undefined: it arrives as it is. */
+  readonly changeOf?: () => ByteChange | undefined;
+}
+
+/** The nodes that a selection names, each as the end for which its direction asks. */
+interface SelectedEnds {
+  readonly isSender: (node: number) => boolean;
+  readonly isReceiver: (node: number) => boolean;
+}
+
+interface Behaviour<V> {
+  readonly about: string;
+  effect(value: V, random: RandomSource, ends: SelectedEnds): FaultEffect;
+  inWords(value: V): string;
+  /** The share of datagrams that are lost in the long run; none where it is not defined. */
+  lossShare?(value: V): number;
+  /** Links with it still bring everything: it only takes time. */
+  readonly isHarmless?: boolean;
+  /** What may do in its place when a scenario is shrunk, the simplest first. */
+  simpler?(value: V): readonly (V | 'cut')[];
+  /** Why it cannot be, though each number is within its bounds. */
+  problem?(value: V, on: LinkSelector): string | undefined;
+}
+
+/** Either `fields` or `distributions`. */
+export interface FaultDefinition<V = object> extends Behaviour<V> {
+  readonly fields?: FaultFields;
+  readonly distributions?: Distributions;
+}
+
+function withNumbers<const F extends FaultFields>(
+  definition: { fields: F } & Behaviour<Numbers<F>>,
+): FaultDefinition<Numbers<F>> {
+  return definition;
+}
+
+function withDistributions<const D extends Distributions>(
+  distributions: D,
+  behaviour: Behaviour<Distributed<D>>,
+): FaultDefinition<Distributed<D>> {
+  return { distributions, ...behaviour };
+}
+
+const DELAYS = {
+  constant: { about: 'the same for all, as 20 ms', fields: { ms: { unit: 'ms', about: 'of each datagram' } } },
+  uniform: {
+    about: 'anything between two bounds, as 20-50 ms',
+    fields: { min: { unit: 'ms', about: 'the shortest' }, max: { unit: 'ms', about: 'the longest' } },
+  },
+  normal: {
+    about: 'normally distributed, never less than 0, as { mean: 50 ms, jitter: 9 ms }',
+    fields: { mean: { unit: 'ms', about: 'on average' }, jitter: { unit: 'ms', about: 'the standard deviation' } },
+  },
+  exponential: {
+    about: 'exponentially distributed beyond a least delay, as { least: 20 ms, more: 10 ms }',
+    fields: {
+      least: { unit: 'ms', about: 'what every datagram takes' },
+      more: { unit: 'ms', about: 'on top of it, on average' },
+    },
+  },
+} as const satisfies Distributions;
+
+/** How long a datagram is on its way. */
+type DelayDistribution = Distributed<typeof DELAYS>;
+
+/**
+ * Every kind, by its name in files, messages and commands, in the order in which faults are evaluated, whichever was added first. What is lost
+ * takes no place in a queue; queues come before delays, so that each gets its datagrams in the order of time.
+ */
+export const FAULT_KINDS = {
+  cut: withNumbers({
+    fields: {},
+    about: 'nothing gets through: across groups, a partition',
+    effect: () => ({ rule: () => DROP }),
+    inWords: () => 'cut',
+    lossShare: () => 1,
+  }),
+  loss: withNumbers({
+    fields: { probability: { unit: 'share', about: 'of each datagram' } },
+    about: 'each datagram is lost with this probability',
+    effect: ({ probability }, random) => ({ rule: loss(probability, random) }),
+    inWords: ({ probability }) => `loss of ${writeShare(probability)}`,
+    lossShare: ({ probability }) => probability,
+    simpler: () => ['cut'],
+  }),
+  bursts: withNumbers({
+    fields: {
+      worsens: { unit: 'share', about: 'the probability that a good link turns bad with a datagram' },
+      recovers: { unit: 'share', about: 'that a bad one turns good' },
+      lossWhenGood: { unit: 'share', about: 'the loss of a good link', default: 0 },
+      lossWhenBad: { unit: 'share', about: 'of a bad one', default: 1 },
+    },
+    about:
+      'loss in bursts (Gilbert 1960, Elliott 1963): each direction of a link is good or bad, and changes with its datagrams',
+    effect: ({ worsens, recovers, lossWhenGood, lossWhenBad }, random) => {
+      const isBad = badLinks(worsens, recovers, random.fork('changes'));
+      const losses = random.fork('losses');
+      return { rule: (from, to) => (losses.chance(isBad(from, to) ? lossWhenBad : lossWhenGood) ? DROP : PASS) };
+    },
+    inWords: () => 'loss in bursts',
+    lossShare: ({ worsens, recovers, lossWhenGood, lossWhenBad }) => {
+      const bad = shareOfBad(worsens, recovers);
+      return bad * lossWhenBad + (1 - bad) * lossWhenGood;
+    },
+    simpler: () => ['cut'],
+  }),
+  slow: withNumbers({
+    fields: {
+      delay: { unit: 'ms', about: 'more on each way in and out', default: 0 },
+      packetsPerSecond: { unit: 'packets', about: 'that a node handles of those it receives; 0 for all', default: 0 },
+      queuePackets: {
+        unit: 'packets',
+        about: 'that may wait for that; beyond it the newest is lost',
+        default: 1_000,
+        least: 1,
+      },
+    },
+    about: 'slow nodes: what is selected are the links of nodes',
+    effect: ({ delay, packetsPerSecond, queuePackets }, _random, { isSender, isReceiver }) => {
+      const added = (from: number, to: number): number =>
+        (isSender(from) ? delay : PASS) + (isReceiver(to) ? delay : PASS);
+      if (packetsPerSecond === 0) return { rule: added };
+      const queue = new RateLimitedQueue(packetsPerSecond, queuePackets);
+      return {
+        rule: (from, to, _bytes, now) => added(from, to) + (isReceiver(to) ? queue.enqueue(to, to, 1, now) : PASS),
+      };
+    },
+    inWords: ({ delay, packetsPerSecond }) =>
+      `slowness${delay === 0 ? '' : ` of ${writeDuration(delay)}`}${packetsPerSecond === 0 ? '' : `, ${packetsPerSecond} packets per second`}`,
+    problem: ({ packetsPerSecond }, on) => {
+      if (on.links === 'all') return undefined;
+      if (on.groups.length > 1)
+        return `a slow node is selected by the links of nodes ("of") or "all", not by "${on.links}"`;
+      if (on.links !== 'outOf' || packetsPerSecond === 0) return undefined;
+      return 'a slow node handles what it receives: take "into" or "of" with packets per second';
+    },
+  }),
+  bandwidth: withNumbers({
+    fields: {
+      bytesPerSecond: { unit: 'bytes', about: 'of each direction of a link, with the headers of IP and UDP', least: 1 },
+      queueBytes: { unit: 'bytes', about: 'that may wait; beyond it the newest is lost', default: 65_536, least: 1 },
+    },
+    about: 'what a link carries',
+    isHarmless: true,
+    effect: ({ bytesPerSecond, queueBytes }) => ({ rule: bandwidth(bytesPerSecond, queueBytes) }),
+    inWords: ({ bytesPerSecond }) => `limit of ${bytesPerSecond} bytes per second`,
+  }),
+  delay: withDistributions(DELAYS, {
+    about:
+      'how long a datagram is on its way: in whole ms, and to the µs where one of its numbers is no whole ms; what is not constant reorders',
+    isHarmless: true,
+    effect: (delay, random) => ({ rule: delayRule(delay, random) }),
+    inWords: (delay) => `delay of ${delayInWords(delay)}`,
+    simpler: (delay) =>
+      delay.distribution === 'constant'
+        ? []
+        : [10, minimumOf(delay)].map((ms) => ({ distribution: 'constant', ms }) as const),
+    problem: (delay) =>
+      delay.distribution === 'uniform' && delay.min > delay.max
+        ? `a delay of ${delay.min} to ${delay.max} ms: write the shorter first, ${delay.max}-${delay.min} ms`
+        : undefined,
+  }),
+  duplication: withNumbers({
+    fields: { probability: { unit: 'share', about: 'of each datagram' } },
+    about: 'one more copy arrives',
+    effect: ({ probability }, random) => ({ copies: duplication(probability, random) }),
+    inWords: ({ probability }) => `duplication of ${writeShare(probability)}`,
+    simpler: certain,
+  }),
+  corruption: withNumbers({
+    fields: { probability: { unit: 'share', about: 'of each datagram' } },
+    about: 'one bit, anywhere in the datagram, arrives flipped',
+    effect: ({ probability }, random) => {
+      const bits = random.fork('bits');
+      const flip: ByteChange = (bytes) => withFlippedBit(bytes, bits);
+      return { changeOf: () => (random.chance(probability) ? flip : undefined) };
+    },
+    inWords: ({ probability }) => `corruption of ${writeShare(probability)}`,
+    lossShare: ({ probability }) => probability,
+    simpler: certain,
+  }),
+} as const;
+
+export type FaultKind = keyof typeof FAULT_KINDS;
+type ValueOf<K extends FaultKind> = (typeof FAULT_KINDS)[K] extends FaultDefinition<infer V> ? V : never;
+/** What links do to datagrams, as plain data. */
+export type Fault = { readonly [K in FaultKind]: { readonly kind: K } & ValueOf<K> }[FaultKind];
+
+export const FAULT_NAMES = Object.keys(FAULT_KINDS) as readonly FaultKind[];
+
+export interface LinkFault {
+  /** Under which it is healed. Without one it gets its kind and a number: `loss-1`. */
+  readonly id?: string;
+  /** The name of its random sequence. Without one it is the given id, and without that what the fault is. */
+  readonly sequence?: string;
+  readonly on: LinkSelector;
+  readonly fault: Fault;
+}
+
+export function definitionOf({ kind }: Pick<Fault, 'kind'>): FaultDefinition {
+  return FAULT_KINDS[kind];
+}
+
+/** The numbers that a fault has. */
+export function fieldsOf(fault: Fault): FaultFields {
+  const { fields, distributions } = definitionOf(fault);
+  return fields ?? ('distribution' in fault ? distributions?.[fault.distribution]?.fields : undefined) ?? {};
+}
+
+/** Why a fault cannot last so many ms; undefined where it can. */
+export function durationProblem(ms: number): string | undefined {
+  return ms > 0 ? undefined : 'the duration of a fault is 0; leave it out for one that lasts until it is healed';
+}
+
+/** Throws INVALID_SETTING for a number out of its bounds, INVALID_REQUEST for numbers or links that do not go together. */
+export function checkFault({ on, fault }: LinkFault): void {
+  for (const [name, field] of Object.entries(fieldsOf(fault))) {
+    const value = (fault as unknown as Numbers<FaultFields>)[name] as number;
+    const range = rangeProblem(field, value);
+    if (range !== undefined) throw invalidSetting(`${fault.kind}: ${name} is ${value}; it must be ${range}`);
+  }
+  const problem = definitionOf(fault).problem?.(fault, on);
+  if (problem !== undefined) throw invalidRequest(problem);
+}
+
+/** Throws UNSUPPORTED for a fault that attached nodes cannot play: each plays faults on what it sends, and no other node sees its queue. */
+export function checkAttachedFault({ id, fault }: LinkFault): void {
+  if (fault.kind !== 'slow' || fault.packetsPerSecond === 0) return;
+  throw new PeersterError(
+    'UNSUPPORTED',
+    `attached nodes cannot play a slow node that handles so many packets per second${id === undefined ? '' : ` (${id})`}: give it a delay or a bandwidth, or take another engine`,
+  );
+}
+
+/** A fault in words, as `loss of 20%`. */
+export function describeFault(fault: Fault): string {
+  return definitionOf(fault).inWords(fault);
+}
+
+/** The share of datagrams that a fault loses in the long run, from 0 to 1. */
+export function lossShareOf(fault: Fault): number {
+  return definitionOf(fault).lossShare?.(fault) ?? 0;
+}
+
+/** The ms that a datagram takes at least, as far as that holds for all links. */
+export function minimumDelay(links: readonly LinkFault[]): number {
+  return links.reduce(
+    (sum, { on, fault }) => sum + (on.links === 'all' && fault.kind === 'delay' ? minimumOf(fault) : 0),
+    0,
+  );
+}
+
+/** Loses each datagram with the same probability, independently. */
+export function loss(probability: number, random: RandomSource): LinkRule {
+  return () => (random.chance(probability) ? DROP : PASS);
+}
+
+/** One more copy with the given probability. */
+export function duplication(probability: number, random: RandomSource): NonNullable<FaultEffect['copies']> {
+  return () => (random.chance(probability) ? 1 : 0);
+}
+
+function certain({ probability }: { readonly probability: number }): readonly { readonly probability: number }[] {
+  return probability === 1 ? [] : [{ probability: 1 }];
+}
+
+/** A copy of a datagram with one bit flipped; an empty one as it is. The bytes themselves may be in flight elsewhere. */
+function withFlippedBit(bytes: Uint8Array, random: RandomSource): Uint8Array {
+  const copy = new Uint8Array(bytes); // a Buffer's `slice` copies nothing
+  if (copy.length === 0) return copy;
+  const bit = random.below(8 * copy.length);
+  copy[bit >>> 3]! ^= 1 << (bit & 7);
+  return copy;
+}
+
+/** What is known of a directed link with bursts. */
+const UNKNOWN = 0;
+const GOOD = 1;
+const BAD = 2;
+
+/**
+ * Whether a link is bad for the next datagram. It begins as it would be after long traffic, so that the share of loss is the same from the
+ * first datagram on.
+ */
+function badLinks(worsens: number, recovers: number, changes: RandomSource): (from: number, to: number) => boolean {
+  const badShare = shareOfBad(worsens, recovers);
+  const states = new PairTable(1);
+  return (from, to) => {
+    const at = states.offsetOf(from, to);
+    const before = states.values[at];
+    const isBad =
+      before === UNKNOWN
+        ? changes.chance(badShare)
+        : before === BAD
+          ? !changes.chance(recovers)
+          : changes.chance(worsens);
+    states.values[at] = isBad ? BAD : GOOD;
+    return isBad;
+  };
+}
+
+function shareOfBad(worsens: number, recovers: number): number {
+  return worsens === 0 ? 0 : worsens / (worsens + recovers);
+}
+
+function delayRule(delay: DelayDistribution, random: RandomSource): LinkRule {
+  if (delay.distribution === 'constant') return () => delay.ms;
+  if (delay.distribution === 'uniform') return uniformDelay(delay, random);
+  if (delay.distribution === 'normal')
+    return drawnIn([delay.mean, delay.jitter], () =>
+      Math.max(0, delay.mean + (delay.jitter * quantileAt(NORMAL, random.next())) / 1_000),
+    );
+  return drawnIn(
+    [delay.least, delay.more],
+    () => delay.least + (delay.more * quantileAt(EXPONENTIAL, random.next())) / 1_000,
+  );
+}
+
+/** Whole ms where its numbers are such: so most datagrams of a large network share their times with others. */
+function drawnIn(numbers: readonly number[], draw: () => number): LinkRule {
+  return numbers.every(Number.isInteger) ? () => Math.round(draw()) : () => exactMs(draw());
+}
+
+/** Milliseconds, `min` to `max`. */
+export interface DelayRange {
+  readonly min: number;
+  readonly max: number;
+}
+
+/** Delays each datagram by a time drawn uniformly from the range, both ends included; so datagrams overtake one another. */
+export function uniformDelay({ min, max }: DelayRange, random: RandomSource): LinkRule {
+  if (min === max) return () => min;
+  if (Number.isInteger(min) && Number.isInteger(max)) return () => min + random.below(max - min + 1);
+  const spread = Math.round(1_000 * (max - min)) + 1;
+  return () => exactMs(min + random.below(spread) / 1_000);
+}
+
+/** The ms that no datagram undercuts. */
+function minimumOf(delay: DelayDistribution): number {
+  if (delay.distribution === 'constant') return delay.ms;
+  if (delay.distribution === 'uniform') return delay.min;
+  return delay.distribution === 'normal' ? 0 : delay.least;
+}
+
+function delayInWords(delay: DelayDistribution): string {
+  if (delay.distribution === 'constant') return timeInWords(delay.ms);
+  if (delay.distribution === 'uniform') return writeDurationRange(delay) || '0 ms';
+  if (delay.distribution === 'normal')
+    return `${timeInWords(delay.mean)} on average, deviation ${timeInWords(delay.jitter)}`;
+  return `${timeInWords(delay.least)} and ${timeInWords(delay.more)} more on average`;
+}
+
+/** With its unit also for 0, which needs none in a file. */
+function timeInWords(ms: number): string {
+  return writeDuration(ms) || '0 ms';
+}

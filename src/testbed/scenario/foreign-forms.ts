@@ -1,0 +1,236 @@
+// Graphs and traces of well-known forms that are not read: refused by their names, with the line of Python that converts them where it is short. Those without first
+// words of their own would otherwise be read as another graph, or as wrong numbers.
+import { invalidRequest, type PeersterError } from '../../core/protocol/errors.js';
+import { type AddNote, lineError, parseRows, type TextRow } from './text-rows.js';
+
+/** Characters by which a form is recognised. */
+export const HEAD_LENGTH = 4_096;
+
+/** How a form begins, what it is called, and Python that reads it: what `networkx.Graph` takes, with all nodes, or the lines of a trace. */
+type Form = readonly [begin: RegExp, name: string, python?: string];
+
+const GRAPHS: readonly Form[] = [
+  [/^\s*(?:strict\s+)?(?:di)?graph\b[^[\]\n]*\{/im, 'DOT', 'nx.to_dict_of_lists(nx.nx_pydot.read_dot("FILE"))'],
+  [/^\s*[{[]/, 'JSON'],
+  [/^[ \t]*\*(?:vertices|network)/im, 'Pajek', 'nx.read_pajek("FILE")'],
+  [/^\s*%%MatrixMarket/i, 'Matrix Market', 'nx.from_scipy_sparse_array(scipy.io.mmread("FILE"))'],
+  [/^p (?:edge|col|sp) \d/m, 'DIMACS', 'line.split()[1:3] for line in open("FILE") if line[0] in "ea"'],
+  [/<gexf\b/, 'GEXF', 'nx.to_dict_of_lists(nx.read_gexf("FILE", relabel=True))'],
+  [/^\s*LEDA\.GRAPH/, 'LEDA', 'nx.read_leda("FILE")'],
+  [/^>>graph6<</, 'graph6', 'nx.read_graph6("FILE")'],
+  [/^>>sparse6<</, 'sparse6', 'nx.read_sparse6("FILE")'],
+  [/^(?:#.*\n)*\S+ \d+\r?\n\S+ \{/, 'a multiline adjacency list', 'nx.read_multiline_adjlist("FILE")'],
+  [/^\s*nodedef\s*>/i, 'GDF'],
+  [/^\s*dl\s+n\s*=/i, 'DL'],
+];
+
+const METIS =
+  '{str(node): line.split() for node, line in enumerate(line for line in open("FILE") if line[0] != "%") if node}';
+
+const LGL =
+  '{node.strip(): [line.split()[0] for line in lines if line.strip()] for node, *lines in map(str.splitlines, open("FILE").read().split("#")[1:])}';
+
+/** Throws INVALID_REQUEST for a text that is no graph that is read here, by how it begins. */
+export function checkGraphForm(text: string): void {
+  const head = text.slice(0, HEAD_LENGTH);
+  const [, name, python] = GRAPHS.find(([begin]) => begin.test(head)) ?? [];
+  if (name === 'Pajek' && /^\*(?:edges|arcs)list/im.test(text)) throw refusedGraph(name); // of each list NetworkX reads one neighbour
+  if (name !== undefined) throw refusedGraph(name, python);
+}
+
+function refusedGraph(name: string, python?: string): PeersterError {
+  const modules = ['networkx as nx', ...['pandas', 'scipy.io'].filter((module) => python?.includes(`${module}.`))];
+  return refused(
+    name,
+    'save the graph as GraphML, as GML or as an edge list',
+    python && `import ${modules.join(', ')}; nx.write_graphml(nx.Graph(${python}), "graph.graphml")`,
+  );
+}
+
+function refused(name: string, advice: string, python?: string): PeersterError {
+  return invalidRequest(
+    `this is ${name}, which is not read; ${advice}${python === undefined ? '' : `, as by Python: ${python}`}`,
+  );
+}
+
+/** The same by what the lines have in them. */
+export function checkLinkRows(text: string, rows: readonly TextRow[], addNote: AddNote): void {
+  const [first, ...others] = rows;
+  if (first === undefined) return;
+  const sign = /->|[:>/=~]/.exec(first.text)?.[0];
+  if (sign !== undefined && rows.every((row) => row.fields.length === 1 && row.text.includes(sign)))
+    throw lineError(first.line, `"${first.text}" is one word: write a blank or a comma in place of "${sign}"`);
+  checkBrackets(rows);
+  const names = new Set(rows.flatMap(({ fields }) => fields.slice(0, 2)));
+  const isList = (name: string): boolean => /,\S/.test(name) && name.split(',').some((part) => names.has(part));
+  const list = rows.find(({ fields }) => fields.slice(0, 2).some(isList));
+  if (list !== undefined)
+    throw lineError(
+      list.line,
+      `"${list.text}" has several names in one column: write a line for each link, as in: n1 n2`,
+    );
+  checkColons(rows);
+  if (others.some(({ text }) => text.startsWith('- ')) && /:(?:\s|$)/.test(text)) throw refusedGraph('YAML');
+  checkMatrix(first, others);
+  checkContacts(rows);
+  if (isTgf(text)) throw refusedGraph('TGF');
+  checkLgl(text, rows, addNote);
+  checkCounts(first, others, addNote);
+}
+
+/** Throws INVALID_REQUEST where one of the first two names of a line opens a bracket and does not close it. */
+export function checkBrackets(rows: readonly TextRow[]): void {
+  const open = rows.find(({ fields }) => fields.slice(0, 2).some((name) => /^[([{][^)\]}]*$/.test(name)));
+  if (open !== undefined)
+    throw lineError(
+      open.line,
+      `"${open.text}": a bracket is not closed; in GraphML names may have commas and blanks in them`,
+    );
+}
+
+/** Throws INVALID_REQUEST for lines as `a:b,c`, each of another node, where one of these is a neighbour, too. Names may have colons, as addresses have. */
+function checkColons(rows: readonly TextRow[]): void {
+  if (!rows.every(({ text, fields: [first = ''] }) => first.includes(':') && text.split(':').length === 2)) return;
+  const lists = rows.map(({ fields }) => fields.join(':').split(':'));
+  if (new Set(lists.map(([node]) => node)).size < rows.length) return;
+  const neighbours = new Set(lists.flatMap(([node, ...others]) => others.filter((other) => other !== node)));
+  const row = rows[lists.findIndex(([node = '']) => neighbours.has(node))];
+  if (row !== undefined)
+    throw lineError(
+      row.line,
+      `"${row.text}": if neighbours follow the colon, write a blank behind it in each line; else call the columns source and target in a first line`,
+    );
+}
+
+/** Throws INVALID_REQUEST for a square of numbers, with the names of nodes above and before it, or with zeros from corner to corner. */
+function checkMatrix(first: TextRow, others: readonly TextRow[]): void {
+  const lacksCorner = first.fields.length === others.length; // as R writes it, and where it was a tab
+  const lines = [lacksCorner ? ['', ...first.fields] : first.fields, ...others.map(({ fields }) => fields)];
+  if (lines.length < 3 || lines.some((cells) => cells.length !== lines.length)) return;
+  const [[corner, ...names] = [], ...named] = lines;
+  const isCell = (text: string): boolean => text === '' || isNumber(text);
+  const hasNames =
+    !isNumber(corner) && named.every(([name, ...cells], at) => name === names[at] && cells.every(isCell));
+  if (!hasNames && !lines.every((cells, at) => Number(cells[at]) === 0 && cells.every(isNumber))) return;
+  const separator = JSON.stringify(first.separator === ' ' ? '\\s+' : first.separator);
+  const table = `pandas.read_csv("FILE", sep=${separator}, ${hasNames ? 'index_col=0).fillna(0).rename(str)' : 'header=None)'}`;
+  throw refusedGraph('an adjacency matrix', `nx.from_pandas_adjacency(${table})`);
+}
+
+/** Throws INVALID_REQUEST for nodes that meet at times: these are neither links that stay nor positions. */
+function checkContacts(rows: readonly TextRow[]): void {
+  if (rows.some(({ fields }) => fields[1] === 'CONN' && fields.length === 5))
+    throw refused('a list of contacts of ONE', 'write them into the timeline', ONE_CONTACTS);
+  if (haveTimes(rows))
+    throw refused(
+      'a list of contacts, each with its time',
+      'to link all who ever meet, take it as a graph, with a first line that names its columns, as "time source target"; if its last column is a weight, "source target weight"',
+    );
+}
+
+/** Whether times come first, in their order, and then two columns of nodes: these have names in common, and hardly any with the times. */
+function haveTimes(rows: readonly TextRow[]): boolean {
+  const follows = ([time, a, b]: readonly string[], previous = time): boolean =>
+    isNumber(time) && Number(time) >= Number(previous) && b !== undefined && a !== b;
+  if (!rows.every(({ fields }, at) => follows(fields, rows[at - 1]?.fields[0]))) return false;
+  const column = (at: number): ReadonlySet<string | undefined> => new Set(rows.map(({ fields }) => fields[at]));
+  const [times, nodes, others] = [column(0), column(1), column(2)];
+  const countIn = (names: typeof nodes): number => [...nodes].filter((name) => names.has(name)).length;
+  return times.size > 1 && countIn(others) > 2 * countIn(times);
+}
+
+/** Nodes with their labels, a line with only #, and links. */
+function isTgf(text: string): boolean {
+  const [before = '', after, more] = text.split(/^#[ \t]*\r?$/m);
+  if (after === undefined || more !== undefined) return false;
+  const [nodes, links] = [parseRows(before), parseRows(after)];
+  const ids = new Set(nodes.map(({ fields }) => fields[0]));
+  return (
+    links.length > 0 &&
+    links.every(({ fields: [a, b] }) => ids.has(a) && ids.has(b)) &&
+    !nodes.some(({ fields }) => ids.has(fields[1]))
+  );
+}
+
+/**
+ * Throws INVALID_REQUEST for lines as `# ann`, each with the neighbours of that node below it, a line for each, maybe with a weight. Where names and weights
+ * are numbers, these may as well be links under comments, and a note says so.
+ */
+function checkLgl(text: string, rows: readonly TextRow[], addNote: AddNote): void {
+  const isNeighbour = ({ fields, separator }: TextRow): boolean =>
+    fields.length === 1 || (fields.length === 2 && separator === ' ' && isNumber(fields[1]));
+  if (rows.length < 2 || !/^\s*#[ \t]+\S+[ \t]*[\r\n]/.test(text) || !rows.every(isNeighbour)) return;
+  if (!rows.some(({ fields }) => fields.length === 2 && isNumber(fields[0])))
+    throw refusedGraph('LGL (if its lines with # are comments, leave them out)', LGL);
+  const areLinks = !/^\s*#\s+\d+\s/.test(text) && rows.every(({ fields }) => /^\d+ \d+$/.test(fields.join(' ')));
+  if (!areLinks) addNote('lines as "# 1" are read as comments; if this is LGL, save the graph as an edge list');
+}
+
+/** Whether each neighbour of a node has this node among its own, too: so it is in full lists of neighbours, and hardly ever in lists of links. */
+export function areMutual(lists: readonly (readonly string[])[]): boolean {
+  const neighbours = new Map(lists.map(([node, ...others]) => [node, new Set(others)]));
+  return lists.every(([node = '', ...others]) =>
+    others.every((each) => each !== node && neighbours.get(each)?.has(node)),
+  );
+}
+
+export function isNumber(text: string | undefined): boolean {
+  return text !== undefined && text !== '' && Number.isFinite(Number(text));
+}
+
+/** Throws INVALID_REQUEST for a first line that has the numbers of nodes and links. Where it may as well be a link, a note says so. */
+function checkCounts(first: TextRow, others: readonly TextRow[], addNote: AddNote): void {
+  const [nodes = 0, links = 0] = first.fields.map(Number);
+  const [, , format = '0'] = first.fields;
+  const values = others.flatMap(({ fields }) => fields.map(Number));
+  if (values.length === 0 || !values.every((value) => Number.isInteger(value) && value >= 0)) return;
+  const perLink = format.endsWith('1') ? 4 : 2; // with its weight
+  const isMetis = /^[01]{1,3}$/.test(format) && values.length === perLink * links + (Number(format) >= 10 ? nodes : 0);
+  const arePairs = others.every(({ fields }) => fields.length === Math.max(2, first.fields.length));
+  if (
+    isMetis &&
+    others.length <= nodes &&
+    (!arePairs || areMutual(others.map(({ fields }, at) => [`${at + 1}`, ...fields])))
+  )
+    throw refusedGraph('METIS', format === '0' ? METIS : undefined);
+  if (first.fields.length !== 2 || others.length !== links || !values.every((value) => value <= nodes)) return;
+  if (links > nodes)
+    throw lineError(
+      first.line,
+      `"${first.text}" are the numbers of nodes and links: leave this line out; if it is a link, move it down`,
+    );
+  addNote(`its first line, "${first.text}", is read as a link; if it has the numbers of nodes and links, leave it out`);
+}
+
+const TRACES: readonly Form[] = [
+  [/^\s*\$(?:node_|ns_|god_)/m, 'a movement of ns-2'],
+  [
+    /<fcd-export\b/,
+    "SUMO's floating car data",
+    'import xml.etree.ElementTree as E; print("time_s node x y"); [print(t.get("time"), v.get("id"), v.get("x"), v.get("y")) for t in E.parse("FILE").iter("timestep") for v in t]',
+  ],
+  [/^\s*</, 'XML'],
+  [/^\s*[{[]/, 'JSON'],
+];
+
+const BONNMOTION =
+  'print("time_s node x y"); [print(v[i], f"n{n}", v[i + 1], v[i + 2]) for n, v in enumerate(map(str.split, open("FILE")), 1) for i in range(0, len(v), 3)]';
+
+const ONE_CONTACTS =
+  "for t, _, a, b, s in map(str.split, open(\"FILE\")): print(f\"- {{ at: {t} s, {'link' if s == 'up' else 'unlink'}: [{a}, {b}] }}\")";
+
+/** Throws INVALID_REQUEST for a text that is no trace that is read here. `header`: the first line of one. */
+export function checkTraceForm(text: string, rows: readonly TextRow[], header: string): void {
+  const refuse = (name: string, python?: string): never => {
+    throw refused(name, `write lines as "${header}"`, python?.includes(header) ? python : undefined);
+  };
+  const head = text.slice(0, HEAD_LENGTH);
+  const [, name, python] = TRACES.find(([begin]) => begin.test(head)) ?? [];
+  if (name !== undefined) refuse(name, python);
+  const [first, second] = rows;
+  if (first?.fields.length !== 4) checkContacts(rows); // four are a position
+  if (first === undefined || !first.fields.every(isNumber)) return;
+  if (first.fields.length === 6 && second?.fields.length === 4)
+    throw refused('a movement of ONE', `write "${header}" in place of its first line`);
+  if (rows.every(({ fields }) => fields.length % 3 === 0 && Number(fields[0]) === 0)) refuse('BonnMotion', BONNMOTION);
+}

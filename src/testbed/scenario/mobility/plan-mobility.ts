@@ -1,0 +1,254 @@
+import { invalidRequest, invalidSetting, PeersterError } from '../../../core/protocol/errors.js';
+import type { Random } from '../../../core/protocol/random.js';
+import type { KindFields, KindValues } from '../kinds.js';
+import { isNamed } from '../node-patterns.js';
+import type { TimelineEntry } from '../timeline/timeline-entry.js';
+import type { Incremental } from '../topology/incremental.js';
+
+/** Links that may come and go: more would take too long. */
+const MOST_ENTRIES = 1_000_000;
+/** Places that all nodes together go to: about 50 bytes each. */
+const MOST_WAYPOINTS = 10_000_000;
+
+interface MobilityPlan {
+  /** The paths of all moving nodes, in the order of `links`. */
+  readonly paths: readonly MovementPath[];
+  /** The pairs of nodes within range at 0, by name: the first links. */
+  readonly links: readonly (readonly [string, string])[];
+  /** The links that come and go after that, in the order of time. */
+  readonly entries: readonly TimelineEntry[];
+}
+
+/**
+ * The paths of moving nodes, and the links that their range makes of them, at fixed steps. The same random numbers give the same. Throws
+ * INVALID_SETTING for impossible values, INVALID_REQUEST for paths that are none.
+ */
+export function* planMobility(mobility: Mobility, names: readonly string[], random: Random): Incremental<MobilityPlan> {
+  checkSteps(mobility);
+  const paths = yield* planPaths(mobility, names, random);
+  checkPaths(mobility, paths, names);
+  return { paths, ...(yield* planLinks(mobility, paths)) };
+}
+
+function* planPaths(
+  mobility: Mobility,
+  names: readonly string[],
+  random: Random,
+): Incremental<readonly MovementPath[]> {
+  const paths: MovementPath[] = [];
+  let waypoints = 0;
+  for (const movement of mobility.movements) {
+    for (const path of pathsOf(movement, names, mobility.until, random)) {
+      paths.push(path);
+      waypoints += path.waypoints.length;
+      if (waypoints > MOST_WAYPOINTS)
+        throw invalidRequest(`nodes go to more than ${MOST_WAYPOINTS} places; make them slower, or the time shorter`);
+      yield { made: 'commands', count: 0 };
+    }
+  }
+  return paths;
+}
+
+/** What comes into range of each other, and what leaves it. */
+function* planLinks(
+  { until, step, range }: Mobility,
+  paths: readonly MovementPath[],
+): Incremental<Pick<MobilityPlan, 'links' | 'entries'>> {
+  const positions = paths.map((path) => new PathPosition(path.waypoints));
+  const entries: TimelineEntry[] = [];
+  let contacts: readonly number[] = [];
+  let links: readonly (readonly [string, string])[] = [];
+  for (let at = 0; at <= until; at += step) {
+    for (const position of positions) position.advanceTo(at);
+    const previous = contacts;
+    contacts = findContacts(positions, range);
+    if (at === 0) links = contacts.map((pair) => namesOf(pair, paths));
+    else for (const entry of linkChanges(previous, contacts, paths, at)) entries.push(entry);
+    if (entries.length > MOST_ENTRIES)
+      throw invalidRequest(`more than ${MOST_ENTRIES} links come and go; take a longer step, or a shorter time`);
+    yield { made: 'commands', count: entries.length };
+  }
+  return { links, entries };
+}
+
+/** Both lists ascend. */
+function* linkChanges(
+  previous: readonly number[],
+  current: readonly number[],
+  paths: readonly MovementPath[],
+  at: number,
+): Iterable<TimelineEntry> {
+  for (let oldIndex = 0, newIndex = 0; oldIndex < previous.length || newIndex < current.length; ) {
+    const lost = previous[oldIndex] ?? Number.POSITIVE_INFINITY;
+    const gained = current[newIndex] ?? Number.POSITIVE_INFINITY;
+    if (lost <= gained) oldIndex++;
+    if (gained <= lost) newIndex++;
+    if (lost === gained) continue;
+    const [a, b] = namesOf(Math.min(lost, gained), paths);
+    yield { at, action: { do: lost < gained ? 'unlink' : 'link', ends: [a, b] } };
+  }
+}
+
+function namesOf(pair: number, paths: readonly MovementPath[]): [string, string] {
+  return [
+    (paths[Math.floor(pair / paths.length)] as MovementPath).node,
+    (paths[pair % paths.length] as MovementPath).node,
+  ];
+}
+
+function* pathsOf(movement: Movement, names: readonly string[], until: number, random: Random): Iterable<MovementPath> {
+  if (movement.kind === 'scripted') return yield* movement.paths;
+  const movers = names.filter((name) => isNamed(movement.nodes, name));
+  if (movers.length === 0)
+    throw invalidRequest(`nobody moves: no node is called like ${movement.nodes.join(', ') || 'an empty list'}`);
+  for (const node of movers) yield planRandomWaypoint(movement, node, until, random.fork(node));
+}
+
+/** Places of one node. */
+const MOST_PLACES_OF_A_NODE = 1_000_000;
+
+/** Johnson and Maltz 1996. It begins at a random place; over long times nodes are more often in the middle. Throws INVALID_REQUEST for endless paths. */
+function planRandomWaypoint(movement: RandomWaypoint, node: string, until: number, random: Random): MovementPath {
+  const { width, height, speed, pause } = movement;
+  const place = (at: number): Waypoint => ({ at, x: width * random.fraction(), y: height * random.fraction() });
+  let here = place(0);
+  const waypoints = [here];
+  while (here.at < until) {
+    if (waypoints.length > MOST_PLACES_OF_A_NODE)
+      throw invalidRequest(
+        `${node} goes to more than ${MOST_PLACES_OF_A_NODE} places; make it slower, or the time shorter`,
+      );
+    if (pause > 0) waypoints.push((here = { ...here, at: here.at + pause }));
+    const there = place(0);
+    const perSecond = speed.min + (speed.max - speed.min) * random.fraction();
+    const duration = Math.max(1, Math.ceil((1_000 * distance(here, there)) / perSecond));
+    waypoints.push((here = { ...there, at: here.at + duration }));
+  }
+  return { node, waypoints };
+}
+
+function distance(a: Waypoint, b: Waypoint): number {
+  const [x, y] = [b.x - a.x, b.y - a.y];
+  return Math.sqrt(x * x + y * y);
+}
+
+/** The pairs of nodes within range of each other, as keys a × nodes + b with a < b, in ascending order. */
+function findContacts(positions: readonly PathPosition[], range: number): number[] {
+  const cells = new Map<string, number[]>();
+  const found: number[] = [];
+  const cellOf = (length: number): number => Math.floor(length / range);
+  for (let b = 0; b < positions.length; b++) {
+    const { x, y } = positions[b] as PathPosition;
+    const [column, row] = [cellOf(x), cellOf(y)];
+    for (let near = 0; near < 9; near++) {
+      for (const a of cells.get(key(column - 1 + (near % 3), row - 1 + Math.floor(near / 3))) ?? []) {
+        if (isWithin(positions[a] as PathPosition, x, y, range)) found.push(a * positions.length + b);
+      }
+    }
+    const cell = cells.get(key(column, row));
+    if (cell === undefined) cells.set(key(column, row), [b]);
+    else cell.push(b);
+  }
+  return found.toSorted((one, other) => one - other);
+}
+
+function key(column: number, row: number): string {
+  return `${column} ${row}`;
+}
+
+function isWithin(position: PathPosition, x: number, y: number, range: number): boolean {
+  const [dx, dy] = [position.x - x, position.y - y];
+  return dx * dx + dy * dy <= range * range;
+}
+
+/** The position of a node on its path, in the order of time. It is computed with the four operations: the same on every machine. */
+export class PathPosition {
+  x = 0;
+  y = 0;
+  /** The waypoint that lies ahead. */
+  private next = 0;
+
+  constructor(private readonly waypoints: readonly Waypoint[]) {}
+
+  advanceTo(time: number): void {
+    const { waypoints } = this;
+    while (this.next < waypoints.length && (waypoints[this.next] as Waypoint).at <= time) this.next++;
+    const ahead = waypoints[Math.min(this.next, waypoints.length - 1)] as Waypoint;
+    const behind = waypoints[Math.max(0, this.next - 1)] as Waypoint;
+    const share = ahead === behind ? 0 : (time - behind.at) / (ahead.at - behind.at);
+    this.x = behind.x + (ahead.x - behind.x) * share;
+    this.y = behind.y + (ahead.y - behind.y) * share;
+  }
+}
+
+/** Positions that may be computed: nodes × steps. */
+const MOST_POSITIONS = 100_000_000;
+
+/** Beyond what each field is checked for where it is read. Throws INVALID_SETTING. */
+function checkSteps({ range, step }: Mobility): void {
+  if (range <= 0) throw invalidSetting(`the range is ${range}; it must be above 0`);
+  if (step < 1) throw invalidSetting(`the step is ${step} ms; it must be a whole number from 1`);
+}
+
+/** Throws INVALID_REQUEST, UNKNOWN_NODE. */
+function checkPaths({ step, until }: Mobility, paths: readonly MovementPath[], names: readonly string[]): void {
+  if (paths.length * (until / step) > MOST_POSITIONS)
+    throw invalidRequest(`${paths.length} nodes in steps of ${step} ms are too much; take a longer step`);
+  const known = new Set(names);
+  const moving = new Set<string>();
+  for (const { node, waypoints } of paths) {
+    if (!known.has(node))
+      throw new PeersterError('UNKNOWN_NODE', `a path is that of "${node}", which no node is called`);
+    if (moving.has(node)) throw invalidRequest(`${node} has two paths; leave one out`);
+    moving.add(node);
+    checkWaypoints(node, waypoints);
+  }
+}
+
+function checkWaypoints(node: string, waypoints: readonly Waypoint[]): void {
+  if (waypoints.length === 0) throw invalidRequest(`the path of ${node} is empty; give it a waypoint`);
+  let previous = -1;
+  for (const { at } of waypoints) {
+    if (at <= previous)
+      throw invalidRequest(
+        `${node} has a waypoint at ${at} ms after one at ${previous} ms; sort them by time, each later than the last`,
+      );
+    previous = at;
+  }
+}
+
+/** Where a node is at a time. Lengths have any unit, the same for all; times are ms of the network's time. */
+export interface Waypoint {
+  readonly at: number;
+  readonly x: number;
+  readonly y: number;
+}
+
+/** A node goes from each waypoint to the next at a constant speed; it stays at the first until its time, and at the last. */
+export interface MovementPath {
+  readonly node: string;
+  /** At least one, in the order of time. */
+  readonly waypoints: readonly Waypoint[];
+}
+
+/** From 0,0 to width,height each node chooses a place, goes there at a speed that it chooses, waits, and chooses again. */
+export const RANDOM_WAYPOINT = {
+  nodes: { unit: 'nodes', about: 'who wanders', default: ['*'] },
+  width: { unit: 'amount', about: 'of the area' },
+  height: { unit: 'amount', about: 'of the area' },
+  speed: { unit: 'speeds', about: 'in lengths per second' },
+  pause: { unit: 'duration', about: 'at each place', default: 0 },
+} as const satisfies KindFields;
+
+export type RandomWaypoint = { readonly kind: 'randomWaypoint' } & KindValues<typeof RANDOM_WAYPOINT>;
+
+export type Movement = { readonly kind: 'scripted'; readonly paths: readonly MovementPath[] } | RandomWaypoint;
+
+export const MOBILITY_FIELDS = {
+  range: { unit: 'amount', about: 'so far apart two nodes are linked' },
+  step: { unit: 'duration', about: 'between the times at which links come and go', default: 100 },
+  until: { unit: 'time', about: 'when movement ends' },
+} as const satisfies KindFields;
+
+/** Nodes that are linked while they are no farther apart than the range of their radio. Nodes without a movement are left alone. */
+export type Mobility = KindValues<typeof MOBILITY_FIELDS> & { readonly movements: readonly Movement[] };

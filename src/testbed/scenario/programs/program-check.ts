@@ -1,0 +1,96 @@
+import { invalidSetting, PeersterError } from '../../../core/protocol/errors.js';
+import { errorOf } from '../checks/problem.js';
+import { COURSE_SINCE_2021 } from '../courses/since-2021.js';
+import { parseClientCommand, parseLinesCommand, parseMessagesCommand, parseNodeCommand } from './commands.js';
+import {
+  courseOf,
+  courseOfAll,
+  ENGINE_FOR,
+  type ExternalProgram,
+  needsRecipe,
+  type ProgramAssignment,
+  type ProgramInterface,
+} from './external-program.js';
+
+/** Whether a command names its program by a path relative to its working directory. */
+const RELATIVE = /^\.{0,2}[^/\s]*\//;
+
+const NO_COMMAND =
+  'say which command starts a node: node; or only the directory, if its files say how it is built and started';
+
+const MESSAGES_ONLY =
+  "a node by Maelstrom's protocol is driven by messages: say node, the command that starts it, and neither client, ready nor holds";
+
+const HTTP_ONLY =
+  'a node of the course since 2021 is controlled over HTTP: say how it starts, node, and neither client nor holds';
+
+const PARSE_NODE: Readonly<Record<ProgramInterface, (text: string) => unknown>> = {
+  sockets: parseNodeCommand,
+  lines: parseLinesCommand,
+  maelstrom: parseMessagesCommand,
+  http: (text) => parseNodeCommand(text, COURSE_SINCE_2021.programs),
+};
+
+/** Throws INVALID_SETTING for commands that cannot be, with all that is missing and what to write instead. */
+export function checkProgram(program: ExternalProgram): void {
+  const problems = findProgramProblems(program);
+  if (problems.length > 0) throw invalidSetting(problems.join('; '));
+}
+
+/** All that keeps a program from being started, a line each. */
+export function findProgramProblems(program: ExternalProgram): readonly string[] {
+  const { node, client, ready, holds, interface: connection } = program;
+  const checks = [
+    () => !needsRecipe(program) && (node === '' ? refuse(NO_COMMAND) : PARSE_NODE[connection](node)),
+    () => connection === 'maelstrom' && (client ?? ready ?? holds) !== undefined && refuse(MESSAGES_ONLY),
+    () => connection === 'http' && (client ?? holds) !== undefined && refuse(HTTP_ONLY),
+    () => client !== undefined && parseClientCommand(client),
+    () => ready !== undefined && checkPattern('ready', ready),
+    () => holds !== undefined && checkPattern('holds', holds),
+    () => checkFolder(program),
+  ];
+  return checks.flatMap((check) => errorOf(check)?.message ?? []);
+}
+
+function refuse(reason: string): never {
+  throw invalidSetting(reason);
+}
+
+/** What is built, or named by a relative path, needs a folder. */
+function checkFolder({ node, client = '', build, directory }: ExternalProgram): void {
+  if (directory !== undefined) return;
+  const relative = [node, client].find((command) => RELATIVE.test(command) && !command.startsWith('/'));
+  if (build.length === 0 && relative === undefined) return;
+  const reason =
+    relative === undefined
+      ? 'something is to be built'
+      : `"${relative.split(/\s/, 1)[0]}" is looked for in the folder of the program`;
+  refuse(`${reason}, so say which folder that is: directory`);
+}
+
+export const ONE_PROTOCOL =
+  "nodes by Maelstrom's protocol, of the course since 2021, or by a protocol of their own, understand only one another: let all nodes have the interface maelstrom, or all programs say holds";
+
+/** Throws INVALID_SETTING for the own program of one node that does not understand the others of its network, whose programs are given. */
+export function checkCompany(program: ExternalProgram, programs: readonly ProgramAssignment[]): void {
+  if (courseOf(program) !== courseOfAll(programs)) refuse(ONE_PROTOCOL);
+}
+
+/** Throws UNSUPPORTED for a program that the engine cannot run. */
+export function checkEngine({ interface: connection }: ExternalProgram, engine: string): void {
+  const right = ENGINE_FOR[connection];
+  if (engine === right) return;
+  const reason =
+    connection === 'lines'
+      ? 'programs that answer by lines of JSON run in virtual time'
+      : 'external programs run as processes';
+  throw new PeersterError('UNSUPPORTED', `${reason}: take the engine ${right}, not ${engine}`);
+}
+
+function checkPattern(key: string, source: string): void {
+  try {
+    RegExp(source);
+  } catch (error) {
+    throw invalidSetting(`${key} is no regular expression: ${(error as Error).message}`);
+  }
+}

@@ -1,0 +1,50 @@
+import { invalidRequest, PeersterError } from '../../../core/protocol/errors.js';
+import { findSpelling } from '../../../core/protocol/names.js';
+import { Random } from '../../../core/protocol/random.js';
+import { suggestSpelling } from '../../../core/protocol/spelling.js';
+import type { Scenario, ScenarioTopology } from '../scenario.js';
+import type { ScenarioNode } from '../scenario-node.js';
+import { type Incremental, runToCompletion } from './incremental.js';
+import { type Edge, edge, type Links, toLinksIncrementally } from './links.js';
+import { makeLinksIncrementally } from './registry.js';
+
+/** The links of a scenario's topology between its nodes. Throws INVALID_SETTING, UNKNOWN_NODE, INVALID_REQUEST. */
+export function resolveLinks(topology: ScenarioTopology, nodes: readonly ScenarioNode[], random: Random): Links {
+  return runToCompletion(resolveLinksIncrementally(topology, nodes, random));
+}
+
+/** Those with which a run of a scenario begins, but for the links of nodes that move. */
+export function linksOf({ topology, nodes, seed = 1 }: Scenario): Links {
+  return resolveLinks(topology, nodes, new Random(seed).fork('topology'));
+}
+
+/** As `resolveLinks`, of a graph so large that others are to have their turn meanwhile. */
+export function* resolveLinksIncrementally(
+  topology: ScenarioTopology,
+  nodes: readonly ScenarioNode[],
+  random: Random,
+): Incremental<Links> {
+  if (typeof topology === 'string') return yield* makeLinksIncrementally(topology, nodes.length, random);
+  return yield* toLinksIncrementally({ nodes: nodes.length, edges: edgesOf(topology, nodes) });
+}
+
+function edgesOf(links: readonly (readonly [string, string])[], nodes: readonly ScenarioNode[]): Edge[] {
+  const numbers = new Map(nodes.map(({ name }, node) => [name, node]));
+  const seen = new Set<string>();
+  return links.map(([a, b]) => {
+    const [one, other] = edge(numberOf(a, numbers), numberOf(b, numbers));
+    if (one === other) throw invalidRequest(`a link of ${a} with itself: name two nodes`);
+    if (seen.has(`${one} ${other}`)) throw invalidRequest(`${a} and ${b} are linked twice: say it once`);
+    seen.add(`${one} ${other}`);
+    return [one, other];
+  });
+}
+
+function numberOf(name: string, numbers: ReadonlyMap<string, number>): number {
+  const node = numbers.get(name) ?? numbers.get(findSpelling(name, numbers.keys()) ?? name);
+  if (node !== undefined) return node;
+  const near = suggestSpelling(name, [...numbers.keys()].slice(0, 1_000));
+  const advice =
+    near === undefined ? 'name it in "nodes"; a graph from a file needs no "nodes"' : `did you mean ${near}?`;
+  throw new PeersterError('UNKNOWN_NODE', `no node is called "${name}"; ${advice}`);
+}

@@ -1,0 +1,87 @@
+import {
+  CONSTANTS,
+  type Constant,
+  SETTING_NAMES,
+  type SettingName,
+  type Settings,
+} from '../../../../core/protocol/settings.js';
+import { type CourseYear, YEARS } from '../../courses/years.js';
+import type { NodePatterns } from '../../node-patterns.js';
+import { checked, type Field, listOf, record, tuple } from '../shape/compounds.js';
+import { scalar, writtenText } from '../shape/scalars.js';
+import { settingValue } from '../shape/setting-value.js';
+import type { Shape } from '../shape/shape.js';
+import { writeDuration } from '../write/values.js';
+
+const MOST_CHARACTERS = 200;
+
+const NAME_SCHEMA = { type: ['string', 'number', 'boolean'], minLength: 1, maxLength: MOST_CHARACTERS };
+
+/** Of one node; a number is a name as well. */
+export const nodeName: Shape<string> = nameShape('the name of a node');
+
+const pattern: Shape<string> = nameShape('the name of a node or a pattern, as n3 or n*');
+
+/** Quotes of a word processor quote nothing in a file: they would be part of the name. */
+function nameShape(title: string): Shape<string> {
+  return checked(scalar(title, NAME_SCHEMA, parseName, writtenText), (name, written) =>
+    /^[\u2018-\u201f\xab\xbb].*[\u2018-\u201f\xab\xbb]$/.test(name)
+      ? `${written} has quotes of another kind around it: write "${name.slice(1, -1)}"`
+      : undefined,
+  );
+}
+
+export const nodeNames: Shape<readonly string[]> = listOf(pattern, 'names of nodes or patterns, as n3, n* or [n1, n2]');
+
+/** Several lists of nodes, as [n1, [n2, n3], "*"]. */
+export const nodeGroups: Shape<readonly NodePatterns[]> = listOf(
+  nodeNames,
+  'a list of groups, each names or patterns, as [[n1, n2], "*"]',
+);
+
+/** Exactly two lists of nodes. */
+export const twoNodeGroups = tuple<[NodePatterns, NodePatterns]>(
+  'two groups of nodes, as [n1, n*] or [[n1, n2], [n3, n4]]',
+  nodeNames,
+  nodeNames,
+);
+
+function parseName(value: unknown): string | undefined {
+  return typeof value === 'string' && value.length > 0 && value.length <= MOST_CHARACTERS ? value : undefined;
+}
+
+/** Two nodes, as [ann, bob]. */
+export const pairOfNames = tuple<[string, string]>('two names, as [ann, bob]', nodeName, nodeName);
+
+/** Of nodes, over the defaults: every setting by its name. */
+export const nodeSettings: Shape<Partial<Settings>> = record(
+  'the settings',
+  Object.fromEntries(SETTING_NAMES.map((name) => [name, fieldOf(name)])),
+) as Shape<Partial<Settings>>;
+
+function fieldOf(name: SettingName): Field<number> {
+  const { unit, about, value, spreading }: Constant = CONSTANTS[name];
+  const more = spreading === undefined ? '' : `; with spreading: ${spreading}`;
+  return { shape: settingValue(name), about: `${about} (${unit}; default ${value}${more})` };
+}
+
+const PROFILE_NAMES = Object.keys(YEARS) as `${CourseYear}`[];
+
+/** A year of the course: a number in YAML. */
+export const profile = scalar(
+  `a year of the course: ${PROFILE_NAMES.join(' or ')}`,
+  { enum: PROFILE_NAMES.map(Number) },
+  (value) => PROFILE_NAMES.find((name) => name === String(value)),
+) satisfies { parse(value: unknown): `${CourseYear}` | undefined };
+
+/** Settings by their names; whole ms as durations. */
+export function writeSettings(settings: Partial<Settings>): object {
+  return Object.fromEntries(
+    Object.entries(settings).map(([name, value]) => [name, writeSetting(name as SettingName, value)]),
+  );
+}
+
+function writeSetting(name: SettingName, value: number): unknown {
+  const { unit }: Constant = CONSTANTS[name];
+  return unit === 'ms' && Number.isInteger(value) ? writeDuration(value) : value;
+}

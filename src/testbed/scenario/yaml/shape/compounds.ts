@@ -1,0 +1,160 @@
+import { isMap, isScalar, isSeq, type Node, type Pair, type YAMLMap, type YAMLSeq } from 'yaml';
+import { suggestSpelling } from '../../../../core/protocol/spelling.js';
+import { abbreviate, formatNode, writtenText } from './scalars.js';
+import type { JsonSchema, ParseContext, Shape } from './shape.js';
+
+/** One key of a map. */
+export interface Field<T> {
+  readonly shape: Shape<T>;
+  /** A sentence for the schema and the reference. */
+  readonly about: string;
+  readonly required?: boolean;
+  /** It may stand without a value, and then means this. */
+  readonly alone?: T;
+}
+
+type Fields = Readonly<Record<string, Field<unknown>>>;
+export type FieldValues<F extends Fields> = {
+  readonly [K in keyof F]: F[K] extends { shape: Shape<infer T> }
+    ? F[K] extends { required: true }
+      ? T
+      : T | undefined
+    : never;
+};
+
+/** A map with these keys and no others. */
+export function record<const F extends Fields>(title: string, fields: F): Shape<FieldValues<F>> {
+  const names = Object.keys(fields);
+  const properties = Object.fromEntries(names.map((name) => [name, fieldSchema(fields[name] as Field<unknown>)]));
+  const required = names.filter((name) => fields[name]?.required);
+  return {
+    title,
+    schema: { type: 'object', properties, additionalProperties: false, ...(required.length > 0 && { required }) },
+    read(node, context) {
+      if (!isMap(node))
+        return context.addProblem(node, `${formatNode(node)} must be ${title}, with ${names.join(', ')}`);
+      return readFields(node, fields, names, title, context) as FieldValues<F> | undefined;
+    },
+  };
+}
+
+function readFields(
+  map: YAMLMap,
+  fields: Fields,
+  names: readonly string[],
+  title: string,
+  context: ParseContext,
+): object | undefined {
+  const before = context.problems.length;
+  const values: Record<string, unknown> = {};
+  const present = new Set<string>();
+  for (const pair of map.items as Pair<Node, Node | null>[]) {
+    const name = keyOf(pair);
+    if (present.has(name)) context.addProblem(pair, 'this key is there already: write it once');
+    present.add(name);
+    const field = Object.hasOwn(fields, name) ? fields[name] : undefined;
+    const value = context.resolve(pair.value);
+    if (field === undefined) context.addProblem(pair, unknownKeyMessage(name, names, title));
+    else if (value !== undefined && !isNull(value)) values[name] = field.shape.read(value, context);
+    else
+      values[name] = field.alone ?? context.addProblem(pair, `"${name}" has no value: it must be ${field.shape.title}`);
+  }
+  for (const name of names)
+    if (fields[name]?.required && !present.has(name))
+      context.addProblem(map, `${title} needs "${name}": ${fields[name]?.shape.title}`);
+  return context.problems.length > before ? undefined : context.withSource(values, map);
+}
+
+export function keyOf({ key }: Pair): string {
+  return isScalar(key) ? String(writtenText(key)) : '';
+}
+
+function isNull(node: Node): boolean {
+  return isScalar(node) && node.value === null;
+}
+
+export function unknownKeyMessage(name: string, names: readonly string[], title: string): string {
+  const near = suggestSpelling(name, names);
+  return `${title} has no "${abbreviate(name)}"; ${near === undefined ? `there are: ${names.join(', ')}` : `did you mean ${near}?`}`;
+}
+
+function fieldSchema({ shape: { schema }, about, alone }: Field<unknown>): JsonSchema {
+  return { description: about, ...(alone === undefined ? schema : { anyOf: [schema, { type: 'null' }] }) };
+}
+
+/** A list of these; one alone may stand without its dash. */
+export function listOf<T>(item: Shape<T>, title = `a list, each ${item.title}`): Shape<readonly T[]> {
+  return {
+    title,
+    schema: { anyOf: [{ type: 'array', items: item.schema }, item.schema] },
+    read(node, context) {
+      if (!isSeq(node)) return toList(item.read(node, context));
+      const items = itemsOf(node, context).map((each) => item.read(each, context));
+      return items.every((each) => each !== undefined) ? context.withSource(items, node) : undefined;
+    },
+  };
+}
+
+/** What stands in a list. */
+function itemsOf(list: YAMLSeq, context: ParseContext): readonly Node[] {
+  return (list.items as Node[]).map((each) => context.resolve(each) as Node);
+}
+
+function toList<T>(value: T | undefined): readonly T[] | undefined {
+  return value === undefined ? undefined : [value];
+}
+
+/** A list with exactly these in it. */
+export function tuple<const T extends readonly unknown[]>(
+  title: string,
+  ...items: { readonly [K in keyof T]: Shape<T[K]> }
+): Shape<T> {
+  const schemas = items.map(({ schema }) => schema);
+  const each = new Set(schemas).size === 1 ? { items: schemas[0] } : { prefixItems: schemas };
+  return {
+    title,
+    schema: { type: 'array', ...each, minItems: items.length, maxItems: items.length },
+    read(node, context) {
+      if (!isSeq(node) || node.items.length !== items.length) return context.addProblem(node, `this must be ${title}`);
+      const values = itemsOf(node, context).map((each, at) => (items[at] as Shape<unknown>).read(each, context));
+      return values.includes(undefined) ? undefined : (values as unknown as T);
+    },
+  };
+}
+
+/** Two notations of the same value: `long` for a map, `short` for anything else. */
+export function shortOr<T>(short: Shape<T>, long: Shape<T>): Shape<T> {
+  return {
+    title: `${short.title}, or ${long.title}`,
+    schema: { anyOf: [short.schema, long.schema] },
+    read: (node, context) => (isMap(node) ? long : short).read(node, context),
+  };
+}
+
+/** The same shape without the values for which `problemOf` has a sentence. `written`: the value as it stands in the file. */
+export function checked<T>(shape: Shape<T>, problemOf: (value: T, written: string) => string | undefined): Shape<T> {
+  return {
+    ...shape,
+    read(node, context) {
+      const value = shape.read(node, context);
+      const problem = value === undefined ? undefined : problemOf(value, formatNode(node));
+      return problem === undefined ? value : context.addProblem(node, problem);
+    },
+  };
+}
+
+/** The same shape with its value converted. */
+export function transform<T, U>(shape: Shape<T>, convert: (value: T) => U): Shape<U> {
+  return {
+    title: shape.title,
+    schema: shape.schema,
+    read(node, context) {
+      const value = shape.read(node, context);
+      if (value === undefined) return undefined;
+      const converted = convert(value);
+      return typeof converted === 'object' && converted !== null
+        ? (context.withSource(converted, node) as U)
+        : converted;
+    },
+  };
+}

@@ -1,0 +1,32 @@
+import { invalidSetting } from '../../../../core/protocol/errors.js';
+import { CONSTANTS, type Constant, type SettingName } from '../../../../core/protocol/settings.js';
+import { number, parseText, type ScalarShape, scalar } from './scalars.js';
+import type { JsonSchema } from './shape.js';
+import { duration, fraction } from './units.js';
+
+/** The value of a setting: a number, also with a unit where it has one. */
+export function settingValue(name: SettingName): ScalarShape<number> {
+  const { unit, min, max }: Constant = CONSTANTS[name];
+  if (unit === 'ms')
+    return numberOr(duration, min, max, `a number of ms or a duration as 1.5 s, from ${min} to ${max} ms`);
+  if (unit === 'probability' || unit === 'fraction')
+    return numberOr(fraction, min, max, `a share, as 0.2 or 20%, from ${min} to ${max}`);
+  return number(min, max);
+}
+
+/** `withUnit`: the same as text. */
+function numberOr(withUnit: ScalarShape<number>, min: number, max: number, title: string): ScalarShape<number> {
+  const texts = (withUnit.schema['anyOf'] as readonly JsonSchema[]).filter(({ type }) => type === 'string');
+  const bare = number(min, max);
+  return scalar(title, { anyOf: [bare.schema, ...texts] }, (value) =>
+    bare.parse(typeof value === 'number' ? value : withUnit.parse(value)),
+  );
+}
+
+/** The value of a setting that is given as text, as that of a flag. Throws INVALID_SETTING. */
+export function parseSetting(name: SettingName, text: string): number {
+  const shape = settingValue(name);
+  const value = parseText(shape, text);
+  if (value === undefined) throw invalidSetting(`${name}=${text}: ${text} must be ${shape.title}`);
+  return value;
+}

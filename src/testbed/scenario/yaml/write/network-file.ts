@@ -1,0 +1,195 @@
+// Writes a scenario as a network file, which gives the same runs again: `network shrink` shows its smallest case so.
+import { stringify } from 'yaml';
+import { Random } from '../../../../core/protocol/random.js';
+import { type Churn, planChurn } from '../../churn/churn.js';
+import { DISK_FIELDS, type DiskBehaviour } from '../../disk-behaviour.js';
+import { engineFor, LIMIT_FIELDS, type ProgramAssignment } from '../../programs/external-program.js';
+import type { NodeOverride, Scenario } from '../../scenario.js';
+import type { ScenarioNode } from '../../scenario-node.js';
+import type { TimelineEntry } from '../../timeline/timeline-entry.js';
+import { runToCompletion } from '../../topology/incremental.js';
+import type { Workload } from '../../workload.js';
+import { writeFields } from '../kind-syntax.js';
+import { writeSettings } from '../parts/names.js';
+import { writeAssertion, writeChurn, writeLinks, writeMobility, writeTimelineEntry } from '../parts/timeline.js';
+import { ifGiven, unless, writeDuration, writeList, writeNodes, writeRange } from './values.js';
+
+/** Characters of a line. What is longer has a line for each of its entries. */
+const LINE_WIDTH = 120;
+
+/** Names may have them, which would end a comment. */
+const LINE_BREAKS = /[\r\n]+/g;
+
+/**
+ * The text of a network file from which the same scenario is read. `comments`: lines at its beginning. Paths of modules and folders are written
+ * as they are. What the scenario has from other files (a graph, traces) stands in this one, but for a list of nodes that run already.
+ */
+export function formatNetworkFile(scenario: Scenario, comments: readonly string[] = []): string {
+  const head = comments.map((line) => `${`# ${line.replaceAll(LINE_BREAKS, ' ')}`.trimEnd()}\n`).join('');
+  const parts = writeNetwork(scenario).map((part) => {
+    const fields = Object.entries(withoutEmpty(part) as object);
+    return fields.map(([key, value]) => `${formatField(key, value, '')}\n`).join('');
+  });
+  return [head, ...parts].filter((part) => part !== '').join('\n');
+}
+
+/** A key and its value: on one line where there is room, else with a line for each entry. */
+function formatField(key: string, value: unknown, indent: string): string {
+  const line = `${indent}${formatFlow(key)}: ${formatFlow(value)}`;
+  const isShort = line.length <= LINE_WIDTH && !(Array.isArray(value) && value.every(isMap));
+  if (isShort || typeof value !== 'object' || value === null) return line;
+  const inner = `${indent}  `;
+  const entries = Array.isArray(value)
+    ? value.map((entry) => `${inner}- ${formatFlow(entry)}`)
+    : Object.entries(value).map(([name, each]) => formatField(name, each, inner));
+  return [`${indent}${formatFlow(key)}:`, ...entries].join('\n');
+}
+
+/** A value within a line, as `{ at: 1 s, crash: [n1, n2] }`. */
+function formatFlow(value: unknown): string {
+  if (Array.isArray(value)) return `[${value.map(formatFlow).join(', ')}]`;
+  if (!isMap(value)) return formatScalar(value);
+  const fields = Object.entries(value).map(([key, each]) => `${formatFlow(key)}: ${formatFlow(each)}`);
+  return `{ ${fields.join(', ')} }`;
+}
+
+/** Quoted where it would be something else in a list, as "*" or "7". */
+function formatScalar(value: unknown): string {
+  return stringify([value], { collectionStyle: 'flow', flowCollectionPadding: false, lineWidth: 0 })
+    .trim()
+    .slice(1, -1);
+}
+
+/** The same value without fields that are undefined, empty lists or empty maps. */
+function withoutEmpty(value: unknown): unknown {
+  if (Array.isArray(value)) return value.map(withoutEmpty);
+  if (!isMap(value)) return value;
+  const fields = Object.entries(value).map(([key, each]) => [key, withoutEmpty(each)] as const);
+  return Object.fromEntries(
+    fields.filter(([, each]) => each !== undefined && !(typeof each === 'object' && isEmpty(each))),
+  );
+}
+
+function isMap(value: unknown): value is object {
+  return typeof value === 'object' && value !== null && !Array.isArray(value);
+}
+
+function isEmpty(value: object | null): boolean {
+  return value !== null && Object.keys(value).length === 0;
+}
+
+/** Nodes that are listed one by one, though they are called n1, n2, … */
+const MOST_LISTED = 8;
+
+/** A scenario as the contents of a network file, in parts that belong together. Undefined and empty values are to be left out. */
+function writeNetwork(scenario: Scenario): readonly Readonly<Record<string, unknown>>[] {
+  const {
+    name,
+    seed,
+    engine,
+    programs,
+    topology,
+    settings,
+    overrides,
+    spreading,
+    links,
+    data,
+    pcap,
+    warmUp,
+    mobility,
+    end,
+  } = scenario;
+  const traced = scenario.churn.flatMap((churn) => (churn.kind === 'trace' ? entriesOf(churn) : []));
+  return [
+    { name: unless('', name), engine: engine === 'attached' ? undefined : unless(engineFor(programs), engine), seed },
+    {
+      nodes: writeNodeNames(scenario.nodes, typeof topology === 'string'),
+      topology: typeof topology === 'string' ? topology : writeLinkList(scenario),
+      spreading,
+      settings: writeSettings(settings),
+      overrides: writeList(overrides.map(writeOverride)),
+      programs: writeList(programs.map(writeProgram)),
+      links: writeList(writeLinks(links)),
+      data: ifGiven(data, writeDisks),
+      pcap,
+      warmUp: unless('1 s', writeDuration(warmUp)),
+    },
+    { workload: writeList(scenario.workload.map(writeWorkload)) },
+    { timeline: [...scenario.timeline, ...traced].map(writeTimelineEntry) },
+    { churn: writeList(scenario.churn.flatMap((churn) => (churn.kind === 'trace' ? [] : [writeChurn(churn)]))) },
+    { mobility: ifGiven(mobility, writeMobility) },
+    {
+      ...(end.kind === 'at' ? { end: writeDuration(end.ms) } : { within: unless('60 s', writeDuration(end.within)) }),
+      assert: writeList(scenario.assertions.map(writeAssertion)),
+    },
+  ];
+}
+
+/** The commands of a trace: a file of its own, which this one does not bring along. */
+function entriesOf(churn: Churn): readonly TimelineEntry[] {
+  return runToCompletion(planChurn(churn, churn.nodes, new Random(0)));
+}
+
+function writeNodeNames(nodes: readonly ScenarioNode[], isGraphNamed: boolean): unknown {
+  const names = nodes.map(({ name }) => name);
+  const prefix = names[0]?.replace(/1$/, '') ?? '';
+  const isNumbered = names.every((name, at) => name === `${prefix}${at + 1}`);
+  if (!isNumbered || prefix === '' || (names.length <= MOST_LISTED && !isGraphNamed)) return names;
+  return prefix === 'n' ? names.length : { count: names.length, prefix };
+}
+
+/** Links, each with what its graph says of it. */
+function writeLinkList({ topology, describedLinks }: Scenario): readonly unknown[] {
+  const described = new Map(describedLinks.map((link) => [link.ends.join('\n'), link]));
+  return (topology as readonly (readonly [string, string])[]).map((ends) => {
+    const link = described.get(ends.join('\n'));
+    if (link === undefined) return ends;
+    return { link: ends, delay: ifGiven(link.delay, writeDuration), bytesPerSecond: link.bytesPerSecond };
+  });
+}
+
+function writeOverride({ nodes, settings, spreading }: NodeOverride): object {
+  return { nodes: writeList(nodes), settings: writeSettings(settings), spreading };
+}
+
+function writeDisks(disks: DiskBehaviour): unknown {
+  const written = writeFields(DISK_FIELDS, disks);
+  return Object.values(written).every((value) => value === undefined) ? true : written;
+}
+
+/** An external program as nodes. */
+function writeProgram({ nodes, program }: ProgramAssignment): object {
+  const { interface: connection, directory, isShared, build, node, client, ready, holds } = program;
+  return {
+    nodes: writeNodes(nodes),
+    interface: unless('sockets', connection),
+    directory,
+    shared: unless(false, isShared),
+    build: build.length === 0 ? undefined : writeList(build),
+    node: unless('', node),
+    client,
+    ready,
+    holds,
+    limits: writeFields(LIMIT_FIELDS, program.limits),
+  };
+}
+
+/** A workload, as `{ from: n1, once: 1 s, text: a }`. */
+function writeWorkload({ from, process, start, end, messages, size, text, files }: Workload): object {
+  const isOnce = process.kind === 'constant' && process.every === 1 && messages !== undefined;
+  return {
+    from: from === 'any' ? undefined : writeList(from),
+    ...(isOnce ? { once: writeDuration(start) } : { ...writeProcess(process), start: unless(0, writeDuration(start)) }),
+    until: ifGiven(end, writeDuration),
+    messages: isOnce ? unless(1, messages) : messages,
+    size: ifGiven(size, writeRange),
+    text,
+    files,
+  };
+}
+
+function writeProcess(process: Workload['process']): object {
+  const every = writeDuration(process.every);
+  if (process.kind === 'constant') return { every };
+  return process.kind === 'poisson' ? { poisson: every } : { burst: { messages: process.messages, every } };
+}

@@ -1,0 +1,389 @@
+// NodeService of a node that is a program of others: what its client can do, and what was seen of it, in the messages of our own nodes.
+import { createReadStream, createWriteStream } from 'node:fs';
+import { rename, rm } from 'node:fs/promises';
+import { join } from 'node:path';
+import { Readable } from 'node:stream';
+import { pipeline } from 'node:stream/promises';
+import type { CallContext } from 'nice-grpc';
+import { type ApiSentence, apiError } from '../../api/api-error.js';
+import { toTimestamp } from '../../api/messages/durations.js';
+import { toMatch } from '../../api/messages/event-messages.js';
+import { writeNext } from '../../api/messages/next.js';
+import { pageOf } from '../../api/messages/pages.js';
+import type { Handlers } from '../../api/method.js';
+import { countersOf, getStatus, identityOf } from '../../api/methods/describe-node.js';
+import { checkPathScope, contentOf, dataOf } from '../../api/methods/files.js';
+import { awaitRumors, listMessages, watchRumors } from '../../api/methods/messages.js';
+import { listPeers, listRoutes } from '../../api/methods/peers.js';
+import { watchEvents } from '../../api/methods/watch-events.js';
+import type { OnPublish } from '../../api/node-service.js';
+import { IdempotencyCache } from '../../api/server/idempotency-cache.js';
+import type { NodeMethod, ReadonlyServiceContext } from '../../api/service-context.js';
+import { baseName } from '../../core/files/base-name.js';
+import { CHUNK_BYTES } from '../../core/files/blocks.js';
+import { Indexer } from '../../core/files/hash-tree.js';
+import { fromHex, toHex } from '../../core/hashing/hash.js';
+import { invalidRequest, PeersterError } from '../../core/protocol/errors.js';
+import { checkText } from '../../core/protocol/validity.js';
+import * as api from '../../gen/peerster/v1/node.js';
+import { Waiter } from '../../node/control/change-notifier.js';
+import type { NodeView, ReadonlyNodeControl } from '../../node/control/node-control.js';
+import type { ParsedLine } from '../../node/logging/line-reader.js';
+import { resolveUnder } from '../../node/storage/blobs/disk.js';
+import { sha256 } from '../../node/storage/blobs/sha256.js';
+import { openFile, resizePieces } from '../../node/storage/blobs/stored-file.js';
+import { ensureFolder } from '../../node/storage/ensure-folder.js';
+import { makePartialPath } from '../../node/storage/partial-files.js';
+import type { Engine } from '../engines/engine.js';
+import type { ExternalNode } from '../engines/external-node.js';
+
+/** NodeService of an external node: a line for each method. */
+export function externalNodeService(
+  node: ExternalNode,
+  context: ReadonlyServiceContext,
+  onPublish: OnPublish,
+): Handlers<typeof api.NodeServiceDefinition> {
+  const files = new ExternalNodeFiles(node);
+  const unsupported = (reason: ApiSentence) => () => {
+    throw apiError('UNSUPPORTED', (say) => `${node.name} is an external program: ${reason(say)}`);
+  };
+  return {
+    getNode: () => ({ node: describeNode(node, context) }),
+    sendMessage: messageSender(node, onPublish),
+    listMessages: (request, call) => listMessages(context, request, call),
+    watchRumors: (request, call) => watchRumors(context, request, call),
+    addPeer: unsupported((say) => `no command of it adds a peer; ${say('AddLinks')} of the network makes it learn one`),
+    removePeer: unsupported(
+      (say) => `no command of it removes a peer; ${say('RemoveLinks')} of the network cuts the way to one`,
+    ),
+    listPeers: (request, call) => listPeers(context, request, call),
+    searchFiles: (request, call) => search(node, request, call),
+    cancelSearch: unsupported(() => 'no command of it ends a search; it ends by itself'),
+    listRoutes: (request, call) => listRoutes(context, request, call),
+    announceRoute: unsupported(() => 'no command of it shows a route to it; it may do so by itself, if it has -rtimer'),
+    shareFile: (requests, call) => files.share(requests, call),
+    listFiles: (request) => {
+      const { page, nextPageToken } = pageOf(files.list, request, `files of ${node.name}`);
+      return { files: [...page], nextPageToken };
+    },
+    downloadFile: (request, call) => download(files, request, call),
+    readFile: ({ metahash }) => files.read(metahash),
+    cancelDownload: unsupported(() => 'no command of it ends a download'),
+    getStatus: () => getStatus(context),
+    awaitRumors: (request, call) => awaitRumors(context, request, call),
+    watchEvents: (request, call) => watchEvents(context, request, call),
+    shutdown: async () => {
+      await node.terminate();
+      return {};
+    },
+  };
+}
+
+function describeNode({ record, startTime }: ExternalNode, context: ReadonlyServiceContext): api.Node {
+  const { control, log } = context;
+  return {
+    ...identityOf(control),
+    version: '',
+    spreading: record.simple ? 'simple' : 'mongering',
+    settings: [],
+    startTime: toTimestamp(startTime),
+    counters: countersOf(record.counters, 0, undefined),
+    next: context.nextOf(log.end),
+    signing: undefined,
+    oldestNumber: BigInt(log.oldest + 1),
+    storage: undefined,
+  };
+}
+
+/**
+ * SendMessage of an external node, which calls its client. Throws INVALID_TEXT, TEXT_TOO_LONG, INVALID_REQUEST, REQUEST_ID_REUSED, PROGRAM_FAILED,
+ * UNSUPPORTED.
+ */
+function messageSender(
+  node: ExternalNode,
+  onPublish: OnPublish,
+): (request: api.SendMessageRequest) => Promise<api.SendMessageResponse> {
+  const answers = new IdempotencyCache<api.SendMessageResponse>();
+  return async (request) => {
+    const { text, destination, requestId, copies } = request;
+    if (copies > 1)
+      throw apiError(
+        'UNSUPPORTED',
+        (say) => `${node.name} is an external program: it waits for no copies; leave ${say('copies')} out`,
+      );
+    if (requestId === '') return publish(node, request, onPublish);
+    const content = destination === '' ? text : `${destination}\0${text}`;
+    return answers.answer(requestId, content, () => publish(node, request, onPublish));
+  };
+}
+
+async function publish(
+  node: ExternalNode,
+  request: api.SendMessageRequest,
+  onPublish: OnPublish,
+): Promise<api.SendMessageResponse> {
+  const { text, destination } = request;
+  checkText(text);
+  if (text.includes('\0'))
+    throw new PeersterError('INVALID_TEXT', 'the text has a NUL, which no command can be given: leave it out');
+  onPublish(request);
+  let id = 0;
+  if (destination === '') id = await node.publish(text);
+  else await node.callClient({ text, dest: destination });
+  return { origin: node.name, id, next: writeNext(node.record.log, node.incarnationId, endOf(node, id)) };
+}
+
+/** The position after an own rumor; for anything else the end of the log. */
+function endOf({ name, record: { log } }: ExternalNode, id: number): number {
+  for (let position = log.end - 1; id > 0 && position >= log.oldest; position--) {
+    const entry = log.at(position);
+    if (entry.id === id && entry.origin === name) return position + 1;
+  }
+  return log.end;
+}
+
+/** The control of an external node, which reads its inferred state. */
+export function externalNodeControl(engine: Engine, node: ExternalNode): ReadonlyNodeControl {
+  const { time } = engine;
+  const { name, incarnationId: incarnation, gossipAddress, startTime, inferredState, record } = node;
+  const view: NodeView = {
+    log: record.log,
+    vector: () => inferredState.vector(),
+    nextId: (origin) => inferredState.nextId(origin),
+    listPeers: () => record.peers().map((peer) => ({ ...peer, dialect: undefined, abilities: 0 })),
+    routes: { list: () => record.routeList() },
+  };
+  return {
+    info: { name, incarnation, gossipAddress, uiAddress: '', startTime },
+    clock: {
+      isVirtual: time.isVirtual,
+      now: () => time.now,
+      after: (ms, act) => (Number.isFinite(ms) ? time.at(time.now + ms, act) : () => {}),
+      beginWait: () => node.beginWait(),
+    },
+    closing: node.ending,
+    query: (read) => read(view),
+    onChange: (listener) => node.onChange(listener),
+    onEvent: (kinds, listener) => {
+      const number = engine.find(name);
+      return engine.observe({
+        wants: (kind) => kinds.has(kind),
+        onEvent: (_at, at, event) => {
+          if (at === number) listener(event);
+        },
+      });
+    },
+    wallTime: (at) => time.wall(at),
+  };
+}
+
+/** Bytes of one response of ReadFile. */
+const READ_BYTES = 64 * 1_024;
+
+/** Why a path is not taken as a file. */
+const NOT_A_FILE = ['UNKNOWN_FILE', 'INVALID_FILE'];
+
+/** The files of an external node, in the two folders of course nodes. */
+class ExternalNodeFiles {
+  /** Files shared and downloaded through this API, by metahash. */
+  private readonly filesByMetahash = new Map<string, { readonly file: api.NodeFile; readonly path: string }>();
+
+  constructor(readonly node: ExternalNode) {}
+
+  get list(): api.NodeFile[] {
+    return [...this.filesByMetahash.values()].map(({ file }) => file);
+  }
+
+  /** Throws INVALID_REQUEST, MISSING_SCOPE, INVALID_FILE, UNKNOWN_FILE, PROGRAM_FAILED, UNSUPPORTED. */
+  async share(requests: AsyncIterable<api.ShareFileRequest>, call: CallContext): Promise<api.ShareFileResponse> {
+    if (!this.node.supports('file')) await this.node.callClient({ file: '' }); // refuses it before a file is written
+    const stream = requests[Symbol.asyncIterator]();
+    const first = contentOf(await stream.next());
+    checkPathScope(first, call);
+    const shared = join(this.node.folder, '_SharedFiles');
+    if (first?.$case === 'name')
+      await this.writeShared(join(shared, baseName(first.value)), dataOf(stream, call.signal));
+    else if (first?.$case !== 'path')
+      throw invalidRequest('begin with the path of a file, or with the name of one whose data follow');
+    const name = first.$case === 'name' ? baseName(first.value) : first.value;
+    const file = await this.indexFile(await resolveUnder(shared, name), name);
+    if (file === undefined)
+      throw new PeersterError('UNKNOWN_FILE', `there is no file ${name} in ${shared}, or it is empty`);
+    await this.node.callClient({ file: name });
+    return { file };
+  }
+
+  /** Throws UNKNOWN_FILE. */
+  async *read(metahash: string): AsyncGenerator<api.ReadFileResponse> {
+    const known = this.filesByMetahash.get(metahash.toLowerCase());
+    if (known === undefined)
+      throw new PeersterError('UNKNOWN_FILE', 'no file of this metahash was shared or downloaded through this API');
+    for await (const data of createReadStream(known.path, { highWaterMark: READ_BYTES }))
+      yield { data: data as Buffer };
+  }
+
+  /** The file at a path, and its metahash; undefined where there is none or an empty one. */
+  async indexFile(path: string, name: string): Promise<api.NodeFile | undefined> {
+    const indexer = new Indexer(sha256, () => {});
+    let isEmpty = true;
+    try {
+      const content = (await openFile(path, name)).createReadStream();
+      for await (const chunk of resizePieces(content, CHUNK_BYTES)) isEmpty = indexer.add(chunk).length === 0;
+    } catch (error) {
+      if (!(error instanceof PeersterError) || !NOT_A_FILE.includes(error.code)) throw error;
+    }
+    if (isEmpty) return undefined;
+    const { metahash, size, chunkCount } = indexer.finish();
+    const file = {
+      name,
+      metahash: toHex(metahash),
+      sizeBytes: BigInt(size),
+      chunkCount: BigInt(chunkCount),
+      chunksHeld: BigInt(chunkCount),
+    };
+    this.filesByMetahash.set(file.metahash, { file, path });
+    return file;
+  }
+
+  /** Writes a file that appears only when it is complete. */
+  private async writeShared(path: string, pieces: AsyncIterable<Uint8Array>): Promise<void> {
+    ensureFolder(join(this.node.folder, '_SharedFiles'));
+    const partialPath = makePartialPath(this.node.folder);
+    try {
+      await pipeline(Readable.from(pieces, { objectMode: false }), createWriteStream(partialPath));
+      await rename(partialPath, path);
+    } finally {
+      await rm(partialPath, { force: true });
+    }
+  }
+}
+
+/** The lines that a node prints from now on. */
+class PrintedLines {
+  private readonly waiter = new Waiter();
+  private lines: ParsedLine[] = [];
+  readonly stop: () => void;
+
+  constructor(node: ExternalNode) {
+    this.stop = node.onPrinted((line) => {
+      this.lines.push(line);
+      this.waiter.wake();
+    });
+  }
+
+  /** Waits for a line, at most `ms`. Returns all that have come since the last call. */
+  async take(ms: number): Promise<readonly ParsedLine[]> {
+    const timer = setTimeout(() => this.waiter.wake(), ms);
+    await this.waiter.wait();
+    clearTimeout(timer);
+    return this.lines.splice(0);
+  }
+}
+
+/** ms between two checks for the file, and ms without news after which a download fails. */
+const POLL_INTERVAL = 250;
+const DOWNLOAD_SILENCE = 30_000;
+
+/**
+ * The client of the node is called, its lines are the progress, and the download ends when the requested file is in the node's folder. Throws
+ * INVALID_REQUEST, INVALID_FILE, CORRUPT_FILE, SOURCES_SILENT, PROGRAM_FAILED.
+ */
+const download: NodeMethod<'downloadFile', ExternalNodeFiles> = async function* (files, request, { signal }) {
+  const { node } = files;
+  const metahash = request.metahash.toLowerCase();
+  const name = baseName(request.name);
+  checkRequest(metahash, request);
+  const lines = new PrintedLines(node);
+  let [last, heardAt]: [DownloadLine | undefined, number] = [undefined, performance.now()];
+  try {
+    await node.callClient({ file: name, request: metahash, dest: request.sources[0] });
+    yield { event: { $case: 'started', value: { name } } };
+    while (!signal.aborted) {
+      node.ending.throwIfAborted();
+      const file = await files.indexFile(join(node.folder, '_Downloads', name), name);
+      if (file?.metahash === metahash) return yield { event: { $case: 'file', value: file } };
+      if (last?.kind === 'reconstructed') throw corruptFile(name, file?.metahash);
+      if (performance.now() - heardAt > DOWNLOAD_SILENCE) throw silentSources(node, name, request.sources[0]);
+      const printed = (await lines.take(POLL_INTERVAL)).filter((line) => isOfDownload(line, name)).at(-1);
+      if (printed === undefined) continue;
+      [last, heardAt] = [printed, performance.now()];
+      if (last.kind === 'downloading') yield progressTo(last.chunk);
+    }
+  } finally {
+    lines.stop();
+  }
+};
+
+type DownloadLine = Extract<ParsedLine, { readonly kind: 'downloading' | 'reconstructed' }>;
+
+function isOfDownload(line: ParsedLine, name: string): line is DownloadLine {
+  return (line.kind === 'downloading' || line.kind === 'reconstructed') && line.file === name;
+}
+
+/** `chunk`: the one that is being asked for, from 1; 0 is the metafile. */
+function progressTo(chunk: number): api.DownloadFileResponse {
+  const chunksHeld = BigInt(Math.max(chunk - 1, 0));
+  return {
+    event: { $case: 'progress', value: { chunksHeld, chunkCount: 0n, bytesHeld: 0n, bytesPerSecond: 0, sources: [] } },
+  };
+}
+
+function corruptFile(name: string, metahashOnDisk: string | undefined): PeersterError {
+  const found = metahashOnDisk === undefined ? 'is not there' : `is ${metahashOnDisk}`;
+  return new PeersterError('CORRUPT_FILE', `it printed RECONSTRUCTED, and _Downloads/${name} ${found}`);
+}
+
+/** Programs of the course learn routes from rumors only. */
+function silentSources({ name: own, record }: ExternalNode, name: string, source: string | undefined): PeersterError {
+  const hasRoute = source === undefined || record.routeList().some(({ destination }) => destination === source);
+  const hint = hasRoute
+    ? ''
+    : `: no rumor of ${source} has come to ${own}, so it may know no route; publish something there first`;
+  return new PeersterError(
+    'SOURCES_SILENT',
+    `nothing was heard of the download of ${name} for ${DOWNLOAD_SILENCE / 1_000} s${hint}`,
+  );
+}
+
+function checkRequest(metahash: string, { sources }: api.DownloadFileRequest): void {
+  if (fromHex(metahash) === undefined) throw invalidRequest('metahash must be 64 hex digits');
+  if (sources.length > 1)
+    throw invalidRequest('a node of the course asks one source: name one, or none after a search found the file');
+}
+
+/** ms without a match after which a search ends: a node doubles its budget up to 32 in 5 s. */
+const SEARCH_SILENCE = 8_000;
+
+/** The client of the node is called, and its lines are the matches. The number of a file's chunks is in the answers that the node got. Throws INVALID_REQUEST, UNKNOWN_SEARCH, UNSUPPORTED, PROGRAM_FAILED. */
+const search: NodeMethod<'searchFiles', ExternalNode> = async function* (
+  node,
+  { keywords, budget, searchId },
+  { signal },
+) {
+  if (searchId !== 0)
+    throw new PeersterError('UNKNOWN_SEARCH', 'a search of an external node cannot be followed: begin one');
+  if (keywords.length === 0) throw invalidRequest('a search needs a keyword');
+  const lines = new PrintedLines(node);
+  let [fullMatches, silentAt] = [0, performance.now() + SEARCH_SILENCE];
+  const end = (reason: api.SearchEndReason): api.SearchFilesResponse => ({
+    event: { $case: 'ended', value: { reason, fullMatches } },
+  });
+  try {
+    await node.callClient({ keywords: keywords.join(','), budget: budget === 0n ? undefined : String(budget) });
+    yield { event: { $case: 'started', value: { searchId: 0 } } };
+    while (!signal.aborted && performance.now() < silentAt) {
+      node.ending.throwIfAborted();
+      for (const line of await lines.take(silentAt - performance.now())) {
+        if (line.kind === 'search-finished') return yield end(api.SearchEndReason.SEARCH_END_REASON_FOUND);
+        if (line.kind !== 'found') continue;
+        const chunkCount = node.record.chunkCount(line.metahash);
+        if (line.chunks.length === chunkCount) fullMatches++;
+        silentAt = performance.now() + SEARCH_SILENCE;
+        yield { event: { $case: 'found', value: toMatch({ ...line, chunkCount }) } };
+      }
+    }
+    if (!signal.aborted) yield end(api.SearchEndReason.SEARCH_END_REASON_EXHAUSTED);
+  } finally {
+    lines.stop();
+  }
+};

@@ -1,0 +1,121 @@
+import { once } from 'node:events';
+import { Client, type ClientDuplexStream, Metadata, type ServiceError, status } from '@grpc/grpc-js';
+import { type CallContext, ServerError, Status } from 'nice-grpc';
+import { toGrpcCredentials } from '../../../clients/typescript/src/credentials.js';
+import { deadlineOf } from '../../api/call-context.js';
+import type { RequestBytes } from '../../api/method.js';
+import type { RouteCredentials } from '../../api/node-route.js';
+import { DETAILS_KEY } from '../../api/status.js';
+import { PeersterError } from '../../core/protocol/errors.js';
+
+/** Metadata that belongs to the connection, not to the call. The scope of the caller goes on: the node's methods ask for it. */
+const CONNECTION_METADATA =
+  /^(:|grpc-|peerster-(?!scope$)|authorization$|user-agent$|content-|te$|host$|connection$|keep-alive$|transfer-encoding$|upgrade$)/;
+
+/** A route to a node in a process of its own: forwards calls, answers, errors and trailers unchanged. */
+export class GrpcProxy {
+  private readonly client: Client;
+  /** That of every call. */
+  private readonly ownMetadata: readonly (readonly [string, string])[];
+
+  /** `address`: ip:port of its UIPort. */
+  constructor(
+    private readonly address: string,
+    private readonly name: string,
+    credentials: RouteCredentials = {},
+  ) {
+    const { channel, options, metadata } = toGrpcCredentials(credentials);
+    this.client = new Client(address, channel, { 'grpc.enable_http_proxy': 0, ...options });
+    this.ownMetadata = Object.entries(metadata);
+  }
+
+  /** On the wire each method is a stream both ways, so that one kind of call does for all. */
+  async *call(path: string, requests: RequestBytes, incoming: CallContext): AsyncGenerator<Uint8Array> {
+    const ended = new AbortController();
+    const call = this.client.makeBidiStreamRequest(path, asBuffer, (bytes) => bytes, this.metadataFor(incoming), {
+      deadline: deadlineOf(incoming),
+    });
+    forwardEvents(call, incoming);
+    void forwardRequests(requests, call, ended.signal, incoming.signal);
+    try {
+      for await (const response of call as AsyncIterable<Buffer>) yield response;
+    } catch (error) {
+      throw this.toError(error as ServiceError, incoming);
+    } finally {
+      ended.abort();
+      call.cancel(); // the reader may have left early
+    }
+  }
+
+  close(): void {
+    this.client.close();
+  }
+
+  private metadataFor(incoming: CallContext): Metadata {
+    const metadata = forwardedMetadata(incoming);
+    for (const [name, value] of this.ownMetadata) metadata.set(name, value);
+    return metadata;
+  }
+
+  /** The node's error, or CLOSED if the node did not answer. */
+  private toError({ code, details, metadata }: ServiceError, incoming: CallContext): Error {
+    if (code === status.UNAVAILABLE && metadata?.get(DETAILS_KEY).length === 0) {
+      return new PeersterError(
+        'CLOSED',
+        `${this.name} does not answer at ${this.address}: it has just stopped, or it is not up yet`,
+      );
+    }
+    copyMetadata(metadata, incoming.trailer);
+    return new ServerError(Status[status[code] as keyof typeof Status], details);
+  }
+}
+
+type OutgoingCall = ClientDuplexStream<Uint8Array, Buffer>;
+
+/** Forwards one request or a stream of them, no faster than the node reads them. */
+async function forwardRequests(
+  requests: RequestBytes,
+  call: OutgoingCall,
+  callEnded: AbortSignal,
+  callerSignal: AbortSignal,
+): Promise<void> {
+  try {
+    for await (const request of requests instanceof Uint8Array ? [requests] : requests)
+      if (!call.write(request)) await once(call, 'drain', { signal: callEnded });
+    callerSignal.throwIfAborted();
+    call.end();
+  } catch {
+    call.cancel(); // the caller or the call has ended: both are handled elsewhere
+  }
+}
+
+/** Cancels the call when its caller leaves, and returns headers and trailers to the caller. */
+function forwardEvents(call: OutgoingCall, { signal, header, trailer }: CallContext): void {
+  const cancel = (): void => call.cancel();
+  if (signal.aborted) cancel();
+  signal.addEventListener('abort', cancel, { once: true });
+  call.on('metadata', (metadata: Metadata) => copyMetadata(metadata, header));
+  call.on('status', ({ code, metadata }: { code: status; metadata: Metadata }) => {
+    if (code === status.OK) copyMetadata(metadata, trailer);
+  });
+}
+
+function forwardedMetadata({ metadata }: CallContext): Metadata {
+  const copied = new Metadata();
+  for (const [name, values] of metadata) {
+    if (!CONNECTION_METADATA.test(name))
+      for (const value of values) copied.add(name, typeof value === 'string' ? value : Buffer.from(value));
+  }
+  return copied;
+}
+
+function copyMetadata(from: Metadata | undefined, to: CallContext['trailer']): void {
+  for (const name of Object.keys(from?.getMap() ?? {})) {
+    if (!CONNECTION_METADATA.test(name) || name === DETAILS_KEY)
+      for (const value of from?.get(name) ?? []) to.append(name, value);
+  }
+}
+
+function asBuffer(bytes: Uint8Array): Buffer {
+  return Buffer.from(bytes.buffer, bytes.byteOffset, bytes.byteLength);
+}

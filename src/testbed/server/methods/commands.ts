@@ -1,0 +1,204 @@
+import { type ApiSentence, apiError } from '../../../api/api-error.js';
+import { invalidRequest, PeersterError } from '../../../core/protocol/errors.js';
+import { settings as checkSettings, checkSettingsOfRule } from '../../../core/protocol/settings.js';
+import type * as api from '../../../gen/peerster/v1alpha/network.js';
+import type { Engine } from '../../engines/engine.js';
+import { readMemory } from '../../engines/fault-messages.js';
+import type { ExternalProgram } from '../../scenario/programs/external-program.js';
+import { checkCompany, checkEngine } from '../../scenario/programs/program-check.js';
+import type { NodeState, ScenarioNode } from '../../scenario/scenario-node.js';
+import { readSpreading, toCommand, toNodeMessage } from '../network-messages.js';
+import { checkWalls, type ProgramPolicy, readProgram } from '../program-messages.js';
+import { drawNodes, nodeNumber, selectNodes } from '../select-nodes.js';
+import type { ServedNetwork } from '../served-network.js';
+
+/** Adds nodes and links them. Throws NAME_TAKEN, UNKNOWN_NODE, INVALID_NAME, INVALID_SETTING and MISSING_SCOPE, before anything is added. */
+export function addNodes(
+  served: ServedNetwork,
+  requests: readonly api.NewNode[],
+  policy: ProgramPolicy,
+): Promise<api.AddNodesResponse> {
+  return served.runExclusively(async () => {
+    const { engine } = served;
+    const names = assignNames(served, requests);
+    const programs = requests.map(({ program }) => readProgram(program, policy));
+    for (const program of programs) {
+      if (program === undefined) continue;
+      checkEngine(program, engine.kind);
+      checkCompany(program, served.network.scenario.programs);
+    }
+    await checkWalls(programs);
+    const added = new Set(names);
+    requests.forEach(({ settings, spreading, neighbours }, at) => {
+      checkSettings(settings);
+      if (readSpreading(spreading) === undefined) checkSettingsOfRule(settings, served.spreading);
+      for (const neighbour of neighbours) {
+        checkLinkEnds(names[at] as string, neighbour);
+        if (!added.has(neighbour)) nodeNumber(engine, neighbour);
+      }
+    });
+    const nodes: number[] = [];
+    for (const [at, node] of requests.entries())
+      nodes.push(await engine.add(readScenarioNode(node, names[at] as string, programs[at])));
+    for (const [at, node] of requests.entries()) {
+      const value = { ...node, name: names[at] as string, neighbours: [] };
+      served.added.set(value.name, value);
+      if (value.program !== undefined) served.commands.omit(`the program of ${value.name}`);
+      served.commands.add({ $case: 'add', value: { ...value, program: undefined } });
+    }
+    for (const [at, { neighbours }] of requests.entries()) {
+      for (const neighbour of neighbours) await link(served, nodes[at] as number, nodeNumber(engine, neighbour));
+    }
+    return { nodes: nodes.map((node) => toNodeMessage(engine, node)) };
+  });
+}
+
+/** Links nodes that are not linked yet. */
+async function link({ engine, commands }: ServedNetwork, a: number, b: number): Promise<void> {
+  if (engine.areLinked(a, b)) return;
+  await engine.link(a, b);
+  commands.add({ $case: 'link', value: { a: engine.names[a] as string, b: engine.names[b] as string } });
+}
+
+export function readScenarioNode(
+  { settings = {}, spreading = '' }: Partial<Pick<api.NewNode, 'settings' | 'spreading'>>,
+  name: string,
+  program?: ExternalProgram,
+): ScenarioNode {
+  const rule = readSpreading(spreading);
+  return { name, settings, ...(rule !== undefined && { spreading: rule }), ...(program !== undefined && { program }) };
+}
+
+/** The requested names; nodes without one get `n` and a number. */
+function assignNames({ engine, formerNames }: ServedNetwork, requests: readonly api.NewNode[]): string[] {
+  const isUsed = (name: string): boolean => engine.find(name) !== undefined || formerNames.has(name);
+  const taken = new Set(requests.map(({ name }) => name).filter((name) => name !== ''));
+  const assigned = new Set<string>();
+  let nextNumber = engine.names.length;
+  return requests.map(({ name }) => {
+    if (isUsed(name) || assigned.has(name))
+      throw new PeersterError('NAME_TAKEN', `${name} is or was a node of this network; take another name`);
+    if (name !== '') {
+      assigned.add(name);
+      return name;
+    }
+    do nextNumber++;
+    while (taken.has(`n${nextNumber}`) || isUsed(`n${nextNumber}`));
+    return `n${nextNumber}`;
+  });
+}
+
+/** What a node is to be, from which other states it gets there, and advice for the rest. */
+interface Change {
+  readonly to: NodeState;
+  readonly from: readonly NodeState[];
+  readonly advice: ApiSentence;
+}
+
+const bringsBack: ApiSentence = (say) => `${say('RestartNodes')} brings it back`;
+const COMMANDS = {
+  remove: { to: 'gone', from: ['up', 'paused', 'down'], advice: () => '' },
+  crash: { to: 'down', from: ['up', 'paused'], advice: () => '' },
+  pause: { to: 'paused', from: ['up'], advice: bringsBack },
+  resume: { to: 'up', from: ['paused'], advice: bringsBack },
+} as const satisfies Record<string, Change>;
+const RESTART: Change = { to: 'up', from: ['down'], advice: (say) => `${say('ResumeNodes')} lets it go on` };
+
+/**
+ * Applies a command to all selected nodes but those that are so already: who got no answer may repeat it. Throws UNKNOWN_NODE, INVALID_REQUEST and
+ * WRONG_STATE, before anything is done.
+ */
+export function commandNodes(
+  served: ServedNetwork,
+  name: keyof typeof COMMANDS,
+  selection: api.NodeSelection | undefined,
+): Promise<{ names: string[] }> {
+  return served.runExclusively(async () => {
+    const { selected, changing } = selectToChange(served, selection, COMMANDS[name]);
+    await Promise.all(changing.map((node) => served.engine[name](node)));
+    const names = namesOf(served.engine, changing);
+    if (names.length > 0) served.commands.add(toCommand({ do: name, nodes: names }));
+    return { names: namesOf(served.engine, selected) };
+  });
+}
+
+function namesOf({ names }: Engine, nodes: readonly number[]): string[] {
+  return nodes.map((node) => names[node] as string);
+}
+
+/** Restarts crashed nodes. Throws the same. */
+export function restartNodes(
+  served: ServedNetwork,
+  selection: api.NodeSelection | undefined,
+  memory: api.NodeMemory,
+): Promise<api.AddNodesResponse> {
+  return served.runExclusively(async () => {
+    const { engine } = served;
+    const { selected, changing } = selectToChange(served, selection, RESTART);
+    const memoryKind = readMemory(memory);
+    await Promise.all(changing.map((node) => engine.restart(node, memoryKind)));
+    if (changing.length > 0)
+      served.commands.add(toCommand({ do: 'restart', nodes: namesOf(engine, changing), memory: memoryKind }));
+    return { nodes: selected.map((node) => toNodeMessage(engine, node)) };
+  });
+}
+
+/** Throws UNKNOWN_NODE and INVALID_REQUEST, before any link is made. */
+export function addLinks(served: ServedNetwork, links: readonly api.NetworkLink[]): Promise<Record<string, never>> {
+  return served.runExclusively(async () => {
+    for (const [a, b] of readLinkEnds(served.engine, links)) await link(served, a, b);
+    return {};
+  });
+}
+
+/** Cuts the links that are there. Throws UNKNOWN_NODE and INVALID_REQUEST, before any is cut. */
+export function removeLinks(served: ServedNetwork, links: readonly api.NetworkLink[]): Promise<Record<string, never>> {
+  return served.runExclusively(async () => {
+    const { engine, commands } = served;
+    for (const [at, [a, b]] of readLinkEnds(engine, links).entries()) {
+      if (!engine.areLinked(a, b)) continue;
+      await engine.unlink(a, b);
+      commands.add({ $case: 'unlink', value: links[at] as api.NetworkLink });
+    }
+    return {};
+  });
+}
+
+function readLinkEnds(engine: Engine, links: readonly api.NetworkLink[]): [number, number][] {
+  return links.map(({ a, b }) => {
+    checkLinkEnds(a, b);
+    return [nodeNumber(engine, a), nodeNumber(engine, b)];
+  });
+}
+
+function checkLinkEnds(a: string, b: string): void {
+  if (a === b) throw invalidRequest(`no link leads from ${a} to itself; name two nodes`);
+}
+
+/** The selected nodes, and those of them that are not yet so. A `count` draws among those that can change; `all` and patterns leave out the others. */
+function selectToChange(
+  { engine, random }: ServedNetwork,
+  selection: api.NodeSelection | undefined,
+  { to, from, advice }: Change,
+): { readonly selected: readonly number[]; readonly changing: readonly number[] } {
+  const names =
+    selection?.names.filter((name) => to !== 'gone' || !name.split('..').every((end) => isGone(engine, end))) ?? [];
+  if (selection?.all === false && selection.names.length > 0 && names.length === 0)
+    return { selected: [], changing: [] };
+  const count = selection?.count ?? 0;
+  const found = selectNodes(engine, selection && { ...selection, names, count: 0 }, random);
+  const able = found.filter((node) => from.includes(engine.state(node)));
+  const selected = count === 0 ? found : drawNodes(able, count, random);
+  const fits = (node: number): boolean => engine.state(node) === to || from.includes(engine.state(node));
+  const fitting = selected.filter(fits);
+  const named = new Set(names.map((name) => engine.find(name)));
+  const misfit = selected.find((node) => !fits(node) && (named.has(node) || fitting.length === 0));
+  if (misfit !== undefined)
+    throw apiError('WRONG_STATE', (say) => `${engine.names[misfit]} is ${engine.state(misfit)}; ${advice(say)}`);
+  return { selected: fitting, changing: fitting.filter((node) => engine.state(node) !== to) };
+}
+
+function isGone(engine: Engine, name: string): boolean {
+  const node = engine.find(name);
+  return node !== undefined && engine.state(node) === 'gone';
+}

@@ -1,0 +1,371 @@
+import { randomInt } from 'node:crypto';
+import type { CallContext } from 'nice-grpc';
+import { hasAccessControl } from '../../../api/access/scope.js';
+import { toWord } from '../../../api/messages/enums.js';
+import { isRuleName } from '../../../core/dissemination/spreading-rules.js';
+import { invalidRequest, invalidSetting, PeersterError } from '../../../core/protocol/errors.js';
+import { CreateNetworkRequest, NetworkEngine } from '../../../gen/peerster/v1alpha/network.js';
+import { Digest } from '../../engines/digest.js';
+import { checkHeap } from '../../engines/emulated/check-heap.js';
+import { runInSlices } from '../../engines/time-slicing.js';
+import { openNetwork } from '../../runner/open-network.js';
+import type { AttachedNode } from '../../scenario/attached-node.js';
+import { sizeProblem } from '../../scenario/checks/scenario.js';
+import { decodeText } from '../../scenario/decode-text.js';
+import { RELIABLE_DISK } from '../../scenario/disk-behaviour.js';
+import type { LinkFault } from '../../scenario/faults/fault.js';
+import { ENGINE_FOR, type ExternalProgram, type ProgramAssignment } from '../../scenario/programs/external-program.js';
+import { checkEngine } from '../../scenario/programs/program-check.js';
+import { EMPTY_SCENARIO, type Scenario } from '../../scenario/scenario.js';
+import type { EngineKind, ScenarioNode } from '../../scenario/scenario-node.js';
+import { rulesOf, spreadingOf } from '../../scenario/spreading.js';
+import { toSortedJson } from '../../scenario/stable-names.js';
+import type { AddNote } from '../../scenario/text-rows.js';
+import { parseGraphmlIncrementally } from '../../scenario/topology/formats/graphml.js';
+import type { NamedGraph } from '../../scenario/topology/formats/named-graph.js';
+import type { Incremental } from '../../scenario/topology/incremental.js';
+import { parseNetworkFileIncrementally } from '../../scenario/yaml/network-file.js';
+import { keepNetwork, returningFaults, saveNetwork, withSavedLinks } from '../kept-networks.js';
+import { NetworkFolder } from '../network-folder.js';
+import { checkServedRule, readAttachedMessage, readLinkSettings, readSpreading } from '../network-messages.js';
+import type { Networks } from '../networks.js';
+import {
+  checkDirectory,
+  checkProgramsAllowed,
+  checkWalls,
+  type ProgramPolicy,
+  policyFor,
+  readProgram,
+} from '../program-messages.js';
+import type { ScenarioWithFiles } from '../sent-rules.js';
+import { ServedNetwork } from '../served-network.js';
+import { addNodes, readScenarioNode } from './commands.js';
+
+/**
+ * Creates a network and adds it to the others. If it throws or the caller leaves, nothing is left. Throws NAME_TAKEN, INVALID_SETTING,
+ * INVALID_REQUEST, UNKNOWN_NODE, UNSUPPORTED, MISSING_SCOPE. `restored`: where a network is kept that comes back; what it had planned does not begin again.
+ */
+export function createNetwork(
+  networks: Networks,
+  request: CreateNetworkRequest,
+  call: CallContext,
+  restored?: NetworkFolder,
+): Promise<ServedNetwork> {
+  return networks.add(request.name, async (name, deleted) => {
+    const signal = AbortSignal.any([call.signal, deleted]);
+    const policy = policyFor(call, networks.programs);
+    const scenario = await runInSlices(readScenario(request, name, policy), { signal });
+    networks.checkEngine(scenario.engine);
+    await checkWalls([...scenario.programs, ...scenario.nodes].map(({ program }) => program));
+    const folder = restored ?? folderFor(networks, scenario);
+    let served: ServedNetwork | undefined;
+    try {
+      const saved = restored?.read();
+      const opened = saved === undefined ? scenario : withSavedLinks(scenario, saved);
+      const firstFaults = saved === undefined ? [] : returningFaults(scenario, saved);
+      served = await openServed(networks, request, { scenario: opened, folder, firstFaults }, { ...call, signal });
+      await begin(served, policy, signal, restored === undefined);
+      if (restored === undefined && folder !== undefined) keepNetwork(served, folder);
+      saveNetwork(served);
+      return served;
+    } catch (error) {
+      await served?.close();
+      if (restored === undefined) folder?.remove();
+      throw error;
+    }
+  });
+}
+
+interface RequestedNetwork {
+  /** That of the request, with the links that the nodes had where the network comes back. */
+  readonly scenario: Scenario;
+  readonly folder: NetworkFolder | undefined;
+  readonly firstFaults: readonly LinkFault[];
+}
+
+async function openServed(
+  networks: Networks,
+  request: CreateNetworkRequest,
+  { scenario: requested, folder, firstFaults }: RequestedNetwork,
+  call: CallContext,
+): Promise<ServedNetwork> {
+  const digest = request.digest && requested.engine === 'emulated' ? new Digest() : undefined;
+  const audit = digest === undefined ? undefined : { digest, invariants: false };
+  const { scenario, remove } = await receiveRules(requested, request);
+  const hasPrivateNodes = hasAccessControl(call);
+  const options = { setUp: { signal: call.signal }, audit, hasPrivateNodes, dataFolder: folder?.nodes, firstFaults };
+  const network = await openNetwork(scenario, options).catch((error: unknown) => {
+    remove();
+    throw error;
+  });
+  const { programs } = networks;
+  const served = new ServedNetwork(scenario.name, network, {
+    spreading: spreadingOf(requested),
+    programs,
+    digest,
+    request,
+  });
+  served.closing.addEventListener('abort', remove);
+  return served;
+}
+
+/** Adds the nodes without links, and begins with what is planned, after the warm-up, if that is wanted. */
+async function begin(
+  served: ServedNetwork,
+  policy: ProgramPolicy,
+  signal: AbortSignal,
+  hasPlan: boolean,
+): Promise<void> {
+  const { network, commands, request } = served;
+  signal.throwIfAborted();
+  await addUnlinkedNodes(served, request as CreateNetworkRequest, policy, hasPlan);
+  signal.throwIfAborted();
+  commands.begin(request as CreateNetworkRequest);
+  if (hasPlan) network.begin(network.scenario.warmUp);
+}
+
+/** Where a new network is kept beyond its server; undefined: nowhere. */
+function folderFor({ dataFolder }: Networks, { name, engine }: Scenario): NetworkFolder | undefined {
+  if (dataFolder === undefined) return undefined;
+  return engine === 'local' || engine === 'processes' ? NetworkFolder.create(dataFolder, name) : undefined;
+}
+
+/** The network of a request that may open one, and whether it was there already. Throws what `createNetwork` throws. */
+export async function openOrCreate(
+  networks: Networks,
+  request: CreateNetworkRequest,
+  call: CallContext,
+): Promise<{ readonly served: ServedNetwork; readonly existed: boolean }> {
+  const existing = await findExisting(networks, request);
+  if (existing !== undefined) return { served: existing, existed: true };
+  try {
+    return { served: await createNetwork(networks, request, call), existed: false };
+  } catch (error) {
+    const taken =
+      error instanceof PeersterError && error.code === 'NAME_TAKEN' ? await findExisting(networks, request) : undefined;
+    if (taken === undefined) throw error;
+    return { served: taken, existed: true }; // another caller was quicker
+  }
+}
+
+/**
+ * The network that is there already, for a request that may open one. Throws NAME_TAKEN where it was made with other values than the request has, but for
+ * those that it leaves out.
+ */
+async function findExisting(networks: Networks, request: CreateNetworkRequest): Promise<ServedNetwork | undefined> {
+  if (!request.openExisting) return undefined;
+  if (request.name === '') throw invalidRequest('name the network that is to be opened');
+  const found = await networks.findLater(request.name);
+  if (found?.request === undefined) return found;
+  const made = CreateNetworkRequest.toJSON(found.request) as Record<string, unknown>;
+  const asked = CreateNetworkRequest.toJSON({ ...request, openExisting: false }) as Record<string, unknown>;
+  const other = Object.keys(asked).filter(
+    (field) => ![toSortedJson(made[field]), '{}'].includes(toSortedJson(asked[field])),
+  );
+  if (other.length === 0) return found;
+  throw new PeersterError(
+    'NAME_TAKEN',
+    `there is a network "${request.name}" that was made with another ${other.join(' and another ')}: leave that out to open it, or take another name`,
+  );
+}
+
+/** For who opened a network and got a new one: that it is empty, as after a slip in the name; and what of it is not kept. */
+export function notesOnOpening(
+  { openExisting }: CreateNetworkRequest,
+  { name, folder, hasData, engine }: ServedNetwork,
+  existed: boolean,
+): string[] {
+  const isEmpty = openExisting && !existed && engine.names.length === 0;
+  const empty = isEmpty ? [`there was no network "${name}": this one is new and has no nodes`] : [];
+  const expectsMore = openExisting || (hasData && !engine.time.isVirtual); // an emulated one has data to test disks that fail
+  if (!expectsMore || hasData === (folder !== undefined)) return empty;
+  if (folder !== undefined)
+    return [...empty, 'the network comes back with its server, and its messages do not: open it with "data"'];
+  return [
+    ...empty,
+    'this network ends with its server, and its data with it: those on "local" and "processes" come back, of a server with --data FOLDER',
+  ];
+}
+
+/** Makes the caller's own rules files of this machine, where there are any. What writes them is loaded only then. */
+async function receiveRules(scenario: Scenario, { files }: CreateNetworkRequest): Promise<ScenarioWithFiles> {
+  if (rulesOf(scenario).every(isRuleName)) return { scenario, remove: () => {} };
+  const { writeSentRules } = await import('../sent-rules.js');
+  return writeSentRules(scenario, files);
+}
+
+function* readScenario(request: CreateNetworkRequest, name: string, policy: ProgramPolicy): Incremental<Scenario> {
+  const { settings, links, shape, spreading } = request;
+  if (shape?.$case === 'file') return yield* scenarioFromFile(request, shape.value, name, policy);
+  const program = readProgram(request.program, policy);
+  const attached = readAttached(request, policy);
+  const engine = readEngine(request.engine) ?? defaultEngine(program, attached);
+  const seed = readSeed(request.seed) ?? randomInt(2 ** 48 - 1);
+  const programs = programChoices(engine, program ?? defaultProgramFor(engine, policy));
+  return {
+    ...EMPTY_SCENARIO,
+    name,
+    engine,
+    seed,
+    ...(yield* readGraph(request, engine, policy)),
+    settings,
+    links: readLinkSettings(links),
+    spreading: readSpreading(spreading, policy),
+    programs: [...programs, ...programsToPrepare(request, engine, policy)],
+    data: request.data ? RELIABLE_DISK : undefined,
+    attached,
+  };
+}
+
+/** Where the nodes are that run already. Throws MISSING_SCOPE for a caller who may not say where this server is to connect to. */
+function readAttached({ attached }: CreateNetworkRequest, policy: ProgramPolicy): readonly AttachedNode[] {
+  if (attached.length === 0) return policy.attached ?? [];
+  policy.checkCaller?.('attaching nodes');
+  return attached.map(readAttachedMessage);
+}
+
+function defaultEngine(program: ExternalProgram | undefined, attached: readonly AttachedNode[]): EngineKind {
+  if (program !== undefined) return ENGINE_FOR[program.interface];
+  return attached.length > 0 ? 'attached' : 'emulated';
+}
+
+/** The programs of single nodes, assigned to none: a network in virtual time takes no program in later that it has not begun with. */
+function programsToPrepare(
+  { nodes }: CreateNetworkRequest,
+  engine: EngineKind,
+  policy: ProgramPolicy,
+): ProgramAssignment[] {
+  if (engine !== 'emulated') return [];
+  return nodes.flatMap(({ program }) => readProgram(program, policy) ?? []).map((program) => ({ nodes: [], program }));
+}
+
+/** Assigns the program, if there is one, to all nodes. Throws UNSUPPORTED. */
+function programChoices(engine: EngineKind, program: ExternalProgram | undefined): ProgramAssignment[] {
+  if (program === undefined) return [];
+  checkEngine(program, engine);
+  return [{ nodes: ['*'], program }];
+}
+
+function defaultProgramFor(engine: EngineKind, { defaultProgram }: ProgramPolicy): ExternalProgram | undefined {
+  return defaultProgram !== undefined && ENGINE_FOR[defaultProgram.interface] === engine ? defaultProgram : undefined;
+}
+
+function* scenarioFromFile(
+  request: CreateNetworkRequest,
+  text: string,
+  name: string,
+  policy: ProgramPolicy,
+): Incremental<Scenario> {
+  const { names, nodes, settings, links, program } = request;
+  if (
+    program !== undefined ||
+    names.length > 0 ||
+    nodes.length > 0 ||
+    Object.keys(settings).length > 0 ||
+    links !== undefined
+  )
+    throw invalidRequest('a file says everything but name, engine, seed and spreading; leave the rest out');
+  const scenario = yield* parseNetworkFileIncrementally(text, 'file', (path) => readSentFile(request, path));
+  const spreading = readSpreading(request.spreading, policy) ?? scenario.spreading;
+  for (const each of rulesOf({ ...scenario, spreading })) checkServedRule(each, policy);
+  if (scenario.programs.length > 0) checkProgramsAllowed(policy);
+  if (scenario.pcap !== undefined)
+    throw new PeersterError(
+      'UNSUPPORTED',
+      'a server writes captures for nobody; play the file with peerster network run --pcap',
+    );
+  for (const { program: each } of scenario.programs) checkDirectory(each);
+  if (scenario.attached.length > 0) policy.checkCaller?.('attaching nodes');
+  const seed = readSeed(request.seed) ?? scenario.seed ?? randomInt(2 ** 48 - 1);
+  const engine = readEngine(request.engine) ?? (request.attached.length > 0 ? 'attached' : scenario.engine);
+  checkSize(engine, scenario.nodes.length);
+  return {
+    ...scenario,
+    attached: scenario.attached.length > 0 ? scenario.attached : readAttached(request, policy),
+    name,
+    engine,
+    seed,
+    spreading,
+    data: scenario.data ?? (request.data ? RELIABLE_DISK : undefined),
+    programs: [...programChoices(engine, defaultProgramFor(engine, policy)), ...scenario.programs],
+  };
+}
+
+/** A file that the network file names. Throws where the request does not have it. */
+function readSentFile({ files }: CreateNetworkRequest, path: string): string {
+  const bytes = Object.hasOwn(files, path) ? files[path] : undefined;
+  if (bytes === undefined) throw new Error('send its content in "files", under this name');
+  return decodeText(bytes);
+}
+
+function readEngine(requested: NetworkEngine): EngineKind | undefined {
+  const kind = toWord(NetworkEngine, requested);
+  if (kind === '')
+    throw invalidRequest(
+      `engine ${requested} does not exist; use 1 (emulated), 2 (local), 3 (processes) or 4 (attached)`,
+    );
+  return kind === 'unspecified' ? undefined : (kind as EngineKind);
+}
+
+function readSeed(requested: bigint | undefined): number | undefined {
+  if (requested === undefined) return undefined;
+  if (requested <= BigInt(Number.MAX_SAFE_INTEGER)) return Number(requested);
+  throw invalidRequest(`seed is ${requested}; it must be at most ${Number.MAX_SAFE_INTEGER}`);
+}
+
+function* readGraph(
+  request: CreateNetworkRequest,
+  engine: EngineKind,
+  policy: ProgramPolicy,
+): Incremental<Pick<Scenario, 'nodes' | 'topology' | 'describedLinks' | 'notes'>> {
+  const { shape, names } = request;
+  if (shape?.$case === 'topology') {
+    const { name, nodes } = shape.value;
+    checkSize(engine, nodes);
+    if (names.length > nodes) throw invalidRequest(`names has ${names.length} entries for ${nodes} nodes`);
+    const all = Array.from({ length: nodes }, (_, at) => names[at] ?? `n${at + 1}`);
+    return { nodes: scenarioNodesFor(request, all, policy), topology: name, describedLinks: [], notes: [] };
+  }
+  if (names.length > 0) throw invalidRequest('names go with a topology; links and nodes have names of their own');
+  const notes: string[] = [];
+  const { names: all, links, described = [] } = yield* readNamedGraph(shape, (note) => notes.push(note));
+  checkSize(engine, all.length);
+  return { nodes: scenarioNodesFor(request, all, policy), topology: links, describedLinks: described, notes };
+}
+
+function* readNamedGraph(shape: CreateNetworkRequest['shape'], addNote: AddNote): Incremental<NamedGraph> {
+  if (shape?.$case === 'graphml') return yield* parseGraphmlIncrementally(shape.value, addNote);
+  const links = shape?.$case === 'edges' ? shape.value.links.map(({ a, b }) => [a, b] as const) : [];
+  return { names: [...new Set(links.flat())], links };
+}
+
+function scenarioNodesFor(
+  { nodes }: CreateNetworkRequest,
+  names: readonly string[],
+  policy: ProgramPolicy,
+): ScenarioNode[] {
+  const byName = new Map(nodes.map((node) => [node.name, node]));
+  return names.map((name) => {
+    const own = byName.get(name);
+    return readScenarioNode(own ?? {}, name, readProgram(own?.program, policy));
+  });
+}
+
+/** Adds the nodes of the request that are not in the graph. `isNew`: a network that comes back gets their links last. */
+async function addUnlinkedNodes(
+  served: ServedNetwork,
+  { nodes }: CreateNetworkRequest,
+  policy: ProgramPolicy,
+  isNew: boolean,
+): Promise<void> {
+  const extras = nodes.filter(({ name }) => name === '' || served.engine.find(name) === undefined);
+  const added = isNew ? extras : extras.map((node) => ({ ...node, neighbours: [] }));
+  if (added.length > 0) await addNodes(served, added, policy);
+}
+
+/** Throws INVALID_SETTING for more nodes than the engine can have. */
+function checkSize(engine: EngineKind, nodes: number): void {
+  const problem = sizeProblem(engine, nodes);
+  if (problem !== undefined) throw invalidSetting(problem);
+  if (engine === 'emulated') checkHeap(nodes);
+}

@@ -1,0 +1,302 @@
+// The methods by which callers wait: for a time, a condition, or convergence. And Explain, which shows what is missing where that does not come.
+
+import { beforeDeadline } from '../../../api/call-context.js';
+import { toDuration, toMilliseconds } from '../../../api/messages/durations.js';
+import { toEnum } from '../../../api/messages/enums.js';
+import { invalidRequest, PeersterError } from '../../../core/protocol/errors.js';
+import type { OriginStatus } from '../../../gen/peerster/v1/node.js';
+import * as api from '../../../gen/peerster/v1alpha/network.js';
+import { timeoutSignal } from '../../../node/udp/system-clock.js';
+import {
+  findMissing,
+  formatObstacle,
+  formatRumors,
+  holds,
+  lastHeld,
+  type MissingRumor,
+  type NameOf,
+  type Obstacle,
+  ObstacleFinder,
+} from '../../checker/missing-rumors.js';
+import { checkOfAll, isRunning, makeConvergenceCheck } from '../../engines/convergence.js';
+import type { Engine } from '../../engines/engine.js';
+import { formatNames } from '../../scenario/node-patterns.js';
+import { nodeNumber, selectNodes } from '../select-nodes.js';
+import type { NetworkMethod, ServedNetwork } from '../served-network.js';
+import { readEventFilter } from '../watch-network.js';
+
+/** ms after which a wait without a limit ends. */
+const DEFAULT_LIMIT = 3_600_000;
+
+interface WaitCondition {
+  holds(): boolean;
+  close?(): void;
+}
+
+const NEVER: WaitCondition = { holds: () => false };
+
+/** Waits until so much time of the network has passed. Throws INVALID_REQUEST, CLOSED. */
+export const advance: NetworkMethod<'advance'> = async (served, { duration }, { signal }) => {
+  if (duration === undefined) throw invalidRequest('duration is missing; say how much time is to pass');
+  await wait(served, NEVER, toMilliseconds(duration, 'duration'), signal);
+  return { time: toDuration(served.engine.time.now) };
+};
+
+/** Waits for a condition. Throws INVALID_REQUEST, UNKNOWN_NODE, CLOSED. */
+export const runUntil: NetworkMethod<'runUntil'> = async (served, request, { signal }) => {
+  const limit = request.limit === undefined ? DEFAULT_LIMIT : toMilliseconds(request.limit, 'limit');
+  if (request.condition?.$case === 'converged') await waitForReportedVectors(served.engine, limit, signal);
+  const held = await wait(served, conditionOf(served, request), limit, signal);
+  return { conditionMet: held, time: toDuration(served.engine.time.now) };
+};
+
+/**
+ * Waits until the network has converged. Throws TIMED_OUT, with the text of Explain, at the timeout or just before the call's deadline;
+ * INVALID_REQUEST, CLOSED.
+ */
+export const awaitConverged: NetworkMethod<'awaitConverged'> = async (served, { timeout }, call) => {
+  const { engine, network } = served;
+  const limit =
+    timeout === undefined
+      ? engine.time.isVirtual
+        ? DEFAULT_LIMIT
+        : Number.POSITIVE_INFINITY
+      : toMilliseconds(timeout, 'timeout');
+  const holds = makeConvergenceCheck(engine, network.texts);
+  const deadline = new AbortController();
+  const cancelDeadline = beforeDeadline(call, () => deadline.abort());
+  try {
+    const signal = AbortSignal.any([call.signal, deadline.signal]);
+    await waitForReportedVectors(engine, limit, signal);
+    await wait(served, { holds }, limit, signal);
+  } catch (error) {
+    if (!deadline.signal.aborted) throw error;
+  } finally {
+    cancelDeadline();
+  }
+  if (!holds()) throw new PeersterError('TIMED_OUT', `not converged: ${explainMissing(served, undefined).text}`);
+  const origins = [...network.texts.nextIds()].map(([origin, nextId]) => ({ origin, lastId: nextId - 1 }));
+  return { time: toDuration(engine.time.now), origins };
+};
+
+/** Throws CLOSED when the network closes meanwhile, and the signal's reason when the caller leaves. */
+async function wait(
+  served: ServedNetwork,
+  condition: WaitCondition,
+  limit: number,
+  signal: AbortSignal,
+): Promise<boolean> {
+  const { closing, engine } = served;
+  try {
+    served.checkOpen();
+    return await engine.time.until(() => condition.holds(), limit, AbortSignal.any([signal, closing]));
+  } catch (error) {
+    served.checkOpen();
+    throw error;
+  } finally {
+    condition.close?.();
+  }
+}
+
+function conditionOf(served: ServedNetwork, { condition }: api.RunUntilRequest): WaitCondition {
+  switch (condition?.$case) {
+    case 'converged':
+      return { holds: makeConvergenceCheck(served.engine, served.network.texts) };
+    case 'vector':
+      return vectorCondition(served, condition.value);
+    case 'event':
+      return eventCondition(served, condition.value);
+    case undefined:
+      return NEVER;
+  }
+}
+
+/** Holds when nodes hold a vector. */
+function vectorCondition({ engine, random }: ServedNetwork, { nodes, origins }: api.VectorCondition): WaitCondition {
+  const invalid = origins.find(({ origin, lastId }) => origin === '' || lastId === 0);
+  if (origins.length === 0 || invalid !== undefined)
+    throw invalidRequest('vector.origins needs entries, each with an origin and a last_id of at least 1');
+  const selected = nodes === undefined ? undefined : selectNodes(engine, nodes, random);
+  const holdsAt = (index: number): boolean => {
+    const node = selected?.[index] ?? index;
+    if (selected === undefined && engine.state(node) !== 'up') return true;
+    return origins.every(({ origin, lastId }) => engine.nextId(node, origin) > lastId);
+  };
+  return { holds: checkOfAll(() => selected?.length ?? engine.names.length, holdsAt) };
+}
+
+/** Holds after so many matching events from now on. */
+function eventCondition({ engine, history }: ServedNetwork, { filter, times }: api.EventCondition): WaitCondition {
+  const eventFilter = readEventFilter(engine, filter);
+  history.start([...eventFilter.tracedKinds]);
+  let remaining = Math.max(1, times);
+  const stop = history.listen((entry) => {
+    if (eventFilter.matches(entry)) remaining--;
+  });
+  return { holds: () => remaining <= 0, close: stop };
+}
+
+/** ms for nodes to report what they hold: as long as the call waits, within these. */
+const [LEAST_TIMEOUT, REPORT_TIMEOUT] = [1_000, 5_000];
+
+/**
+ * Waits until the engine knows everything that nodes in other processes hold now, so that a text just published at one is not missed. Nodes
+ * that do not answer within the limit are left out: their processes may hang.
+ */
+async function waitForReportedVectors(engine: Engine, limit: number, signal: AbortSignal): Promise<void> {
+  if (engine.time.isVirtual) return; // all of them are here, and a control of each would take memory
+  const remoteNodes = [...engine.names.keys()].filter(
+    (node) => engine.state(node) === 'up' && engine.control(node) === undefined,
+  );
+  if (remoteNodes.length === 0) return;
+  const until = AbortSignal.any([signal, timeoutSignal(Math.min(Math.max(limit, LEAST_TIMEOUT), REPORT_TIMEOUT))]);
+  const vectors = await Promise.all(
+    remoteNodes.map(async (node) => ({ node, origins: await readVector(engine, node, until) })),
+  );
+  const isReported = (): boolean =>
+    vectors.every(
+      ({ node, origins }) =>
+        engine.state(node) !== 'up' || origins.every(({ origin, lastId }) => engine.nextId(node, origin) > lastId),
+    );
+  await engine.time.until(isReported, REPORT_TIMEOUT, signal);
+}
+
+async function readVector(engine: Engine, node: number, signal: AbortSignal): Promise<readonly OriginStatus[]> {
+  const address = engine.uiAddress(node);
+  if (address === undefined) return [];
+  const { connect } = await import('../../../../clients/typescript/src/connect.js'); // emulated networks do without gRPC
+  const connection = connect(address, engine.credentialsOf?.(node));
+  try {
+    return (await connection.node.getStatus({}, { signal })).origins;
+  } catch {
+    return [];
+  } finally {
+    connection.close();
+  }
+}
+
+/** Most entries listed. */
+const MAX_LISTED = 100;
+/** Most holders named for each of them. */
+const MAX_HOLDERS = 10;
+
+/** Explains why a node does not hold a rumor, or why the network has not converged. Throws UNKNOWN_NODE and INVALID_REQUEST. */
+export function explainMissing(served: ServedNetwork, rumor: api.RumorAtNode | undefined): api.ExplainResponse {
+  return rumor === undefined ? explainNetwork(served) : explainRumor(served, rumor);
+}
+
+function explainNetwork(served: ServedNetwork): api.ExplainResponse {
+  const { missing, total, ofLiving } = findMissing(served.network, MAX_LISTED);
+  const messages = toMessages(served, missing);
+  return {
+    converged: ofLiving === 0,
+    text: total === 0 ? 'every node holds every rumor' : formatMissing(messages, total),
+    missing: messages,
+    totalMissing: BigInt(total),
+  };
+}
+
+function explainRumor(served: ServedNetwork, { origin, id, node: name }: api.RumorAtNode): api.ExplainResponse {
+  const { engine, network } = served;
+  const node = nodeNumber(engine, name);
+  if (origin === '' || id === 0) throw invalidRequest('rumor needs an origin and an id from 1');
+  if (holds(network, node, origin, id))
+    return { converged: true, text: `${name} holds rumor ${id} of ${origin}`, missing: [], totalMissing: 0n };
+  const isHeld = engine.names.some((_, other) => isRunning(engine, other) && holds(network, other, origin, id));
+  const lastKnown = lastHeld(engine, origin);
+  const noHolder = `no living node holds rumor ${id} of ${origin}: ${lastKnown === 0 ? 'they hold none' : `they hold up to ${lastKnown}`}`;
+  const first = network.recorder.countsArrivals ? id : engine.nextId(node, origin);
+  const messages = toMessages(served, [{ node, origin, first, last: id }]);
+  return {
+    converged: false,
+    text: isHeld ? formatMissing(messages, 1) : noHolder,
+    missing: messages,
+    totalMissing: 1n,
+  };
+}
+
+function toMessages({ engine, network }: ServedNetwork, missing: readonly MissingRumor[]): api.MissingRumors[] {
+  const nameOf: NameOf = (node) => engine.names[node] as string;
+  const obstacles = new ObstacleFinder(network, (from, to) => network.faults.affecting(from, to));
+  return missing.map((entry) => {
+    const holders = obstacles.holders(entry);
+    return {
+      node: nameOf(entry.node),
+      origin: entry.origin,
+      first: entry.first,
+      last: entry.last,
+      holders: holders.slice(0, MAX_HOLDERS).map(nameOf),
+      totalHolders: holders.length,
+      obstacles: obstacles.find(entry).map((obstacle) => toObstacleMessage(obstacle, nameOf)),
+    };
+  });
+}
+
+function toObstacleMessage(obstacle: Obstacle, nameOf: NameOf): api.Obstacle {
+  const { kind } = obstacle;
+  const due = kind === 'waiting' && obstacle.due !== Number.POSITIVE_INFINITY ? obstacle.due : undefined;
+  return {
+    kind: toEnum(api.ObstacleKind, kind),
+    text: formatObstacle(obstacle, nameOf),
+    link: 'from' in obstacle ? { a: nameOf(obstacle.from), b: nameOf(obstacle.to) } : undefined,
+    fault: ('faults' in obstacle ? obstacle.faults[0] : undefined) ?? '',
+    loss: kind === 'lossy' ? obstacle.share : 0,
+    nextAntiEntropy: due === undefined ? undefined : toDuration(due),
+  };
+}
+
+/** Most lines of text. */
+const MAX_LINES = 20;
+/** Obstacles of one kind and fault that are all described; of more only the first one. */
+const MAX_ALIKE = 2;
+
+/** Nodes that lack the same rumors for reasons of the same kinds. */
+interface Group {
+  readonly nodes: readonly string[];
+  readonly rumors: readonly string[];
+  /** Descriptions of the obstacles by their kind and fault. */
+  readonly reasons: ReadonlyMap<string, readonly string[]>;
+}
+
+/** A line for each group of nodes. `total`: the number of all entries, of which `missing` may be the first ones. */
+function formatMissing(missing: readonly api.MissingRumors[], total: number): string {
+  const byRumors = merge(missing.map(toGroup), ({ rumors, reasons }) => JSON.stringify([rumors, ...reasons.keys()]));
+  const groups = merge(byRumors, ({ nodes, reasons }) => JSON.stringify([nodes, ...reasons.keys()]));
+  const omitted = total - missing.length;
+  const rest = [...(groups.length > MAX_LINES ? ['and so on'] : []), ...(omitted > 0 ? [`and ${omitted} more`] : [])];
+  return [...groups.slice(0, MAX_LINES).map(formatGroup), ...rest].join('\n');
+}
+
+function toGroup({ node, origin, first, last, obstacles }: api.MissingRumors): Group {
+  const reasons = new Map<string, string[]>();
+  for (const { kind, fault, text } of obstacles)
+    reasons.set(`${kind} ${fault}`, [...(reasons.get(`${kind} ${fault}`) ?? []), text]);
+  return { nodes: [node], rumors: [formatRumors(origin, first, last)], reasons };
+}
+
+/** The groups, with those of one key made one, in the order of their first ones. */
+function merge(groups: readonly Group[], keyOf: (group: Group) => string): readonly Group[] {
+  const merged = new Map<string, Group>();
+  for (const group of groups) {
+    const before = merged.get(keyOf(group));
+    merged.set(keyOf(group), before === undefined ? group : unite(before, group));
+  }
+  return [...merged.values()];
+}
+
+function unite(a: Group, b: Group): Group {
+  const reasons = [...a.reasons].map(([key, texts]) => [key, union(texts, b.reasons.get(key) ?? [])] as const);
+  return { nodes: union(a.nodes, b.nodes), rumors: union(a.rumors, b.rumors), reasons: new Map(reasons) };
+}
+
+function union(a: readonly string[], b: readonly string[]): readonly string[] {
+  return [...new Set([...a, ...b])];
+}
+
+function formatGroup({ nodes, rumors, reasons }: Group): string {
+  return `${formatNames(nodes)} ${nodes.length === 1 ? 'lacks' : 'lack'} ${formatNames(rumors)}: ${[...reasons.values()].map(formatAlike).join('; ')}`;
+}
+
+function formatAlike(texts: readonly string[]): string {
+  return texts.length <= MAX_ALIKE ? texts.join('; ') : `${texts[0]}, and the same in ${texts.length - 1} more places`;
+}

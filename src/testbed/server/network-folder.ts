@@ -1,0 +1,122 @@
+// What `peerster network serve --data FOLDER` keeps of a network with real sockets, so that it comes back with its server: how it was made, how it stands
+// now, and the data of its nodes. It is written before a command is answered. An emulated network is nowhere but in its process, and ends with it.
+import { closeSync, existsSync, readdirSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { invalidRequest, PeersterError } from '../../core/protocol/errors.js';
+import { ensureFolder } from '../../node/storage/ensure-folder.js';
+import { openLocked } from '../../node/storage/open-locked.js';
+import { removeAbandoned, replaceFile, toFolderName } from '../../node/storage/partial-files.js';
+import type { NodeState } from '../scenario/scenario-node.js';
+
+/** A network as it stood. Messages of the API are in their JSON form. */
+export interface SavedNetwork {
+  readonly request: unknown;
+  /** Nodes that were added later. */
+  readonly added: readonly unknown[];
+  readonly nodes: readonly { readonly name: string; readonly state: NodeState; readonly links: readonly string[] }[];
+  readonly faults: readonly unknown[];
+  /** See `ServedNetwork.formerNames`. */
+  readonly formerNames?: readonly string[];
+  /** Ms since 1970: until then the faults with a duration had the rest of it. */
+  readonly savedAt?: number;
+  /** See `Numberings.last`. */
+  readonly numbering?: number;
+  /** Ids of faults that are over. */
+  readonly endedFaults?: readonly string[];
+}
+
+/** In the folder of all networks: locked while a server has it. No network's folder begins with a dot. */
+const LOCK = '.lock';
+
+/** Takes the folder in which a server keeps its networks. Returns how to give it back. Throws DISK_FAILED where it cannot, or another server has it. */
+export async function takeNetworkFolder(folder: string): Promise<() => void> {
+  try {
+    ensureFolder(folder, 0o700);
+    const fd = await openLocked(join(folder, LOCK));
+    if (fd !== undefined) return () => closeSync(fd);
+  } catch (error) {
+    throw new PeersterError('DISK_FAILED', `no networks can be kept in ${folder}: ${(error as Error).message}`);
+  }
+  throw new PeersterError(
+    'DISK_FAILED',
+    `${folder} keeps the networks of another running server: give each server its own`,
+  );
+}
+
+/** It says that a folder is being made or removed. One that has no other file was so when its server was killed, and nobody needs what is in it. */
+const UNFINISHED = 'unfinished';
+
+export class NetworkFolder {
+  private readonly file: string;
+  private readonly mark: string;
+
+  constructor(readonly path: string) {
+    this.file = join(path, 'network.json');
+    this.mark = join(path, UNFINISHED);
+  }
+
+  /** The one that is there for a network of this name. */
+  static find(folder: string, name: string): NetworkFolder | undefined {
+    const path = join(folder, toFolderName(name));
+    return existsSync(path) ? new NetworkFolder(path) : undefined;
+  }
+
+  /** The folder for a new network, whose name is free. */
+  static create(folder: string, name: string): NetworkFolder {
+    const path = join(folder, toFolderName(name));
+    const created = new NetworkFolder(path);
+    if (existsSync(path) && readdirSync(path).length > 0)
+      throw new PeersterError(
+        'NAME_TAKEN',
+        `${path} is there already, and of no network: take another name, or remove it`,
+      );
+    ensureFolder(path, 0o700);
+    writeFileSync(created.mark, '');
+    return created;
+  }
+
+  /** Those of the networks that a server had. What is left of one that it was making or deleting when it was killed is removed. */
+  static all(folder: string): NetworkFolder[] {
+    const found = readdirSync(folder).map((name) => new NetworkFolder(join(folder, name)));
+    for (const each of found)
+      if (existsSync(each.file)) removeAbandoned(each.path);
+      else if (existsSync(each.mark)) each.remove();
+    return found.filter(({ file }) => existsSync(file));
+  }
+
+  /** The folder in which the nodes have theirs. */
+  get nodes(): string {
+    return join(this.path, 'nodes');
+  }
+
+  /** Throws DISK_FAILED. */
+  write(saved: SavedNetwork): void {
+    try {
+      replaceFile(this.file, JSON.stringify(saved));
+      rmSync(this.mark, { force: true });
+    } catch (error) {
+      throw new PeersterError(
+        'DISK_FAILED',
+        `the network as it stands cannot be kept in ${this.path}: ${(error as Error).message}`,
+      );
+    }
+  }
+
+  /** Throws INVALID_REQUEST where it cannot be read. */
+  read(): SavedNetwork {
+    try {
+      const saved = JSON.parse(readFileSync(this.file, 'utf8')) as Partial<SavedNetwork> | null;
+      if (saved?.request === undefined || saved.nodes === undefined)
+        throw new Error('it is not what a server has written');
+      return saved as SavedNetwork;
+    } catch (error) {
+      throw invalidRequest(`${this.file} cannot be read: ${(error as Error).message}`);
+    }
+  }
+
+  remove(): void {
+    if (existsSync(this.file)) renameSync(this.file, this.mark);
+    rmSync(this.nodes, { recursive: true, force: true }); // before the mark
+    rmSync(this.path, { recursive: true, force: true });
+  }
+}

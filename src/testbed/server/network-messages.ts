@@ -1,0 +1,272 @@
+// Networks, faults and timelines as messages of the API, in both directions. Fields and names come from the definitions in src/testbed/scenario.
+
+import { apiError } from '../../api/api-error.js';
+import { toDuration, toMilliseconds, toTimestamp } from '../../api/messages/durations.js';
+import { toEnum } from '../../api/messages/enums.js';
+import { checkRuleName, isRuleName } from '../../core/dissemination/spreading-rules.js';
+import { invalidRequest, PeersterError } from '../../core/protocol/errors.js';
+import type { Random } from '../../core/protocol/random.js';
+import type { Duration } from '../../gen/google/protobuf/duration.js';
+import * as api from '../../gen/peerster/v1alpha/network.js';
+import type { Result, Violation } from '../checker/result.js';
+import { countNetwork, type Engine } from '../engines/engine.js';
+import {
+  readFaultKind,
+  readLinkSelection,
+  readMemory,
+  readWholeMs,
+  toFaultMessage,
+} from '../engines/fault-messages.js';
+import type { TimedCommand } from '../runner/timeline-player.js';
+import type { AttachedNode } from '../scenario/attached-node.js';
+import { durationProblem, type LinkFault } from '../scenario/faults/fault.js';
+import type { KindDefinition, KindField } from '../scenario/kinds.js';
+import { hasShares, type NodePatterns } from '../scenario/node-patterns.js';
+import { ACTION_KINDS, type TimelineAction, type TimelineEntry } from '../scenario/timeline/timeline-entry.js';
+import { NO_PROGRAMS, type ProgramPolicy } from './program-messages.js';
+import { readNodePatterns } from './select-nodes.js';
+import type { ServedNetwork, TimedFault, TimelineCommand } from './served-network.js';
+
+export function toNetworkMessage(served: ServedNetwork): api.Network {
+  const { name, engine, network, createdAt, faults } = served;
+  const census = countNetwork(engine);
+  return {
+    name,
+    engine: toEnum(api.NetworkEngine, engine.kind),
+    seed: BigInt(engine.seed),
+    time: toDuration(engine.time.now),
+    createTime: toTimestamp(createdAt),
+    nodes: census.nodes,
+    nodesUp: census.up,
+    links: BigInt(census.links),
+    faults: faults.list().length,
+    planned: network.player.pending,
+    speed: engine.time.speed,
+    failure: network.failure?.message ?? '',
+    spreading: served.spreading,
+  };
+}
+
+export function toNodeMessage(engine: Engine, node: number): api.NetworkNode {
+  return {
+    name: engine.names[node] as string,
+    state: toEnum(api.NodeState, engine.state(node)),
+    gossipAddress: engine.gossipAddress(node) ?? '',
+    uiAddress: engine.uiAddress(node) ?? '',
+    links: engine.state(node) === 'gone' ? 0 : engine.neighbours(node).size,
+  };
+}
+
+/** The links of a node to nodes with a higher number, so that each link is listed once. */
+export function toLinkMessages(engine: Engine, node: number): api.NetworkLink[] {
+  const others = [...engine.neighbours(node)].filter((other) => other > node).sort((a, b) => a - b);
+  return others.map((other) => ({ a: engine.names[node] as string, b: engine.names[other] as string }));
+}
+
+export function toAttachedMessage({ name, api, gossip, tls = '', tokenFile = '' }: AttachedNode): api.AttachedNode {
+  return { name, apiAddress: api, gossipAddress: gossip, tls, tokenFile };
+}
+
+export function readAttachedMessage({
+  name,
+  apiAddress,
+  gossipAddress,
+  tls,
+  tokenFile,
+}: api.AttachedNode): AttachedNode {
+  return { name, api: apiAddress, gossip: gossipAddress, tls: tls || undefined, tokenFile: tokenFile || undefined };
+}
+
+/** The fault of a message, whose values are checked when it is added. Throws INVALID_REQUEST and UNKNOWN_NODE. */
+export function readFault(
+  engine: Engine,
+  message: api.Fault,
+  random: Random,
+  readNames = readNodePatterns,
+): TimedFault {
+  const fault = readFaultKind(message.kind);
+  const on = readLinkSelection(message.selection, (selection) => readNames(engine, selection, random));
+  return {
+    fault: message.id === '' ? { on, fault } : { id: message.id, on, fault },
+    duration: message.duration && readLastingMs(message.duration),
+  };
+}
+
+/** The faults that all links have from the beginning. Throws INVALID_REQUEST. */
+export function readLinkSettings({ delay, loss = 0 }: Partial<api.LinkSettings> = {}): LinkFault[] {
+  const kinds: api.Fault['kind'][] = [];
+  if (delay !== undefined) kinds.push({ $case: 'delay', value: delay });
+  if (loss !== 0) kinds.push({ $case: 'loss', value: loss });
+  return kinds.map((kind) => ({ on: { links: 'all' }, fault: readFaultKind(kind) }));
+}
+
+function readLastingMs(duration: Duration): number {
+  const ms = readWholeMs(duration, 'duration');
+  const problem = durationProblem(ms);
+  if (problem !== undefined) throw invalidRequest(problem);
+  return ms;
+}
+
+/** The timeline of a request. Names are checked when it is played. Throws INVALID_REQUEST with the number of the entry. */
+export function readTimeline(engine: Engine, entries: readonly api.TimelineEntry[], random: Random): TimelineEntry[] {
+  return readEach(entries, ({ at, command }) => ({
+    at: readWholeMs(at, 'at'),
+    action: readAction(engine, command, random),
+  }));
+}
+
+/** The same for the commands of a replay, whose times are exact. */
+export function readReplay(engine: Engine, entries: readonly api.TimelineEntry[], random: Random): TimedCommand[] {
+  return readEach(entries, ({ at, command }) => ({
+    at: at === undefined ? 0 : toMilliseconds(at, 'at'),
+    action: command?.$case === 'settle' ? 'settle' : readAction(engine, command, random),
+  }));
+}
+
+function readEach<Read>(entries: readonly api.TimelineEntry[], read: (entry: api.TimelineEntry) => Read): Read[] {
+  return entries.map((entry, index) => {
+    try {
+      return read(entry);
+    } catch (error) {
+      if (!(error instanceof PeersterError)) throw error;
+      throw new PeersterError(error.code, `entry ${index + 1} of the timeline: ${error.message}`, {
+        ...error.facts,
+        entry: String(index),
+      });
+    }
+  });
+}
+
+function readAction(engine: Engine, command: api.TimelineEntry['command'], random: Random): TimelineAction {
+  if (command === undefined) throw invalidRequest('nothing is to be done; give it a command');
+  if (command.$case === 'settle') throw invalidRequest('only a replay can settle; play it with check_when_due');
+  if (command.$case === 'fault') {
+    const { fault, duration } = readFault(engine, command.value, random, readLaterPatterns);
+    return duration === undefined ? { do: 'fault', fault } : { do: 'fault', fault, duration };
+  }
+  if (command.$case === 'add') checkNewNode(command.value);
+  const { fields }: KindDefinition = ACTION_KINDS[command.$case];
+  const entries = Object.entries(fields).map(([name, { unit }]) => {
+    const value =
+      Object.keys(fields).length === 1 ? command.value : command.value[(name === 'from' ? 'node' : name) as never];
+    return [name, unit in READERS ? READERS[unit]?.(value as never) : value];
+  });
+  return { do: command.$case, ...Object.fromEntries(entries) } as TimelineAction;
+}
+
+/** The reverse of `readAction`. */
+export function toCommand(action: TimelineAction): TimelineCommand {
+  const select = (names: NodePatterns): api.NodeSelection => ({ names: [...names], all: false, count: 0 });
+  switch (action.do) {
+    case 'fault':
+      return { $case: 'fault', value: toFaultMessage(action.fault.id ?? '', action.fault, action.duration) };
+    case 'heal':
+      return { $case: 'heal', value: { ids: [...action.ids] } };
+    case 'add':
+      return { $case: 'add', value: api.NewNode.fromPartial(action as never) };
+    case 'restart':
+      return {
+        $case: 'restart',
+        value: { nodes: select(action.nodes), memory: toEnum(api.NodeMemory, action.memory) },
+      };
+    case 'link':
+    case 'unlink':
+      return { $case: action.do, value: { a: action.ends[0], b: action.ends[1] } };
+    case 'say':
+      return { $case: 'say', value: { node: action.from, text: action.text } };
+    case 'crash':
+    case 'pause':
+    case 'resume':
+    case 'remove':
+      return { $case: action.do, value: select(action.nodes) };
+  }
+}
+
+/** A fault of a timeline may be on nodes that are added before it is due: names that are unknown now stay as they are written. */
+function readLaterPatterns(engine: Engine, selection: api.NodeSelection | undefined, random: Random): NodePatterns {
+  try {
+    return readNodePatterns(engine, selection, random);
+  } catch (error) {
+    const isUnknown = error instanceof PeersterError && error.code === 'UNKNOWN_NODE';
+    if (!isUnknown || selection?.count !== 0 || hasShares([selection.names])) throw error;
+    const { names } = selection;
+    return names.length === 1
+      ? names
+      : names.flatMap((name) => readLaterPatterns(engine, { ...selection, names: [name] }, random));
+  }
+}
+
+function checkNewNode({ name, program }: api.NewNode): void {
+  if (name === '') throw invalidRequest('a node to be added by a timeline needs a name');
+  if (program !== undefined)
+    throw apiError(
+      'UNSUPPORTED',
+      (say) => `a node that a timeline adds is as the others; ${say('AddNodes')} takes a program`,
+    );
+}
+
+/** What stands otherwise in messages, by its unit. */
+const READERS: Partial<Record<KindField['unit'], (value: never) => unknown>> = {
+  nodes: readUnresolvedPatterns,
+  ends: ({ a, b }: api.NetworkLink) => [a, b],
+  ids: ({ ids }: api.TimedHeal) => ids,
+  memory: readMemory,
+  spreading: (value: string) => readSpreading(value),
+};
+
+/** Names and patterns as they are written: they are resolved when the entry is checked. */
+function readUnresolvedPatterns(selection: api.NodeSelection | readonly string[] | undefined): NodePatterns {
+  if (selection === undefined) return [];
+  if (!('names' in selection)) return selection;
+  if (selection.count > 0 || hasShares([selection.names]))
+    throw invalidRequest(
+      'a timeline draws no nodes, so that its replay is the same run: name them, without count and shares',
+    );
+  return selection.all ? ['*'] : selection.names;
+}
+
+/**
+ * The spreading rule of a request; undefined where it chooses none. Throws INVALID_REQUEST, and UNSUPPORTED for a rule of the user's own where the policy does
+ * not allow it.
+ */
+export function readSpreading(text: string, policy: ProgramPolicy = NO_PROGRAMS): string | undefined {
+  return text === '' ? undefined : checkServedRule(checkRuleName(text), policy);
+}
+
+/** Returns the name of a rule that a server may run. Throws UNSUPPORTED for others, and MISSING_SCOPE for callers whose rules it does not run. */
+export function checkServedRule(name: string, { allowsRules = false, checkCaller }: ProgramPolicy): string {
+  if (isRuleName(name)) return name;
+  if (allowsRules) {
+    checkCaller?.('running a spreading rule of your own');
+    return name;
+  }
+  throw new PeersterError(
+    'UNSUPPORTED',
+    `${name} is a rule of your own: it is code, which a server runs only for a whole network and when started with --rules; or play it from a network file with peerster network run`,
+  );
+}
+
+export function toResultMessage({ outcome, reasons, violations, checked, machine }: Result): api.RunResult {
+  return {
+    outcome: toEnum(api.Outcome, outcome),
+    reasons: [...reasons],
+    violations: violations.map(toViolationMessage),
+    checked: Object.fromEntries(Object.entries(checked).map(([requirement, times]) => [requirement, BigInt(times)])),
+    machineProblems: [...(machine?.unfit ?? [])],
+  };
+}
+
+function toViolationMessage({ at, evidence, printed, ...violation }: Violation): api.Violation {
+  return {
+    ...violation,
+    time: toDuration(at),
+    evidence: evidence.map(({ from: sender, to: receiver, ...datagram }) =>
+      withDuration({ ...datagram, sender, receiver }),
+    ),
+    printed: printed.map(withDuration),
+  };
+}
+
+function withDuration<T extends { readonly at: number }>({ at, ...shown }: T): Omit<T, 'at'> & { time: Duration } {
+  return { ...shown, time: toDuration(at) };
+}

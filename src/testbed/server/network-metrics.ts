@@ -1,0 +1,122 @@
+// What a server of networks shows to Prometheus: its networks, their nodes and their traffic.
+
+import type { CallObserver } from '../../api/method.js';
+import { CallMetrics } from '../../api/metrics/call-metrics.js';
+import { type MetricsAddress, type MetricsServer, serveMetrics } from '../../api/metrics/metrics-server.js';
+import { MetricRegistry, type Sample } from '../../node/metrics/metric-registry.js';
+import { addProcessMetrics } from '../../node/metrics/node-metrics.js';
+import { countNetwork } from '../engines/engine.js';
+import { ENGINE_KINDS, type EngineKind } from '../scenario/scenario-node.js';
+import type { ServedNetwork } from './served-network.js';
+
+/** What a network has done since it began. */
+interface Progress {
+  /** Seconds of its time. */
+  readonly seconds: number;
+  readonly datagrams: number;
+  readonly lost: number;
+  readonly deliveries: number;
+}
+
+const NOTHING: Progress = { seconds: 0, datagrams: 0, lost: 0, deliveries: 0 };
+
+/** The metrics that only grow: the name, what it counts, and its part of the progress. */
+const COUNTERS = [
+  ['network_time_seconds_total', 'Time that has passed in networks: virtual time in emulated ones.', 'seconds'],
+  ['network_datagrams_total', 'Datagrams that nodes of networks have sent.', 'datagrams'],
+  ['network_datagrams_lost_total', 'Datagrams that links of networks have lost.', 'lost'],
+  ['network_deliveries_total', 'Rumors that nodes of networks have accepted from other nodes.', 'deliveries'],
+] as const;
+
+/**
+ * The metrics of all networks of a server together, by engine. No network or node has a series of its own: tests make thousands of networks, and
+ * one of them may have a million nodes. GetReport has the numbers of one network.
+ */
+class NetworkMetrics {
+  /** The networks that have not ended, with their progress when it was last read. */
+  private readonly networks = new Map<ServedNetwork, Progress>();
+  private readonly totals = new Map<EngineKind, Progress>(ENGINE_KINDS.map((kind) => [kind, NOTHING]));
+
+  constructor(metrics: MetricRegistry) {
+    const describe = (name: string, help: string, ...labelNames: string[]) => ({
+      name: `peerster_${name}`,
+      help,
+      labelNames: ['engine', ...labelNames],
+    });
+    metrics.gauge(describe('networks', 'Networks of the server.'), () => this.sum(() => 1));
+    metrics.gauge(
+      describe('network_nodes', 'Nodes of all networks that are not gone, by whether they are up.', 'state'),
+      () => [
+        ...this.sum(({ engine }) => countNetwork(engine).up, { state: 'up' }),
+        ...this.sum(({ engine }) => countNetwork(engine).nodes - countNetwork(engine).up, { state: 'down' }),
+      ],
+    );
+    metrics.gauge(describe('network_links', 'Links of all networks.'), () =>
+      this.sum(({ engine }) => countNetwork(engine).links),
+    );
+    for (const [name, help, part] of COUNTERS) metrics.counter(describe(name, help), () => this.count(part));
+  }
+
+  /** Counts a new network until it ends. */
+  readonly add = (network: ServedNetwork): void => {
+    this.networks.set(network, NOTHING);
+    network.closing.addEventListener('abort', () => {
+      this.read(network);
+      this.networks.delete(network);
+    });
+  };
+
+  private sum(valueOf: (network: ServedNetwork) => number, labels: Sample['labels'] = {}): readonly Sample[] {
+    const all = [...this.networks.keys()];
+    return ENGINE_KINDS.map((kind) => ({
+      labels: { engine: kind, ...labels },
+      value: all.filter(({ engine }) => engine.kind === kind).reduce((sum, network) => sum + valueOf(network), 0),
+    }));
+  }
+
+  private count(part: keyof Progress): readonly Sample[] {
+    for (const network of this.networks.keys()) this.read(network);
+    return [...this.totals].map(([engine, progress]) => ({ labels: { engine }, value: progress[part] }));
+  }
+
+  /** Adds what a network has done since it was last read. Its recording may have begun anew meanwhile, at 0. */
+  private read(network: ServedNetwork): void {
+    const [before, now] = [this.networks.get(network) ?? NOTHING, progressOf(network)];
+    const total = this.totals.get(network.engine.kind) ?? NOTHING;
+    const grow = (part: keyof Progress): number =>
+      total[part] + now[part] - (now[part] < before[part] ? 0 : before[part]);
+    this.networks.set(network, now);
+    this.totals.set(network.engine.kind, {
+      seconds: grow('seconds'),
+      datagrams: grow('datagrams'),
+      lost: grow('lost'),
+      deliveries: grow('deliveries'),
+    });
+  }
+}
+
+function progressOf({ engine, network: { recorder } }: ServedNetwork): Progress {
+  const { load, deliveries } = recorder;
+  const datagrams = load.traffic().reduce((sum, { packets }) => sum + packets, 0);
+  return { seconds: engine.time.now / 1_000, datagrams, lost: load.lost, deliveries };
+}
+
+/** The metrics of a server of networks, and what counts for them. */
+export interface NetworkMetricsServer extends MetricsServer {
+  readonly calls: CallObserver;
+  /** To be called with each new network. */
+  readonly onNetwork: (network: ServedNetwork) => void;
+}
+
+/** Serves the metrics and the health of a server of networks, which is ready until `ending` is aborted. Throws INVALID_ADDRESS. */
+export async function serveNetworkMetrics(address: MetricsAddress, ending: AbortSignal): Promise<NetworkMetricsServer> {
+  const metrics = new MetricRegistry();
+  const networks = new NetworkMetrics(metrics);
+  addProcessMetrics(metrics);
+  const calls = new CallMetrics(metrics);
+  const server = await serveMetrics(address, metrics, {
+    livenessProblem: () => Promise.resolve(undefined), // an event loop that stands still does not answer
+    readinessProblem: () => (ending.aborted ? 'the server is closing' : undefined),
+  });
+  return { ...server, calls, onNetwork: networks.add };
+}

@@ -1,0 +1,192 @@
+import { apiError } from '../../api/api-error.js';
+import { PeersterError } from '../../core/protocol/errors.js';
+import { checkName } from '../../core/protocol/node-name.js';
+import { suggestSpelling } from '../../core/protocol/spelling.js';
+import { formatNames } from '../scenario/node-patterns.js';
+import type { EngineKind } from '../scenario/scenario-node.js';
+import { NetworkFolder } from './network-folder.js';
+import { NO_PROGRAMS, type ProgramPolicy } from './program-messages.js';
+import type { ServedNetwork } from './served-network.js';
+
+/** ms without a call that names it after which a temporary network ends. */
+const ABSENCE = 120_000;
+
+/** A network that is being created. */
+interface PendingNetwork {
+  readonly abortController: AbortController;
+  /** Resolves once the network is created, or nothing is left of it. */
+  readonly settled: Promise<unknown>;
+}
+
+/** The networks of one server, by their names. */
+export class Networks {
+  private readonly byName = new Map<string, ServedNetwork>();
+  /** Networks that are being set up, by their names. */
+  private readonly pending = new Map<string, PendingNetwork>();
+  /** Those that are being deleted: their names are free once nothing is left of them. */
+  private readonly ending = new Map<string, Promise<void>>();
+  /** Those that an earlier server had and this one could not open: the reasons, by their folders. */
+  readonly lost = new Map<string, string>();
+  private isClosed = false;
+
+  /**
+   * `programs`: the external programs that nodes may run. `engines`: those that can run here: in a browser only the emulated one. `onAdded`: called
+   * with each new network. `dataFolder`: where networks with real sockets are kept beyond this server.
+   */
+  constructor(
+    readonly programs: ProgramPolicy = NO_PROGRAMS,
+    private readonly engines: readonly EngineKind[] = ['emulated'],
+    private readonly onAdded: (network: ServedNetwork) => void = () => {},
+    readonly dataFolder?: string | undefined,
+  ) {}
+
+  /** All but the temporary ones, which only who knows their names can find. */
+  get listed(): readonly ServedNetwork[] {
+    return [...this.byName.values()].filter(({ request }) => request?.temporary !== true);
+  }
+
+  /** The network of this name. An empty name stands for the only one that is listed. Throws UNKNOWN_NETWORK, INVALID_REQUEST and CLOSED. */
+  find(name: string): ServedNetwork {
+    const [first, second] = this.listed;
+    if (name === '' && first !== undefined && second === undefined) return first;
+    if (name === '' && first !== undefined)
+      throw apiError(
+        'INVALID_REQUEST',
+        (say) => `there are several networks: ${say('say which')}, one of ${this.formatNames()}`,
+      );
+    const found = this.byName.get(name);
+    if (found === undefined) throw this.unknownNetwork(name);
+    found.calledAt = performance.now();
+    return found;
+  }
+
+  /** The network of this name, once it is set up; undefined where there is none. */
+  async findLater(name: string): Promise<ServedNetwork | undefined> {
+    await this.pending.get(name)?.settled;
+    return this.byName.get(name);
+  }
+
+  /**
+   * Adds the network that `create` makes, under the requested name or a free one. `signal` is aborted when the network is deleted meanwhile.
+   * Throws NAME_TAKEN, INVALID_NAME, and CLOSED for a deleted one.
+   */
+  async add(
+    requestedName: string,
+    create: (name: string, signal: AbortSignal) => Promise<ServedNetwork>,
+  ): Promise<ServedNetwork> {
+    const ending = this.ending.get(requestedName);
+    if (ending !== undefined) await ending.catch(() => {}); // who deletes it is told what went wrong
+    if (this.isClosed) throw this.unknownNetwork(requestedName);
+    const name = requestedName === '' ? this.freeName() : this.checkNew(requestedName);
+    const abortController = new AbortController();
+    const creation = create(name, abortController.signal);
+    this.pending.set(name, { abortController, settled: Promise.allSettled([creation]) });
+    try {
+      const served = await creation;
+      this.byName.set(name, served);
+      if (served.request?.temporary === true) this.endWhenLeft(served);
+      this.onAdded(served);
+      return served;
+    } finally {
+      this.pending.delete(name);
+    }
+  }
+
+  /** Throws UNSUPPORTED for an engine that cannot run here. */
+  checkEngine(engine: EngineKind): void {
+    if (this.engines.includes(engine)) return;
+    throw new PeersterError(
+      'UNSUPPORTED',
+      `the engine "${engine}" needs a server: take "emulated" here, or start peerster network serve`,
+    );
+  }
+
+  /** Closes a network, or cancels its creation. Throws UNKNOWN_NETWORK and INVALID_REQUEST. */
+  async remove(name: string): Promise<void> {
+    const pendingNetwork = this.pending.get(name);
+    if (pendingNetwork === undefined) {
+      const served = this.find(name);
+      const ended = this.end(served).then(() => served.folder?.remove());
+      this.ending.set(served.name, ended);
+      return ended.finally(() => this.ending.delete(served.name));
+    }
+    pendingNetwork.abortController.abort(
+      new PeersterError('CLOSED', `the network ${name} was deleted while it was being set up`),
+    );
+    await pendingNetwork.settled;
+  }
+
+  /** Closes all networks. There will be no others. */
+  async close(): Promise<void> {
+    this.isClosed = true;
+    await Promise.all([
+      ...[...this.pending.keys()].map((name) => this.remove(name)),
+      ...[...this.byName.values()].map((served) => this.end(served)),
+    ]);
+  }
+
+  private endWhenLeft(served: ServedNetwork): void {
+    const look = (): void => void (performance.now() - served.calledAt >= ABSENCE && this.remove(served.name));
+    const timer = setInterval(look, ABSENCE / 10);
+    served.closing.addEventListener('abort', () => clearInterval(timer), { once: true });
+  }
+
+  private async end(served: ServedNetwork): Promise<void> {
+    this.byName.delete(served.name);
+    await served.close();
+  }
+
+  private checkNew(name: string): string {
+    checkName(name, 'network'); // it is printed within lines, too
+    if (this.isTaken(name))
+      throw new PeersterError(
+        'NAME_TAKEN',
+        `there is a network "${name}" already; take another name or delete it first`,
+      );
+    const lost = this.describeLost(name);
+    if (lost !== undefined) throw new PeersterError('NAME_TAKEN', `${lost}. Or take another name`); // a new one would hide it
+    return name;
+  }
+
+  private freeName(): string {
+    for (let number = 1; ; number++) {
+      const name = `net${number}`;
+      const isKept = this.dataFolder !== undefined && NetworkFolder.find(this.dataFolder, name) !== undefined; // one that did not come back
+      if (!isKept && !this.isTaken(name)) return name;
+    }
+  }
+
+  /** Why a network of this name has not come back with its server, and what to do; undefined where there is none. */
+  private describeLost(name: string): string | undefined {
+    const folder = this.dataFolder === undefined ? undefined : NetworkFolder.find(this.dataFolder, name);
+    const reason = folder && this.lost.get(folder.path);
+    if (reason === undefined) return undefined;
+    return `the network "${name}" has not come back: ${reason}. Its messages are in ${folder?.path}: start the server again once that is mended`;
+  }
+
+  private isTaken(name: string): boolean {
+    return this.byName.has(name) || this.pending.has(name) || this.ending.has(name);
+  }
+
+  private unknownNetwork(name: string): PeersterError {
+    if (this.isClosed) return new PeersterError('CLOSED', 'the networks here have been closed');
+    if (this.pending.has(name))
+      return apiError('WRONG_STATE', (say) => `the network ${name} is being set up: wait for ${say('CreateNetwork')}`);
+    const lost = this.describeLost(name);
+    if (lost !== undefined) return new PeersterError('UNKNOWN_NETWORK', lost);
+    if (this.listed.length === 0)
+      return apiError('UNKNOWN_NETWORK', (say) => `there is no network yet; ${say('CreateNetwork')} makes one`);
+    const near = suggestSpelling(
+      name,
+      this.listed.map((served) => served.name),
+    );
+    return new PeersterError(
+      'UNKNOWN_NETWORK',
+      `there is no network "${name}"; ${near === undefined ? `there are ${this.formatNames()}` : `did you mean ${near}?`}`,
+    );
+  }
+
+  private formatNames(): string {
+    return formatNames(this.listed.map(({ name }) => name));
+  }
+}

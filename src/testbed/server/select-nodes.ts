@@ -1,0 +1,91 @@
+import { invalidRequest, PeersterError } from '../../core/protocol/errors.js';
+import { findSpelling } from '../../core/protocol/names.js';
+import type { Random } from '../../core/protocol/random.js';
+import { suggestSpelling } from '../../core/protocol/spelling.js';
+import type { NodeSelection } from '../../gen/peerster/v1alpha/network.js';
+import type { Engine } from '../engines/engine.js';
+import { formatNames, isGlob, matchesGlob, type NodePatterns } from '../scenario/node-patterns.js';
+
+/** Most names compared with a misspelled one. */
+const MAX_NAMES_COMPARED = 10_000;
+
+/** Ranges and patterns in one selection: each is compared with every node. */
+const MOST_RANGES = 100;
+
+/** The number of a node that is not gone, also where its name is typed in another spelling of the same letters. Throws UNKNOWN_NODE with a suggestion. */
+export function nodeNumber(engine: Engine, name: string): number {
+  const node = engine.find(name) ?? engine.find(findSpelling(name, engine.names) ?? name);
+  if (node !== undefined && engine.state(node) !== 'gone') return node;
+  if (node !== undefined) throw new PeersterError('UNKNOWN_NODE', `${name} has been removed from the network`);
+  const near = suggestSpelling(name, engine.names.slice(0, MAX_NAMES_COMPARED));
+  const advice = near === undefined ? describeNames(engine) : `did you mean ${near}?`;
+  throw new PeersterError('UNKNOWN_NODE', `no node is called "${name}"; ${advice}`);
+}
+
+/** The names that a call may give, in words: the first ones, and how many more there are. */
+export function describeNames(engine: Engine): string {
+  const present = engine.names.filter((_, node) => engine.state(node) !== 'gone');
+  return present.length === 0 ? 'this network has no nodes yet' : `there are ${formatNames(present)}`;
+}
+
+/** The numbers of the nodes selected, each once, in their order. Throws UNKNOWN_NODE; INVALID_REQUEST where nothing is selected. */
+export function selectNodes(engine: Engine, selection: NodeSelection | undefined, random: Random): number[] {
+  if (selection === undefined || (selection.names.length === 0 && !selection.all))
+    throw invalidRequest('no node is selected; give names, or all');
+  const ranges = selection.names.filter((name) => isGlob(name) || name.includes('..')).length;
+  if (ranges > MOST_RANGES)
+    throw invalidRequest(`${ranges} ranges and patterns are too many: name the nodes, or ask several times`);
+  const found = selection.all
+    ? presentNodes(engine)
+    : [...new Set(selection.names.flatMap((name) => resolveName(engine, name)))];
+  return drawNodes(found.sort(byNumber), selection.count, random);
+}
+
+/** Patterns stay patterns, so that they include nodes that join later; everything else becomes the names of today's nodes. */
+export function readNodePatterns(engine: Engine, selection: NodeSelection | undefined, random: Random): NodePatterns {
+  const nodes = selectNodes(engine, selection, random);
+  if (selection !== undefined && selection.count === 0) {
+    if (selection.all) return ['*'];
+    if (selection.names.every((name) => isGlob(name) || engine.find(name) !== undefined)) return selection.names;
+  }
+  return nodes.map((node) => engine.names[node] as string);
+}
+
+function presentNodes(engine: Engine): number[] {
+  return [...engine.names.keys()].filter((node) => engine.state(node) !== 'gone');
+}
+
+/** The nodes for a name, a range or a pattern. */
+function resolveName(engine: Engine, text: string): number[] {
+  if (engine.find(text) !== undefined) return [nodeNumber(engine, text)];
+  const range = /^(.+)\.\.(.+)$/.exec(text);
+  if (range !== null) return nodesInRange(engine, range[1] as string, range[2] as string);
+  if (!isGlob(text)) return [nodeNumber(engine, text)];
+  const found = presentNodes(engine).filter((node) =>
+    matchesGlob(text.normalize(), (engine.names[node] as string).normalize()),
+  );
+  if (found.length === 0) throw new PeersterError('UNKNOWN_NODE', `no node fits the pattern "${text}"`);
+  return found;
+}
+
+function nodesInRange(engine: Engine, first: string, last: string): number[] {
+  const [from, to] = [nodeNumber(engine, first), nodeNumber(engine, last)];
+  if (from > to) throw invalidRequest(`"${first}..${last}" goes backwards; write ${last}..${first}`);
+  return presentNodes(engine).filter((node) => node >= from && node <= to);
+}
+
+/** So many of these nodes, in their order; 0: all. Throws INVALID_REQUEST where there are not so many. */
+export function drawNodes(from: readonly number[], count: number, random: Random): number[] {
+  if (count > from.length) throw invalidRequest(`count is ${count}, but the selection has only ${from.length} nodes`);
+  const nodes = [...from];
+  if (count === 0) return nodes;
+  for (let at = 0; at < count; at++) {
+    const other = at + random.below(nodes.length - at);
+    [nodes[at], nodes[other]] = [nodes[other] as number, nodes[at] as number];
+  }
+  return nodes.slice(0, count).sort(byNumber);
+}
+
+function byNumber(a: number, b: number): number {
+  return a - b;
+}

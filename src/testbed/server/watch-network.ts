@@ -1,0 +1,315 @@
+// The stream of what happens in a network: chosen by the reader, in order, and summed up where there is more than anybody reads.
+import { setImmediate } from 'node:timers/promises';
+import { apiError } from '../../api/api-error.js';
+import { toDuration, toMilliseconds } from '../../api/messages/durations.js';
+import { toEventKinds } from '../../api/messages/event-messages.js';
+import { readNext, type StartPosition, writeNext } from '../../api/messages/next.js';
+import { invalidRequest } from '../../core/protocol/errors.js';
+import type { EventKind } from '../../core/protocol/events.js';
+import * as api from '../../gen/peerster/v1alpha/network.js';
+import { Waiter } from '../../node/control/change-notifier.js';
+import { countNetwork, type Engine } from '../engines/engine.js';
+import { NO_NODE } from '../recording/recorder.js';
+import { DROP } from '../scenario/links/link-rule.js';
+import type { HistoryEntry } from './history.js';
+import { nodeNumber } from './select-nodes.js';
+import type { NetworkMethod, ServedNetwork } from './served-network.js';
+
+/** Most events in one response, and most events scanned before other calls get their turn. */
+const MAX_EVENTS_PER_RESPONSE = 128;
+const MAX_EVENTS_SCANNED = 8_192;
+
+/** Ends with the call; throws CLOSED when the network is deleted. */
+export const watchNetwork: NetworkMethod<'watchNetwork'> = async function* (served, request, { signal }) {
+  const filter = readEventFilter(served.engine, request.filter);
+  const interval = readInterval(request);
+  const waiter = new Waiter();
+  const wake = (): void => waiter.wake();
+  for (const ending of [signal, served.closing]) ending.addEventListener('abort', wake, { once: true });
+  try {
+    if (interval === undefined) yield* streamEvents(served, request, filter, waiter, signal);
+    else yield* streamAggregates(served, filter, interval, waiter, signal);
+  } finally {
+    for (const ending of [signal, served.closing]) ending.removeEventListener('abort', wake);
+  }
+};
+
+function readInterval({ aggregateInterval, next, beginning }: api.WatchNetworkRequest): number | undefined {
+  if (aggregateInterval === undefined) return undefined;
+  const interval = Math.floor(toMilliseconds(aggregateInterval, 'aggregate_interval'));
+  if (interval < 1) throw apiError('INVALID_REQUEST', (say) => `${say('aggregate_interval')} must be at least 1 ms`);
+  if (next !== '' || beginning)
+    throw apiError(
+      'INVALID_REQUEST',
+      (say) => `sums begin now: leave out ${say('next and beginning,')} or ${say('aggregate_interval')}`,
+    );
+  return interval;
+}
+
+async function* streamEvents(
+  served: ServedNetwork,
+  request: api.WatchNetworkRequest,
+  filter: EventFilter,
+  waiter: Waiter,
+  signal: AbortSignal,
+): AsyncGenerator<api.WatchNetworkResponse> {
+  const { history, incarnation } = served;
+  const { number: first, restarted } = readStart(served, request);
+  history.start([...filter.tracedKinds]);
+  let position = first;
+  const present = history.end;
+  let isInPast = request.beginning;
+  const response = (item: api.WatchNetworkResponse['item']): api.WatchNetworkResponse => ({
+    item,
+    next: writeNext(history, incarnation, position),
+  });
+  const stopListening = history.listen(() => waiter.wake());
+  try {
+    yield response({ $case: 'subscribed', value: { restarted, virtualTime: served.engine.time.isVirtual } });
+    while (!signal.aborted) {
+      served.checkOpen();
+      const missed = history.oldest - position;
+      if (missed > 0) {
+        position = history.oldest;
+        yield response({ $case: 'missed', value: BigInt(missed) });
+      }
+      const batch = readEvents(served, position, filter);
+      position = batch.position;
+      if (batch.events.length > 0) yield response({ $case: 'events', value: { events: batch.events } });
+      else if (position < history.end) await setImmediate();
+      else if (!isInPast) await waiter.wait();
+      if (!isInPast || position < present) continue;
+      isInPast = false;
+      yield response({ $case: 'events', value: { events: [] } });
+    }
+  } finally {
+    stopListening();
+  }
+}
+
+function readStart(
+  { history, incarnation }: ServedNetwork,
+  { next, beginning }: api.WatchNetworkRequest,
+): StartPosition {
+  if (next !== '') return readNext(next, history, incarnation);
+  return { number: beginning ? history.oldest : history.end, restarted: false };
+}
+
+function readEvents(
+  { history }: ServedNetwork,
+  start: number,
+  filter: EventFilter,
+): { events: api.NetworkEvent[]; position: number } {
+  const events: api.NetworkEvent[] = [];
+  let position = start;
+  for (
+    const last = Math.min(history.end, start + MAX_EVENTS_SCANNED);
+    position < last && events.length < MAX_EVENTS_PER_RESPONSE;
+    position++
+  ) {
+    const entry = history.at(position);
+    const { at, node } = entry;
+    if (filter.matches(entry))
+      events.push({
+        number: BigInt(position + 1),
+        time: toDuration(at),
+        node: history.nameOf(node),
+        what: entry.what(),
+      });
+  }
+  return { events, position };
+}
+
+async function* streamAggregates(
+  served: ServedNetwork,
+  filter: EventFilter,
+  interval: number,
+  waiter: Waiter,
+  signal: AbortSignal,
+): AsyncGenerator<api.WatchNetworkResponse> {
+  const aggregator = new Aggregator(served.engine, filter.nodes, interval, () => waiter.wake());
+  const next = writeNext(served.history, served.incarnation, served.history.end);
+  try {
+    yield {
+      item: { $case: 'subscribed', value: { restarted: false, virtualTime: served.engine.time.isVirtual } },
+      next,
+    };
+    while (!signal.aborted) {
+      served.checkOpen();
+      const { sums: finished, missed } = aggregator.take();
+      for (const value of finished) yield { item: { $case: 'aggregate', value }, next };
+      if (missed > 0) yield { item: { $case: 'missed', value: BigInt(missed) }, next };
+      await waiter.wait();
+    }
+  } finally {
+    aggregator.stop();
+  }
+}
+
+/** Most sums that wait for a slow reader; more are counted as missed. */
+const MAX_FINISHED = 1_024;
+
+/** Sums what happens in intervals of a network's time. Those in which nothing happens are left out. */
+class Aggregator {
+  private current: IntervalTotals | undefined;
+  private nodesUp: number;
+  private finished: api.NetworkAggregate[] = [];
+  private missed = 0;
+  private cancelTimer: (() => void) | undefined;
+  private readonly startedAt: number;
+  private readonly stopObserving: () => void;
+
+  /** `nodes`: only at these, empty: all. `interval`: ms. `onFinished` must only take note. */
+  constructor(
+    private readonly engine: Engine,
+    private readonly nodes: ReadonlySet<number>,
+    private readonly interval: number,
+    private readonly onFinished: () => void,
+  ) {
+    this.startedAt = engine.time.now;
+    this.nodesUp = countNetwork(engine).up;
+    this.stopObserving = engine.observe({
+      onPacket: (at, from, to, kind, bytes, delay) => this.totalsAt(at, from, to)?.packet(kind, bytes, delay === DROP),
+      onAccepted: (at, node, _origin, _id, from) => this.countAccepted(this.totalsAt(at, node), from),
+      onLinkChange: (at, a, b) => this.countChange(this.totalsAt(at, a, b)),
+      onNodeChange: (at, node) => {
+        this.countChange(this.totalsAt(at, node));
+        this.nodesUp = countNetwork(engine).up;
+      },
+    });
+  }
+
+  /** Removes and returns the finished sums, and the number of later ones that were dropped. */
+  take(): { readonly sums: readonly api.NetworkAggregate[]; readonly missed: number } {
+    const taken = { sums: this.finished, missed: this.missed };
+    this.finished = [];
+    this.missed = 0;
+    return taken;
+  }
+
+  stop(): void {
+    this.stopObserving();
+    this.cancelTimer?.();
+  }
+
+  private countAccepted(totals: IntervalTotals | undefined, from: number): void {
+    if (totals === undefined) return;
+    if (from === NO_NODE) totals.published++;
+    else totals.deliveries++;
+  }
+
+  private countChange(totals: IntervalTotals | undefined): void {
+    if (totals !== undefined) totals.changes++;
+  }
+
+  /** The sums of the interval with `at`, if one of these nodes is selected. */
+  private totalsAt(at: number, node: number, otherNode = node): IntervalTotals | undefined {
+    if (this.nodes.size > 0 && !this.nodes.has(node) && !this.nodes.has(otherNode)) return undefined;
+    if (this.current === undefined || at >= this.current.end) this.startInterval(at);
+    return this.current;
+  }
+
+  private startInterval(at: number): void {
+    this.finishInterval();
+    const intervalStart = this.startedAt + Math.floor((at - this.startedAt) / this.interval) * this.interval;
+    this.current = new IntervalTotals(intervalStart, intervalStart + this.interval);
+    this.cancelTimer = this.engine.time.at(intervalStart + this.interval, () => this.finishInterval());
+  }
+
+  private finishInterval(): void {
+    this.cancelTimer?.();
+    if (this.current === undefined) return;
+    if (this.finished.length < MAX_FINISHED) this.finished.push(this.current.toMessage(this.nodesUp));
+    else this.missed++;
+    this.current = undefined;
+    this.onFinished();
+  }
+}
+
+/** The sums of one interval of a network's time. */
+class IntervalTotals {
+  published = 0;
+  deliveries = 0;
+  changes = 0;
+  lost = 0;
+  private readonly byKind = new Map<string, { packets: number; bytes: number }>();
+
+  /** ms of the network's time. */
+  constructor(
+    readonly begin: number,
+    readonly end: number,
+  ) {}
+
+  packet(kind: string, bytes: number, isLost: boolean): void {
+    let total = this.byKind.get(kind);
+    if (total === undefined) this.byKind.set(kind, (total = { packets: 0, bytes: 0 }));
+    total.packets++;
+    total.bytes += bytes;
+    if (isLost) this.lost++;
+  }
+
+  toMessage(nodesUp: number): api.NetworkAggregate {
+    const packets = [...this.byKind].map(([kind, { packets, bytes }]) => ({
+      kind,
+      packets: BigInt(packets),
+      bytes: BigInt(bytes),
+    }));
+    return {
+      begin: toDuration(this.begin),
+      end: toDuration(this.end),
+      packets,
+      published: BigInt(this.published),
+      deliveries: BigInt(this.deliveries),
+      changes: BigInt(this.changes),
+      nodesUp,
+      lost: BigInt(this.lost),
+    };
+  }
+}
+
+const KINDS = Object.values(api.NetworkEventKind).filter((kind) => Number(kind) > 0) as readonly api.NetworkEventKind[];
+
+/** The events that a call selects. */
+interface EventFilter {
+  readonly tracedKinds: ReadonlySet<EventKind>;
+  /** Numbers; empty: all. */
+  readonly nodes: ReadonlySet<number>;
+  matches(entry: HistoryEntry): boolean;
+}
+
+/** Throws UNKNOWN_NODE, and INVALID_REQUEST for kinds that do not exist or contradict one another. */
+export function readEventFilter(engine: Engine, filter: api.NetworkEventFilter | undefined): EventFilter {
+  const nodes = new Set(filter?.nodes.map((name) => nodeNumber(engine, name)));
+  const traced = new Set(filter === undefined || filter.traceKinds.length === 0 ? [] : toEventKinds(filter.traceKinds));
+  const kinds = readKinds(filter?.kinds ?? [], traced.size > 0);
+  const origin = filter?.origin ?? '';
+  const matches = (entry: HistoryEntry): boolean =>
+    kinds.has(entry.kind) &&
+    (entry.event === undefined || traced.has(entry.event.kind)) &&
+    (nodes.size === 0 || [entry.node, entry.other].some((node) => node !== undefined && nodes.has(node))) &&
+    (origin === '' || originOf(entry) === origin);
+  return { tracedKinds: traced, nodes, matches };
+}
+
+function readKinds(requested: readonly api.NetworkEventKind[], isTraced: boolean): ReadonlySet<api.NetworkEventKind> {
+  const trace = api.NetworkEventKind.NETWORK_EVENT_KIND_TRACE;
+  if (requested.length === 0) return new Set(KINDS.filter((kind) => kind !== trace || isTraced));
+  const unknown = requested.find((kind) => !KINDS.includes(kind));
+  if (unknown !== undefined) throw invalidRequest(`filter.kinds: ${unknown} does not exist; see NetworkEventKind`);
+  if (requested.includes(trace) !== isTraced)
+    throw invalidRequest(
+      'traces need both: NETWORK_EVENT_KIND_TRACE in filter.kinds (or no kinds) and their own kinds in filter.trace_kinds',
+    );
+  return new Set(requested);
+}
+
+function originOf({ origin, event }: HistoryEntry): string | undefined {
+  if (event === undefined) return origin;
+  return 'rumor' in event
+    ? event.rumor.origin
+    : 'message' in event
+      ? 'origin' in event.message
+        ? event.message.origin
+        : event.message.originalName
+      : undefined;
+}

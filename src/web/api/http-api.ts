@@ -1,0 +1,53 @@
+import { Code, ConnectError, type Interceptor } from '@connectrpc/connect';
+import { createConnectTransport } from '@connectrpc/connect-web';
+import { NetworkService } from '../../gen/web/peerster/v1alpha/network_pb.js';
+import { noteCalls } from '../calls/calls.js';
+import { Api, type FileTransfer, type NodeName, noAnswer } from './api.js';
+
+/** The API of the server that this page comes from, which has written its services, and the port of its gRPC API, into the page. */
+export function createHttpApi(): Api {
+  const services = document.querySelector<HTMLMetaElement>('meta[name="services"]')?.content.split(' ') ?? [];
+  // By this header JupyterHub's proxy hands on the messages of a stream as they come.
+  const asStream: Interceptor = (next) => (request) => {
+    if (request.stream) request.header.set('accept', 'text/event-stream');
+    return next(request);
+  };
+  const port = services.find((each) => /^\d+$/.test(each)) ?? location.port;
+  const interceptors = [asStream, noteCalls(port)];
+  const transport = createConnectTransport({
+    baseUrl: new URL('.', location.href).href,
+    useBinaryFormat: true,
+    interceptors,
+  }); // it may be behind a proxy, in a folder
+  return new Api(transport, { upload, linkTo }, { hasNetworks: services.includes(NetworkService.typeName) });
+}
+
+const linkTo: FileTransfer['linkTo'] = (metahash, name, at) =>
+  `files/${metahash}/${encodeURIComponent(name)}${queryOf(at)}`;
+
+/** By XMLHttpRequest, because fetch reports no progress. */
+const upload: FileTransfer['upload'] = (file, to, onProgress, signal) =>
+  new Promise((resolve, reject) => {
+    const request = new XMLHttpRequest();
+    request.open('PUT', `files/${encodeURIComponent(file.name)}${queryOf(to)}`);
+    request.upload.addEventListener('progress', ({ loaded, total }) => onProgress(total === 0 ? 1 : loaded / total));
+    request.addEventListener('load', () =>
+      request.status === 200 ? resolve() : reject(new ConnectError(messageOf(request.responseText), Code.Unknown)),
+    );
+    request.addEventListener('error', () => reject(noAnswer()));
+    request.addEventListener('abort', () => reject(new ConnectError('cancelled', Code.Canceled)));
+    signal?.addEventListener('abort', () => request.abort(), { once: true });
+    request.send(file);
+  });
+
+function messageOf(answer: string): string {
+  try {
+    return (JSON.parse(answer) as { readonly message: string }).message;
+  } catch {
+    return answer;
+  }
+}
+
+function queryOf(name: NodeName | undefined): string {
+  return name === undefined ? '' : `?${new URLSearchParams({ network: name.network, node: name.node }).toString()}`;
+}

@@ -1,0 +1,308 @@
+import { NodeMemory } from '../../gen/web/peerster/v1alpha/network_pb.js';
+import type { Api } from '../api/api.js';
+import type { NetworkModel } from '../network/model/network-model.js';
+import type { RumorRecord } from '../network/model/rumors.js';
+import type { Lesson } from './story.js';
+
+/** What the page begins with. */
+export const HELLO: Lesson = {
+  id: 'hello',
+  title: 'Gossip',
+  speed: 0.3,
+  writeFile: () => `
+nodes: 24
+topology: regular:3
+spreading: mongering
+links: { delay: 80-120 ms }
+warmUp: 0
+`,
+  steps: [
+    {
+      say: 'Nobody here knows everybody. Press a node to start a rumor.',
+      isOver: ({ model }) => model.rumors.newest.length > 0,
+    },
+    {
+      say: 'It told one neighbour. Whoever hears it tells the next.',
+      isOver: ({ model }) => model.rumors.newest.some((rumor) => isEverywhere(rumor, model)),
+    },
+    {
+      say: ({ model }) =>
+        isEverywhere(model.rumors.newest[0], model)
+          ? 'Now all know it, though none had a list of the others. Press a link to cut it.'
+          : 'Each rumor finds another way. Press a link to cut it.',
+      isOver: ({ model }) => model.changes.faults.size > 0,
+    },
+    {
+      say: 'Nothing gets over a red link. Press a node: does everybody hear its rumor now?',
+      isOver: ({ model }) =>
+        model.rumors.newest.some(
+          (rumor) => model.changes.at(rumor.publishedAt).faults.size > 0 && isEverywhere(rumor, model),
+        ),
+    },
+    {
+      say: 'It went another way. Press the red link to heal it.',
+      isOver: ({ model }) => model.changes.faults.size === 0,
+    },
+    { say: 'That is gossip: no centre, no list, and hard to stop.' },
+  ],
+};
+
+/** How far a rumor gets by chance alone. */
+const chance: Lesson = {
+  id: 'everybody',
+  title: 'Trust in chance',
+  speed: 0.3,
+  writeFile: () => `
+nodes: 20
+topology: regular:4
+spreading: mongering
+links: { delay: 80-120 ms }
+settings: { antiEntropy: 0 }
+warmUp: 0
+`,
+  steps: [
+    {
+      say: 'Whoever hears it tells one neighbour, and tosses a coin: with heads, it tells another one. Who will know what n1 says?',
+      answers: ['All 20', 'Most of them', 'Only a few'],
+      act: (story) => story.speak('n1'),
+      isOver: ({ model }) => model.rumors.newest.length > 0,
+    },
+    { say: 'Wait until nobody tells it any more.', isOver: ({ model }) => isQuiet(model) },
+    {
+      say: (story) => {
+        const known = countHolders(story.model);
+        const result = known === 20 ? 'All 20 know it, by luck' : `${known} of 20 know it, and no other node ever will`;
+        return `${story.guess(0)}${result}: chance is quick and cheap, and promises nothing.`;
+      },
+    },
+  ],
+};
+
+/** Two halves that go on without one another, and merge again. */
+const cut: Lesson = {
+  id: 'cut',
+  title: 'Survive a cut',
+  speed: 0.4,
+  writeFile: () => `
+nodes: [west1, west2, west3, west4, west5, east1, east2, east3, east4, east5]
+topology:
+  - [west1, west2]
+  - [west2, west3]
+  - [west3, west4]
+  - [west4, west5]
+  - [west5, west1]
+  - [west1, west3]
+  - [east1, east2]
+  - [east2, east3]
+  - [east3, east4]
+  - [east4, east5]
+  - [east5, east1]
+  - [east1, east3]
+  - [west4, east4]
+  - [west5, east5]
+spreading: mongering
+links: { delay: 80-120 ms }
+warmUp: 0
+timeline:
+  - { at: 0, partition: [["west*"], ["east*"]], id: cut }
+`,
+  steps: [
+    {
+      say: 'Nothing gets over the red links. Who will hear what west2 says?',
+      answers: ['Everybody', 'The west', 'Nobody'],
+      act: (story) => story.speak('west2'),
+      isOver: ({ model }) => model.rumors.newest.length > 0,
+    },
+    { say: 'It goes from neighbour to neighbour.', isOver: ({ model }) => countHolders(model) >= 5 },
+    {
+      say: 'Only the west knows it. If the links are healed and nobody says it again: will the east hear it?',
+      answers: ['Yes', 'No'],
+      act: (story) => story.heal(),
+      isOver: ({ model }) => model.changes.faults.size === 0,
+    },
+    {
+      say: 'The links are healed. Neighbours compare what they hold.',
+      isOver: ({ model }) => isEverywhere(model.rumors.newest[0], model),
+    },
+    {
+      say: (story) =>
+        `${story.guess(2)}Everybody heard it: neighbours compare what they hold, and so find what was missed.`,
+    },
+  ],
+};
+
+/** A node that forgets everything and gets its own message back. */
+const memory: Lesson = {
+  id: 'memory',
+  title: 'Get a lost memory back',
+  speed: 0.4,
+  writeFile: () => `
+nodes: [ann, bob, cem, dana, eli, fay, gus, hana]
+topology: regular:3
+spreading: mongering
+links: { delay: 80-120 ms }
+warmUp: 0
+workload: { from: ann, once: 500 ms, text: remember me }
+`,
+  steps: [
+    {
+      say: 'ann tells her neighbours something, once.',
+      isOver: ({ model }) => isEverywhere(model.rumors.newest[0], model),
+    },
+    {
+      say: 'Now ann crashes, and her memory is lost. What will she know after her restart?',
+      answers: ['Nothing', 'Her own words'],
+      act: async ({ session: { api, name: network } }) => {
+        const nodes = { names: ['ann'] };
+        await api.networks.crashNodes({ network, nodes });
+        await api.networks.restartNodes({ network, nodes, memory: NodeMemory.LOST });
+      },
+      isOver: ({ model }) =>
+        model.changes.changes.some((change) => change.kind === 'node' && change.change === 'reborn'),
+    },
+    {
+      say: 'ann is back, and knows nothing. She compares with her neighbours.',
+      isOver: ({ model }) => isEverywhere(model.rumors.newest[0], model),
+    },
+    {
+      say: (story) =>
+        `${story.guess(1)}Her neighbours told her what she once said: what all keep, no single one can lose.`,
+    },
+  ],
+};
+
+/** What it costs to be sure. */
+const traffic: Lesson = {
+  id: 'traffic',
+  title: 'Spend fewer datagrams',
+  speed: 0.4,
+  writeFile: () => trafficFile(0),
+  steps: [
+    {
+      say: 'n1 says something, once. Here neighbours never compare what they hold.',
+      isOver: ({ model }) => isQuiet(model),
+    },
+    {
+      say: 'Comparing finds what was missed, but each time costs datagrams. How often should neighbours compare?',
+      answers: ['Never', 'Once a second', '20 times a second'],
+      act: (story) =>
+        story.compare([
+          { label: 'Never', file: trafficFile(0) },
+          { label: 'Once a second', file: trafficFile(1_000) },
+          { label: '20 times a second', file: trafficFile(50) },
+        ]),
+    },
+    {
+      say: (story) => {
+        const [never] = story.results.value;
+        const isLucky = never !== undefined && never.reached === never.nodes;
+        return `${story.guess(1)}${isLucky ? 'Never was enough this time, by luck' : 'Never leaves some out: see the picture'}. Too often pays for nothing.`;
+      },
+    },
+  ],
+};
+
+function trafficFile(antiEntropy: number): string {
+  return `
+nodes: 20
+topology: regular:4
+spreading: mongering
+links: { delay: 60-100 ms }
+settings: { antiEntropy: ${antiEntropy} }
+warmUp: 0
+workload: { from: n1, once: 500 ms, text: hello }
+`;
+}
+
+const NAMES = ['ann', 'bob', 'cem', 'dana', 'eli', 'fay', 'gus', 'hana'];
+
+/**
+ * A node that changes what it passes on. Its program is that of all others: a fault flips a bit of each datagram that it sends. It belongs to the
+ * links from the beginning on, so that no list of faults names it.
+ */
+const liar: Lesson = {
+  id: 'liar',
+  title: 'Find the node that lies',
+  speed: 0.4,
+  past: 8_000,
+  writeFile: (seed) => `
+nodes: [${NAMES.join(', ')}]
+topology: ring
+spreading: mongering
+links:
+  - { delay: 80-120 ms }
+  - { corruption: 100%, on: { outOf: [${liarOf(seed)}] } }
+warmUp: 0
+workload: { every: 500 ms, messages: 12, start: 100 ms, text: "Train {n} leaves from platform four at noon, please tell all passengers" }
+`,
+  steps: [
+    {
+      say: ({ accused, seed }) =>
+        accused === undefined || accused === liarOf(seed)
+          ? 'One node changes what it passes on. Purple nodes hold a wrong text: press the node that lies.'
+          : `${accused} only passes on what it got. Look where blue turns purple.`,
+      answers: ['Show another message'],
+      act: (story) => story.findLies(),
+      isOver: ({ accused, seed }) => accused === liarOf(seed),
+    },
+    {
+      say: ({ accused }) =>
+        `Yes: ${accused} had the true text and sent another one. Nobody can see that in the message itself: a signature would show it.`,
+    },
+  ],
+};
+
+function liarOf(seed: number): string {
+  return NAMES[seed % NAMES.length] as string;
+}
+
+/** In the order in which they build on one another. */
+export const LESSONS: readonly Lesson[] = [chance, cut, memory, traffic, liar];
+
+/** The lesson of a network and its seed, by its name: `lesson-cut-7`. The seed keeps the networks of a whole class apart; undefined: one is to be drawn. */
+export function lessonOf(network: string): { readonly lesson: Lesson; readonly seed: number | undefined } | undefined {
+  const [, id, seed] = /^lesson-([a-z]+)(?:-(\d+))?$/.exec(network) ?? [];
+  const lesson = [HELLO, ...LESSONS].find((one) => one.id === id);
+  return lesson && { lesson, seed: seed === undefined ? undefined : Number(seed) };
+}
+
+/** The name of a lesson's network; without a seed that of the lesson, which leads to a new one. */
+export function nameLesson({ id }: Lesson, seed?: number): string {
+  return ['lesson', id, ...(seed === undefined ? [] : [seed])].join('-');
+}
+
+/** Of a network of its own for whoever begins a lesson. */
+export function drawSeed(): number {
+  return Math.floor(Math.random() * 1_000_000);
+}
+
+/** Makes the network of a lesson, which is there only for who knows its name; one that is there already stays as it is. */
+export async function openLesson({ networks }: Api, lesson: Lesson, seed: number): Promise<void> {
+  const shape = { case: 'file', value: lesson.writeFile(seed) } as const;
+  await networks.createNetwork({
+    name: nameLesson(lesson, seed),
+    seed: BigInt(seed),
+    shape,
+    temporary: true,
+    openExisting: true,
+  });
+}
+
+/** The nodes that are up and hold the newest rumor in the picture, which is a little later than the network. */
+function countHolders({ rumors, changes, now }: NetworkModel): number {
+  return rumors.newest[0]?.countHolders(changes.states, now) ?? 0;
+}
+
+function isEverywhere(rumor: RumorRecord | undefined, { changes: { states }, now }: NetworkModel): boolean {
+  return rumor !== undefined && states.every((state, node) => state !== 'up' || rumor.isHeldBy(node, now));
+}
+
+/** ms of the network's time without a datagram after which none will come where nothing gets lost. */
+const QUIET = 600;
+
+function isQuiet({ packets, playback, rumors }: NetworkModel): boolean {
+  const since = playback.end - QUIET;
+  return (
+    (rumors.newest[0]?.publishedAt ?? since) < since && packets.countBetween(since, Number.POSITIVE_INFINITY) === 0
+  );
+}

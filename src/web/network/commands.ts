@@ -1,0 +1,283 @@
+import {
+  type Fault,
+  type LinkSelection,
+  NodeMemory,
+  type NodeSelection,
+} from '../../gen/web/peerster/v1alpha/network_pb.js';
+import { formatShare } from '../../testbed/checker/format.js';
+import { bisect } from '../../testbed/scenario/topology/measures.js';
+import { type Api, toDuration, toMs } from '../api/api.js';
+import { wait } from '../ui/browser.js';
+import {
+  afterAdding,
+  afterHealing,
+  afterParting,
+  afterPartition,
+  type Effect,
+  type KnownNetwork,
+  NODE_EFFECTS,
+} from './effects.js';
+import { faultyLinks, linkEnds, type NodeState } from './model/changes.js';
+import type { NetworkSession } from './session.js';
+
+/** ms that the page may need to hear of a change. */
+const PATIENCE = 5_000;
+const PERIOD = 20;
+
+/** What was pressed last: an answer to an earlier command may come after the one to it. */
+let lastCommand: unknown;
+
+/** Gives a command, and says what it did once the page knows of the change. */
+export async function giveCommand(
+  session: NetworkSession,
+  command: () => Promise<unknown>,
+  effect: Effect,
+): Promise<void> {
+  const { changes, faultsById, playback } = session.model;
+  const { revision } = changes;
+  const isKnown = (): boolean => changes.revision !== revision && [...changes.faults].every((id) => faultsById.has(id));
+  lastCommand = command;
+  await command();
+  playback.goLive();
+  for (let waited = 0; waited < PATIENCE && !isKnown(); waited += PERIOD) await wait(PERIOD);
+  if (lastCommand === command) session.effect.value = effect(session.model);
+}
+
+/** Publishes a text at a node, and shows its way. */
+export async function speak(session: NetworkSession, node: string, text = `hello from ${node}`): Promise<void> {
+  await session.api.node({ network: session.name, node }).sendMessage({ text });
+  session.chooseRumor(undefined);
+  session.model.playback.goLive();
+}
+
+/** A press on a node lets it speak, or brings it back. */
+export function pressNode(session: NetworkSession, node: number): Promise<void> {
+  const { nodes, changes } = session.model;
+  const state = changes.states[node];
+  if (state === 'down' || state === 'paused')
+    return commandNodes(session, state === 'down' ? 'restart' : 'resume', [node]);
+  return speak(session, nodes.nameOf(node));
+}
+
+/** A press on a link cuts it; where a fault affects it already, that is healed. */
+export function pressLink(session: NetworkSession, link: string): Promise<void> {
+  const { model } = session;
+  const { states, faults } = model.changes;
+  const own = [...faults].filter(
+    (id) => faultyLinks(model, { states, links: new Set([link]), faults: new Set([id]) }).size > 0,
+  );
+  if (own.length > 0) return healFaults(session, own);
+  const cut = cutLink(session, model.nodes.namesOf(linkEnds(link)) as [string, string]);
+  return cut.then(() => void (session.effect.value += ' Press the link again to heal it.'));
+}
+
+/** A command to nodes, as the page offers it. */
+interface NodeCommand {
+  readonly name: keyof typeof NODE_EFFECTS;
+  readonly label: string;
+  readonly about: string;
+  /** States in which a node takes it. */
+  readonly from: readonly NodeState[];
+  /** Asked before what cannot be undone. */
+  readonly question?: string;
+}
+
+type Call = (networks: Api['networks'], request: { network: string; nodes: { names: string[] } }) => Promise<unknown>;
+
+export const NODE_COMMANDS: readonly NodeCommand[] = [
+  { name: 'crash', label: 'Crash', about: 'Stop it in the middle of whatever it does', from: ['up', 'paused'] },
+  { name: 'pause', label: 'Pause', about: 'It does nothing until it is resumed', from: ['up'] },
+  { name: 'resume', label: 'Resume', about: 'It goes on with what has waited', from: ['paused'] },
+  { name: 'restart', label: 'Restart', about: 'It comes back with all that it held', from: ['down'] },
+  {
+    name: 'forget',
+    label: 'Restart without memory',
+    about: 'It comes back as a new node under its old name',
+    from: ['down'],
+  },
+  {
+    name: 'remove',
+    label: 'Remove',
+    about: 'End it for good',
+    from: ['up', 'paused', 'down'],
+    question: 'Its name cannot be used again.',
+  },
+];
+
+const CALLS: Readonly<Record<NodeCommand['name'], Call>> = {
+  crash: (networks, request) => networks.crashNodes(request),
+  pause: (networks, request) => networks.pauseNodes(request),
+  resume: (networks, request) => networks.resumeNodes(request),
+  restart: (networks, request) => networks.restartNodes(request),
+  forget: (networks, request) => networks.restartNodes({ ...request, memory: NodeMemory.LOST }),
+  remove: (networks, request) => networks.removeNodes(request),
+};
+
+/** Gives a command to those of the nodes that take it as they are. */
+export function commandNodes(
+  session: NetworkSession,
+  command: NodeCommand['name'],
+  nodes: readonly number[],
+): Promise<void> {
+  const { api, model, name: network } = session;
+  const from = NODE_COMMANDS.find(({ name }) => name === command)?.from ?? [];
+  const names = model.nodes.namesOf(nodes.filter((node) => from.includes(model.changes.states[node] ?? 'gone')));
+  return giveCommand(
+    session,
+    () => CALLS[command](api.networks, { network, nodes: { names } }),
+    NODE_EFFECTS[command](names),
+  );
+}
+
+/** Adds nodes, each with so many random neighbours that are up. */
+export async function addNodes(session: NetworkSession, count: number, neighbours: number): Promise<void> {
+  const { model, api, name: network } = session;
+  const nodes = Array.from({ length: count }, () => ({
+    neighbours: model.nodes.namesOf(drawNodes(session, neighbours)),
+  }));
+  let added: string[] = [];
+  const add = async (): Promise<void> => {
+    added = (await api.networks.addNodes({ network, nodes })).nodes.map(({ name }) => name);
+  };
+  await giveCommand(session, add, () => afterAdding(added, [...new Set(nodes.flatMap((node) => node.neighbours))]));
+}
+
+function drawNodes({ model }: NetworkSession, count: number): readonly number[] {
+  const free = model.changes.states.flatMap((state, node) => (state === 'up' ? [node] : []));
+  return Array.from(
+    { length: Math.min(count, free.length) },
+    () => free.splice(Math.floor(Math.random() * free.length), 1)[0] as number,
+  );
+}
+
+export function linkNodes(session: NetworkSession, a: string, b: string): Promise<void> {
+  const link = (): Promise<unknown> => session.api.networks.addLinks({ network: session.name, links: [{ a, b }] });
+  return giveCommand(session, link, () => `${a} and ${b} are neighbours now, and compare what they hold.`);
+}
+
+export function unlinkNodes(session: NetworkSession, a: string, b: string): Promise<void> {
+  const unlink = (): Promise<unknown> => session.api.networks.removeLinks({ network: session.name, links: [{ a, b }] });
+  return giveCommand(session, unlink, afterParting(a, b, `${a} and ${b} have forgotten one another.`));
+}
+
+/** The names of two neighbours; undefined: all links are meant. */
+export type Between = readonly [string, string] | undefined;
+
+/** What is added to a link. */
+interface LinkQuality {
+  /** The share of datagrams that it loses, 0 to 1. */
+  readonly loss: number;
+  /** ms that each takes longer. */
+  readonly delay: number;
+}
+
+/** The faults in force that are about exactly these links. */
+export function findFaults({ changes, faultsById }: KnownNetwork, between: Between): readonly Fault[] {
+  const inForce = [...changes.faults].flatMap((id) => faultsById.get(id) ?? []);
+  return inForce.filter(({ selection }) => isAbout(selection, between));
+}
+
+export function readQuality(network: KnownNetwork, between: Between): LinkQuality {
+  let [loss, delay] = [0, 0];
+  for (const { kind } of findFaults(network, between)) {
+    if (kind.case === 'loss') loss = kind.value;
+    else if (kind.case === 'delay' && kind.value.distribution.case === 'constant')
+      delay = toMs(kind.value.distribution.value);
+  }
+  return { loss, delay };
+}
+
+/** Replaces loss and delay as they were set before. */
+export function setQuality(session: NetworkSession, between: Between, quality: LinkQuality): Promise<void> {
+  const { api, name: network, model } = session;
+  const ids = findFaults(model, between).flatMap(({ id, kind }) =>
+    kind.case === 'loss' || kind.case === 'delay' ? [id] : [],
+  );
+  const faults = toFaults(quality).map((kind) => ({ kind, selection: toSelection(between) }));
+  const replace = async (): Promise<void> => {
+    if (faults.length > 0) await api.networks.addFaults({ network, faults });
+    if (ids.length > 0) await api.networks.healFaults({ network, ids });
+  };
+  return giveCommand(session, replace, () => describeQuality(quality, between));
+}
+
+/** Lets nothing through between two nodes, which stay neighbours. */
+export function cutLink(session: NetworkSession, [a, b]: readonly [string, string]): Promise<void> {
+  const fault = { kind: { case: 'cut' as const, value: {} }, selection: toSelection([a, b]) };
+  const cut = (): Promise<unknown> => session.api.networks.addFaults({ network: session.name, faults: [fault] });
+  return giveCommand(session, cut, afterParting(a, b, `${a} and ${b} do not hear one another any more.`));
+}
+
+/** No ids: all faults. */
+export function healFaults(session: NetworkSession, ids: readonly string[]): Promise<void> {
+  return giveCommand(
+    session,
+    () => session.api.networks.healFaults({ network: session.name, ids: [...ids] }),
+    afterHealing,
+  );
+}
+
+function toFaults({ loss, delay }: LinkQuality) {
+  const constant = { distribution: { case: 'constant' as const, value: toDuration(delay) } };
+  return [
+    ...(loss === 0 ? [] : [{ case: 'loss' as const, value: loss }]),
+    ...(delay === 0 ? [] : [{ case: 'delay' as const, value: constant }]),
+  ];
+}
+
+function describeQuality({ loss, delay }: LinkQuality, between: Between): string {
+  const where = between === undefined ? 'on all links' : `between ${between.join(' and ')}`;
+  const lost = `${formatShare(loss)} of what is sent ${where} gets lost: nodes send it again, so messages take longer.`;
+  const late = `What is sent ${where} takes ${delay} ms longer.`;
+  if (loss === 0 && delay === 0)
+    return `Nothing is lost or delayed ${where} any more, but for what the network began with.`;
+  return [...(loss === 0 ? [] : [lost]), ...(delay === 0 ? [] : [late])].join(' ');
+}
+
+function toSelection(between: Between) {
+  if (between === undefined) return {};
+  const [a, b] = between;
+  return { senders: { names: [a] }, receivers: { names: [b] } };
+}
+
+function isAbout(selection: LinkSelection | undefined, between: Between): boolean {
+  if (selection === undefined) return between === undefined;
+  const { senders, receivers, oneWay, groups } = selection;
+  if (oneWay || groups.length > 0) return false;
+  if (between === undefined) return senders === undefined && receivers === undefined;
+  const [a, b] = between;
+  return (isNode(senders, a) && isNode(receivers, b)) || (isNode(senders, b) && isNode(receivers, a));
+}
+
+function isNode(selection: NodeSelection | undefined, name: string): boolean {
+  return selection?.names.length === 1 && selection.names[0] === name;
+}
+
+type Sides = readonly [readonly number[], readonly number[]];
+
+/** Two halves of the nodes, each connected in itself where the links allow it. */
+export function findHalves({ changes: { states, links } }: KnownNetwork): Sides {
+  const present = presentNodes(states);
+  const places = new Map(present.map((node, place) => [node, place]));
+  const edges = [...links].map((link) => linkEnds(link).map((node) => places.get(node) as number) as [number, number]);
+  const sides = bisect({ nodes: present.length, edges });
+  return [present.filter((_, place) => sides[place] === 0), present.filter((_, place) => sides[place] === 1)];
+}
+
+/** Lets nothing through from one side to the other. */
+export function partition(session: NetworkSession, sides: Sides): Promise<void> {
+  const names = sides.map((side) => session.model.nodes.namesOf(side));
+  const fault = {
+    kind: { case: 'cut' as const, value: {} },
+    selection: { groups: names.map((group) => ({ names: group })) },
+  };
+  return giveCommand(
+    session,
+    () => session.api.networks.addFaults({ network: session.name, faults: [fault] }),
+    afterPartition(names),
+  );
+}
+
+function presentNodes(states: KnownNetwork['changes']['states']): number[] {
+  return states.flatMap((state, node) => (state === 'gone' ? [] : [node]));
+}

@@ -1,0 +1,51 @@
+import { useEffect } from 'preact/hooks';
+import type { ExplainResponse } from '../../gen/web/peerster/v1alpha/network_pb.js';
+import { Failure } from '../ui/controls.js';
+import { usePoll } from '../ui/hooks.js';
+import { linkKey, type NodeTable } from './model/changes.js';
+import type { Marked, NetworkSession } from './session.js';
+
+/** Asks what is missing anywhere in a network, and why: where something is, or was a moment ago. */
+export function ConvergenceQuestion({ session }: { readonly session: NetworkSession }) {
+  const { isExplained } = session;
+  const { rumors, shownShape, now } = session.model;
+  const { states } = shownShape;
+  const up = states.filter((state) => state === 'up').length;
+  if (!isExplained.value && rumors.newest.every((rumor) => rumor.countHolders(states, now) === up)) return null;
+  return (
+    <>
+      <button type="button" aria-expanded={isExplained.value} onClick={() => (isExplained.value = !isExplained.value)}>
+        What is missing, and why?
+      </button>
+      {isExplained.value && <MissingReasons session={session} />}
+    </>
+  );
+}
+
+/** ms between two questions while the answer is shown. */
+const PERIOD = 1_000;
+
+/** Why rumors are missing, in words and marked in the picture, where a press on what is marked helps. */
+function MissingReasons({ session: { api, name: network, model, selection } }: { readonly session: NetworkSession }) {
+  const { answer, error } = usePoll((signal) => api.networks.explain({ network }, { signal }), PERIOD, network);
+  useEffect(() => {
+    if (answer.value !== undefined) selection.marked.value = findMarked(answer.value, model.nodes);
+    return () => selection.unmark();
+  }, [answer.value, model, selection]);
+  return (
+    <div class="explanation" role="status">
+      <Failure of={{ error }} />
+      <p class="text">{answer.value?.text}</p>
+    </div>
+  );
+}
+
+/** The nodes that lack something, and the links that the reasons speak of with their ends. */
+export function findMarked({ missing }: ExplainResponse, nodes: NodeTable): Marked {
+  const links = missing.flatMap(({ obstacles }) => obstacles.flatMap(({ link }) => link ?? []));
+  const ends = links.map(({ a, b }) => [nodes.intern(a), nodes.intern(b)] as const);
+  return {
+    nodes: new Set([...missing.map(({ node }) => nodes.intern(node)), ...ends.flat()]),
+    links: new Set(ends.map(([a, b]) => linkKey(a, b))),
+  };
+}

@@ -1,0 +1,45 @@
+import { useSignal } from '@preact/signals';
+import type { Network } from '../../gen/web/peerster/v1alpha/network_pb.js';
+import type { Api } from '../api/api.js';
+import { linkTo } from '../route.js';
+import { Question } from '../ui/controls.js';
+import { NewNetwork } from './new-network.js';
+
+/** All networks of the server, and a form for another one. */
+export function NetworkList({ api, networks }: { readonly api: Api; readonly networks: readonly Network[] }) {
+  const deleted = useSignal<readonly string[]>([]);
+  const remove = async (network: Network): Promise<void> => {
+    await api.networks.deleteNetwork({ network: network.name });
+    deleted.value = [...deleted.value, keyOf(network)];
+  };
+  const present = networks.filter((network) => !deleted.value.includes(keyOf(network)));
+  return (
+    <div class="start">
+      <h1>Networks</h1>
+      {present.length === 0 && <p>There is none yet. Create one below: it starts at once.</p>}
+      <ul class="networks">
+        {present.map((network) => (
+          <li key={keyOf(network)}>
+            <a href={linkTo(network.name)}>{network.name}</a>{' '}
+            <span class="quiet">
+              {network.nodes} nodes, {network.links.toLocaleString('en')} links
+            </span>{' '}
+            <Question
+              question={`Delete ${network.name} with everything in it?`}
+              answer="Delete"
+              onCommand={() => remove(network)}
+            >
+              Delete …
+            </Question>
+          </li>
+        ))}
+      </ul>
+      <NewNetwork api={api} />
+    </div>
+  );
+}
+
+/** Another network may get the name of a deleted one. */
+function keyOf({ name, createTime }: Network): string {
+  return `${createTime?.seconds}.${createTime?.nanos} ${name}`;
+}

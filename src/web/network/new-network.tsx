@@ -1,0 +1,210 @@
+import type { MessageInitShape } from '@bufbuild/protobuf';
+import { signal } from '@preact/signals';
+import { useRef } from 'preact/hooks';
+import { type CreateNetworkRequestSchema, NetworkEngine } from '../../gen/web/peerster/v1alpha/network_pb.js';
+import type { Api } from '../api/api.js';
+import { useCommand } from '../ui/controls.js';
+import { useFileDrop } from '../ui/hooks.js';
+import { formatBytes } from '../ui/text.js';
+import { openNetwork } from './session.js';
+
+const FIRST_TEXT = `nodes: 20
+topology: regular:4     # or ring, line, star, grid, tree:2, small-world:4, complete
+spreading: mongering    # or tree: by the shortest ways
+links: { delay: 100-300 ms, loss: 0% }
+engine: emulated        # in virtual time; local: on real sockets of the server
+`;
+
+/** Lines of each node that its page can show. */
+const KEPT_LINES = 500;
+
+type NetworkRequest = MessageInitShape<typeof CreateNetworkRequestSchema>;
+
+/** A network file in the making, and the files that it names. */
+interface FileDraft {
+  readonly text: string;
+  /** By their names, without folders. */
+  readonly others: ReadonlyMap<string, Uint8Array>;
+}
+
+/** What the form begins with: datagrams are slow enough to be seen. */
+export const FIRST_FILE: FileDraft = { text: FIRST_TEXT, others: new Map() };
+
+interface GivenFile {
+  readonly name: string;
+  readonly bytes: Uint8Array;
+}
+
+/** Adds files that were dropped or chosen: YAML is the network file, everything else something that it names. A graph alone gets a network file. */
+export function addFiles(draft: FileDraft, files: readonly GivenFile[]): FileDraft {
+  const isYaml = ({ name }: GivenFile): boolean => /\.ya?ml$/i.test(name);
+  const network = files.findLast(isYaml);
+  const others = files.filter((file) => !isYaml(file));
+  const text = network === undefined ? draft.text : new TextDecoder().decode(network.bytes);
+  const [graph] = others;
+  return {
+    text: (text.trim() === '' || text === FIRST_TEXT) && graph !== undefined ? writeFileFor(graph) : text,
+    others: new Map([...draft.others, ...others.map(({ name, bytes }) => [name, bytes] as const)]),
+  };
+}
+
+/** A network file with a graph. One without delays of its own gets some: datagrams are to be seen. */
+function writeFileFor({ name, bytes }: GivenFile): string {
+  const hasDelays = /delay|latency/i.test(new TextDecoder().decode(bytes));
+  return `topology: { file: ${JSON.stringify(name)} }\n${hasDelays ? '' : 'links: { delay: 100-300 ms }\n'}`;
+}
+
+/** Each file goes by the paths by which the text names it. */
+export function toFileRequest({ text, others }: FileDraft): NetworkRequest {
+  const files = [...others].flatMap(([name, bytes]) => pathsTo(text, name).map((path) => [path, bytes] as const));
+  return {
+    shape: { case: 'file', value: text },
+    files: Object.fromEntries(files),
+    digest: true,
+    keepLines: KEPT_LINES,
+  };
+}
+
+function pathsTo(text: string, name: string): readonly string[] {
+  const escaped = name.replaceAll(/[$()*+.?[\\\]^{|}]/g, String.raw`\$&`);
+  const paths = text.match(new RegExp(`[^\\s"'\\[{,:]*${escaped}`, 'g')) ?? [];
+  return [...new Set([name, ...paths])];
+}
+
+/** A mistake in a network file; line and column count from 1. */
+interface FileMistake {
+  readonly line: number;
+  readonly column: number;
+  readonly message: string;
+}
+
+/** The mistakes that an error of the server names; none: it is about something else. */
+export function readMistakes(error: string): readonly FileMistake[] {
+  return error.split('\n').flatMap((text) => {
+    const [, line, column, message] = /^file:(\d+):(\d+): (.*)$/.exec(text) ?? [];
+    return message === undefined ? [] : [{ line: Number(line), column: Number(column), message }];
+  });
+}
+
+/** The number of characters before a place in a text. */
+export function offsetOf(text: string, { line, column }: Pick<FileMistake, 'line' | 'column'>): number {
+  const before = text.split('\n').slice(0, line - 1);
+  return before.reduce((sum, { length }) => sum + length + 1, column - 1);
+}
+
+/** It outlasts the form: who looks at another page and comes back finds what was typed. */
+const draft = signal(FIRST_FILE);
+
+/** Makes a network from the text of a network file, or from files, which may be dropped anywhere on it. */
+export function NewNetwork({ api }: { readonly api: Api }) {
+  const drop = useFileDrop<HTMLElement>((files) => void takeFiles(files));
+  const command = useCommand();
+  const editor = useRef<HTMLTextAreaElement>(null);
+  const { text } = draft.value;
+  const select = (mistake: FileMistake): void => {
+    const offset = offsetOf(text, mistake);
+    editor.current?.focus();
+    editor.current?.setSelectionRange(offset, offset + 1);
+  };
+  return (
+    <section ref={drop.ref} class={`new-network ${drop.isOver.value ? 'over' : ''}`} aria-labelledby="new-network">
+      <h2 id="new-network">New network</h2>
+      <form
+        class="fields"
+        onSubmit={(event) => {
+          event.preventDefault();
+          void command.run(() => createNetwork(api, toFileRequest(draft.value)));
+        }}
+      >
+        <FileChoice />
+        <label>
+          Text of the network file
+          <textarea
+            ref={editor}
+            required
+            rows={8}
+            spellcheck={false}
+            value={text}
+            onInput={({ currentTarget }) => (draft.value = { ...draft.value, text: currentTarget.value })}
+          />
+        </label>
+        <NamedFiles />
+        <button disabled={command.isRunning.value}>Create</button>
+        <FileMistakes error={command.error.value} mistakes={readMistakes(command.error.value)} onSelect={select} />
+      </form>
+    </section>
+  );
+}
+
+function FileChoice() {
+  return (
+    <label>
+      Network file, or a graph in GraphML, GML or CSV, with all files that it names
+      <input type="file" multiple onChange={({ currentTarget }) => void takeFiles([...(currentTarget.files ?? [])])} />
+    </label>
+  );
+}
+
+/** Adds files that were dropped or chosen. */
+async function takeFiles(files: readonly File[]): Promise<void> {
+  const read = async (file: File) => ({ name: file.name, bytes: new Uint8Array(await file.arrayBuffer()) });
+  const given = await Promise.all(files.map(read));
+  if (given.length > 0) draft.value = addFiles(draft.value, given);
+}
+
+/** The files besides the network file. */
+function NamedFiles() {
+  const { others } = draft.value;
+  if (others.size === 0) return null;
+  const leaveOut = (left: string): void => {
+    draft.value = { ...draft.value, others: new Map([...others].filter(([name]) => name !== left)) };
+  };
+  return (
+    <ul aria-label="Files that it names">
+      {[...others].map(([name, { length }]) => (
+        <li key={name}>
+          <bdi>{name}</bdi>, {formatBytes(length)}{' '}
+          <button type="button" aria-label={`Leave out ${name}`} onClick={() => leaveOut(name)}>
+            ×
+          </button>
+        </li>
+      ))}
+    </ul>
+  );
+}
+
+interface FileMistakesProps {
+  /** Empty: there is none. */
+  readonly error: string;
+  /** Those that the error names. */
+  readonly mistakes: readonly FileMistake[];
+  readonly onSelect: (mistake: FileMistake) => void;
+}
+
+/** Why no network came of a file, with the ways to the places. */
+function FileMistakes({ error, mistakes, onSelect }: FileMistakesProps) {
+  if (error === '') return null;
+  return (
+    <div class="failure" role="alert">
+      {mistakes.length === 0 && error}
+      <ul>
+        {mistakes.map((mistake) => (
+          <li key={`${mistake.line}:${mistake.column} ${mistake.message}`}>
+            <button type="button" onClick={() => onSelect(mistake)}>
+              Line {mistake.line}, column {mistake.column}
+            </button>{' '}
+            {mistake.message}
+          </li>
+        ))}
+      </ul>
+    </div>
+  );
+}
+
+/** Creates a network, lets its time pass, and leads there. */
+async function createNetwork({ networks }: Api, request: NetworkRequest): Promise<void> {
+  const { network, notes } = await networks.createNetwork(request);
+  const { name, engine } = network ?? { name: '', engine: NetworkEngine.UNSPECIFIED };
+  if (engine === NetworkEngine.EMULATED) await networks.setSpeed({ network: name, speed: 1 });
+  openNetwork(name, notes.map((note) => `${note}.`).join(' '));
+}

@@ -1,0 +1,143 @@
+import { fromBinary, toBinary } from '@bufbuild/protobuf';
+import { useSignal } from '@preact/signals';
+import { useEffect } from 'preact/hooks';
+import { type Replay, ReplaySchema } from '../../gen/web/peerster/v1alpha/network_pb.js';
+import { type Api, toMs } from '../api/api.js';
+import { ALL_NETWORKS } from '../route.js';
+import { CommandButton, CopyButton, Failure, useCommand } from '../ui/controls.js';
+import { formatTime } from '../ui/text.js';
+import { decodeReplay, encodeReplay, type PlayedReplay, playReplay } from './replay.js';
+import { type NetworkSession, openNetwork } from './session.js';
+
+interface ReplayViewProps {
+  readonly api: Api;
+  /** Of the address: the replay. */
+  readonly fragment: string;
+}
+
+/**
+ * Plays the run of a link again, then shows its network. A server is asked to do so only when its user agrees: any page may lead to such a link. In a
+ * page without a server it begins at once.
+ */
+export function ReplayView({ api, fragment }: ReplayViewProps) {
+  const reading = useCommand();
+  const replay = useSignal<Replay | undefined>(undefined);
+  const isAgreed = useSignal(!api.hasSockets);
+  useEffect(
+    () => void reading.run(async () => (replay.value = fromBinary(ReplaySchema, await decodeReplay(fragment)))),
+    [fragment, reading, replay],
+  );
+  return (
+    <section class="start" aria-labelledby="replay">
+      <h1 id="replay">Playing a run again</h1>
+      <Failure of={reading} />
+      {replay.value !== undefined && !isAgreed.value && (
+        <Question replay={replay.value} onAgreed={() => (isAgreed.value = true)} />
+      )}
+      {replay.value !== undefined && isAgreed.value && <PlayingReplay api={api} replay={replay.value} />}
+      <p>
+        <a href={ALL_NETWORKS}>All networks</a>
+      </p>
+    </section>
+  );
+}
+
+function Question({ replay, onAgreed }: { readonly replay: Replay; readonly onAgreed: () => void }) {
+  return (
+    <>
+      <p>
+        This link creates an emulated network on {location.host} and plays {formatTime(toMs(replay.end) ?? 0)} of it
+        with {replay.commands.filter(({ command }) => command.case !== 'settle').length} commands.
+      </p>
+      <button type="button" onClick={onAgreed}>
+        Play it
+      </button>
+    </>
+  );
+}
+
+function PlayingReplay({ api, replay }: { readonly api: Api; readonly replay: Replay }) {
+  const command = useCommand();
+  const share = useSignal(0);
+  useEffect(() => {
+    const stop = new AbortController();
+    void command.run(async () => {
+      const played = await playReplay(api, replay, stop.signal, (done) => (share.value = done));
+      const { totalMissing } = await api.networks.explain({ network: played.network });
+      if (!stop.signal.aborted) openNetwork(played.network, describeReplay(played, replay), totalMissing > 0n);
+    });
+    return () => stop.abort();
+  }, [api, replay, command, share]);
+  return (
+    <>
+      {command.error.value === '' && <progress aria-label="How far it is" value={share.value} />}
+      <Failure of={command} />
+    </>
+  );
+}
+
+function describeReplay({ isSame, broken }: PlayedReplay, { end, digest }: Replay): string {
+  const failure = broken.length === 0 ? '' : ` Broken: ${broken.join('; ')}.`;
+  const what = `This is the run of the link up to ${formatTime(toMs(end) ?? 0)}, where its time stands still.${failure}`;
+  if (isSame === undefined) return what;
+  if (isSame) return `${what} It is the same run: its digest is ${digest.slice(0, 12)}…, too.`;
+  return `${what} It went another way, though: its digest is not that of the link. Another version of Peerster may have made that.`;
+}
+
+interface MadeLink {
+  readonly address: string;
+  readonly replay: Replay;
+  readonly omitted: readonly string[];
+}
+
+/** Makes a link that replays the run of a network in virtual time up to now. */
+export function ShareRun({ session: { api, name: network } }: { readonly session: NetworkSession }) {
+  const link = useSignal<MadeLink | undefined>(undefined);
+  const make = async (): Promise<void> => {
+    const { replay, omitted } = await api.networks.getReplay({ network });
+    if (replay === undefined) return;
+    const address = new URL(await encodeReplay(toBinary(ReplaySchema, replay)), location.href).href;
+    link.value = { address, replay, omitted };
+  };
+  return (
+    <div class="replay">
+      <h3>Share this run</h3>
+      <p class="quiet">
+        A link that plays the same network again, up to now, in any Peerster page: everything stands behind its #.
+      </p>
+      <CommandButton onCommand={make}>Make a link</CommandButton>
+      {link.value !== undefined && <LinkFacts link={link.value} />}
+    </div>
+  );
+}
+
+function LinkFacts({ link: { address, replay, omitted } }: { readonly link: MadeLink }) {
+  return (
+    <>
+      <p>
+        <input
+          readOnly
+          aria-label="Link to this run"
+          value={address}
+          onFocus={({ currentTarget }) => currentTarget.select()}
+        />{' '}
+        <CopyButton text={address} what="the link" />
+      </p>
+      {replay.digest !== '' && (
+        <p>
+          Digest at {formatTime(toMs(replay.end) ?? 0)}: <code>{replay.digest}</code>
+        </p>
+      )}
+      {omitted.length > 0 && (
+        <>
+          <p>It is not quite the same run, for a link does not repeat what was done at single nodes:</p>
+          <ul>
+            {omitted.map((command) => (
+              <li key={command}>{command}</li>
+            ))}
+          </ul>
+        </>
+      )}
+    </>
+  );
+}

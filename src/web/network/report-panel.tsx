@@ -1,0 +1,92 @@
+import { NetworkEngine, type NetworkReport, Outcome } from '../../gen/web/peerster/v1alpha/network_pb.js';
+import { formatShare } from '../../testbed/checker/format.js';
+import { toMs } from '../api/api.js';
+import { Details, Failure, Table } from '../ui/controls.js';
+import { usePoll } from '../ui/hooks.js';
+import { formatTime } from '../ui/text.js';
+import { ShareRun } from './replay-view.js';
+import type { NetworkSession } from './session.js';
+
+/** ms between reports while they are looked at. */
+const PERIOD = 2_000;
+
+const OUTCOMES: Readonly<Record<Outcome, string>> = {
+  [Outcome.UNSPECIFIED]: 'Unknown',
+  [Outcome.PASS]: 'Passed so far: nothing that was asserted is broken, and no node has broken a rule',
+  [Outcome.FAIL]: 'Failed',
+  [Outcome.INVALID]: 'Invalid: this machine was not fit to decide',
+};
+
+/** The report of the network so far, and the way to share its run. It is asked for while it is open. */
+export function ReportPanel({ session }: { readonly session: NetworkSession }) {
+  return (
+    <Details title={<h2>Report</h2>}>
+      <Report session={session} />
+      {session.model.about.value?.engine === NetworkEngine.EMULATED && <ShareRun session={session} />}
+    </Details>
+  );
+}
+
+function Report({ session: { api, name: network } }: { readonly session: NetworkSession }) {
+  const { answer, error } = usePoll((signal) => api.networks.getReport({ network }, { signal }), PERIOD, network);
+  const { report, result } = answer.value ?? {};
+  const rows = report === undefined ? [] : toRows(report);
+  return (
+    <>
+      <Failure of={{ error }} />
+      {result !== undefined && <p>{OUTCOMES[result.outcome]}.</p>}
+      <ul>
+        {result?.reasons.map((reason) => (
+          <li key={reason}>{reason}</li>
+        ))}
+      </ul>
+      {rows.length > 0 && (
+        <Table columns={['All messages together', 'Now', 'At best']}>
+          {rows.map(({ name, value, bound }) => (
+            <tr key={name}>
+              <td>{name}</td>
+              <td>{value}</td>
+              <td>{bound}</td>
+            </tr>
+          ))}
+        </Table>
+      )}
+    </>
+  );
+}
+
+/** A figure of a report beside its lower bound: no way to spread messages does better. */
+interface ReportRow {
+  readonly name: string;
+  readonly value: string;
+  /** Empty: there is none. */
+  readonly bound: string;
+}
+
+/** The figures that people compare. Without a message there are none. */
+function toRows(report: NetworkReport): readonly ReportRow[] {
+  const { rumors, residue, maxHops, lowerBoundHops, lowerBoundTime, lost } = report;
+  if (rumors === 0n) return [];
+  return [
+    { name: 'Delivered', value: formatShare(1 - residue), bound: '' },
+    timeRow(report, 0.5, 'Half of it after'),
+    timeRow(report, 0.95, '95 % of it after'),
+    { ...timeRow(report, 1, 'All of it after'), bound: formatTime(toMs(lowerBoundTime) ?? 0) },
+    { name: 'Links on the longest way', value: String(maxHops), bound: String(lowerBoundHops) },
+    { ...costRow('Copies for each delivery', report.rumorsPerDelivery, 2), bound: '1' },
+    costRow('Datagrams for each delivery', report.packetsPerDelivery, 1),
+    costRow('Bytes for each delivery, with headers', report.bytesWithHeadersPerDelivery, 0),
+    costRow('Datagrams of the busiest node', Number(report.mostPacketsOfANode), 0),
+    { name: 'Datagrams lost', value: lost.toLocaleString('en'), bound: '' },
+  ];
+}
+
+function timeRow({ coverage }: NetworkReport, share: number, name: string): ReportRow {
+  const ms = toMs(coverage.find((time) => time.share === share)?.time);
+  return { name, value: ms === undefined ? 'not yet' : formatTime(ms), bound: '' };
+}
+
+function costRow(name: string, cost: number, digits: number): ReportRow {
+  const value = cost.toLocaleString('en', { minimumFractionDigits: digits, maximumFractionDigits: digits });
+  return { name, value: Number.isFinite(cost) ? value : 'not yet', bound: '' };
+}

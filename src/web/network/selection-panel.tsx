@@ -1,0 +1,258 @@
+import { useSignal } from '@preact/signals';
+import { useEffect, useRef } from 'preact/hooks';
+import { formatNumber } from '../../testbed/report/format.js';
+import { linkTo } from '../route.js';
+import { CommandButton, CommandForm, NumberField, Question } from '../ui/controls.js';
+import {
+  type Between,
+  commandNodes,
+  cutLink,
+  findFaults,
+  healFaults,
+  linkNodes,
+  NODE_COMMANDS,
+  readQuality,
+  setQuality,
+  unlinkNodes,
+} from './commands.js';
+import { isCut } from './effects.js';
+import { linkEnds, linkKey, neighboursOf } from './model/changes.js';
+import { NODE_STATES } from './panels.js';
+import { type NetworkSession } from './session.js';
+
+/** What the user has selected, with what can be done to it. */
+export function SelectionPanel({ session }: { readonly session: NetworkSession }) {
+  const { node, link } = session.selection;
+  void session.model.version.value;
+  if (node.value !== undefined) return <SelectedNode key={node.value} session={session} node={node.value} />;
+  if (link.value !== undefined) return <SelectedLink key={link.value} session={session} ends={linkEnds(link.value)} />;
+  return null;
+}
+
+interface SelectedNodeProps {
+  readonly session: NetworkSession;
+  readonly node: number;
+}
+
+/** A node: its state, its links, and its commands. */
+function SelectedNode({ session, node }: SelectedNodeProps) {
+  const { model, selection, name: network } = session;
+  const name = model.nodes.nameOf(node);
+  const state = model.shownShape.states[node] ?? 'gone';
+  const neighbours = neighboursOf(model.shownShape, node);
+  return (
+    <section class="selection" aria-labelledby="selection">
+      <h2 id="selection">{name}</h2>
+      <p>
+        {NODE_STATES[state]}. {describeArrival(session, node)}{' '}
+        {state === 'up' && <a href={linkTo(network, name)}>Its messages, peers and files</a>}
+      </p>
+      {neighbours.length > 0 && (
+        <p>
+          Links with{' '}
+          {neighbours.map((other) => (
+            <button
+              key={other}
+              type="button"
+              aria-label={`Link with ${model.nodes.nameOf(other)}`}
+              onClick={() => selection.selectLink(linkKey(node, other))}
+            >
+              {model.nodes.nameOf(other)}
+            </button>
+          ))}
+        </p>
+      )}
+      <NodeButtons session={session} node={node} />
+      {state !== 'gone' && <NewLink session={session} node={node} revision={model.changes.graphRevision} />}
+    </section>
+  );
+}
+
+/** When a node got the shown rumor, and from whom. */
+function describeArrival({ model, shownRumor: rumor }: NetworkSession, node: number): string {
+  if (rumor?.isHeldBy(node, model.now) !== true) return '';
+  if (node === rumor.source) return 'It published the shown message.';
+  const from = rumor.deliverers[node] ?? -1;
+  return `It got the shown message ${from < 0 ? '' : `from ${model.nodes.nameOf(from)} `}after ${formatNumber(rumor.arrivalAt(node) - rumor.publishedAt)} ms.`;
+}
+
+interface NewLinkProps extends SelectedNodeProps {
+  /** Of the graph: its nodes are many, and listed anew only when they are others. */
+  readonly revision: number;
+}
+
+function NewLink({ session, node }: NewLinkProps) {
+  const { nodes, changes } = session.model;
+  const chosen = useSignal('');
+  const known = new Set([node, ...neighboursOf(changes, node)]);
+  const others = changes.states.flatMap((state, other) =>
+    state === 'gone' || known.has(other) ? [] : [nodes.nameOf(other)],
+  );
+  const other = others.includes(chosen.value) ? chosen.value : others[0];
+  if (other === undefined) return null;
+  return (
+    <p>
+      <label>
+        New link with{' '}
+        <select value={other} onChange={({ currentTarget }) => (chosen.value = currentTarget.value)}>
+          {others.map((name) => (
+            <option key={name} value={name}>
+              {name}
+            </option>
+          ))}
+        </select>
+      </label>{' '}
+      <CommandButton onCommand={() => linkNodes(session, nodes.nameOf(node), other)}>Link</CommandButton>
+    </p>
+  );
+}
+
+interface SelectedLinkProps {
+  readonly session: NetworkSession;
+  readonly ends: readonly [number, number];
+}
+
+/** A link: what it does to datagrams, and how to cut and remove it. */
+function SelectedLink({ session, ends }: SelectedLinkProps) {
+  const { model } = session;
+  const [a, b] = model.nodes.namesOf(ends) as [string, string];
+  const isLinked = model.shownShape.links.has(linkKey(...ends));
+  return (
+    <section class="selection" aria-labelledby="selection">
+      <h2 id="selection">
+        Link of {a} and {b}
+      </h2>
+      {isLinked ? (
+        <LinkCommands session={session} between={[a, b]} />
+      ) : (
+        <p>
+          It is not there any more.{' '}
+          <CommandButton onCommand={() => linkNodes(session, a, b)}>Link them again</CommandButton>
+        </p>
+      )}
+    </section>
+  );
+}
+
+function LinkCommands({
+  session,
+  between,
+}: {
+  readonly session: NetworkSession;
+  readonly between: readonly [string, string];
+}) {
+  const cuts = findFaults(session.model, between).filter(isCut);
+  return (
+    <>
+      <div class="buttons">
+        {cuts.length === 0 ? (
+          <CommandButton
+            title="Let nothing through. Both stay neighbours and go on trying"
+            onCommand={() => cutLink(session, between)}
+          >
+            Cut
+          </CommandButton>
+        ) : (
+          <CommandButton
+            onCommand={() =>
+              healFaults(
+                session,
+                cuts.map(({ id }) => id),
+              )
+            }
+          >
+            Heal
+          </CommandButton>
+        )}
+        <CommandButton title="Both forget one another" onCommand={() => unlinkNodes(session, ...between)}>
+          Remove
+        </CommandButton>
+      </div>
+      <p class="quiet">
+        Over a cut link the two still try to reach one another, as over a broken cable. Without the link they are no
+        neighbours.
+      </p>
+      <QualityForm session={session} between={between} />
+    </>
+  );
+}
+
+/** The commands that the node takes as it is. */
+function NodeButtons({ session, node }: SelectedNodeProps) {
+  const { states } = session.model.shownShape;
+  const possible = NODE_COMMANDS.filter(({ from }) => from.includes(states[node] ?? 'gone'));
+  const { group, isPressed } = useFocusKeeper(possible.map(({ name }) => name).join());
+  return (
+    <div class="buttons" ref={group}>
+      {possible.map(({ name, label, about, question }) => {
+        const give = (): Promise<void> => {
+          isPressed.current = true;
+          return commandNodes(session, name, [node]);
+        };
+        return question === undefined ? (
+          <CommandButton key={name} title={about} onCommand={give}>
+            {label}
+          </CommandButton>
+        ) : (
+          <Question key={name} question={question} answer={label} onCommand={give}>
+            {label} …
+          </Question>
+        );
+      })}
+    </div>
+  );
+}
+
+/**
+ * Who pressed a button that is gone after its command goes on with the others. `content`: says which buttons there are. `isPressed`: to be set with each
+ * press.
+ */
+function useFocusKeeper(content: string): {
+  readonly group: { current: HTMLDivElement | null };
+  readonly isPressed: { current: boolean };
+} {
+  const [group, isPressed] = [useRef<HTMLDivElement>(null), useRef(false)];
+  useEffect(() => {
+    if (isPressed.current && document.activeElement === document.body)
+      group.current?.querySelector('button')?.focus({ preventScroll: true });
+    isPressed.current = false;
+  }, [content, group, isPressed]);
+  return { group, isPressed };
+}
+
+interface QualityFormProps {
+  readonly session: NetworkSession;
+  readonly between: Between;
+}
+
+/** Sets loss and delay of a link, or of all. What is typed stays until it is in force. */
+export function QualityForm({ session, between }: QualityFormProps) {
+  const typed = useSignal<{ readonly loss?: string; readonly delay?: string }>({});
+  const now = readQuality(session.model, between);
+  const { loss = String(Number((now.loss * 100).toPrecision(12))), delay = String(now.delay) } = typed.value;
+  const set = async (): Promise<void> => {
+    await setQuality(session, between, { loss: Number(loss) / 100, delay: Number(delay) });
+    typed.value = {};
+  };
+  return (
+    <CommandForm class="fields" label="Set" onCommand={set}>
+      <NumberField
+        label="Loss, %"
+        value={loss}
+        min={0}
+        max={100}
+        step="any"
+        required
+        onValue={(text) => (typed.value = { ...typed.value, loss: text })}
+      />
+      <NumberField
+        label="Delay, ms"
+        value={delay}
+        min={0}
+        max={60_000}
+        required
+        onValue={(text) => (typed.value = { ...typed.value, delay: text })}
+      />
+    </CommandForm>
+  );
+}

@@ -1,0 +1,176 @@
+import { useEffect, useMemo } from 'preact/hooks';
+import { type CoverageCurve, stepPath } from '../../testbed/report/charts/coverage.js';
+import { createScale, type Scale } from '../../testbed/report/charts/plot.js';
+import { formatNumber } from '../../testbed/report/format.js';
+import { useSampled } from '../ui/hooks.js';
+import type { NodeState } from './model/changes.js';
+import { rateFor } from './model/playback.js';
+import type { RumorRecord } from './model/rumors.js';
+import type { NetworkSession } from './session.js';
+
+/** ms for which a rumor must be the shown one until its lower bounds are asked for. */
+const DELAY = 300;
+/** ms between questions while the network changes. */
+const PERIOD = 2_000;
+
+/** How the chosen rumor spread: how far, and how quickly. The picture shows the way that it took. */
+export function RumorPanel({ session }: { readonly session: NetworkSession }) {
+  const { model } = session;
+  const rumor = session.shownRumor;
+  const time = model.now;
+  useLowerBounds(session, rumor);
+  if (rumor === undefined) return null;
+  const coverage = coverageOf(rumor, model.shownShape.states);
+  const age = time - rumor.publishedAt;
+  const replay = (): void => {
+    session.chooseRumor(rumor.key);
+    model.playback.playFrom(rumor.publishedAt, rateFor(coverage.arrivals.times.at(-1) ?? 0));
+  };
+  return (
+    <section aria-labelledby="spread">
+      <h2 id="spread">
+        Message {rumor.id} of <bdi>{rumor.origin}</bdi>
+      </h2>
+      <p class="text">{rumor.text}</p>
+      <p class="spread">{describeCoverage(coverage, age)}</p>
+      <button type="button" onClick={replay}>
+        Show again slowly
+      </button>
+      <CoverageChart coverage={coverage} age={age} onSeek={(to) => model.playback.seek(rumor.publishedAt + to)} />
+    </section>
+  );
+}
+
+/** Asks for the lower bounds of a rumor's arrivals, which change with the links. A server that was lost may come back without the rumor. */
+function useLowerBounds({ model, follower }: NetworkSession, rumor: RumorRecord | undefined): void {
+  const version = useSampled(model.version, PERIOD);
+  const revision = useMemo(() => model.changes.revision, [model, version]);
+  const isLive = follower.state.value.kind === 'live';
+  useEffect(() => {
+    if (rumor === undefined || !isLive) return undefined;
+    const ask = (): void => void follower.readArrivals(rumor.origin, rumor.id).catch(() => {}); // the watch sees a lost connection, too
+    const timer = setTimeout(ask, DELAY);
+    return () => clearTimeout(timer);
+  }, [follower, rumor, revision, isLive]);
+}
+
+/** How a rumor spread among the nodes that are up, beside the quickest way over the links if none had a fault. Times are ms since its publication. */
+export interface Coverage {
+  readonly nodes: number;
+  /** Nodes that are paused or down. */
+  readonly others: number;
+  readonly arrivals: CoverageCurve;
+  /** Undefined until the server was asked for it. */
+  readonly bound: CoverageCurve | undefined;
+}
+
+export function coverageOf({ arrivals, earliest, publishedAt }: RumorRecord, states: readonly NodeState[]): Coverage {
+  const up = states.flatMap((state, node) => (state === 'up' ? [node] : []));
+  const curve = (times: Float64Array): CoverageCurve => {
+    const ages = up.map((node) => (times[node] ?? Number.NaN) - publishedAt).filter((age) => !Number.isNaN(age));
+    return { times: ages.toSorted((a, b) => a - b), mean: ages.map((_, reached) => (reached + 1) / up.length) };
+  };
+  const others = states.filter((state) => state === 'paused' || state === 'down').length;
+  return { nodes: up.length, others, arrivals: curve(arrivals), bound: earliest && curve(earliest) };
+}
+
+/** How far a rumor has come so many ms after its publication, in words. */
+export function describeCoverage({ nodes, others, arrivals, bound }: Coverage, age: number): string {
+  if (age < 0) return 'Not published yet at this time.';
+  const all = others === 0 ? `${nodes} nodes` : `${nodes} nodes that are up`;
+  const reached = reachedBy(arrivals, age);
+  if (reached < nodes) {
+    const possible = bound === undefined ? '' : ` Without faults it could have reached ${reachedBy(bound, age)}.`;
+    return `${reached} of ${all} have it ${formatNumber(age)} ms after its publication.${possible}`;
+  }
+  const possible =
+    bound?.times.length === nodes
+      ? ` Without faults it takes ${formatNumber(bound.times.at(-1) ?? 0)} ms at least.`
+      : '';
+  return `All ${all} have it. The last one got it after ${formatNumber(arrivals.times.at(-1) ?? 0)} ms.${possible}`;
+}
+
+function reachedBy({ times }: CoverageCurve, age: number): number {
+  return times.filter((time) => time <= age).length;
+}
+
+/** Pixels. */
+export const CHART_SIZE = { width: 380, height: 150 };
+export const CHART_EDGE = { left: 38, right: 14, top: 8, bottom: 20 };
+/** How much longer than the spread itself the chart is, at the least and, while nodes still lack the rumor, at the most. */
+const LENGTH = { least: 1.15, most: 4 };
+
+interface CoverageChartProps {
+  readonly coverage: Coverage;
+  /** ms from publication to the shown time. */
+  readonly age: number;
+  /** Called with ms since publication. */
+  readonly onSeek: (age: number) => void;
+}
+
+/** The share of nodes that a rumor has reached over time, beside its upper bound. A press goes to that time, as the time line does for keyboards. */
+function CoverageChart({ coverage: { nodes, arrivals, bound }, age, onSeek }: CoverageChartProps) {
+  const last = Math.max(arrivals.times.at(-1) ?? 0, bound?.times.at(-1) ?? 0, 1);
+  const isOver = arrivals.times.length === nodes;
+  const end = isOver ? last * LENGTH.least : Math.min(Math.max(age, last * LENGTH.least), last * LENGTH.most);
+  const x = createScale(end, CHART_EDGE.left, CHART_SIZE.width - CHART_EDGE.right);
+  const y = createScale(1, CHART_SIZE.height - CHART_EDGE.bottom, CHART_EDGE.top);
+  const seek = (event: MouseEvent): void => {
+    if (event.buttons === 1)
+      onSeek((Math.max(0, chartPoint(event, CHART_SIZE.width).x - x(0)) / (x(end) - x(0))) * end);
+  };
+  return (
+    <figure>
+      <svg
+        class="chart"
+        viewBox={`0 0 ${CHART_SIZE.width} ${CHART_SIZE.height}`}
+        role="img"
+        aria-label="Share of the nodes that have it, over time"
+        onPointerDown={seek}
+        onPointerMove={seek}
+      >
+        <CoverageAxes x={x} y={y} />
+        {bound !== undefined && <path class="bound" d={curvePath(bound, x, y, end)} />}
+        <path class="curve" d={curvePath(arrivals, x, y, Math.min(end, Math.max(age, arrivals.times.at(-1) ?? 0)))} />
+        {age >= 0 && age <= end && <path class="shown" d={`M${x(age)},${y(0)}V${y(1)}`} />}
+      </svg>
+      <figcaption>
+        <span class="curve-key">nodes that have it</span>
+        <span class="bound-key">at best, without faults</span>
+      </figcaption>
+    </figure>
+  );
+}
+
+/** A curve that stays where it is from its last step to `end`. */
+export function curvePath({ times, mean }: CoverageCurve, x: Scale, y: Scale, end: number): string {
+  return stepPath({ x, y }, [...times, end], [...mean, mean.at(-1) ?? 0]);
+}
+
+export function CoverageAxes({ x, y }: { readonly x: Scale; readonly y: Scale }) {
+  return (
+    <>
+      {y.ticks(2).map((share) => (
+        <g key={share}>
+          <path class="grid" d={`M${CHART_EDGE.left},${y(share)}H${CHART_SIZE.width - CHART_EDGE.right}`} />
+          <text text-anchor="end" x={CHART_EDGE.left - 5} y={y(share) + 4}>
+            {share * 100} %
+          </text>
+        </g>
+      ))}
+      {x.ticks(4).map((time) => (
+        <text key={time} text-anchor="middle" x={x(time)} y={CHART_SIZE.height - 5}>
+          {formatNumber(time)}
+          {time === 0 ? ' ms' : ''}
+        </text>
+      ))}
+    </>
+  );
+}
+
+/** Where on a chart of a given width the pointer is. */
+function chartPoint(event: MouseEvent, width: number): { readonly x: number; readonly y: number } {
+  const box = (event.currentTarget as SVGElement).getBoundingClientRect();
+  const scale = width / box.width;
+  return { x: (event.clientX - box.left) * scale, y: (event.clientY - box.top) * scale };
+}

@@ -1,0 +1,205 @@
+import { useSignal } from '@preact/signals';
+import { useEffect } from 'preact/hooks';
+import { NetworkEngine } from '../../gen/web/peerster/v1alpha/network_pb.js';
+import { toDuration, toMs } from '../api/api.js';
+import { CommandButton, Failure, Icon, useCommand } from '../ui/controls.js';
+import { isKeyTaken, useSampled } from '../ui/hooks.js';
+import { formatTime } from '../ui/text.js';
+import { happeningsAround } from './happenings.js';
+import type { Playback } from './model/playback.js';
+import { type NetworkSession } from './session.js';
+
+/** The network's time, to go back in and forward again. */
+export function TimeLine({ session }: { readonly session: NetworkSession }) {
+  const { playback, about } = session.model;
+  useKeys(session);
+  return (
+    <div class="time-line">
+      <Track session={session} />
+      <div class="time-controls">
+        <button type="button" aria-label="Go to the event before" onClick={() => goToNeighbour(session, 'before')}>
+          <Icon shape="back" />
+        </button>
+        <button
+          type="button"
+          aria-label={playback.isPlaying.value ? 'Pause the picture' : 'Play'}
+          onClick={() => playback.toggle()}
+        >
+          <Icon shape={playback.isPlaying.value ? 'pause' : 'play'} />
+        </button>
+        <button type="button" aria-label="Go to the next event" onClick={() => goToNeighbour(session, 'after')}>
+          <Icon shape="forward" />
+        </button>
+        <ShownTime playback={playback} />
+        <button type="button" aria-pressed={playback.isLive.value} onClick={() => playback.goLive()}>
+          Live
+        </button>
+        {about.value?.engine === NetworkEngine.EMULATED && <VirtualTimeControls session={session} />}
+        <details>
+          <summary>Keys</summary>
+          Space stops the picture or lets it go on. Arrows go a little back or forward, with Shift to the next event,
+          Home and End to the beginning and to the present. In the picture arrows move it, plus and minus change its
+          size, and 0 shows all of it.
+        </details>
+      </div>
+    </div>
+  );
+}
+
+/** A component of its own: it changes all the time, the buttons around it do not. */
+function ShownTime({ playback }: { readonly playback: Playback }) {
+  return <span class="shown-time">{formatTime(useSampled(playback.shown, 50))}</span>;
+}
+
+/** ms between times that screen readers read while the picture plays. */
+const SPEECH_PERIOD = 5_000;
+
+interface Span {
+  readonly begin: number;
+  readonly end: number;
+}
+
+/** The time from the first thing known of a network to the present. It shows the time that is drawn, and changes it. */
+function Track({ session }: { readonly session: NetworkSession }) {
+  const { playback, begin } = session.model;
+  /** While the pointer moves the time, its scale stays as it is. */
+  const held = useSignal<Span | undefined>(undefined);
+  const shown = useSampled(playback.shown, 50);
+  const spoken = useSampled(playback.shown, SPEECH_PERIOD);
+  void session.model.version.value;
+  const span = held.value ?? { begin, end: Math.max(playback.end, begin + 1) };
+  const release = (): void => void (held.value = undefined);
+  return (
+    <div class="track">
+      <input
+        type="range"
+        aria-label="Time that is shown"
+        aria-valuetext={formatTime(playback.isPlaying.value ? spoken : shown)}
+        min={span.begin}
+        max={span.end}
+        step="any"
+        value={playback.isLive.value ? span.end : shown}
+        onPointerDown={() => (held.value = span)}
+        onPointerUp={release}
+        onPointerCancel={release}
+        onInput={({ currentTarget: { valueAsNumber } }) =>
+          valueAsNumber >= span.end ? playback.goLive() : playback.seek(valueAsNumber)
+        }
+      />
+    </div>
+  );
+}
+
+/** Real ms of playback by which an arrow moves the shown time. */
+const STEP = 100;
+
+/** A key that moves the shown time. */
+interface TimeKey {
+  /** As events name it, with `Shift+` before it where that is held. */
+  readonly key: string;
+  readonly act: (session: NetworkSession) => void;
+}
+
+const KEYS: readonly TimeKey[] = [
+  { key: ' ', act: ({ model }) => model.playback.toggle() },
+  { key: 'ArrowLeft', act: (session) => move(session, -STEP) },
+  { key: 'ArrowRight', act: (session) => move(session, STEP) },
+  { key: 'Shift+ArrowLeft', act: (session) => goToNeighbour(session, 'before') },
+  { key: 'Shift+ArrowRight', act: (session) => goToNeighbour(session, 'after') },
+  { key: 'Home', act: ({ model }) => model.playback.seek(model.begin) },
+  { key: 'End', act: ({ model }) => model.playback.goLive() },
+];
+
+/** Lets keys move the shown time, wherever the focus is, unless they have a meaning there. */
+function useKeys(session: NetworkSession): void {
+  useEffect(() => {
+    const onKey = (event: KeyboardEvent): void => {
+      const name = `${event.shiftKey ? 'Shift+' : ''}${event.key}`;
+      const found = KEYS.find(({ key }) => key === name);
+      if (
+        found === undefined ||
+        event.defaultPrevented ||
+        event.ctrlKey ||
+        event.altKey ||
+        event.metaKey ||
+        isKeyTaken(event)
+      )
+        return;
+      event.preventDefault();
+      found.act(session);
+    };
+    addEventListener('keydown', onKey);
+    return () => removeEventListener('keydown', onKey);
+  }, [session]);
+}
+
+/** Goes to the last event before the shown time, or to the next one after it. */
+function goToNeighbour({ model }: NetworkSession, side: 'before' | 'after'): void {
+  model.playback.seek(happeningsAround(model, model.playback.shown.value)[side]);
+}
+
+function move({ model: { playback } }: NetworkSession, by: number): void {
+  playback.seek(playback.shown.value + by * playback.rate.value);
+}
+
+/** Speeds that are offered, as multiples of real time. */
+const SPEEDS = [0, 0.01, 0.1, 1, 10, 100];
+/** Steps in ms, with their labels. */
+const STEPS = [
+  [10, '10 ms'],
+  [100, '100 ms'],
+  [1_000, '1 s'],
+] as const;
+
+/** Lets the time of an emulated network pass: steadily, or a step at a time. */
+function VirtualTimeControls({ session }: { readonly session: NetworkSession }) {
+  const command = useCommand();
+  const speed = session.model.about.value?.speed ?? 0;
+  return (
+    <fieldset class="virtual-time" aria-label="Time of the network">
+      <label>
+        Network{' '}
+        <select
+          value={speed}
+          onChange={({ currentTarget }) => void command.run(() => setSpeed(session, Number(currentTarget.value)))}
+        >
+          {[...new Set([...SPEEDS, speed])]
+            .toSorted((a, b) => a - b)
+            .map((choice) => (
+              <option key={choice} value={choice}>
+                {choice === 0 ? 'stands still' : `× ${choice}`}
+              </option>
+            ))}
+        </select>
+      </label>
+      <Failure of={command} />
+      {STEPS.map(([ms, label]) => (
+        <CommandButton
+          key={ms}
+          isRepeatable
+          title={`Let ${label} pass, then stand still`}
+          onCommand={() => advance(session, ms)}
+        >
+          +{label}
+        </CommandButton>
+      ))}
+    </fieldset>
+  );
+}
+
+/** Sets how many times as fast as real time a network's virtual time passes; 0: it stands still between calls. */
+async function setSpeed({ api, name, model }: NetworkSession, speed: number): Promise<void> {
+  await api.networks.setSpeed({ network: name, speed });
+  const { about, playback } = model;
+  if (about.value !== undefined) about.value = { ...about.value, speed };
+  playback.onTime(playback.end, speed);
+}
+
+/** Lets a network's virtual time pass for so many ms and no longer, and shows what happens. */
+export async function advance(session: NetworkSession, ms: number): Promise<void> {
+  const { api, name, model } = session;
+  if (model.about.value?.speed !== 0) await setSpeed(session, 0);
+  model.playback.goLive();
+  const { time } = await api.networks.advance({ network: name, duration: toDuration(ms) });
+  model.playback.onTime(toMs(time) ?? 0, 0);
+}

@@ -1,0 +1,361 @@
+import { useSignal } from '@preact/signals';
+import { useEffect } from 'preact/hooks';
+import { readAll } from '../../../clients/typescript/src/values.js';
+import { CHUNK_BYTES } from '../../core/files/blocks.js';
+import type { DownloadProgress as Progress } from '../../gen/web/peerster/v1/node_pb.js';
+import { CommandButton, CopyButton, Failure, Table, TextField } from '../ui/controls.js';
+import { useFileDrop, usePoll } from '../ui/hooks.js';
+import { formatBytes } from '../ui/text.js';
+import {
+  describeHolders,
+  type FileRow,
+  FileSearch,
+  type FoundFile,
+  freeName,
+  isAvailable,
+  isComplete,
+  readKeywords,
+  toFileRows,
+  type Upload,
+  type Uploads,
+} from './files.js';
+import type { NodeSession } from './node-session.js';
+
+/** ms between two lists of files. */
+const PERIOD = 1_000;
+
+/** The files of a node: to share, to get and to find. */
+export function FilesPanel({ session }: { readonly session: NodeSession }) {
+  const { client, downloads, uploads } = session;
+  const list = usePoll((signal) => readAll((page) => client.listFiles(page, { signal }), 'files'), PERIOD, client);
+  const shared = uploads?.shared.value ?? 0;
+  useEffect(() => {
+    if (shared > 0) list.refresh();
+  }, [shared]);
+  const files = list.answer.value ?? [];
+  const rows = toFileRows(files, downloads.all.value);
+  const names = new Set(files.map((file) => file.name));
+  return (
+    <>
+      {uploads && <SharePanel uploads={uploads} names={names} />}
+      <FileTable session={session} rows={rows} isRead={list.answer.value !== undefined} />
+      <SearchPanel session={session} rows={rows} />
+      <DownloadForm session={session} names={names} />
+    </>
+  );
+}
+
+interface SharePanelProps {
+  readonly uploads: Uploads;
+  /** Of the files that the node has. */
+  readonly names: ReadonlySet<string>;
+}
+
+/** Takes files to share: chosen, or dropped on it. */
+function SharePanel({ uploads, names }: SharePanelProps) {
+  const problem = useSignal('');
+  const { ref, isOver } = useFileDrop<HTMLDivElement>((files, folders) => {
+    problem.value = folders > 0 ? 'A folder cannot be shared: drop the files in it.' : '';
+    uploads.add(files, names);
+  });
+  return (
+    <div class={isOver.value ? 'drop over' : 'drop'} ref={ref}>
+      <label>
+        Share files: choose them, or drop them here
+        <input
+          type="file"
+          multiple
+          onChange={({ currentTarget }) => {
+            uploads.add(currentTarget.files ?? [], names);
+            currentTarget.value = '';
+          }}
+        />
+      </label>
+      <Failure of={{ error: problem }} />
+      <ul>
+        {uploads.all.value.map((upload, place) => (
+          <UploadItem key={place} upload={upload} uploads={uploads} />
+        ))}
+      </ul>
+    </div>
+  );
+}
+
+function UploadItem({ upload, uploads }: { readonly upload: Upload; readonly uploads: Uploads }) {
+  const { file } = upload;
+  const state = upload.state.value;
+  return (
+    <li>
+      <FileName name={file.name} /> <span class="quiet">{formatBytes(file.size)}</span>{' '}
+      {state.kind === 'running' && <progress aria-label={`Sending ${file.name}`} value={state.share} />}
+      {state.kind === 'waiting' && <span class="quiet">waits</span>}
+      {state.kind === 'failed' && (
+        <span class="failure" role="alert">
+          not shared: {state.why}
+        </span>
+      )}{' '}
+      <button type="button" onClick={() => uploads.remove(upload)}>
+        {state.kind === 'failed' ? 'Dismiss' : 'Cancel'}
+      </button>
+    </li>
+  );
+}
+
+/** Files that are shown at most: the newest. */
+const MOST_FILES = 500;
+
+interface FileTableProps {
+  readonly session: NodeSession;
+  readonly rows: readonly FileRow[];
+  /** Whether the node has answered. */
+  readonly isRead: boolean;
+}
+
+/** What the node has, and what it is getting. */
+function FileTable({ session, rows, isRead }: FileTableProps) {
+  if (rows.length === 0) return isRead ? <p class="quiet">This node has no files yet.</p> : null;
+  return (
+    <Table columns={['File', 'Size', 'Metahash']} hasActions more={rows.length - MOST_FILES}>
+      {rows.slice(0, MOST_FILES).map((row) => (
+        <FileTableRow key={`${row.metahash} ${row.name}`} session={session} row={row} />
+      ))}
+    </Table>
+  );
+}
+
+function FileTableRow({ session, row }: { readonly session: NodeSession; readonly row: FileRow }) {
+  const { name, metahash, size } = row;
+  return (
+    <tr>
+      <th scope="row">
+        <FileName name={name} />
+        {!isComplete(row) && <DownloadProgress row={row} />}
+      </th>
+      <td>{size > 0 ? formatBytes(size) : ''}</td>
+      <td>
+        <code>{metahash.slice(0, 8)}…</code> <CopyButton text={metahash} what={`the metahash of ${name}`} />
+      </td>
+      <td>
+        <FileActions session={session} row={row} />
+      </td>
+    </tr>
+  );
+}
+
+function FileActions({
+  session: { api, name: node, downloads },
+  row,
+}: {
+  readonly session: NodeSession;
+  readonly row: FileRow;
+}) {
+  const { name, metahash, download } = row;
+  if (isComplete(row))
+    return (
+      api.files && (
+        <a href={api.files.linkTo(metahash, name, node)} download={name}>
+          Save
+        </a>
+      )
+    );
+  if (download !== undefined && download.state.value.kind !== 'stopped')
+    return <CommandButton onCommand={() => downloads.cancel(download)}>Cancel</CommandButton>;
+  return (
+    <>
+      <button type="button" onClick={() => downloads.start(download ?? { name, metahash, sources: [] })}>
+        {download === undefined ? 'Go on' : 'Try again'}
+      </button>{' '}
+      {download !== undefined && (
+        <button type="button" onClick={() => downloads.forget(download)}>
+          Dismiss
+        </button>
+      )}
+    </>
+  );
+}
+
+/** How far a file is that the node has not got whole, and who sends it. */
+function DownloadProgress({ row }: { readonly row: FileRow }) {
+  const { download, name } = row;
+  const state = download?.state.value;
+  const progress = state?.kind === 'running' ? state.progress : undefined;
+  const held = Math.max(row.chunksHeld, Number(progress?.chunksHeld ?? 0));
+  const count = row.chunkCount || Number(progress?.chunkCount ?? 0);
+  return (
+    <div class="download">
+      <progress aria-label={`Download of ${name}`} {...(count > 0 && { value: held, max: count })} />
+      <p class="quiet">
+        {count > 0 ? `${held} of ${count} chunks` : 'waiting for the metafile'}
+        {progress !== undefined && describeRate(progress, count - held)}
+      </p>
+      {progress !== undefined && <p class="quiet">{describeSources(progress)}</p>}
+      {state?.kind === 'stopped' && (
+        <p class="failure" role="alert">
+          {state.why}
+        </p>
+      )}
+    </div>
+  );
+}
+
+function describeRate({ bytesPerSecond: rate }: Progress, chunksLeft: number): string {
+  if (rate <= 0) return '';
+  const seconds = Math.ceil((chunksLeft * CHUNK_BYTES) / rate);
+  const left = seconds < 60 ? `${seconds} s` : `${Math.ceil(seconds / 60)} min`;
+  return `, ${formatBytes(rate)}/s${chunksLeft > 0 ? `, ${left} left` : ''}`;
+}
+
+function describeSources({ sources }: Progress): string {
+  if (sources.length === 0) return 'looking for nodes that have it';
+  return `from ${sources.map(({ name, silent }) => (silent ? `${name} (does not answer)` : name)).join(', ')}`;
+}
+
+/** Nodes that a search reaches which is asked to go further. */
+const WIDE = 1_000;
+
+interface SearchPanelProps {
+  readonly session: NodeSession;
+  /** What the node has. */
+  readonly rows: readonly FileRow[];
+}
+
+/** Finds files of other nodes by words in their names. */
+function SearchPanel({ session, rows }: SearchPanelProps) {
+  const text = useSignal('');
+  const search = useSignal<FileSearch | undefined>(undefined);
+  const start = (keywords: readonly string[], budget: number): void => {
+    if (keywords.length === 0) return;
+    search.value?.leave();
+    search.value = new FileSearch(session.client, keywords, budget);
+    void search.value.run();
+  };
+  useEffect(() => () => search.value?.leave(), [search]);
+  return (
+    <>
+      <form
+        class="line"
+        role="search"
+        onSubmit={(event) => {
+          event.preventDefault();
+          start(readKeywords(text.value), 0);
+        }}
+      >
+        <TextField label="Find files of other nodes" text={text} placeholder="words in the name, * for anything" />
+        <button disabled={readKeywords(text.value).length === 0}>Search</button>
+      </form>
+      {search.value && (
+        <SearchResults
+          session={session}
+          rows={rows}
+          search={search.value}
+          onMore={(keywords) => start(keywords, WIDE)}
+        />
+      )}
+    </>
+  );
+}
+
+interface SearchResultsProps extends SearchPanelProps {
+  readonly search: FileSearch;
+  readonly onMore: (keywords: readonly string[]) => void;
+}
+
+function SearchResults({ session, rows, search, onMore }: SearchResultsProps) {
+  const files = search.files.value;
+  const end = search.end.value;
+  const found = files.length === 1 ? '1 file' : `${files.length === 0 ? 'no' : files.length} files`;
+  return (
+    <div class="results">
+      <p role="status">
+        {end === undefined ? `Searching: ${found} so far` : `Search ${end}. ${found} found.`}{' '}
+        {end === undefined ? (
+          <CommandButton onCommand={() => search.cancel()}>Stop</CommandButton>
+        ) : (
+          <button type="button" onClick={() => onMore(search.keywords)}>
+            Ask more nodes
+          </button>
+        )}
+      </p>
+      <ul>
+        {files.map((file) => (
+          <FoundItem key={file.metahash} session={session} rows={rows} file={file} />
+        ))}
+      </ul>
+    </div>
+  );
+}
+
+/** A file that was found. It is saved under a name that no file of the node has: none is replaced. */
+function FoundItem({ session: { downloads }, rows, file }: SearchPanelProps & { readonly file: FoundFile }) {
+  const row = rows.find(({ metahash }) => metahash === file.metahash);
+  const name = row?.name ?? freeName(file.name, new Set(rows.map((other) => other.name)));
+  const isComing = row?.download !== undefined && row.download.state.value.kind !== 'stopped';
+  return (
+    <li>
+      <FileName name={file.name} />{' '}
+      {row !== undefined && isComplete(row) ? (
+        <span class="quiet">This node has it.</span>
+      ) : (
+        <button
+          type="button"
+          disabled={isComing}
+          onClick={() => downloads.start({ metahash: file.metahash, name, sources: [] })}
+        >
+          {isComing ? 'Downloading' : 'Download'}
+        </button>
+      )}
+      <p class="quiet">
+        {describeHolders(file)}
+        {!isAvailable(file) && ' (not all of it was found so far)'}
+      </p>
+    </li>
+  );
+}
+
+interface DownloadFormProps {
+  readonly session: NodeSession;
+  /** Of the files that the node has: none is replaced. */
+  readonly names: ReadonlySet<string>;
+}
+
+/** Gets a file whose metahash somebody has given to the user. */
+function DownloadForm({ session: { downloads }, names }: DownloadFormProps) {
+  const [metahash, name, nodes] = [useSignal(''), useSignal(''), useSignal('')];
+  const start = (): void => {
+    const sources = nodes.value.split(',').flatMap((node) => node.trim() || []);
+    downloads.start({
+      metahash: metahash.value.trim().toLowerCase(),
+      name: freeName(name.value.trim(), names),
+      sources,
+    });
+    metahash.value = name.value = '';
+  };
+  return (
+    <details>
+      <summary>Download by metahash</summary>
+      <form
+        class="fields"
+        onSubmit={(event) => {
+          event.preventDefault();
+          start();
+        }}
+      >
+        <TextField
+          label="Metahash"
+          text={metahash}
+          required
+          pattern="\s*[0-9a-fA-F]{64}\s*"
+          title="64 hex digits, as a node that has the file shows them"
+        />
+        <TextField label="Save as" text={name} required />
+        <TextField label="From these nodes" text={nodes} placeholder="whoever a search found" />
+        <button>Download</button>
+      </form>
+    </details>
+  );
+}
+
+/** The name of a file as it is, also one that nobody could see. */
+function FileName({ name }: { readonly name: string }) {
+  return name.trim() === '' ? <span class="quiet">(blank)</span> : <bdi>{name}</bdi>;
+}

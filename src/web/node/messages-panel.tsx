@@ -1,0 +1,320 @@
+import { useSignal } from '@preact/signals';
+import { Component } from 'preact';
+import { useCallback, useEffect, useRef } from 'preact/hooks';
+import { BOUNDS } from '../../core/protocol/bounds.js';
+import { utf8Length } from '../../core/protocol/utf8.js';
+import { MessageKind, type NodeMessage, type Route } from '../../gen/web/peerster/v1/node_pb.js';
+import { isPageSeen } from '../route.js';
+import { Failure, isFound, SearchField, useCommand } from '../ui/controls.js';
+import { useScrollPlace } from '../ui/hooks.js';
+import { formatMoment, readableText } from '../ui/text.js';
+import type { Conversation } from './messages.js';
+import type { NodeSession } from './node-session.js';
+
+/** The conversations of a node, and one of them to read and to write. */
+export function MessagesPanel({
+  session,
+  routes,
+}: {
+  readonly session: NodeSession;
+  readonly routes: readonly Route[];
+}) {
+  const { inbox } = session;
+  const partner = inbox.shown.value;
+  const conversation = inbox.with(partner);
+  return (
+    <section class="messages" aria-labelledby="conversation">
+      <ConversationList session={session} routes={routes} />
+      <h2 id="conversation">{partner === undefined ? 'Everybody' : <bdi>{partner}</bdi>}</h2>
+      <MessageList key={partner} session={session} conversation={conversation} />
+      <MessageForm key={partner ?? ''} session={session} conversation={conversation} />
+    </section>
+  );
+}
+
+/** Partners shown at most; others are found by a part of their names. */
+const MOST_PARTNERS = 100;
+/** Partners from which on there is a filter. */
+const MANY = 12;
+
+/** The conversations of a node: that with everybody, those that have begun, and those that could. */
+function ConversationList({ session, routes }: { readonly session: NodeSession; readonly routes: readonly Route[] }) {
+  const { inbox } = session;
+  void inbox.changes.version.value;
+  const filter = useSignal('');
+  const begun = inbox.privateConversations.map(({ partner }) => partner as string);
+  const others = routes
+    .map(({ destination }) => destination)
+    .sort((a, b) => a.localeCompare(b, undefined, { numeric: true }));
+  const partners = [...new Set([...begun, ...others])];
+  const found = partners.filter((partner) => isFound(partner, filter.value));
+  return (
+    <nav class="conversations rows" aria-label="Conversations">
+      {partners.length > MANY && <SearchField label="Find a node" text={filter} />}
+      <ul>
+        <ConversationItem session={session} partner={undefined} unread={inbox.unreadWith(undefined)} />
+        {found.slice(0, MOST_PARTNERS).map((partner) => (
+          <ConversationItem key={partner} session={session} partner={partner} unread={inbox.unreadWith(partner)} />
+        ))}
+      </ul>
+      {partners.length === 0 && <p class="quiet">Other nodes appear here once something has come from them.</p>}
+      {found.length > MOST_PARTNERS && (
+        <p class="quiet">{found.length - MOST_PARTNERS} more: write a part of the name.</p>
+      )}
+    </nav>
+  );
+}
+
+interface ConversationItemProps {
+  readonly session: NodeSession;
+  /** Undefined: everybody. */
+  readonly partner: string | undefined;
+  /** New messages. */
+  readonly unread: number;
+}
+
+function ConversationItem({ session: { inbox }, partner, unread }: ConversationItemProps) {
+  return (
+    <li>
+      <button type="button" aria-current={inbox.shown.value === partner} onClick={() => (inbox.shown.value = partner)}>
+        {partner === undefined ? 'Everybody' : <bdi>{partner}</bdi>}
+        {unread > 0 && (
+          <b class="unread">
+            {unread > 99 ? '99+' : unread}
+            <span class="unseen"> new messages</span>
+          </b>
+        )}
+      </button>
+    </li>
+  );
+}
+
+interface MessageListProps {
+  readonly session: NodeSession;
+  readonly conversation: Conversation;
+}
+
+/** The messages of a conversation: the last ones at first, earlier ones as the reader goes up. */
+function MessageList({ session, conversation }: MessageListProps) {
+  const { inbox } = session;
+  void inbox.changes.version.value;
+  const { ref, onScroll, toEnd } = useScrollPlace<HTMLDivElement>(
+    useCallback((isAtEnd) => inbox.onPlace(conversation, isAtEnd), [conversation, inbox]),
+  );
+  const isSeen = isPageSeen.value;
+  useEffect(() => {
+    if (isSeen && conversation.isAtEnd) inbox.see(conversation);
+  });
+  const { isAtEnd, isBehind, unread } = conversation;
+  const showNewest = async (): Promise<void> => {
+    if (isBehind) await session.readAnew(conversation);
+    toEnd();
+  };
+  return (
+    <div class="history">
+      {/* Who has no mouse scrolls by keys, for which the list must have the focus. */}
+      {/* oxlint-disable-next-line jsx-a11y/no-noninteractive-tabindex */}
+      <div class="scroll" ref={ref} onScroll={onScroll} tabIndex={0} role="log" aria-live="off" aria-label="Messages">
+        {conversation.hasEarlier && (
+          <EarlierMessages session={session} conversation={conversation} first={conversation.messages[0]?.number} />
+        )}
+        <Messages session={session} conversation={conversation} />
+      </div>
+      <Announcement newest={conversation.messages.at(-1)} />
+      {!isAtEnd && (
+        <button type="button" class="newest" onClick={() => void showNewest()}>
+          {unread > 0 ? `${unread} new` : 'To the newest'} ↓
+        </button>
+      )}
+    </div>
+  );
+}
+
+/** The newest message for screen readers. They would read out earlier ones, too, if the list itself were announced. */
+function Announcement({ newest }: { readonly newest: NodeMessage | undefined }) {
+  const first = useRef(newest);
+  const isNew = newest !== undefined && newest !== first.current;
+  return (
+    <p class="unseen" role="status">
+      {isNew && `${newest.origin}: ${newest.text}`}
+    </p>
+  );
+}
+
+function Messages({ session: { inbox, names }, conversation: { messages, hasEarlier } }: MessageListProps) {
+  void inbox.changes.version.value;
+  if (messages.length === 0) return hasEarlier ? null : <p class="quiet">No messages yet.</p>;
+  return (
+    <ol>
+      {messages.map((message) => (
+        <MessageRow
+          key={message.number}
+          message={message}
+          isOwn={message.origin === inbox.ownName}
+          via={names.of(message.receivedFrom)}
+        />
+      ))}
+    </ol>
+  );
+}
+
+interface EarlierMessagesProps extends MessageListProps {
+  /** Number of the first message that is drawn: with another one it looks again whether it is in view. */
+  readonly first: bigint | undefined;
+}
+
+/** Reads earlier messages when it comes into view, or when it is pressed. */
+function EarlierMessages({ session, conversation, first }: EarlierMessagesProps) {
+  const command = useCommand();
+  const button = useRef<HTMLButtonElement>(null);
+  const read = useCallback(
+    () => void command.run(() => session.readEarlier(conversation)),
+    [command, session, conversation],
+  );
+  useEffect(() => {
+    const observer = new IntersectionObserver(([entry]) => entry?.isIntersecting === true && read());
+    if (button.current !== null) observer.observe(button.current);
+    return () => observer.disconnect();
+  }, [first, read]);
+  return (
+    <>
+      <button type="button" ref={button} class="earlier" onClick={read} disabled={command.isRunning.value}>
+        Earlier messages
+      </button>
+      <Failure of={command} />
+    </>
+  );
+}
+
+interface MessageRowProps {
+  readonly message: NodeMessage;
+  readonly isOwn: boolean;
+  /** Who delivered it: the name of a neighbour where it is known, or its address. */
+  readonly via: string;
+}
+
+/** A message with who wrote it, when it came, and by which neighbour. Texts are shown as text, whatever is in them. */
+class MessageRow extends Component<MessageRowProps> {
+  /** A message never changes: of a thousand only the new ones are drawn. */
+  override shouldComponentUpdate(next: MessageRowProps): boolean {
+    return next.message !== this.props.message || next.via !== this.props.via || next.isOwn !== this.props.isOwn;
+  }
+
+  override render({ message: { origin, id, text, acceptTime, kind }, isOwn, via }: MessageRowProps) {
+    return (
+      <li class={isOwn ? 'message own' : 'message'}>
+        <p class="about">
+          <bdi class="author">{origin}</bdi>{' '}
+          {kind === MessageKind.RUMOR && <span title={`Message ${id} of ${origin}`}>#{id}</span>}{' '}
+          {acceptTime && <time>{formatMoment(acceptTime)}</time>}{' '}
+          {via !== '' && (
+            <span>
+              from <bdi>{via}</bdi>
+            </span>
+          )}
+        </p>
+        <p class="text" dir="auto">
+          {splitLinks(readableText(text)).map((part) =>
+            part.isLink ? (
+              <a href={part.text} target="_blank" rel="noopener noreferrer nofollow">
+                {part.text}
+              </a>
+            ) : (
+              part.text
+            ),
+          )}
+        </p>
+      </li>
+    );
+  }
+}
+
+/** A piece of a text; `isLink`: an address that a browser may open. */
+interface TextPart {
+  readonly text: string;
+  readonly isLink: boolean;
+}
+
+/** Only addresses of the web: `javascript:` and others of its kind stay text. A sentence's end is not part of the address. */
+const LINK = /\bhttps?:\/\/[^\s<>"'`\p{Cc}\p{Cf}]*[^\s<>"'`\p{Cc}\p{Cf}.,;:!?)\]}]/giu;
+
+/** The text in pieces; together they are the whole text. */
+export function splitLinks(text: string): readonly TextPart[] {
+  const parts: TextPart[] = [];
+  let end = 0;
+  for (const { 0: link, index } of text.matchAll(LINK)) {
+    if (index > end) parts.push({ text: text.slice(end, index), isLink: false });
+    parts.push({ text: link, isLink: true });
+    end = index + link.length;
+  }
+  if (end < text.length) parts.push({ text: text.slice(end), isLink: false });
+  return parts;
+}
+
+/** Bytes that are left from which on they are shown. */
+const FEW = 500;
+
+/** Writes to everybody or to one node. Enter sends, with Shift it begins a new line. */
+function MessageForm({
+  session,
+  conversation,
+}: {
+  readonly session: NodeSession;
+  readonly conversation: Conversation;
+}) {
+  const { partner, draft } = conversation;
+  const command = useCommand();
+  const request = useRef({ text: '', id: '' });
+  const left = BOUNDS.textBytes - utf8Length(draft.value);
+  const send = async (): Promise<void> => {
+    const text = draft.value;
+    if (text === '' || left < 0) return;
+    if (request.current.text !== text) request.current = { text, id: randomId() };
+    const message = { text, destination: partner ?? '', requestId: request.current.id };
+    if (!(await command.run(() => session.client.sendMessage(message)))) return;
+    request.current = { text: '', id: '' };
+    if (draft.value === text) draft.value = '';
+  };
+  return (
+    <form
+      class="write"
+      onSubmit={(event) => {
+        event.preventDefault();
+        void send();
+      }}
+    >
+      <textarea
+        aria-label={partner === undefined ? 'Message to everybody' : `Message to ${partner}`}
+        placeholder={partner === undefined ? 'Write to everybody' : `Write to ${partner}`}
+        rows={Math.min(8, draft.value.split('\n').length)}
+        value={draft.value}
+        onInput={({ currentTarget }) => (draft.value = currentTarget.value)}
+        onKeyDown={(event) => {
+          if (event.key !== 'Enter' || event.shiftKey || event.isComposing) return;
+          event.preventDefault();
+          void send();
+        }}
+      />
+      <button disabled={command.isRunning.value || draft.value === '' || left < 0}>Send</button>
+      {left < FEW && <Room left={left} />}
+      <Failure of={command} />
+    </form>
+  );
+}
+
+function Room({ left }: { readonly left: number }) {
+  const limit = BOUNDS.textBytes.toLocaleString('en');
+  return left >= 0 ? (
+    <p class="quiet">{left} bytes left</p>
+  ) : (
+    <p class="failure" role="alert">
+      This text is {(-left).toLocaleString('en')} bytes too long: a message has at most {limit}. Send it in parts, or as
+      a file.
+    </p>
+  );
+}
+
+/** With it the node takes a message once, also where the answer was lost and it is sent again. */
+function randomId(): string {
+  return Array.from(crypto.getRandomValues(new Uint32Array(4)), (part) => part.toString(36)).join('-');
+}

@@ -1,0 +1,186 @@
+import { useEffect, useMemo } from 'preact/hooks';
+import { readAll } from '../../../clients/typescript/src/values.js';
+import type { Node, Route } from '../../gen/web/peerster/v1/node_pb.js';
+import { NodeMemory, NodeState } from '../../gen/web/peerster/v1alpha/network_pb.js';
+import type { Api, NodeName } from '../api/api.js';
+import { LastCalls } from '../calls/calls.js';
+import { CommandButton, ConnectionBanner, CopyButton, Details, Question } from '../ui/controls.js';
+import { usePoll, useTitle } from '../ui/hooks.js';
+import { formatAge } from '../ui/text.js';
+import { FilesPanel } from './files-panel.js';
+import { LinesPanel } from './lines-panel.js';
+import { MessagesPanel } from './messages-panel.js';
+import { NodeSession } from './node-session.js';
+import { PeersPanel } from './peers-panel.js';
+
+/** ms between two questions for the node's counters and routes. */
+const PERIOD = 2_000;
+
+/** A node: its conversations, files and peers, what it prints, and what it has counted. `name`: undefined where the server is that node. */
+export function NodeView({ api, name }: { readonly api: Api; readonly name: NodeName | undefined }) {
+  const session = useMemo(() => new NodeSession(api, name), [api, name?.network, name?.node]);
+  useEffect(() => () => session.close(), [session]);
+  const { client, follower } = session;
+  const about = usePoll((signal) => client.getNode({}, { signal }), PERIOD, client).answer.value?.node;
+  const routes = usePoll((signal) => readRoutes(session, signal), PERIOD, client).answer.value;
+  useUnreadTitle(session, about?.name);
+  return (
+    <div class="node">
+      <div class="node-top">
+        <ConnectionBanner of={follower} hasNetworks={name !== undefined} />
+        {name !== undefined && follower.state.value.kind === 'lost' && <RestartButtons api={api} name={name} />}
+        <NodeHeader session={session} about={about} />
+      </div>
+      {session.isKnown.value && routes !== undefined && <Parts session={session} routes={routes} />}
+    </div>
+  );
+}
+
+function Parts({ session, routes }: { readonly session: NodeSession; readonly routes: readonly Route[] }) {
+  const { name } = session;
+  return (
+    <>
+      <MessagesPanel session={session} routes={routes} />
+      <div class="parts">
+        <Details title={<h2>Files</h2>} isOpen={isWide()}>
+          <FilesPanel session={session} />
+        </Details>
+        <Details title={<h2>Peers and next hops</h2>} isOpen={isWide()}>
+          <PeersPanel session={session} routes={routes} />
+        </Details>
+        {name !== undefined && (
+          <Details title={<h2>Printed lines</h2>}>
+            <LinesPanel session={session} name={name} />
+          </Details>
+        )}
+        <LastCalls />
+      </div>
+    </>
+  );
+}
+
+/** The routing table, of whose neighbours the names are found out, too. */
+async function readRoutes({ client, names }: NodeSession, signal: AbortSignal): Promise<readonly Route[]> {
+  const routes = await readAll((page) => client.listRoutes(page, { signal }), 'routes');
+  names.learn(routes.map(({ nextHop }) => nextHop));
+  return routes;
+}
+
+/** Whether there is room beside the messages. */
+function isWide(): boolean {
+  return matchMedia('(min-width: 60rem)').matches;
+}
+
+/** Names the node in the browser's tab, with the number of unread messages. */
+function useUnreadTitle({ inbox, name }: NodeSession, ownName = ''): void {
+  void inbox.changes.version.value;
+  const { unread } = inbox;
+  const count = unread > 99 ? '99+' : unread;
+  useTitle(unread > 0 ? `(${count})` : '', name?.node ?? ownName);
+}
+
+/** Who the node is, and what can be done to it as a whole. `about`: undefined until it has answered. */
+function NodeHeader({ session, about }: { readonly session: NodeSession; readonly about: Node | undefined }) {
+  const { name } = session;
+  return (
+    <div class="node-header">
+      <h1>
+        <bdi>{name?.node ?? about?.name ?? 'Node'}</bdi>
+      </h1>
+      {about && <Facts about={about} />}
+      {name === undefined && about && <StartCommand peer={about.gossipAddress} />}
+      {name === undefined && (
+        <Question
+          question="Shut this node down? Its page ends with it."
+          answer="Shut down"
+          onCommand={() => session.shutDown()}
+        >
+          Shut down
+        </Question>
+      )}
+    </div>
+  );
+}
+
+function Facts({ about: { gossipAddress, uiAddress, startTime, spreading, version } }: { readonly about: Node }) {
+  return (
+    <dl class="facts">
+      {!gossipAddress.startsWith('virtual:') && <Address label="Gossips on" address={gossipAddress} />}
+      {uiAddress !== '' && <Address label="API" address={uiAddress} />}
+      {startTime && (
+        <div>
+          <dt>Started</dt>
+          <dd>{formatAge(startTime)}</dd>
+        </div>
+      )}
+      <div>
+        <dt>Version</dt>
+        <dd>
+          {version}
+          {spreading === 'simple' && ', simple mode'}
+        </dd>
+      </div>
+    </dl>
+  );
+}
+
+function Address({ label, address }: { readonly label: string; readonly address: string }) {
+  return (
+    <div>
+      <dt>{label}</dt>
+      <dd>
+        <code>{address}</code> <CopyButton text={address} what={`the address ${address}`} />
+      </dd>
+    </div>
+  );
+}
+
+/** The command that starts another node beside this one. */
+function StartCommand({ peer }: { readonly peer: string }) {
+  const command = `peerster node -UIPort=0 -GUIPort=0 -gossipAddr=127.0.0.1:0 -peers=${peer}`;
+  return (
+    <details class="start-command">
+      <summary>Start a neighbour</summary>
+      <p>
+        On this machine, in a terminal: <code>{command}</code> <CopyButton text={command} what="the command" />
+      </p>
+    </details>
+  );
+}
+
+/** ms between two questions for the node's state. */
+const STATE_PERIOD = 2_000;
+
+/** Brings a node of a network back that is paused or has crashed. For a node that does not answer. */
+function RestartButtons({
+  api: { networks },
+  name: { network, node },
+}: {
+  readonly api: Api;
+  readonly name: NodeName;
+}) {
+  const { answer } = usePoll(
+    (signal) => networks.getNetwork({ network }, { signal }),
+    STATE_PERIOD,
+    `${network}/${node}`,
+  );
+  const state = answer.value?.nodes.find(({ name }) => name === node)?.state;
+  const request = { network, nodes: { names: [node] } };
+  if (state === NodeState.PAUSED)
+    return (
+      <p>
+        <CommandButton onCommand={() => networks.resumeNodes(request)}>Let {node} go on</CommandButton>
+      </p>
+    );
+  if (state !== NodeState.DOWN) return null;
+  return (
+    <p>
+      <CommandButton onCommand={() => networks.restartNodes({ ...request, memory: NodeMemory.KEPT })}>
+        Restart with what it knew
+      </CommandButton>{' '}
+      <CommandButton onCommand={() => networks.restartNodes({ ...request, memory: NodeMemory.LOST })}>
+        Restart with nothing
+      </CommandButton>
+    </p>
+  );
+}

@@ -1,0 +1,143 @@
+import { useSignal } from '@preact/signals';
+import { readAll } from '../../../clients/typescript/src/values.js';
+import { type Peer, PeerDialect, type Route } from '../../gen/web/peerster/v1/node_pb.js';
+import { CommandButton, CommandForm, Failure, Table, TextField } from '../ui/controls.js';
+import { usePoll } from '../ui/hooks.js';
+import { formatAge } from '../ui/text.js';
+import type { NodeSession } from './node-session.js';
+
+/** ms between two lists of peers. */
+const PERIOD = 2_000;
+/** Peers that are shown at most. */
+const MOST_PEERS = 200;
+
+const DIALECTS: Readonly<Record<PeerDialect, string>> = {
+  [PeerDialect.UNSPECIFIED]: '',
+  [PeerDialect.COURSE]: 'course',
+  [PeerDialect.REFERENCE]: 'reference',
+  [PeerDialect.PEERSTER]: 'peerster',
+};
+
+/** Whom a node knows: its peers, to add and to remove, and the next hop to every other node. */
+export function PeersPanel({ session, routes }: { readonly session: NodeSession; readonly routes: readonly Route[] }) {
+  const { client, names } = session;
+  const list = usePoll(
+    async (signal) => {
+      const peers = await readAll((page) => client.listPeers(page, { signal }), 'peers');
+      names.learn(peers.map(({ address }) => address));
+      return peers;
+    },
+    PERIOD,
+    client,
+  );
+  const peers = list.answer.value;
+  return (
+    <>
+      <AddPeer session={session} onAdded={() => list.refresh()} />
+      <Failure of={list} />
+      {peers?.length === 0 && <p class="quiet">No peers: add one, or wait until one writes to this node.</p>}
+      {peers !== undefined && peers.length > 0 && (
+        <Table columns={['Peer', 'Known', 'Last heard', 'Dialect']} hasActions more={peers.length - MOST_PEERS}>
+          {peers.slice(0, MOST_PEERS).map((peer) => (
+            <PeerRow key={peer.address} session={session} peer={peer} onRemoved={() => list.refresh()} />
+          ))}
+        </Table>
+      )}
+      <RouteTable session={session} routes={routes} />
+    </>
+  );
+}
+
+function PeerRow({
+  session,
+  peer,
+  onRemoved,
+}: {
+  readonly session: NodeSession;
+  readonly peer: Peer;
+  readonly onRemoved: () => void;
+}) {
+  const { address, configured, lastHeardTime, dialect } = peer;
+  const remove = (): Promise<void> => session.client.removePeer({ address }).then(onRemoved);
+  return (
+    <tr>
+      <th scope="row">{session.names.of(address)}</th>
+      <td>{configured ? 'configured' : 'learnt'}</td>
+      <td>{lastHeardTime === undefined ? 'never' : formatAge(lastHeardTime)}</td>
+      <td>{DIALECTS[dialect]}</td>
+      <td>
+        <CommandButton onCommand={remove} title="It is learnt again if it is heard from">
+          Remove
+        </CommandButton>
+      </td>
+    </tr>
+  );
+}
+
+/** Makes the node write to another one by its address. */
+function AddPeer({
+  session: { client, name },
+  onAdded,
+}: {
+  readonly session: NodeSession;
+  readonly onAdded: () => void;
+}) {
+  const address = useSignal('');
+  const note = useSignal('');
+  const add = async (): Promise<void> => {
+    note.value = '';
+    const { peer } = await client.addPeer({ address: address.value.trim() });
+    if (peer === undefined) note.value = 'This is the address of the node itself.';
+    else address.value = '';
+    onAdded();
+  };
+  return (
+    <>
+      <CommandForm class="line" label="Add" onCommand={add}>
+        <TextField
+          label="Add a peer"
+          text={address}
+          required
+          placeholder={name === undefined ? '127.0.0.1:5001' : '127.0.0.1:5001, or the name of a node'}
+        />
+      </CommandForm>
+      {note.value !== '' && <p role="status">{note.value}</p>}
+    </>
+  );
+}
+
+/** Routes that are shown at most. */
+const MOST_ROUTES = 200;
+
+/** The neighbour to which a node gives what is for another one. */
+function RouteTable({
+  session: { names, inbox },
+  routes,
+}: {
+  readonly session: NodeSession;
+  readonly routes: readonly Route[];
+}) {
+  if (routes.length === 0)
+    return <p class="quiet">No next hops yet: the way to a node is learnt from what comes from it.</p>;
+  return (
+    <Table caption="Next hops" columns={['To', 'By', 'Newest message']} more={routes.length - MOST_ROUTES}>
+      {routes.slice(0, MOST_ROUTES).map(({ destination, nextHop, id }) => (
+        <tr key={destination}>
+          <td>
+            <button
+              type="button"
+              class="plain"
+              dir="auto"
+              title={`Write to ${destination}`}
+              onClick={() => (inbox.shown.value = destination)}
+            >
+              {destination}
+            </button>
+          </td>
+          <td>{names.of(nextHop)}</td>
+          <td>{id > 0 ? `#${id}` : ''}</td>
+        </tr>
+      ))}
+    </Table>
+  );
+}

@@ -1,0 +1,40 @@
+import { type CallContext, ServerError, Status } from 'nice-grpc-common';
+import { createCallContext } from '../../../api/call-context.js';
+import type { Method } from '../../../api/method.js';
+import { localApiOf } from '../../../testbed/server/network-service.js';
+import { Networks } from '../../../testbed/server/networks.js';
+import { type CallFailure, type Port, type PortCall, readPort, writePort } from '../ports.js';
+
+/** The API of emulated networks and their nodes for a page without a server. Runs in a web worker. */
+export function startEmulator(page: Pick<Port, 'addEventListener'>): void {
+  const networks = new Networks({ allowsPrograms: false, advice: 'play the file with peerster network run' });
+  serveCalls(page, localApiOf(networks, { onInternalError: (message, error) => console.error(message, error) }));
+}
+
+/** Answers calls that come as messages, each with a port of its own: the API where there is no network between it and its client. */
+export function serveCalls(page: Pick<Port, 'addEventListener'>, methods: ReadonlyMap<string, Method>): void {
+  page.addEventListener('message', ({ data }) => {
+    const call = data as PortCall;
+    answer(call, methods.get(call.path) as Method);
+  });
+}
+
+function answer({ headers, timeout, request, responses }: PortCall, method: Method): void {
+  const left = new AbortController();
+  const context = createCallContext({ headers, timeout, signal: left.signal });
+  const requests =
+    request instanceof Uint8Array
+      ? request
+      : readPort(request, left.signal, () => new Error('the caller could not go on'));
+  writePort(responses, {
+    messages: method.call(requests, context),
+    toFailure: (error) => toFailure(error, context),
+    onLeave: () => left.abort(),
+  });
+}
+
+function toFailure(error: unknown, { trailer }: CallContext): CallFailure {
+  if (!(error instanceof ServerError)) return { code: Status.INTERNAL, message: String(error), status: undefined };
+  const status = trailer.get('grpc-status-details-bin');
+  return { code: error.code, message: error.details, status: status instanceof Uint8Array ? status : undefined };
+}

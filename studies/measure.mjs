@@ -1,0 +1,20 @@
+// Runs a program of the tests that measures emulated networks: node studies/measure.mjs studies/theory/main.ts. Takes minutes.
+import { spawnSync } from 'node:child_process';
+import { fileURLToPath } from 'node:url';
+import { build } from 'esbuild';
+
+const root = fileURLToPath(new URL('..', import.meta.url));
+const [program] = process.argv.slice(2);
+const outfile = `${root}.cache/${program.replaceAll('/', '-')}.mjs`;
+await build({
+  absWorkingDir: root,
+  entryPoints: [program],
+  outfile,
+  bundle: true,
+  platform: 'node',
+  target: 'node20',
+  format: 'esm',
+  logLevel: 'warning',
+});
+const argv = ['--max-old-space-size=12000', outfile];
+process.exit(spawnSync(process.execPath, argv, { cwd: root, stdio: 'inherit' }).status ?? 1);

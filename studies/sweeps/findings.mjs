@@ -1,0 +1,103 @@
+// What the study shows, in sentences. Each has the condition under which it is true, and is checked each time.
+
+const [TIME, COST] = ['time_to_100_ms', 'datagrams_per_delivery'];
+
+/** Sentences for the page. `combinations`: rows of medians.csv. Throws an Error for one that the figures contradict. */
+export function findingsOf(combinations) {
+  const select = (wanted) =>
+    combinations.filter((each) => Object.entries(wanted).every(([column, value]) => each[column] === value));
+  const findings = [trees, fanOut, coin, losses, hubs].map((find) => find(select));
+  const wrong = findings.filter(({ holds }) => !holds).map(({ text }) => text);
+  if (wrong.length > 0)
+    throw new Error(`the figures say otherwise, write these anew in studies/sweeps/findings.mjs:\n${wrong.join('\n')}`);
+  return findings.map(({ text }) => text);
+}
+
+function trees(select) {
+  const [tree, mongering] = [select({ spreading: 'tree', loss: '0' }), select({ spreading: 'mongering', loss: '0' })];
+  const slow = mongering.filter((each) => each.fanOut === '1');
+  return {
+    text:
+      `**Without losses trees are cheapest.** They take ${range(tree, COST)} datagrams for each delivery, mongering ${range(mongering, COST)}. Trees are also sooner ` +
+      `than mongering with a fan-out of 1: ${range(tree, TIME)} ms against ${range(slow, TIME)} ms.`,
+    holds:
+      most(tree, COST) < least(mongering, COST) &&
+      tree.every((each) => each[`${TIME}_high`] - least(alike(slow, each), `${TIME}_low`) < 0),
+  };
+}
+
+function fanOut(select) {
+  const [one, four] = ['1', '4'].map((fanOut) => select({ fanOut, loss: '0' }));
+  const [times, costs] = [TIME, COST].map((column) => ratios(one, four, column));
+  return {
+    text:
+      `**The fan-out buys time.** A node that sends a new text to 4 neighbours at once, not to 1, has it everywhere in ${percents(times)} of the time, ` +
+      `for ${percents(costs.map((ratio) => ratio - 1))} more datagrams.`,
+    holds: Math.max(...times) < 0.8 && Math.min(...costs) > 1,
+  };
+}
+
+function coin(select) {
+  const [low, high] = ['0.2', '0.8'].map((coin) => select({ coin, loss: '0' }));
+  const [times, costs] = [TIME, COST].map((column) => ratios(low, high, column));
+  return {
+    text:
+      `**The coin matters less.** From 0.2 to 0.8 it costs ${percents(costs.map((ratio) => ratio - 1))} more datagrams, and the time falls by ` +
+      `${Math.max(0, Math.round(100 * (1 - Math.min(...times))))} % at the most.`,
+    holds: Math.min(...costs) > 1 && Math.min(...times) > 0.75 && Math.max(...times) < 1.1,
+  };
+}
+
+function losses(select) {
+  const [tree, four] = [select({ spreading: 'tree', loss: '0.2' }), select({ fanOut: '4', loss: '0.2' })];
+  const [slowedTree, slowedFour] = [
+    ratios(select({ spreading: 'tree', loss: '0' }), tree, TIME),
+    ratios(select({ fanOut: '4', loss: '0' }), four, TIME),
+  ];
+  return {
+    text:
+      `**Losses slow trees down more,** in each topology. Where one datagram of five is lost, the last delivery of trees comes after ${range(tree, TIME)} ms, that of mongering with a ` +
+      `fan-out of 4 after ${range(four, TIME)} ms: of several copies one arrives, while a text that is lost on a tree is missed first, and then asked for. Trees still take the fewest datagrams, ${range(tree, COST)} against ${range(four, COST)}.`,
+    holds:
+      tree.every((each, at) => alike(four, each).every((other) => slowedTree[at] > slowedFour[four.indexOf(other)])) &&
+      tree.every((each) => each[TIME] > most(alike(four, each), TIME)) &&
+      most(tree, COST) < least(four, COST),
+  };
+}
+
+function hubs(select) {
+  const [even, hubs] = ['regular:4', 'preferential:2'].map((topology) => select({ topology, loss: '0.2' }));
+  const slower = hubs.filter(
+    (each) => Number(each[TIME]) > Number(even.find((other) => isSameWay(each, other))[TIME]),
+  ).length;
+  return {
+    text:
+      `**Hubs do not help.** Where a few nodes have many links, most others have only two. With losses ${slower} of the ${hubs.length} ways to spread are ` +
+      'slower there than in a random graph in which all nodes have four.',
+    holds: slower > 0.8 * hubs.length,
+  };
+}
+
+/** Those with the topology of another one. */
+const alike = (combinations, { topology }) => combinations.filter((each) => each.topology === topology);
+const isSameWay = (one, other) => ['spreading', 'fanOut', 'coin'].every((column) => one[column] === other[column]);
+
+const valuesOf = (combinations, column) => combinations.map((each) => Number(each[column]));
+const least = (combinations, column) => Math.min(...valuesOf(combinations, column));
+const most = (combinations, column) => Math.max(...valuesOf(combinations, column));
+
+/** As `2.5 to 2.7`. */
+function range(combinations, column) {
+  const format = (value) => (value >= 100 ? Math.round(value).toLocaleString('en-GB') : value.toFixed(1));
+  return [...new Set([least(combinations, column), most(combinations, column)].map(format))].join(' to ');
+}
+
+/** Of each second one to the first one in the same place. */
+function ratios(ones, others, column) {
+  return others.map((other, at) => other[column] / ones[at][column]);
+}
+
+function percents(shares) {
+  const [low, high] = [Math.min(...shares), Math.max(...shares)].map((share) => Math.round(100 * share));
+  return low === high ? `${low} %` : `${low} to ${high} %`;
+}

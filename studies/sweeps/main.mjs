@@ -1,0 +1,54 @@
+// Plays the studies of docs/studies with `peerster network`, and writes their pages and figures. Takes minutes.
+//
+//   node studies/sweeps/main.mjs [spreading] [protocols] [--runs 30]
+import { spawnSync } from 'node:child_process';
+import { readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { fileURLToPath } from 'node:url';
+import { parseArgs } from 'node:util';
+import { drawFigure } from './figure.mjs';
+import { formatPage } from './page.mjs';
+import { formatProtocolsPage, playProtocols } from './protocols.mjs';
+import { drawProtocols } from './protocols-figure.mjs';
+
+process.chdir(fileURLToPath(new URL('../..', import.meta.url)));
+const { values, positionals } = parseArgs({
+  options: { runs: { type: 'string', default: '30' } },
+  allowPositionals: true,
+});
+const isChosen = (study) => positionals.length === 0 || positionals.includes(study);
+
+const NETWORK = { loss: ['0', '20%'], topology: ['torus:8', 'regular:4', 'preferential:2'] };
+const MONGERING = { spreading: ['mongering'], fanOut: ['1', '2', '4'], coin: ['0.2', '0.5', '0.8'] };
+
+if (isChosen('spreading')) {
+  const combinations = [
+    ...sweep('tree', { spreading: ['tree'], ...NETWORK }),
+    ...sweep('mongering', { ...MONGERING, ...NETWORK }),
+  ];
+  write('spreading', formatPage(combinations), drawFigure(combinations));
+}
+if (isChosen('protocols')) {
+  const measured = playProtocols(Number(values.runs));
+  write('protocols', formatProtocolsPage(measured), drawProtocols(measured));
+}
+
+function write(study, page, figure) {
+  writeFileSync(`docs/media/${study}-study.svg`, figure);
+  writeFileSync(`docs/studies/${study}.md`, page);
+  console.log(`docs/studies/${study}.md, docs/media/${study}-study.svg`);
+}
+
+/** The rows of medians.csv, a map from columns to cells each. */
+function sweep(name, parameters) {
+  const folder = `.cache/study/${name}`;
+  rmSync(folder, { recursive: true, force: true }); // may be of an older build
+  const varied = Object.entries(parameters).flatMap(([parameter, all]) => ['--vary', `${parameter}=${all}`]);
+  const argv = ['network', 'sweep', 'docs/studies/spreading.yaml', ...varied, '--runs', values.runs, '--to', folder];
+  const { status } = spawnSync(process.execPath, ['dist/peerster.cjs', ...argv], { stdio: 'inherit' });
+  if (status !== 0) process.exit(status ?? 1);
+  const [heads, ...rows] = readFileSync(`${folder}/medians.csv`, 'utf8')
+    .trim()
+    .split('\n')
+    .map((line) => line.split(','));
+  return rows.map((cells) => Object.fromEntries(heads.map((head, at) => [head, cells[at]])));
+}

@@ -1,0 +1,39 @@
+import { Random } from '../../src/core/protocol/random.js';
+import { settings } from '../../src/core/protocol/settings.js';
+import { uniformDelay } from '../../src/testbed/scenario/faults/fault.js';
+import { CompleteGraph } from '../../src/testbed/scenario/topology/links.js';
+import { openSimulator } from '../../test/support/simulator.js';
+
+interface MongeringResult {
+  /** The share of nodes that never heard of the rumor. */
+  readonly residue: number;
+  /** Copies of the rumor sent, over the nodes. */
+  readonly traffic: number;
+}
+
+/** Mongering alone, one rumor in a complete graph without loss: until nothing is under way. `coin`: the chance of going on. */
+export function simulateMongering(nodes: number, coin: number, seed: number): MongeringResult {
+  const random = new Random(seed);
+  const simulator = openSimulator({
+    links: new CompleteGraph(nodes),
+    seed,
+    settings: settings({ coin, antiEntropy: 0, earlyStatus: 0, settleTime: 0 }),
+    linkRule: uniformDelay({ min: 10, max: 100 }, random.fork('delay')),
+  });
+  simulator.runUntil(() => simulator.isQuiet, 1_000_000);
+  simulator.publish(random.fork('source').below(nodes), 'rumor');
+  simulator.runUntil(() => simulator.isQuiet, 1_000_000);
+  return { residue: 1 - simulator.accepted / nodes, traffic: simulator.counters.byKind.rumor.packetsOut / nodes };
+}
+
+export interface Mean {
+  readonly mean: number;
+  /** Half the width of its 95 % interval. */
+  readonly error: number;
+}
+
+export function meanOf(values: readonly number[]): Mean {
+  const mean = values.reduce((sum, value) => sum + value, 0) / values.length;
+  const variance = values.reduce((sum, value) => sum + (value - mean) ** 2, 0) / (values.length - 1);
+  return { mean, error: 1.96 * Math.sqrt(variance / values.length) };
+}

@@ -1,0 +1,271 @@
+import { EventEmitter, once } from 'node:events';
+import { copyFileSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { connect as connectHttp2, type SecureClientSessionOptions } from 'node:http2';
+import { connect, Socket } from 'node:net';
+import { join } from 'node:path';
+import type { TLSSocket } from 'node:tls';
+import { createClient, Status } from 'nice-grpc';
+import { expect, test, vi } from 'vitest';
+import { AccessControl } from '../../../src/api/access/access-control.js';
+import { neededScope } from '../../../src/api/access/method-scopes.js';
+import { TokenFile } from '../../../src/api/access/token-file.js';
+import { REGISTRY } from '../../../src/api/gateway/json.js';
+import { HealthDefinition } from '../../../src/gen/grpc/health/v1/health.js';
+import { newFolder } from '../../support/test-folder.js';
+import { FakeControl } from '../fake-control.js';
+import { byPath } from '../sharing.js';
+import { callError, type NodeClient, startTestServer, stepReader } from '../test-server.js';
+import { connectWith, makeClientFolder, makeTokenFile, startSecureServer } from './secure-server.js';
+
+test.each<[string, string, (client: NodeClient) => Promise<unknown>, readonly string[]]>([
+  ['GetNode', 'GetNode', (client) => client.getNode({}), ['read', 'write', 'admin']],
+  ['SendMessage', 'SendMessage', (client) => client.sendMessage({ text: 'x' }), ['write', 'admin']],
+  ['sharing a file by its path', 'ShareFile', (client) => client.shareFile(byPath('x')), ['admin']],
+  ['Shutdown', 'Shutdown', (client) => client.shutdown({}), ['admin']],
+])('%s is for the scopes that allow it', async (action, method, call, allowed) => {
+  const { server, folder } = await startSecureServer();
+  for (const scope of ['read', 'write', 'admin'] as const) {
+    const answer = call(connectWith(server.address, await makeClientFolder(folder, scope)));
+    const error = await answer.then(
+      () => undefined,
+      () => callError(answer),
+    );
+    expect([scope, error?.code !== Status.PERMISSION_DENIED]).toEqual([scope, allowed.includes(scope)]);
+    if (allowed.includes(scope)) continue;
+    expect(error).toMatchObject({ reason: 'MISSING_SCOPE', facts: { scope } });
+    expect(error?.message).toBe(
+      `${scope === 'read' ? method : action} needs the scope ${error?.facts['needed']}, and yours is ${scope}`,
+    );
+  }
+});
+
+test('a caller cannot give itself a scope', async () => {
+  const { server, folder } = await startSecureServer();
+  const client = connectWith(server.address, await makeClientFolder(folder, 'write'), '', {
+    'peerster-scope': 'admin',
+  });
+  await expect(client.shareFile(byPath('x'))).rejects.toMatchObject({ code: Status.PERMISSION_DENIED });
+});
+
+test('a caller can do less than it may: so a server of networks that forwards calls is no way around the scope of their callers', async () => {
+  const { server, folder } = await startSecureServer();
+  const admin = await makeClientFolder(folder, 'admin');
+  const callAs = (scope: string) =>
+    connectWith(server.address, admin, '', { 'peerster-scope': scope }).shareFile(byPath('x'));
+  await expect(callAs('write')).rejects.toMatchObject({ code: Status.PERMISSION_DENIED });
+  for (const scope of ['admin', 'made up'])
+    await expect(callAs(scope)).rejects.not.toMatchObject({ code: Status.PERMISSION_DENIED });
+});
+
+test('who has no certificate, one of another authority or one that has expired is told so', async () => {
+  const { server, folder } = await startSecureServer();
+  const other = await startSecureServer();
+  const foreign = await makeClientFolder(other.folder, 'admin');
+  const expired = await makeClientFolder(folder, 'admin', 0);
+  const anonymous = newFolder();
+  for (const client of [foreign, anonymous]) copyFileSync(join(folder, 'ca.pem'), join(client, 'ca.pem')); // they know the server
+  for (const [client, reason] of [
+    [
+      connectWith(server.address, foreign),
+      /certificate of alice is of another authority: copy ca.pem, client.pem and client-key.pem/,
+    ],
+    [
+      connectWith(server.address, expired),
+      /certificate of the client expired on \d{4}-\d\d-\d\d: have a new one made by peerster tls client/,
+    ],
+    [
+      connectWith(server.address, anonymous, 'none'),
+      /shown no certificate: connect with ca.pem, client.pem and client-key.pem/,
+    ],
+    [connectWith(server.address, ''), /speaks TLS, and the call came in plain text/],
+  ] as const) {
+    const error = await callError(client.sendMessage({ text: 'x' }));
+    expect(error).toMatchObject({
+      code: Status.UNAUTHENTICATED,
+      reason: 'UNAUTHENTICATED',
+      message: expect.stringMatching(reason),
+    });
+  }
+});
+
+test('a certificate that expires ends what its open connection may do', async () => {
+  const { server, folder } = await startSecureServer();
+  const client = connectWith(server.address, await makeClientFolder(folder, 'read', 1));
+  await client.getNode({});
+  vi.spyOn(Date, 'now').mockReturnValue(Date.now() + 2 * 86_400_000);
+  try {
+    expect(await callError(client.getNode({}))).toMatchObject({ message: expect.stringContaining('expired') });
+  } finally {
+    vi.restoreAllMocks();
+  }
+});
+
+test('a token opens a server with or without TLS, and its line says what it allows', async () => {
+  const tokenFile = makeTokenFile('# for the harness\nread  looks-only # of the dashboard\n\nall-of-it\n');
+  const secure = await startSecureServer({ tokenFile });
+  const plain = await startTestServer(new FakeControl(), { tokenFile });
+  for (const file of ['client.pem', 'client-key.pem']) rmSync(join(secure.folder, file)); // whoever has a token needs none
+  for (const [address, tls] of [
+    [secure.server.address, secure.folder],
+    [plain.server.address, ''],
+  ] as const) {
+    await connectWith(address, tls, 'all-of-it').sendMessage({ text: 'x' });
+    const reader = connectWith(address, tls, 'looks-only');
+    await reader.getNode({});
+    expect(await callError(reader.sendMessage({ text: 'x' }))).toMatchObject({ reason: 'MISSING_SCOPE' });
+    expect(await callError(connectWith(address, tls, 'guessed').getNode({}))).toMatchObject({
+      reason: 'UNAUTHENTICATED',
+      message: expect.stringContaining('the token is not, or no longer, in the file'),
+    });
+  }
+  expect(await callError(plain.client.getNode({}))).toMatchObject({
+    message: expect.stringContaining('the call has no token'),
+  });
+  await expect(startTestServer(new FakeControl(), { tokenFile, host: '0.0.0.0' })).rejects.toThrow(
+    'could read the tokens',
+  );
+});
+
+test('a watch ends when its token is taken back', async () => {
+  const tokenFile = makeTokenFile('read of-bob\nof-alice');
+  const { server } = await startTestServer(new FakeControl(), { tokenFile });
+  const [bob, alice] = ['of-bob', 'of-alice'].map((token) =>
+    stepReader(connectWith(server.address, '', token).watchRumors({ beginning: true })),
+  ) as [ReturnType<typeof stepReader>, ReturnType<typeof stepReader>];
+  await Promise.all([bob.next(), alice.next()]);
+  writeFileSync(tokenFile, 'of-alice');
+  await expect(bob.next()).rejects.toMatchObject({
+    code: Status.UNAUTHENTICATED,
+    details: expect.stringContaining('no longer'),
+  });
+  await connectWith(server.address, '', 'of-alice').sendMessage({ text: 'bob is gone' });
+  expect(await alice.next()).toMatchObject({ event: { $case: 'messages' } });
+});
+
+test('one timer looks after all calls, and none is left after them', () => {
+  const tokenFile = makeTokenFile('secret');
+  const access = new AccessControl(false, new TokenFile(tokenFile));
+  vi.useFakeTimers();
+  try {
+    const answers = Array.from({ length: 3 }, () => new EventEmitter());
+    for (const answer of answers)
+      access.admit({
+        path: '/peerster.v1.NodeService/GetNode',
+        connection: {},
+        socket: new Socket(),
+        authorization: 'secret',
+        answer,
+        end() {},
+      });
+    expect(vi.getTimerCount()).toBe(1);
+    for (const answer of answers) answer.emit('close');
+    vi.advanceTimersByTime(1_000);
+    expect(vi.getTimerCount()).toBe(0);
+  } finally {
+    vi.useRealTimers();
+  }
+});
+
+test.each(['TLSv1.2', 'TLSv1.3'] as const)('who resumes a session of %s is examined again', async (version) => {
+  const { server, folder } = await startSecureServer();
+  const [ca, cert, key] = ['ca.pem', 'client.pem', 'client-key.pem'].map((file) => readFileSync(join(folder, file)));
+  const call = async (options: SecureClientSessionOptions) => {
+    const versions = { minVersion: version, maxVersion: version };
+    const client = connectHttp2(`https://127.0.0.1:${server.port}`, {
+      ca,
+      servername: 'peerster',
+      ...versions,
+      ...options,
+    });
+    const request = client.request({
+      ':method': 'POST',
+      ':path': '/peerster.v1.NodeService/GetNode',
+      'content-type': 'application/grpc',
+    });
+    request.end(Buffer.alloc(5));
+    const [headers] = (await once(request, 'response')) as [Record<string, string>];
+    const session = (client.socket as TLSSocket).getSession();
+    client.destroy();
+    return { refusal: headers['grpc-message'], session };
+  };
+  const { refusal, session } = await call({ cert, key });
+  expect([refusal, session]).toEqual([undefined, expect.any(Buffer)]);
+  expect((await call({ session })).refusal).toContain('shown%20no%20certificate');
+});
+
+test('a token in plain text does not count where the port speaks TLS', async () => {
+  const tokenFile = makeTokenFile('secret');
+  const { server } = await startSecureServer({ tokenFile });
+  expect(await callError(connectWith(server.address, '', 'secret').getNode({}))).toMatchObject({
+    message: expect.stringContaining('plain text'),
+  });
+});
+
+test('a call that breaks off while it is refused ends nothing but itself', async () => {
+  const { server, client } = await startTestServer(new FakeControl(), { tokenFile: join(newFolder(), 'tokens') });
+  const settings = '000000040000000000';
+  const headers = '000009010400000001838604022f78010178'; // POST /x
+  const reset = '00000403000000000100000002'; // with INTERNAL_ERROR
+  const socket = connect(Number(server.address.split(':')[1]), '127.0.0.1');
+  socket.write(
+    `PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n${Buffer.from(settings + headers + reset, 'hex').toString('latin1')}`,
+    'latin1',
+  );
+  expect(await callError(client.getNode({}))).toMatchObject({ reason: 'UNAUTHENTICATED' }); // an error that nobody handles fails the run
+  socket.destroy();
+});
+
+test('probes need no credentials, but a watch does', async () => {
+  const { channel } = await startSecureServer();
+  const health = createClient(HealthDefinition, channel);
+  expect(await health.check({})).toEqual({ status: 1 });
+  await expect(stepReader(health.watch({})).next()).rejects.toMatchObject({ code: Status.UNAUTHENTICATED });
+});
+
+test('refused calls are counted among those of their method, and made-up methods are not', async () => {
+  const ended: [path: string, status: Status][] = [];
+  const calls = {
+    add: () => {},
+    begin:
+      ({ path }: { readonly path: string }) =>
+      (status: Status) =>
+        void ended.push([path, status]),
+  };
+  const { server, folder } = await startSecureServer({ calls });
+  const reader = connectWith(server.address, await makeClientFolder(folder, 'read'));
+  await callError(reader.sendMessage({ text: 'x' }));
+  await callError(connectWith(server.address, '').getNode({}));
+  const session = connectHttp2(`http://${server.address}`);
+  const made = session.request({ ':method': 'POST', ':path': '/made.up/Method', 'content-type': 'application/grpc' });
+  const [headers] = (await once(made, 'response')) as [Record<string, string>];
+  expect(headers['grpc-status']).toBe(String(Status.UNAUTHENTICATED));
+  session.destroy();
+  expect(ended).toEqual([
+    ['/peerster.v1.NodeService/SendMessage', Status.PERMISSION_DENIED],
+    ['/peerster.v1.NodeService/GetNode', Status.UNAUTHENTICATED],
+  ]);
+});
+
+const methods = [...REGISTRY].flatMap((type) =>
+  type.kind === 'service' ? type.methods.map(({ name }) => `/${type.typeName}/${name}`) : [],
+);
+
+test('every method of the API has a scope: without one nobody may call it from another machine', () => {
+  expect(methods).toContain('/peerster.v1.NodeService/SendMessage');
+  expect(methods.filter((path) => neededScope(path) === undefined)).toEqual([]);
+});
+
+test('only probes need no credentials', () => {
+  expect(methods.filter((path) => neededScope(path) === 'public')).toEqual([
+    '/grpc.health.v1.Health/Check',
+    '/grpc.health.v1.Health/List',
+  ]);
+});
+
+test('what ends a node, or takes it into a run, needs the highest scope', () => {
+  const highest = methods.filter((path) => neededScope(path) === 'admin');
+  expect(highest.filter((path) => !path.startsWith('/peerster.v1alpha.AttachmentService/'))).toEqual([
+    '/peerster.v1.NodeService/Shutdown',
+  ]);
+  expect(highest).toContain('/peerster.v1alpha.AttachmentService/Attach');
+});

@@ -1,0 +1,153 @@
+import { readFileSync, writeFileSync } from 'node:fs';
+import type { IncomingHttpHeaders } from 'node:http';
+import { request } from 'node:https';
+import { connect } from 'node:net';
+import { join } from 'node:path';
+import { text } from 'node:stream/consumers';
+import { expect, onTestFinished, test } from 'vitest';
+import { serveWeb } from '../../../src/api/gateway/web-server.js';
+import { newFolder } from '../../support/test-folder.js';
+import { FakeControl } from '../fake-control.js';
+import { ask, call } from '../gateway/test-web-server.js';
+import { startTestServer } from '../test-server.js';
+import { connectWith, makeClientFolder, makeTokenFile, startSecureServer } from './secure-server.js';
+
+interface Answer {
+  readonly status: number | undefined;
+  readonly headers: IncomingHttpHeaders;
+  readonly text: string;
+}
+
+/** Sends a request as curl does: it offers both versions of HTTP, and looks for the address in the certificate. */
+function askSecurely(
+  url: string,
+  folder: string,
+  { body, anonymous = false, headers = {} }: { body?: object; anonymous?: boolean; headers?: IncomingHttpHeaders } = {},
+): Promise<Answer> {
+  const own = anonymous
+    ? {}
+    : { cert: readFileSync(join(folder, 'client.pem')), key: readFileSync(join(folder, 'client-key.pem')) };
+  const options = { ca: readFileSync(join(folder, 'ca.pem')), ...own, ALPNProtocols: ['h2', 'http/1.1'], agent: false };
+  return new Promise((resolve, reject) => {
+    const sent = request(url, {
+      ...options,
+      method: body ? 'POST' : 'GET',
+      headers: { 'content-type': 'application/json', ...headers },
+    });
+    sent.on('response', (response) => {
+      const { statusCode: status, headers: received } = response;
+      text(response).then((body) => resolve({ status, headers: received, text: body }), reject);
+    });
+    sent.on('error', reject).end(body && JSON.stringify(body));
+  });
+}
+
+async function startSecureWeb(port?: number) {
+  const tokenFile = makeTokenFile('secret');
+  const page = join(newFolder(), 'page.html');
+  writeFileSync(page, '<p>the page');
+  const node = await startSecureServer({ tokenFile });
+  const web = await serveWeb(node.server, { page, port: port ?? node.server.port });
+  onTestFinished(() => web.close());
+  return { ...node, web };
+}
+
+test.each([
+  ['on the port of gRPC', undefined],
+  ['on a port of its own', 0],
+])('curl and browsers call over TLS %s, with a certificate of the scope that the method needs', async (_, port) => {
+  const { web, folder, server } = await startSecureWeb(port);
+  expect(web.url).toMatch(/^https:/);
+  const method = `${web.url}/peerster.v1.NodeService/SendMessage`;
+  expect(await askSecurely(method, folder, { body: { text: 'x' } })).toMatchObject({
+    status: 200,
+    text: expect.stringContaining('"id":1'),
+  });
+  const reader = await makeClientFolder(folder, 'read');
+  expect(await askSecurely(method, reader, { body: { text: 'x' } })).toMatchObject({
+    status: 403,
+    text: expect.stringMatching(/SendMessage needs the scope write, and yours is read.*MISSING_SCOPE/),
+  });
+  expect(await askSecurely(method, folder, { body: { text: 'x' }, anonymous: true })).toMatchObject({
+    status: 401,
+    text: expect.stringMatching(/shown no certificate.*UNAUTHENTICATED/),
+  });
+  expect((await connectWith(server.address, folder).getNode({})).node?.name).toBe('ann');
+});
+
+test('a link with a token opens the page, and from then on the browser has the token', async () => {
+  const { web, folder } = await startSecureWeb();
+  const opened = await askSecurely(`${web.url}/?token=secret`, folder, { anonymous: true });
+  expect([opened.status, opened.headers.location]).toEqual([303, './']);
+  const [cookie = ''] = opened.headers['set-cookie'] ?? [];
+  expect(cookie).toMatch(/; HttpOnly; SameSite=Strict; Secure$/);
+  const headers = { cookie: cookie.split(';', 1)[0] as string };
+  expect((await askSecurely(web.url, folder, { anonymous: true, headers })).text).toBe('<p>the page');
+  const method = `${web.url}/peerster.v1.NodeService/GetNode`;
+  expect((await askSecurely(method, folder, { anonymous: true, headers, body: {} })).status).toBe(200);
+  const broken = { cookie: `${headers.cookie}%` };
+  expect((await askSecurely(method, folder, { anonymous: true, headers: broken, body: {} })).status).toBe(401);
+  expect(
+    (
+      await askSecurely(method, folder, {
+        anonymous: true,
+        headers: { ...headers, origin: 'https://evil.example' },
+        body: {},
+      })
+    ).status,
+  ).toBe(403);
+});
+
+test('an old token does not hide a valid certificate, and of two that are valid the wider scope counts', async () => {
+  const { web, folder } = await startSecureWeb();
+  const method = `${web.url}/peerster.v1.NodeService/SendMessage`;
+  const reader = await makeClientFolder(folder, 'read');
+  const cookie = (token: string) => ({ cookie: `peerster-token-${new URL(web.url).port}=${token}` });
+  const send = async (client: string, token: string) =>
+    (await askSecurely(method, client, { headers: cookie(token), body: { text: 'x' } })).status;
+  expect([await send(folder, 'old'), await send(reader, 'old'), await send(reader, 'secret')]).toEqual([200, 403, 200]);
+});
+
+test('a call whose token is taken back ends with the reason', async () => {
+  const tokenFile = makeTokenFile('of-alice\nof-bob');
+  const control = new FakeControl();
+  control.files.shareBytes = async (_, pieces) => {
+    for await (const _piece of pieces);
+    throw new Error('the upload has no end');
+  };
+  const { server } = await startTestServer(control, { tokenFile });
+  const web = await serveWeb(server, { page: 'none', port: server.port });
+  onTestFinished(() => web.close());
+  const send = (path: string, type: string, body: string | Uint8Array | ReadableStream, method = 'POST') =>
+    fetch(`${web.url}${path}`, {
+      method,
+      headers: { authorization: 'Bearer of-bob', 'content-type': type },
+      body,
+      duplex: 'half',
+    } as object);
+  const service = '/peerster.v1.NodeService';
+  const waiting = send(`${service}/AwaitRumors`, 'application/json', '{"origins": [{"origin": "eve", "lastId":8}]}');
+  const upload = send(
+    '/files/film',
+    'application/octet-stream',
+    new ReadableStream({ start: (body) => body.enqueue(Buffer.from('x')) }),
+    'PUT',
+  );
+  const lines = await send(`${service}/WatchRumors`, 'application/json', '{}');
+  const frames = await send(`${service}/WatchEvents`, 'application/connect+json', Buffer.from('\0\0\0\0\x02{}'));
+  writeFileSync(tokenFile, 'of-alice');
+  const reason = /"unauthenticated".*the token is not, or no longer, in the file.*"UNAUTHENTICATED"/;
+  expect((await lines.text()).trimEnd().split('\n').at(-1)).toMatch(reason);
+  expect(await frames.text()).toMatch(reason);
+  for (const answer of await Promise.all([waiting, upload]))
+    expect([answer.status, await answer.text()]).toEqual([401, expect.stringMatching(reason)]);
+});
+
+test('who comes in plain text is led to TLS', async () => {
+  const { server } = await startSecureWeb();
+  const url = `http://${server.address}`;
+  expect(await ask(url)).toMatchObject({ status: 308, headers: { location: `https://${server.address}/` } });
+  expect(await call(url, 'GetNode')).toMatchObject({ status: 401, text: expect.stringContaining('speaks TLS') });
+  const old = connect(Number(new URL(url).port), '127.0.0.1').end('GET / HTTP/1.0\r\n\r\n');
+  expect(await text(old)).toContain(`location: https://${server.address}/`);
+});

@@ -1,0 +1,54 @@
+import { writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { createChannel, createClientFactory, Metadata } from 'nice-grpc';
+import { errorDetailsClientMiddleware } from 'nice-grpc-error-details';
+import { onTestFinished } from 'vitest';
+import { toGrpcCredentials } from '../../../clients/typescript/src/credentials.js';
+import type { AccessScope } from '../../../src/api/access/scope.js';
+import type { ServeOptions } from '../../../src/api/serve-node.js';
+import { CertificateFolder } from '../../../src/api/tls/certificate-folder.js';
+import { issueClient } from '../../../src/api/tls/complete-folder.js';
+import { NodeServiceDefinition } from '../../../src/gen/peerster/v1/node.js';
+import { newFolder } from '../../support/test-folder.js';
+import { FakeControl } from '../fake-control.js';
+import { type NodeClient, startTestServer, type TestServer } from '../test-server.js';
+
+/** A server that speaks TLS, and its folder of certificates. */
+export async function startSecureServer(
+  options: Partial<ServeOptions> = {},
+): Promise<TestServer & { readonly folder: string }> {
+  const folder = newFolder();
+  return { ...(await startTestServer(new FakeControl(), { tls: folder, ...options })), folder };
+}
+
+/** The folder of a client of this scope, made by a server's authority. */
+export async function makeClientFolder(server: string, scope: AccessScope, days = 1): Promise<string> {
+  const folder = newFolder();
+  await issueClient(new CertificateFolder(server), new CertificateFolder(folder), { name: 'alice', scope, days });
+  return folder;
+}
+
+/** The path of a new file of tokens. */
+export function makeTokenFile(text: string): string {
+  const path = join(newFolder(), 'tokens');
+  writeFileSync(path, text);
+  return path;
+}
+
+/** A client with what a folder and a token show. `more`: other metadata of its calls. */
+export function connectWith(
+  address: string,
+  tls: string,
+  token = '',
+  more: Readonly<Record<string, string>> = {},
+): NodeClient {
+  const { channel: credentials, options, metadata } = toGrpcCredentials({ tls, token });
+  const channel = createChannel(address, credentials, options);
+  onTestFinished(() => channel.close());
+  return createClientFactory()
+    .use((call, callOptions) =>
+      call.next(call.request as never, { ...callOptions, metadata: Metadata({ ...metadata, ...more }) }),
+    )
+    .use(errorDetailsClientMiddleware)
+    .create(NodeServiceDefinition, channel);
+}

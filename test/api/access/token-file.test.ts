@@ -1,0 +1,53 @@
+import { rmSync, writeFileSync } from 'node:fs';
+import { afterEach, expect, test, vi } from 'vitest';
+import { TokenFile } from '../../../src/api/access/token-file.js';
+import { makeTokenFile } from './secure-server.js';
+
+afterEach(() => void vi.restoreAllMocks());
+
+const open = (text: string) => new TokenFile(makeTokenFile(text));
+
+test('blanks, comments and the line ends of other systems are no part of a token', () => {
+  const tokens = open('\uFEFF# issue#5\r\n\r\n  read \t one  # of ann\r\ntwo\r\n');
+  expect(['one', 'two', 'read', '', 'two\r'].map((token) => tokens.find(token))).toEqual([
+    'read',
+    'admin',
+    undefined,
+    undefined,
+    undefined,
+  ]);
+});
+
+test.each([
+  ['a scope that has lost its token', 'read\n'],
+  ['a token with a #', 'admin half#half\n'],
+  ['a scope that there is not', 'reader one\n'],
+  ['two tokens on a line', 'read one two\n'],
+])('%s is refused, and allows nothing', (_, text) => {
+  expect(() => open(text)).toThrow(
+    /cannot be used: line 1: (write a token on a line of its own|a token cannot have a #)/,
+  );
+});
+
+test('a wrong line in a file that is in use is reported once, and the tokens of before count until it is mended', () => {
+  const tokens = open('read one\n');
+  const faults: string[] = [];
+  tokens.onFault = (fault) => void faults.push(fault);
+  let now = performance.now();
+  vi.spyOn(performance, 'now').mockImplementation(() => (now += 2_000)); // each search looks at the file
+  const search = () => ['one', 'two'].map((token) => tokens.find(token));
+  expect(search()).toEqual(['read', undefined]);
+  writeFileSync(tokens.path, 'write two\nreader three\n');
+  expect([search(), search()]).toEqual([
+    ['read', undefined],
+    ['read', undefined],
+  ]);
+  expect(faults).toEqual([
+    expect.stringMatching(/its old tokens count until it is mended: line 2: write a token on a line of its own/),
+  ]);
+  writeFileSync(tokens.path, 'write two\n');
+  expect(search()).toEqual([undefined, 'write']);
+  rmSync(tokens.path);
+  expect([search(), search()].flat()).toEqual([undefined, undefined, undefined, undefined]);
+  expect(faults.slice(1)).toEqual([expect.stringMatching(/^no token counts until the token file can be read: ENOENT/)]);
+});

@@ -1,0 +1,119 @@
+import { Status } from 'nice-grpc';
+import { expect, test } from 'vitest';
+import type { StorageControl } from '../../src/node/control/node-control.js';
+import { FakeControl } from './fake-control.js';
+import { callError, type NodeClient, startTestServer } from './test-server.js';
+
+const NOW = { seconds: 0n, nanos: 0 };
+
+test('AwaitRumors returns at once what is there already', async () => {
+  const { client, control } = await startTestServer();
+  for (let i = 0; i < 3; i++) control.accept('bob', 'x');
+  expect(await client.awaitRumors({ origins: [{ origin: 'bob', lastId: 1 }] })).toEqual({
+    origins: [{ origin: 'bob', lastId: 3 }],
+  });
+  expect(await client.awaitRumors({})).toEqual({ origins: [] });
+});
+
+test('AwaitRumors returns once all of the vector is there, and not before', async () => {
+  const { client, control } = await startTestServer();
+  let returned = false;
+  const call = client.awaitRumors({
+    origins: [
+      { origin: 'bob', lastId: 2 },
+      { origin: 'cid', lastId: 1 },
+    ],
+  });
+  void call.then(() => (returned = true));
+  await expect.poll(() => control.listeners).toBe(1);
+  for (const origin of ['bob', 'cid']) control.accept(origin, 'x');
+  control.endTurn();
+  await client.getNode({});
+  expect(returned).toBe(false);
+  control.accept('bob', 'x');
+  control.endTurn();
+  expect((await call).origins).toHaveLength(2);
+  expect(control.listeners).toBe(0);
+});
+
+test.each<[string, (client: NodeClient) => Promise<unknown>]>([
+  ['AwaitRumors', (client) => client.awaitRumors({ origins: [{ origin: 'bob', lastId: 1 }] })],
+  ['SendMessage', (client) => client.sendMessage({ text: 'x' })],
+])('%s answers only once the node has saved what it holds', async (_, call) => {
+  let save = (): void => {};
+  const saved = new Promise<void>((resolve) => (save = resolve));
+  const storage = { folder: 'data', sync: 'always', answers: () => [], saved: () => saved } as Partial<StorageControl>;
+  const { client, control } = await startTestServer(
+    Object.assign(new FakeControl(), { storage: storage as StorageControl }),
+  );
+  control.accept('bob', 'x');
+  let isAnswered = false;
+  const answer = call(client).then(() => (isAnswered = true));
+  for (let turn = 0; turn < 3; turn++) await client.getNode({});
+  expect(isAnswered).toBe(false);
+  save();
+  expect(await answer).toBe(true);
+});
+
+test('after its timeout AwaitRumors says which origins and ids are missing', async () => {
+  const { client, control } = await startTestServer();
+  control.accept('bob', 'x');
+  control.accept('dan', 'x');
+  const origins = [
+    { origin: 'bob', lastId: 4 },
+    { origin: 'dan', lastId: 1 },
+    { origin: 'cid', lastId: 1 },
+  ];
+  const { code, reason, message, facts } = await callError(client.awaitRumors({ origins, timeout: NOW }));
+  expect({ code, reason }).toEqual({ code: Status.DEADLINE_EXCEEDED, reason: 'TIMED_OUT' });
+  expect(message).toBe('still missing: ids 2 to 4 of bob, id 1 of cid');
+  expect(JSON.parse(facts['missing'] as string)).toEqual([
+    { origin: 'bob', first: 2, last: 4 },
+    { origin: 'cid', first: 1, last: 1 },
+  ]);
+  expect(facts['missingOrigins']).toBe('2');
+});
+
+test('the error stays small enough for every client when very much is missing', async () => {
+  const { client } = await startTestServer();
+  const origins = Array.from({ length: 5_000 }, (_, i) => ({ origin: `${'語'.repeat(80)}${i}`, lastId: 1 }));
+  const { message, facts } = await callError(client.awaitRumors({ origins, timeout: NOW }));
+  expect(facts['missingOrigins']).toBe('5000');
+  expect(message).toMatch(/^still missing: id 1 of .*and of 4999 more origins$/s);
+});
+
+test.each([
+  ['an entry without an origin', { origins: [{ origin: '', lastId: 1 }] }],
+  ['a last_id of 0', { origins: [{ origin: 'bob', lastId: 0 }] }],
+  ['a name that no node can have', { origins: [{ origin: 'b'.repeat(256), lastId: 0 }] }],
+  ['a negative timeout', { timeout: { seconds: -1n, nanos: 0 } }],
+  ['a timeout with nonsensical nanos', { timeout: { seconds: 0n, nanos: 2_000_000_000 } }],
+])('AwaitRumors refuses %s', async (_what, request) => {
+  const { client } = await startTestServer();
+  expect(await callError(client.awaitRumors(request))).toMatchObject({
+    code: Status.INVALID_ARGUMENT,
+    reason: 'INVALID_REQUEST',
+  });
+});
+
+test('the longest timeout there is waits', async () => {
+  const { client, control } = await startTestServer();
+  const call = client.awaitRumors({
+    origins: [{ origin: 'bob', lastId: 1 }],
+    timeout: { seconds: 315_576_000_000n, nanos: 0 },
+  });
+  await expect.poll(() => control.listeners).toBe(1);
+  control.accept('bob', 'x');
+  control.endTurn();
+  expect((await call).origins).toEqual([{ origin: 'bob', lastId: 1 }]);
+});
+
+test('a cancelled call waits no longer', async () => {
+  const { client, control } = await startTestServer();
+  const caller = new AbortController();
+  const call = client.awaitRumors({ origins: [{ origin: 'bob', lastId: 1 }] }, { signal: caller.signal });
+  await expect.poll(() => control.listeners).toBe(1);
+  caller.abort();
+  await expect(call).rejects.toMatchObject({ name: 'AbortError' });
+  await expect.poll(() => control.listeners).toBe(0);
+});

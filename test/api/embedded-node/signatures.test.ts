@@ -1,0 +1,203 @@
+import { generateKeyPairSync } from 'node:crypto';
+import { existsSync, mkdirSync, mkdtempSync, readFileSync, rmSync, statSync, utimesSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { describe, expect, test, vi } from 'vitest';
+import { keysCommand } from '../../../src/cli/node/keys.js';
+import type { NodeOptions } from '../../../src/index.js';
+import { KeyListFile, openSigning, parseKeyList } from '../../../src/node/open-signing.js';
+import { FakeIo } from '../../cli/fake-io.js';
+import { refusal } from '../../support/refusal.js';
+import { makeTestFolder } from '../../support/test-folder.js';
+import { startNode } from './test-nodes.js';
+
+const { path: folder } = makeTestFolder();
+
+const start = (name: string, options?: Partial<NodeOptions>) =>
+  startNode(name, { settings: { signatures: 1 }, ...options });
+
+describe('nodes that sign with Ed25519', () => {
+  test('take one another for real, and a name in other hands for forged', async () => {
+    const a = await start('A', { signing: { key: join(folder, 'a.pem') } });
+    const b = await start('B', { peers: [a.gossipAddress] });
+    await b.awaitRumors({ A: (await a.send('one')).id }, { timeout: 10_000 });
+    await a.close();
+    const thief = await start('A', { peers: [b.gossipAddress] });
+    const refused = new Promise((resolve) =>
+      b.onEvent(['dropped'], (event) => event.kind === 'dropped' && resolve(event.reason)),
+    );
+    await thief.send('two');
+    expect(await refused).toBe('forged');
+    await thief.close();
+    const again = await start('A', { peers: [b.gossipAddress], signing: { key: join(folder, 'a.pem') } });
+    await again.send('three'); // where B has not answered in time, under the id of the first text, and then again above it
+    const texts: string[] = [];
+    for await (const { text } of b.watch({ from: 'beginning' })) if (texts.push(text) === 2) break;
+    expect(texts).toEqual(['one', 'three']);
+  });
+
+  test('have their key in the data folder, for its owner only', async () => {
+    const data = join(folder, 'data');
+    mkdirSync(data);
+    await (await start('A', { folders: { data } })).close();
+    const path = join(data, 'sign-key.pem');
+    const pem = readFileSync(path, 'utf8');
+    expect(pem).toMatch(/^-----BEGIN PRIVATE KEY-----/);
+    expect(statSync(path).mode & 0o777).toBe(0o600);
+    await (await start('A', { folders: { data } })).close();
+    expect(readFileSync(path, 'utf8')).toBe(pem);
+  });
+
+  test('sign several texts at once only if their log is lost with their key: else they could give an id twice, and others could not check what follows', () => {
+    const firstRun = { folder: mkdtempSync(join(folder, 'first-')), signingKey: undefined, isNewIncarnation: true };
+    const signsAtOnce = (key: string | undefined, history?: typeof firstRun) =>
+      openSigning('A', { key }, history).isHistoryKnown;
+    expect([signsAtOnce(undefined), signsAtOnce(undefined, firstRun)]).toEqual([true, true]);
+    expect([signsAtOnce(join(folder, 'kept-1.pem')), signsAtOnce(join(folder, 'kept-2.pem'), firstRun)]).toEqual([
+      false,
+      false,
+    ]);
+  });
+
+  test('do not start without the key that has signed for their name, and make no other', async () => {
+    const data = join(folder, 'lost');
+    const path = join(data, 'sign-key.pem');
+    await (await start('V', { folders: { data } })).close();
+    rmSync(path); // nobody has seen it yet
+    const first = await start('V', { folders: { data } });
+    await first.send('one');
+    await first.close();
+    const pem = readFileSync(path);
+    rmSync(path);
+    const advice =
+      'only with the key that it has signed with before: put that key back, or take another name and another data folder';
+    const lost = await refusal(start('V', { folders: { data } }));
+    expect([lost.message, existsSync(path)]).toEqual([
+      `${path} is missing, and others take messages of "V" ${advice}`,
+      false,
+    ]);
+    const other = { key: join(folder, 'other.pem') };
+    writeFileSync(other.key, generateKeyPairSync('ed25519').privateKey.export({ type: 'pkcs8', format: 'pem' }));
+    expect((await refusal(start('V', { folders: { data }, signing: other }))).message).toContain(
+      'other.pem is another key, and others',
+    );
+    writeFileSync(path, pem);
+    expect((await (await start('V', { folders: { data } })).send('two')).id).toBe(2);
+  });
+
+  test('know after a restart whose a name is, also where they hold no text of it', async () => {
+    const data = join(folder, 'verifier');
+    mkdirSync(data);
+    const settings = { signatures: 1, routeRumors: 100 };
+    const first = await start('B', { folders: { data } });
+    const a = await start('A', { settings, peers: [first.gossipAddress], signing: { key: join(folder, 'quiet.pem') } });
+    await first.awaitRumors({ A: 2 }, { timeout: 10_000 });
+    await a.close();
+    await first.close();
+    const b = await start('B', { folders: { data } });
+    const thief = await start('A', { settings, peers: [b.gossipAddress] });
+    const refused = new Promise((resolve) =>
+      b.onEvent(['dropped'], (event) => event.kind === 'dropped' && resolve(event.reason)),
+    );
+    await thief.send('stolen');
+    expect(await refused).toBe('forged');
+    await thief.close();
+    const again = await start('A', { settings, peers: [b.gossipAddress], signing: { key: join(folder, 'quiet.pem') } });
+    await again.send('genuine');
+    await vi.waitFor(() => expect(b.messages().map(({ text }) => text)).toEqual(['genuine']), 10_000);
+  });
+
+  test('warn when they have signed, and no longer do', async () => {
+    const data = join(folder, 'signed');
+    const signer = await start('A', { folders: { data } });
+    await signer.send('one');
+    await signer.close();
+    const warnings: string[] = [];
+    const report = (_level: string, message: string): void => void warnings.push(message);
+    await (await start('A', { folders: { data }, report })).close();
+    expect(warnings).toEqual([]);
+    await (await start('A', { folders: { data }, report, settings: { signatures: 0 } })).close();
+    expect(warnings).toEqual([expect.stringMatching(/^"A" has signed before, .* start it with -sign$/)]);
+  });
+
+  test('refuse a key of another kind, and a list that does not know them', async () => {
+    const [key, keys] = [join(folder, 'bad.pem'), join(folder, 'keys')];
+    writeFileSync(key, 'no key');
+    expect(await refusal(start('A', { signing: { key } }))).toMatchObject({ code: 'UNREADABLE_FILE' });
+    writeFileSync(key, generateKeyPairSync('x25519').privateKey.export({ type: 'pkcs8', format: 'pem' }));
+    expect((await refusal(start('A', { signing: { key } }))).message).toMatch(
+      /bad.pem cannot be used \(it is for x25519/,
+    );
+    writeFileSync(keys, '');
+    const { message } = await refusal(start('A', { signing: { key: join(folder, 'good.pem'), keys } }));
+    expect(message).toMatch(/keys has no key for "A": write "[0-9a-f]{64} A" there, at every node$/);
+    expect((await refusal(start('A', { signing: { keys } }))).message).toMatch(
+      /a new one for each start: add -sign-key=FILE/,
+    );
+  });
+
+  test('take messages of a node that is added to the list while they run', async () => {
+    const team = join(folder, 'growing');
+    const signing = (name: string) => ({ key: join(team, `${name}.pem`), keys: join(team, 'list') });
+    await keysCommand([team, 'A'], new FakeIo({}));
+    const a = await start('A', { signing: signing('A') });
+    await keysCommand([team, 'B'], new FakeIo({}));
+    const b = await start('B', { signing: signing('B'), peers: [a.gossipAddress] });
+    await a.awaitRumors({ B: (await b.send('hello')).id }, { timeout: 10_000 });
+  });
+
+  test('talk with a list that peerster keys has made, and with nobody else', async () => {
+    const io = new FakeIo({});
+    expect(await keysCommand([join(folder, 'team'), 'A', 'B'], io)).toBe(0);
+    expect(await keysCommand([join(folder, 'team'), 'C'], io)).toBe(0);
+    const signing = (name: string) => ({
+      key: join(folder, 'team', `${name}.pem`),
+      keys: join(folder, 'team', 'list'),
+    });
+    const a = await start('A', { signing: signing('A') });
+    const [b, stranger] = [
+      await start('B', { signing: signing('B'), peers: [a.gossipAddress] }),
+      await start('D', { peers: [a.gossipAddress] }),
+    ];
+    const refused = new Promise((resolve) =>
+      a.onEvent(['dropped'], (event) => event.kind === 'dropped' && resolve(event.reason)),
+    );
+    await stranger.send('let me in');
+    expect(await refused).toBe('forged');
+    await a.awaitRumors({ B: (await b.send('hello')).id }, { timeout: 10_000 });
+    expect(a.messages().map(({ text }) => text)).toEqual(['hello']);
+  });
+});
+
+describe('a list of keys', () => {
+  const key = '0f'.repeat(32);
+
+  test('has a key and a name in each line', () => {
+    const keys = parseKeyList(`\uFEFF# ours\n${key} Ann\n\n${key}  Bob the Builder \r\n`, 'keys');
+    expect([...keys.keys()]).toEqual(['Ann', 'Bob the Builder']);
+  });
+
+  test('is read again only where its file has changed, whoever is asked for', () => {
+    const path = join(folder, 'changing');
+    const write = (name: string, changedAt: number): void => {
+      writeFileSync(path, `${key} ${name}\n`);
+      utimesSync(path, changedAt, changedAt);
+    };
+    write('Ann', 1);
+    const keys = new KeyListFile(path);
+    let now = performance.now();
+    vi.spyOn(performance, 'now').mockImplementation(() => (now += 2_000)); // each search may look at the file
+    expect(keys.get('Bob')).toBeUndefined();
+    write('Bob', 1);
+    expect(keys.get('Bob')).toBeUndefined();
+    write('Bob', 2);
+    expect([keys.get('Bob'), keys.get('Ann')]).toEqual([expect.any(Uint8Array), expect.any(Uint8Array)]);
+    vi.restoreAllMocks();
+  });
+
+  test.each([
+    ['Ann', "keys, line 1: write the 64 hex digits of a public key, a blank and the node's name"],
+    [`${key} Ann\n${key} Ann`, 'keys, line 2: "Ann" has a key already; a node has one'],
+  ])('is refused where a line says something else: %s', (text, message) => {
+    expect(() => parseKeyList(text, 'keys')).toThrow(message);
+  });
+});

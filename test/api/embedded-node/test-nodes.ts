@@ -1,0 +1,46 @@
+import { onTestFinished } from 'vitest';
+import { Node, type NodeOptions } from '../../../src/index.js';
+import { openUdpNode, type UdpNodeOptions } from '../../../src/node/udp/open-udp-node.js';
+import type { UdpNode } from '../../../src/node/udp/udp-node.js';
+
+/** A node of the library with short periods, which ends with its test. */
+export async function startNode(name: string, options: Partial<NodeOptions> = {}): Promise<Node> {
+  const node = await Node.open({
+    name,
+    ...options,
+    settings: { antiEntropy: 100, settleTime: 20, ...options.settings },
+  });
+  onTestFinished(() => node.close());
+  return node;
+}
+
+/** A node on a free port, with short periods unless it is given settings. It ends with its test. */
+export async function startUdpNode(name: string, options: Partial<UdpNodeOptions> = {}): Promise<UdpNode> {
+  const node = await openUdpNode({
+    name,
+    gossipAddress: '127.0.0.1:0',
+    settings: { antiEntropy: 50, settleTime: 20 },
+    ...options,
+  });
+  onTestFinished(() => close(node));
+  return node;
+}
+
+/** Resolves once the node has let go of its folder, too. */
+export function close(node: UdpNode): Promise<void> {
+  node.close();
+  return node.closed;
+}
+
+/** Resolves once a node has so many messages. */
+export function untilMessages(node: UdpNode, count: number): Promise<void> {
+  return new Promise((resolve) => {
+    const look = (): void => {
+      if (node.query((core) => core.log.end) < count) return;
+      stop();
+      resolve();
+    };
+    const stop = node.onChange(look);
+    look();
+  });
+}

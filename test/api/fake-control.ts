@@ -1,0 +1,198 @@
+import { setImmediate } from 'node:timers/promises';
+import { Node, type PeerInfo, type Published } from '../../src/core/node.js';
+import type { Peer } from '../../src/core/protocol/context.js';
+import { PeersterError } from '../../src/core/protocol/errors.js';
+import type { EventKind, NodeEvent } from '../../src/core/protocol/events.js';
+import { Random } from '../../src/core/protocol/random.js';
+import { DEFAULT_SETTINGS } from '../../src/core/protocol/settings.js';
+import { type Entry, Log } from '../../src/core/rumors/log.js';
+import type { FileControl, NodeControl } from '../../src/node/control/node-control.js';
+import { SYSTEM_CLOCK } from '../../src/node/udp/system-clock.js';
+import { PacketCounters } from '../../src/wire/packet-counters.js';
+
+/** What a test wants to be different. */
+interface FakeControlOptions {
+  readonly log?: Log;
+  readonly incarnation?: string;
+  /** Whether own ids may be issued from the start. */
+  readonly settled?: boolean;
+}
+
+/** A node with a real log and vector and no network: the test decides what arrives and when. */
+export class FakeControl implements NodeControl {
+  readonly info;
+  readonly clock = SYSTEM_CLOCK;
+  readonly counters = new PacketCounters();
+  readonly files: FileControl = {
+    share: rejectUnsupported,
+    shareBytes: rejectUnsupported,
+    content: () => unsupported(),
+  };
+  sendErrors = 0;
+  readonly log: Log;
+  private readonly nextIds = new Map<string, number>();
+  private readonly peers = new Map<string, PeerInfo>();
+  private readonly addresses = new Map<string, Peer>();
+  private readonly changeListeners = new Set<() => void>();
+  private readonly eventListeners = new Set<{ kinds: ReadonlySet<EventKind>; listener: (event: NodeEvent) => void }>();
+  private readonly closeController = new AbortController();
+  private mayIssueIds: boolean;
+  private acceptedAt = 0;
+
+  constructor({ log = new Log(), incarnation = 'first-run', settled = true }: FakeControlOptions = {}) {
+    this.log = log;
+    this.info = {
+      name: 'ann',
+      incarnation,
+      gossipAddress: '127.0.0.1:5000',
+      uiAddress: '127.0.0.1:10000',
+      startTime: 1_700_000_000_250,
+    };
+    this.node = this.makeNode() as Node;
+    this.mayIssueIds = settled;
+  }
+
+  get closing(): AbortSignal {
+    return this.closeController.signal;
+  }
+
+  /** Watches of the log and the vector, and traces, that are open. */
+  get listeners(): number {
+    return this.changeListeners.size + this.eventListeners.size;
+  }
+
+  settle(): void {
+    this.mayIssueIds = true;
+  }
+
+  /** A rumor comes from another node (or, without `receivedFrom`, is published here). */
+  accept(origin: string, text: string, via?: Peer, kind: Entry['kind'] = 'rumor'): Published {
+    const id = this.nextIds.get(origin) ?? 1;
+    this.nextIds.set(origin, id + 1);
+    const entry = { kind, origin, id, text, destination: undefined, receivedFrom: via, at: ++this.acceptedAt };
+    return { entry, position: this.log.append(entry) };
+  }
+
+  /** Ends a turn: tells those who wait. */
+  endTurn(): void {
+    for (const listener of this.changeListeners) listener();
+  }
+
+  emit(event: NodeEvent): void {
+    for (const { kinds, listener } of this.eventListeners) if (kinds.has(event.kind)) listener(event);
+  }
+
+  receiveBufferErrors(): number | undefined {
+    return 3;
+  }
+
+  command<T>(act: (node: Node) => T): T {
+    if (this.closing.aborted) throw new PeersterError('CLOSED', 'the node is closed');
+    const value = act(this.node);
+    this.endTurn();
+    return value;
+  }
+
+  query<T>(read: (node: Node) => T): T {
+    return read(this.node);
+  }
+
+  async ready(signal: AbortSignal): Promise<void> {
+    for (; !this.mayIssueIds; await setImmediate()) signal.throwIfAborted();
+  }
+
+  onChange(listener: () => void): () => void {
+    this.changeListeners.add(listener);
+    return () => void this.changeListeners.delete(listener);
+  }
+
+  onEvent(kinds: ReadonlySet<EventKind>, listener: (event: NodeEvent) => void): () => void {
+    const subscription = { kinds, listener };
+    this.eventListeners.add(subscription);
+    return () => void this.eventListeners.delete(subscription);
+  }
+
+  async resolve(address: string): Promise<Peer> {
+    const match = /^(.+):(\d+)$/.exec(address);
+    if (match === null) throw new PeersterError('INVALID_ADDRESS', `"${address}" is not an address`, { address });
+    const peer = this.addresses.get(address) ?? { host: match[1] as string, port: Number(match[2]) };
+    this.addresses.set(address, peer);
+    return peer;
+  }
+
+  wallTime(at: number): number {
+    return this.info.startTime + at;
+  }
+
+  close(): void {
+    this.closeController.abort();
+  }
+
+  private readonly node: Node;
+  private readonly idle = idleNode();
+
+  private makeNode(): Partial<Node> {
+    const { idle } = this;
+    const isSettled = (): boolean => this.mayIssueIds;
+    return {
+      get isSettled() {
+        return isSettled();
+      },
+      get files() {
+        return idle.files;
+      },
+      name: 'ann',
+      simple: false,
+      spreading: 'mongering',
+      retransmissionCount: 0,
+      settings: DEFAULT_SETTINGS,
+      log: this.log,
+      publish: (text) => this.publish(text),
+      vector: () => [...this.nextIds].map(([identifier, nextId]) => ({ identifier, nextId })),
+      nextId: (origin) => this.nextIds.get(origin) ?? 1,
+      addPeer: (peer) => this.addPeer(peer),
+      removePeer: (peer) => this.peers.delete(`${peer.host}:${peer.port}`),
+      listPeers: () => [...this.peers.values()],
+      routes: idle.routes,
+      issueRoute: () => {},
+      services: idle.services,
+      neighbours: idle.neighbours,
+    };
+  }
+
+  private publish(text: string): Published {
+    if (text === '') throw new PeersterError('INVALID_TEXT', 'the text is empty');
+    if (Buffer.byteLength(text) > 8_192) throw new PeersterError('TEXT_TOO_LONG', 'the text is longer than 8192 bytes');
+    return this.accept('ann', text);
+  }
+
+  private addPeer(peer: Peer): PeerInfo | undefined {
+    if (`${peer.host}:${peer.port}` === this.info.gossipAddress) return undefined;
+    const info: PeerInfo = { peer, configured: true, heardAt: undefined, dialect: undefined, abilities: 0 };
+    this.peers.set(`${peer.host}:${peer.port}`, info);
+    return info;
+  }
+}
+
+/** A real node that nothing has come to, for what no test sets up. */
+function idleNode(): Node {
+  const outbox = { send: () => {}, sizeOf: () => 0, wants: () => false, emit: () => {} };
+  const place = { address: '127.0.0.1:5000', peers: [], isSelf: () => false };
+  return new Node({
+    name: 'ann',
+    settings: DEFAULT_SETTINGS,
+    random: new Random(1),
+    outbox,
+    simple: false,
+    now: 0,
+    ...place,
+  });
+}
+
+function unsupported(): never {
+  throw new PeersterError('UNSUPPORTED', 'there is no disk');
+}
+
+async function rejectUnsupported(): Promise<never> {
+  unsupported();
+}

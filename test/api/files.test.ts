@@ -1,0 +1,169 @@
+import { spawnSync } from 'node:child_process';
+import { mkdirSync, readdirSync, readFileSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { Status } from 'nice-grpc';
+import { beforeEach, describe, expect, test } from 'vitest';
+import type { Settings } from '../../src/core/protocol/settings.js';
+import type { DownloadFileResponse } from '../../src/gen/peerster/v1/node.js';
+import type { UdpNode } from '../../src/node/udp/udp-node.js';
+import { isEqual, seededBytes } from '../support/bytes.js';
+import { folderForEachTest } from '../support/test-folder.js';
+import { startUdpNode } from './embedded-node/test-nodes.js';
+import { byPath, shareAndDisconnect, streamed } from './sharing.js';
+import { callError, type NodeClient, startTestServer, type TestServer } from './test-server.js';
+
+const MiB = 1_048_576;
+
+let folder: string;
+folderForEachTest((path) => void (folder = path));
+beforeEach(() => {
+  mkdirSync(join(folder, '_SharedFiles'));
+});
+
+async function start(
+  name: string,
+  peers: readonly string[] = [],
+  changes: Partial<Settings> = {},
+): Promise<TestServer<UdpNode>> {
+  const folders = { shared: join(folder, '_SharedFiles'), downloads: join(folder, '_Downloads') };
+  const settings = { routeRumors: 60_000, ...changes };
+  return startTestServer(await startUdpNode(name, { peers, settings, folders }));
+}
+
+/** Two nodes that have a route to one another. */
+async function pair(): Promise<[ann: TestServer<UdpNode>, bob: TestServer<UdpNode>]> {
+  const ann = await start('ann');
+  const bob = await start('bob', [ann.control.info.gossipAddress]);
+  for (const [here, there] of [
+    [ann, 'bob'],
+    [bob, 'ann'],
+  ] as const)
+    await here.client.awaitRumors({ origins: [{ origin: there, lastId: 1 }] });
+  return [ann, bob];
+}
+
+function put(name: string, bytes: Uint8Array): void {
+  writeFileSync(join(folder, '_SharedFiles', name), bytes);
+}
+
+async function share(client: NodeClient, path: string): Promise<string> {
+  return (await client.shareFile(byPath(path))).file?.metahash as string;
+}
+
+async function all<T>(stream: AsyncIterable<T>): Promise<T[]> {
+  const items: T[] = [];
+  for await (const item of stream) items.push(item);
+  return items;
+}
+
+const resultOf = (responses: readonly DownloadFileResponse[]) => responses.at(-1)?.event;
+
+describe('files over gRPC', () => {
+  test('a downloader gives on what it has, also after its result and the source are gone', async () => {
+    const [ann, bob] = await pair();
+    const bytes = seededBytes(2 * MiB + 1);
+    put('film', bytes);
+    const metahash = await share(ann.client, 'film');
+    await all(bob.client.downloadFile({ metahash, name: 'film', sources: ['ann'] }));
+    rmSync(join(folder, '_Downloads'), { recursive: true });
+    ann.control.close();
+    const cid = await start('cid', [bob.control.info.gossipAddress]);
+    await cid.client.awaitRumors({ origins: [{ origin: 'bob', lastId: 1 }] });
+    await bob.client.awaitRumors({ origins: [{ origin: 'cid', lastId: 1 }] });
+    expect(resultOf(await all(cid.client.downloadFile({ metahash, name: 'again', sources: ['bob'] })))?.$case).toBe(
+      'file',
+    );
+    expect(isEqual(readFileSync(join(folder, '_Downloads', 'again')), bytes)).toBe(true);
+  });
+
+  test('what cannot be shared is refused with a line that says why', async () => {
+    const { client } = await start('ann');
+    put('empty', new Uint8Array(0));
+    mkdirSync(join(folder, '_SharedFiles', 'sub'));
+    const missing = await callError(share(client, 'nothing'));
+    expect(missing).toMatchObject({
+      code: Status.NOT_FOUND,
+      reason: 'UNKNOWN_FILE',
+      message: expect.stringContaining('there is no file'),
+    });
+    for (const path of ['empty', 'sub', '../outside', '', '/etc/passwd'])
+      expect(await callError(share(client, path))).toMatchObject({
+        code: Status.INVALID_ARGUMENT,
+        reason: 'INVALID_FILE',
+      });
+    expect(await callError(client.shareFile(streamed('none')))).toMatchObject({ reason: 'INVALID_FILE' });
+    expect(await callError(client.shareFile(streamed('..', seededBytes(1))))).toMatchObject({ reason: 'INVALID_FILE' });
+    async function* headless() {
+      yield { content: { $case: 'data', value: seededBytes(1) } } as const;
+    }
+    expect(await callError(client.shareFile(headless()))).toMatchObject({ reason: 'INVALID_REQUEST' });
+  });
+
+  test('a link in the shared folder is followed, but not out of it, and a FIFO is no file', async () => {
+    const { client } = await start('ann');
+    const shared = join(folder, '_SharedFiles');
+    put('film', seededBytes(5));
+    writeFileSync(join(folder, 'secret'), 'a secret');
+    symlinkSync('film', join(shared, 'inside'));
+    expect(await share(client, 'inside')).toMatch(/^[0-9a-f]{64}$/);
+    symlinkSync(join(folder, 'secret'), join(shared, 'outside'));
+    symlinkSync(folder, join(shared, 'up'));
+    for (const path of ['outside', 'up/secret'])
+      expect(await callError(share(client, path))).toMatchObject({
+        reason: 'INVALID_FILE',
+        message: expect.stringContaining('only what is in there'),
+      });
+    spawnSync('mkfifo', [join(shared, 'pipe')]);
+    expect(await callError(share(client, 'pipe'))).toMatchObject({
+      reason: 'INVALID_FILE',
+      message: 'pipe is not a file',
+    });
+  });
+
+  test('a client that is gone in the middle of a file has shared nothing', async () => {
+    const { client, server } = await start('ann');
+    for (let attempt = 0; attempt < 4; attempt++) await shareAndDisconnect(server.address, 'half', seededBytes(4));
+    expect((await client.listFiles({})).files.map(({ name }) => name)).toEqual([]);
+  });
+
+  test('a download that cannot be says so: no hash, no source, no answer, no such download', async () => {
+    const { client } = await start('ann', [], { dataPatience: 300 });
+    const metahash = 'ab'.repeat(32);
+    expect(await callError(all(client.downloadFile({ metahash: 'xyz', name: 'x', sources: ['bob'] })))).toMatchObject({
+      code: Status.INVALID_ARGUMENT,
+      message: expect.stringContaining('64 hex digits'),
+    });
+    expect(await callError(all(client.downloadFile({ metahash, name: 'x' })))).toMatchObject({
+      code: Status.NOT_FOUND,
+      reason: 'NO_SOURCE',
+    });
+    expect(await callError(all(client.downloadFile({ metahash, name: 'x', sources: ['bob'] })))).toMatchObject({
+      code: Status.DEADLINE_EXCEEDED,
+      reason: 'SOURCES_SILENT',
+      message: expect.stringContaining('there is no route to bob'),
+    });
+    expect(await callError(client.cancelDownload({ metahash }))).toMatchObject({ code: Status.NOT_FOUND });
+    expect(await callError(all(client.readFile({ metahash })))).toMatchObject({ code: Status.NOT_FOUND });
+  });
+
+  test('a download goes on without its caller, is followed by another call, and ends by a cancel', async () => {
+    const { client } = await start('ann', [], { dataPatience: 3_600_000 });
+    const order = { metahash: 'ab'.repeat(32), name: 'x', sources: ['bob'] };
+    for await (const { event } of client.downloadFile(order)) if (event?.$case === 'started') break;
+    const second = client.downloadFile(order)[Symbol.asyncIterator]();
+    expect((await second.next()).value).toEqual({ event: { $case: 'started', value: { name: 'x' } } });
+    expect((await callError(all(client.downloadFile({ ...order, name: 'y' })))).reason).toBe('WRONG_STATE');
+    await client.cancelDownload({ metahash: order.metahash.toUpperCase() });
+    const rest = all({ [Symbol.asyncIterator]: () => second });
+    expect(await callError(rest)).toMatchObject({ code: Status.ABORTED, reason: 'DOWNLOAD_CANCELLED' });
+  });
+
+  test('a name that leads elsewhere is taken as a base name', async () => {
+    const [ann, bob] = await pair();
+    put('film', seededBytes(10_000));
+    const metahash = await share(ann.client, 'film');
+    await all(bob.client.downloadFile({ metahash, name: '../../up/film', sources: ['ann'] }));
+    expect(readdirSync(join(folder, '_Downloads'))).toEqual(['film']);
+    expect(readdirSync(folder).sort()).toEqual(['_Downloads', '_SharedFiles']);
+  });
+});

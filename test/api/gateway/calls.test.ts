@@ -1,0 +1,283 @@
+import { writeFileSync } from 'node:fs';
+import { hostname } from 'node:os';
+import { join } from 'node:path';
+import { gunzipSync } from 'node:zlib';
+import { Status } from 'nice-grpc';
+import { expect, test } from 'vitest';
+import { newFolder } from '../../support/test-folder.js';
+import { callError } from '../test-server.js';
+import { ask, call, startWebServer, talk } from './test-web-server.js';
+
+test('an error has the code, the text and the reason that gRPC gives', async () => {
+  const { client, web } = await startWebServer();
+  const { message, reason } = await callError(client.sendMessage({ text: '' }));
+  const { status, text } = await call(web.url, 'SendMessage', { text: '' });
+  expect(status).toBe(400);
+  expect(JSON.parse(text)).toMatchObject({
+    code: 'invalid_argument',
+    message,
+    details: [{ type: 'google.rpc.ErrorInfo', debug: { reason, domain: 'peerster' } }],
+  });
+});
+
+test('what is no call is answered with what to do', async () => {
+  const { web } = await startWebServer();
+  const method = `${web.url}/peerster.v1.NodeService/GetNode`;
+  const form = { method: 'POST', headers: { 'content-type': 'application/x-www-form-urlencoded' }, body: '{}' };
+  expect(await ask(method, form)).toMatchObject({
+    status: 415,
+    text: expect.stringContaining('"content-type: application/json"'),
+  });
+  expect(await ask(method)).toMatchObject({ status: 405, headers: { allow: 'POST' } });
+  for (const path of ['/none', '//', '/peerster.v1.NodeService/None', '/peerster.v1.NodeService/ShareFile', '/%'])
+    expect([path, (await ask(`${web.url}${path}`, { method: 'POST' })).status]).toEqual([path, 404]);
+});
+
+test('a request that is no JSON, or has what its message has not, is refused with the place', async () => {
+  const { web } = await startWebServer();
+  for (const method of ['SendMessage', 'WatchRumors']) {
+    const { status, text } = await call(web.url, method, { nothing: 1 });
+    expect([status, JSON.parse(text)]).toMatchObject([
+      400,
+      { code: 'invalid_argument', message: expect.stringContaining('nothing') },
+    ]);
+    const broken = { method: 'POST', headers: { 'content-type': 'application/json' }, body: '{' };
+    expect((await ask(`${web.url}/peerster.v1.NodeService/${method}`, broken)).status).toBe(400);
+  }
+});
+
+test.each([
+  ['SendMessage', { txt: 'x' }, 'SendMessageRequest has no field "txt"; it has text, destination, requestId'],
+  ['AwaitRumors', { timeout: 5 }, 'timeout: 5 is not right here; it must be a text such as "1.5s"'],
+  [
+    'ListMessages',
+    { filter: { kind: 'rumor' } },
+    'filter.kind: MessageKind has no value "rumor"; it has MESSAGE_KIND_UNSPECIFIED, ',
+  ],
+])('a wrong request of %s is answered with what would be right', async (method, request, message) => {
+  const { web } = await startWebServer();
+  const { status, text } = await call(web.url, method, request);
+  expect([status, JSON.parse(text).message]).toEqual([400, expect.stringContaining(message)]);
+});
+
+test('a text that is no Unicode is refused, not changed', async () => {
+  const { control, web } = await startWebServer();
+  for (const body of [Buffer.from('{"text":"caf\xe9"}', 'latin1'), '{"text":"\\ud800"}']) {
+    const options = { method: 'POST', headers: { 'content-type': 'application/json' }, body };
+    const { status, text } = await ask(`${web.url}/peerster.v1.NodeService/SendMessage`, options);
+    expect([status, text]).toEqual([400, expect.stringContaining('invalid_argument')]);
+  }
+  expect(control.log.end).toBe(0);
+});
+
+test('a request may be as large as over gRPC, and no larger', async () => {
+  const { client, web } = await startWebServer();
+  const text = 'x'.repeat(4 * 1_024 * 1_024);
+  await expect(client.sendMessage({ text })).rejects.toMatchObject({ code: Status.RESOURCE_EXHAUSTED });
+  for (const method of ['SendMessage', 'WatchRumors']) {
+    const answer = await call(web.url, method, { text });
+    expect([answer.status, JSON.parse(answer.text)]).toMatchObject([429, { code: 'resource_exhausted' }]);
+  }
+  expect(await call(web.url, 'SendMessage', { text: text.slice(100) })).toMatchObject({
+    status: 400,
+    text: expect.stringContaining('TEXT_TOO_LONG'),
+  });
+});
+
+test('a stream has a line of JSON for each response, and an error in its last one', async () => {
+  const { control, web } = await startWebServer();
+  control.accept('bob', 'first\nline');
+  const all = call(web.url, 'WatchRumors', { beginning: true });
+  await expect.poll(() => control.listeners).toBe(1);
+  control.close();
+  const { headers, text } = await all;
+  const lines = text
+    .trimEnd()
+    .split('\n')
+    .map((line) => JSON.parse(line) as unknown);
+  expect(headers['content-type']).toBe('application/x-ndjson');
+  expect(lines).toMatchObject([
+    { subscribed: {} },
+    { messages: { messages: [{ origin: 'bob', text: 'first\nline' }] } },
+    { error: { code: 'unavailable', details: [{ debug: { reason: 'CLOSED' } }] } },
+  ]);
+});
+
+test.each([
+  ['WatchRumors', 'application/json', '{}'],
+  ['WatchEvents', 'application/connect+proto', new Uint8Array(5)],
+  ['AwaitRumors', 'application/json', '{"origins":[{"origin":"bob","lastId":1}]}'],
+])('a caller of %s who is gone ends the call, and nothing is reported', async (method, type, body) => {
+  const { control, web, faults } = await startWebServer();
+  const leaving = new AbortController();
+  const options = { method: 'POST', headers: { 'content-type': type }, body, signal: leaving.signal };
+  const call = fetch(`${web.url}/peerster.v1.NodeService/${method}`, options).then((answer) => answer.text());
+  await expect.poll(() => control.listeners).toBeGreaterThan(0);
+  leaving.abort();
+  await expect(call).rejects.toThrow('aborted');
+  await expect.poll(() => control.listeners).toBe(0);
+  expect(faults).toEqual([]);
+});
+
+test('a call that may take so long answers before, with what is missing', async () => {
+  const { web } = await startWebServer();
+  const answer = await call(
+    web.url,
+    'AwaitRumors',
+    { origins: [{ origin: 'bob', lastId: 1 }] },
+    { 'connect-timeout-ms': 1_000 },
+  );
+  expect([answer.status, answer.text]).toEqual([504, expect.stringContaining('still missing: id 1 of bob')]);
+});
+
+/** Without the port of the server. */
+const OWN_HOSTS = [
+  '127.0.0.1',
+  'localhost',
+  'LocalHost',
+  'peerster.localhost',
+  '[::1]',
+  '192.0.2.7',
+  hostname(),
+  hostname().toUpperCase(),
+];
+const FOREIGN_HOSTS = [
+  'evil.example',
+  'localhost.evil.example',
+  '127.0.0.1.evil.example',
+  'evil.example:80',
+  'a b',
+  'localhost:99999',
+];
+
+test.each([...OWN_HOSTS, 'localhost:1'])('a request for the host %s is answered', async (host) => {
+  const { web } = await startWebServer();
+  expect((await call(web.url, 'GetNode', {}, { host })).status).toBe(200);
+});
+
+test.each(FOREIGN_HOSTS)('a request for the host "%s" is refused, for the page, too', async (host) => {
+  const { web, faults } = await startWebServer();
+  for (const answer of [await call(web.url, 'GetNode', {}, { host }), await ask(web.url, { headers: { host } })]) {
+    expect(answer.status).toBe(403);
+    expect(answer.text.replaceAll('\\"', '"')).toContain(
+      `the host "${host}" is not this machine: use its address, localhost or`,
+    );
+  }
+  expect((await call(web.url, 'GetNode')).status).toBe(200);
+  expect(faults).toEqual([]);
+});
+
+test('a refused call is answered in its own protocol, so that its caller can show why', async () => {
+  const { web } = await startWebServer();
+  const message = expect.stringContaining('pages of http://other.example may not use this API');
+  const headers = { origin: 'http://other.example' };
+  expect(JSON.parse((await call(web.url, 'GetNode', {}, headers)).text)).toEqual({
+    code: 'permission_denied',
+    message,
+  });
+  const { status, body } = await call(
+    web.url,
+    'WatchRumors',
+    {},
+    { ...headers, 'content-type': 'application/connect+proto' },
+  );
+  expect([status, body[0], body.readUInt32BE(1)]).toEqual([200, 2, body.length - 5]);
+  expect(JSON.parse(body.subarray(5).toString())).toEqual({ error: { code: 'permission_denied', message } });
+});
+
+test('a proxy in front may have another name, and hands on what is streamed', async () => {
+  const { web } = await startWebServer(undefined, { origins: ['https://lab.example'] });
+  const { status, headers } = await call(
+    web.url,
+    'GetNode',
+    {},
+    { host: 'lab.example', origin: 'https://lab.example' },
+  );
+  expect([status, headers['x-accel-buffering'], headers['cache-control']]).toEqual([
+    200,
+    'no',
+    'no-cache, no-transform',
+  ]);
+  expect((await call(web.url, 'GetNode', {}, { origin: 'https://lab.example' })).status).toBe(200);
+  expect((await call(web.url, 'GetNode', {}, { host: 'other.example' })).status).toBe(403);
+});
+
+test('a request without a host is refused', async () => {
+  const { web } = await startWebServer();
+  expect(await talk(web.url, 'GET / HTTP/1.0\r\n\r\n')).toMatch(/^HTTP\/1.1 403 .*the host "" is not this machine/s);
+  expect(await talk(web.url, 'GET / HTTP/1.1\r\nHost:\r\nConnection: close\r\n\r\n')).toMatch(/^HTTP\/1.1 403 /);
+  expect(await talk(web.url, 'GET / HTTP/1.1\r\nConnection: close\r\n\r\n')).toMatch(/^HTTP\/1.1 400 /);
+});
+
+test('pages of this server may call it, whatever they write its address like', async () => {
+  const { web } = await startWebServer();
+  const port = new URL(web.url).port;
+  for (const [host, origin] of [
+    [`127.0.0.1:${port}`, web.url],
+    [`LOCALHOST:${port}`, `http://localhost:${port}`],
+    [`[::1]:${port}`, `http://[::1]:${port}`],
+    ['localhost:80', 'http://localhost'],
+  ] as const)
+    expect([origin, (await call(web.url, 'GetNode', {}, { host, origin })).status]).toEqual([origin, 200]);
+});
+
+test.each(['http://evil.example', 'https://127.0.0.1', 'http://127.0.0.1:1', 'null', ''])(
+  'a page of the origin "%s" can neither call nor share nor read',
+  async (origin) => {
+    const { web, control } = await startWebServer();
+    const answers = [
+      await call(web.url, 'SendMessage', { text: 'x' }, { origin }),
+      await ask(`${web.url}/files/x`, { method: 'PUT', headers: { origin }, body: 'x' }),
+      await ask(`${web.url}/files/${'ab'.repeat(32)}`, { headers: { origin } }),
+    ];
+    expect(answers.map(({ status }) => status)).toEqual([403, 403, 403]);
+    expect(control.log.end).toBe(0);
+  },
+);
+
+test('a picture or a link of another site reads no file, but a link may lead to the page', async () => {
+  const { web } = await startWebServer();
+  for (const site of ['cross-site', 'same-site']) {
+    const headers = { 'sec-fetch-site': site };
+    expect((await ask(`${web.url}/files/${'ab'.repeat(32)}`, { headers })).status).toBe(403);
+    expect((await ask(web.url, { headers })).text).toContain('the page was not built');
+  }
+});
+
+const HTML = '<!doctype html><title>Peerster</title>ünï';
+
+/** Where a page will be. */
+function makePagePath(): string {
+  const folder = newFolder();
+  return join(folder, 'page.html');
+}
+
+test('the page is at the root, whatever the query, and compressed for who can read that', async () => {
+  const page = makePagePath();
+  writeFileSync(page, HTML);
+  const { web } = await startWebServer(undefined, { page });
+  for (const path of ['', '/', '/?network=net1']) {
+    const { status, headers, text } = await ask(`${web.url}${path}`);
+    expect([status, headers['content-type'], text]).toEqual([200, 'text/html; charset=utf-8', HTML]);
+  }
+  const compressed = await ask(web.url, { headers: { 'accept-encoding': 'gzip, br' } });
+  expect(gunzipSync(compressed.body).toString()).toBe(HTML);
+  const head = await ask(web.url, { method: 'HEAD' });
+  expect([head.status, head.headers['content-length'], head.text]).toEqual([200, String(Buffer.byteLength(HTML)), '']);
+  expect(await ask(web.url, { method: 'POST' })).toMatchObject({ status: 405, headers: { allow: 'GET, HEAD' } });
+});
+
+test('a page that was not built says so, and is there once it is', async () => {
+  const page = makePagePath();
+  const { web } = await startWebServer(undefined, { page });
+  expect(await ask(web.url)).toMatchObject({ status: 404, text: 'the page was not built: run make build\n' });
+  writeFileSync(page, HTML);
+  expect((await ask(web.url)).text).toBe(HTML);
+});
+
+test('the page names the services of its server', async () => {
+  const page = makePagePath();
+  writeFileSync(page, '<meta name="services" content="">');
+  const { web } = await startWebServer(undefined, { page });
+  expect((await ask(web.url)).text).toMatch(/^<meta name="services" content="(.+ )?peerster\.v1\.NodeService( .+)?">$/);
+});

@@ -1,0 +1,196 @@
+import { once } from 'node:events';
+import { createServer as createHttpServer, get, type IncomingMessage, type RequestListener } from 'node:http';
+import { connect as connectHttp2, createServer as createHttp2Server } from 'node:http2';
+import { type AddressInfo, connect, createServer, type Socket } from 'node:net';
+import { text } from 'node:stream/consumers';
+import { setTimeout as wait } from 'node:timers/promises';
+import { expect, onTestFinished, test } from 'vitest';
+import { requireProgress, serveWeb } from '../../../src/api/gateway/web-server.js';
+import { ConnectionLimit } from '../../../src/api/server/connection-limit.js';
+import { SharedPort } from '../../../src/api/server/shared-port.js';
+import { call, startWebServer, talk } from './test-web-server.js';
+
+/** What every HTTP/2 client begins with, and an empty frame of settings. */
+const HTTP2_START = Buffer.from('PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n\0\0\0\x04\0\0\0\0\0', 'latin1');
+
+test('gRPC and HTTP are answered at once on one port', async () => {
+  const { client, server, web } = await startWebServer();
+  expect(web.url).toBe(`http://${server.address}`);
+  const texts = Array.from({ length: 40 }, (_, number) => `text ${number}`);
+  await Promise.all(
+    texts.map((text, number) =>
+      number % 2 === 0 ? client.sendMessage({ text }) : call(web.url, 'SendMessage', { text }),
+    ),
+  );
+  const { messages } = await client.listMessages({});
+  expect(messages.map(({ text }) => text).sort()).toEqual(texts.sort());
+});
+
+test('a first byte with which both protocols begin decides nothing yet', async () => {
+  const { web } = await startWebServer();
+  expect(await talk(web.url, 'P', 'OST /none HTTP/1.0\r\nHost: localhost\r\n\r\n')).toMatch(/^HTTP\/1.1 404 /);
+  const { port } = new URL(web.url);
+  const socket = connect(Number(port), '127.0.0.1');
+  for (const byte of HTTP2_START)
+    await new Promise((resolve) => socket.write(Buffer.of(byte), () => setImmediate(resolve)));
+  const [settings] = (await once(socket, 'data')) as [Buffer];
+  expect(settings[3]).toBe(4); // the type of a frame of settings
+  socket.destroy();
+});
+
+test('the web server has a port of its own where it is asked to, and where the port of gRPC cannot be shared', async () => {
+  const apart = await startWebServer(undefined, { port: 0 });
+  expect(apart.web.url).not.toContain(apart.server.address);
+  expect((await call(apart.web.url, 'GetNode')).status).toBe(200);
+  expect(await talk(`http://${apart.server.address}`, 'GET / HTTP/1.1\r\nHost: localhost\r\n\r\n')).not.toContain(
+    'HTTP/1.1',
+  );
+  const unshared = await serveWeb({ ...apart.server, listeners: [] }, { page: 'none', port: apart.server.port });
+  expect((await call(unshared.url, 'GetNode')).status).toBe(200);
+  await unshared.close();
+});
+
+test.each(['WatchRumors', 'AwaitRumors'])(
+  'when the node closes, %s ends with a reason, and every connection is gone',
+  async (method) => {
+    const { client, control, server, web } = await startWebServer();
+    const [silent, idle] = [connect(server.port, '127.0.0.1'), await openHttp(web.url)];
+    const request = method === 'AwaitRumors' ? { origins: [{ origin: 'bob', lastId: 1 }] } : {};
+    const open = call(web.url, method, request);
+    await expect.poll(() => control.listeners).toBe(1);
+    const ends = [silent, idle].map((socket) => once(socket.resume(), 'close'));
+    control.close();
+    await Promise.all([server.close(), web.close()]);
+    expect((await open).text).toContain('"reason":"CLOSED"');
+    await Promise.all(ends);
+    await expect(client.getNode({})).rejects.toThrow('UNAVAILABLE');
+  },
+);
+
+test('a stream whose reader has stopped keeps no server from closing', async () => {
+  const { control, server, web } = await startWebServer();
+  for (let i = 0; i < 1_500; i++) control.accept('bob', 'x'.repeat(8_000));
+  const socket = connect(server.port, '127.0.0.1');
+  const body = '{"beginning":true}';
+  socket.write(
+    `POST /peerster.v1.NodeService/WatchRumors HTTP/1.1\r\nHost: localhost\r\nContent-Type: application/json\r\nContent-Length: ${body.length}\r\n\r\n${body}`,
+  );
+  await once(socket, 'readable');
+  control.close();
+  await Promise.all([server.close(), web.close()]);
+  const ended = once(socket, 'close');
+  socket.on('error', () => {}).resume();
+  await ended;
+});
+
+test('a silent connection makes room where too many are open, whichever protocol it speaks', async () => {
+  const http = createHttpServer((_, response) => response.end('from HTTP'));
+  const grpc = createServer((socket) => socket.resume().end('from gRPC')).listen(0, '127.0.0.1');
+  await once(grpc, 'listening');
+  const connections = new ConnectionLimit(2);
+  connections.watchHttp(http);
+  const shared = new SharedPort({ listeners: [grpc], connections });
+  shared.serveHttp(http);
+  const url = `http://127.0.0.1:${(grpc.address() as AddressInfo).port}`;
+  const silent = connect(Number(new URL(url).port), '127.0.0.1').resume();
+  await once(silent, 'connect');
+  const idle = await openHttp(url);
+  const ends = [silent, idle].map((socket) => once(socket, 'close'));
+  expect(await talk(url, HTTP2_START)).toBe('from gRPC');
+  await ends[0];
+  await openHttp(url);
+  await openHttp(url);
+  await ends[1];
+  shared.close();
+  http.closeAllConnections();
+  await once(grpc.close(), 'close');
+});
+
+/** A connection on which HTTP has answered, and which stays open. */
+async function openHttp(url: string): Promise<Socket> {
+  const socket = connect(Number(new URL(url).port), '127.0.0.1');
+  socket.write('GET / HTTP/1.1\r\nHost: localhost\r\n\r\n');
+  await once(socket, 'data');
+  return socket;
+}
+
+test('an open call keeps its connection, and where all have one the newcomer is refused', async () => {
+  const http = createHttpServer(
+    (request, response) => void (request.url === '/end' ? response.end('done') : response.write('first, ')),
+  );
+  new ConnectionLimit(2).watchHttp(http);
+  const port = await new Promise<number>((resolve) =>
+    http.listen(0, '127.0.0.1', () => resolve((http.address() as AddressInfo).port)),
+  );
+  const ask = async (path: string): Promise<IncomingMessage> => {
+    const [response] = (await once(get({ port, path, agent: false }), 'response')) as [IncomingMessage];
+    return response;
+  };
+  const [first, second] = [await ask('/stay'), await ask('/stay')];
+  await expect(ask('/end')).rejects.toThrow('socket hang up');
+  first.destroy();
+  await expect.poll(() => ask('/end').then(text, () => 'refused')).toBe('done');
+  expect(second.destroyed).toBe(false);
+  http.closeAllConnections();
+  http.close();
+});
+
+test('a gRPC connection is idle once its last call is over', async () => {
+  const server = createHttp2Server().listen(0, '127.0.0.1');
+  await once(server, 'listening');
+  new ConnectionLimit(2).watchGrpc(server);
+  server.on('stream', (stream, headers) => {
+    stream.respond();
+    if (headers[':path'] === '/end') stream.end();
+  });
+  const open = async (path: string) => {
+    const session = connectHttp2(`http://127.0.0.1:${(server.address() as AddressInfo).port}`);
+    const call = session.request({ ':path': path }).resume();
+    await once(call, 'response');
+    return { session, call };
+  };
+  const [busy, idle] = [await open('/stay'), await open('/end')];
+  await once(idle.call, 'close');
+  const ended = once(idle.session, 'close');
+  const newest = await open('/stay');
+  await ended;
+  expect(busy.session.destroyed).toBe(false);
+  for (const { session } of [busy, newest]) session.destroy();
+  server.close();
+});
+
+/** ms without a byte. */
+const LIMIT = 500;
+
+/** A connection to a server that requires progress. */
+async function connectTo(answer: RequestListener): Promise<Socket> {
+  const http = createHttpServer({ requestTimeout: 0 }, answer).listen(0, '127.0.0.1');
+  requireProgress(http, LIMIT);
+  await once(http, 'listening');
+  onTestFinished(() => http.close().closeAllConnections());
+  return connect((http.address() as AddressInfo).port, '127.0.0.1');
+}
+
+test('a request whose body does not come is refused with the reason, and its connection closed', async () => {
+  const socket = await connectTo(
+    (request, response) =>
+      void text(request).then(
+        (body) => response.end(body),
+        () => {},
+      ),
+  );
+  socket.write('PUT / HTTP/1.1\r\nHost: localhost\r\nContent-Length: 9\r\n\r\nhalf');
+  expect(await text(socket)).toMatch(/^HTTP\/1.1 408 [^]*the rest of the request has not come within 0.5 s/);
+});
+
+test('a slow body that goes on coming arrives, and an answer may take its time', async () => {
+  const socket = await connectTo((request, response) => {
+    void text(request).then((body) => setTimeout(() => response.end(`got ${body}`), 2 * LIMIT));
+  });
+  socket.write('PUT / HTTP/1.1\r\nHost: localhost\r\nConnection: close\r\nContent-Length: 10\r\n\r\n');
+  for (let at = 0; at < 10; at++) {
+    await wait(LIMIT / 5);
+    socket.write(String(at));
+  }
+  expect(await text(socket)).toContain('got 0123456789');
+});

@@ -1,0 +1,101 @@
+import { once } from 'node:events';
+import { connect } from 'node:net';
+import { join } from 'node:path';
+import { beforeEach, expect, test } from 'vitest';
+import type { UdpNode } from '../../../src/node/udp/udp-node.js';
+import { isEqual, seededBytes } from '../../support/bytes.js';
+import { newFolder } from '../../support/test-folder.js';
+import { startUdpNode } from '../embedded-node/test-nodes.js';
+import { ask, startWebServer } from './test-web-server.js';
+
+let node: UdpNode;
+beforeEach(async () => {
+  const folder = newFolder();
+  node = await startUdpNode('ann', {
+    folders: { shared: join(folder, 'shared'), downloads: join(folder, 'downloads') },
+  });
+});
+
+const put = (url: string, name: string, body: string | Uint8Array) =>
+  ask(`${url}/files/${name}`, { method: 'PUT', body });
+
+test('a file is shared by PUT and comes back by GET, byte for byte', async () => {
+  const { client, web } = await startWebServer(node);
+  const bytes = seededBytes(5_000_001);
+  const { status, text } = await put(web.url, 'film', bytes);
+  const { file } = JSON.parse(text) as { file: { name: string; metahash: string; size: string } };
+  expect([status, file]).toMatchObject([200, { name: 'film', sizeBytes: '5000001' }]);
+  expect((await client.listFiles({})).files).toMatchObject([{ name: 'film', metahash: file.metahash }]);
+  const answer = await ask(`${web.url}/files/${file.metahash.toUpperCase()}`);
+  expect(isEqual(answer.body, bytes)).toBe(true);
+  expect(answer.headers).toMatchObject({
+    'content-length': '5000001',
+    'content-disposition': "attachment; filename*=UTF-8''film",
+  });
+  const head = await ask(`${web.url}/files/${file.metahash}/other`, { method: 'HEAD' });
+  expect([head.headers['content-length'], head.body.length]).toEqual(['5000001', 0]);
+  expect(head.headers['content-disposition']).toBe("attachment; filename*=UTF-8''other");
+});
+
+test.each([
+  ['%3Cscript%3Ealert(1)%3C%2Fscript%3E', 'script>'],
+  ['..%2F..%2Fetc%2Fpasswd', 'passwd'],
+  ['a%22%3B%20x%3D%27b%3B', 'a"; x=\'b;'],
+  ['%F0%9F%A6%8E%20%C3%BC', '🦎 ü'],
+  ['50%25', '50%'],
+  ['a/b', 'b'],
+])('the name %s is taken as %s, and sent back as text', async (path, name) => {
+  const { client, web } = await startWebServer(node);
+  expect((await put(web.url, path, 'x')).status).toBe(200);
+  const [file] = (await client.listFiles({})).files;
+  expect(file?.name).toBe(name);
+  const { headers, text } = await ask(`${web.url}/files/${file?.metahash}`);
+  expect([text, headers['content-type'], headers['x-content-type-options']]).toEqual([
+    'x',
+    'application/octet-stream',
+    'nosniff',
+  ]);
+  const [, sent = ''] =
+    /^attachment; filename\*=UTF-8''([\w%.~!-]+)$/.exec(headers['content-disposition'] as string) ?? [];
+  expect(decodeURIComponent(sent)).toBe(name);
+});
+
+test('what cannot be shared or read is refused with a reason, also while a large file comes', async () => {
+  const { client, web, faults } = await startWebServer(node);
+  for (const [path, body] of [
+    ['..', seededBytes(3_000_000)],
+    ['', seededBytes(3_000_000)],
+    ['empty', ''],
+  ] as const)
+    expect([path, await put(web.url, path, body)]).toMatchObject([
+      path,
+      { status: 400, text: expect.stringContaining('"reason":"INVALID_FILE"') },
+    ]);
+  expect(await put(web.url, '%zz', 'x')).toMatchObject({ status: 400, text: expect.stringContaining('write %25') });
+  expect(await ask(`${web.url}/files/none`)).toMatchObject({
+    status: 404,
+    text: expect.stringContaining('"reason":"UNKNOWN_FILE"'),
+  });
+  expect(await ask(`${web.url}/files/x`, { method: 'DELETE' })).toMatchObject({
+    status: 405,
+    headers: { allow: 'GET, HEAD, PUT' },
+  });
+  expect((await client.listFiles({})).files).toEqual([]);
+  expect(faults).toEqual([]);
+});
+
+test('an upload that breaks off shares nothing, and is no fault', async () => {
+  const { client, server, web, faults } = await startWebServer(node);
+  for (const framing of ['Content-Length: 100\r\n\r\nhalf', 'Transfer-Encoding: chunked\r\n\r\n4\r\nhalf\r\n'])
+    for (const end of ['destroy', 'end'] as const) {
+      const socket = connect(server.port, '127.0.0.1');
+      await new Promise((resolve) =>
+        socket.write(`PUT /files/half HTTP/1.1\r\nHost: localhost\r\n${framing}`, resolve),
+      );
+      socket.resume()[end]();
+      await once(socket, 'close');
+    }
+  expect((await put(web.url, 'whole', 'x')).status).toBe(200);
+  expect((await client.listFiles({})).files.map(({ name }) => name)).toEqual(['whole']);
+  expect(faults).toEqual([]);
+});

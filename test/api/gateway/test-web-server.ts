@@ -1,0 +1,82 @@
+import { request as httpRequest, type IncomingHttpHeaders, type OutgoingHttpHeaders } from 'node:http';
+import { connect } from 'node:net';
+import { buffer, text } from 'node:stream/consumers';
+import { onTestFinished } from 'vitest';
+import { serveWeb, type WebServer } from '../../../src/api/gateway/web-server.js';
+import type { NodeControl } from '../../../src/node/control/node-control.js';
+import type { FakeControl } from '../fake-control.js';
+import { startTestServer, type TestServer } from '../test-server.js';
+
+interface TestWebServer<Control extends NodeControl> extends TestServer<Control> {
+  readonly web: WebServer;
+}
+
+/** A server of a node with a web server on the same port, or on another one. Closed at the end of the test. */
+export async function startWebServer<Control extends NodeControl = FakeControl>(
+  control?: Control,
+  {
+    page = 'none',
+    port,
+    origins,
+  }: { readonly page?: string; readonly port?: number; readonly origins?: readonly string[] } = {},
+): Promise<TestWebServer<Control>> {
+  const node = await startTestServer(control);
+  const web = await serveWeb(node.server, { page, port: port ?? node.server.port, origins });
+  onTestFinished(() => web.close());
+  return { ...node, web };
+}
+
+interface Answer {
+  readonly status: number;
+  readonly headers: IncomingHttpHeaders;
+  readonly body: Buffer;
+  readonly text: string;
+}
+
+/** Sends a request with just these headers, unlike `fetch`. */
+export function ask(
+  url: string,
+  {
+    method = 'GET',
+    headers = {},
+    body,
+  }: { readonly method?: string; readonly headers?: OutgoingHttpHeaders; readonly body?: string | Uint8Array } = {},
+): Promise<Answer> {
+  return new Promise((resolve, reject) => {
+    const request = httpRequest(
+      url,
+      { method, headers, agent: false, path: url.replace(/^http:\/\/[^/]+/, '') || '/' },
+      (response) => {
+        const { statusCode, headers } = response;
+        buffer(response).then(
+          (bytes) => resolve({ status: statusCode as number, headers, body: bytes, text: bytes.toString() }),
+          reject,
+        );
+      },
+    );
+    request.on('error', reject).end(body);
+  });
+}
+
+/** Calls a method of NodeService with JSON. */
+export function call(
+  url: string,
+  method: string,
+  request: object = {},
+  headers: OutgoingHttpHeaders = {},
+): Promise<Answer> {
+  return ask(`${url}/peerster.v1.NodeService/${method}`, {
+    method: 'POST',
+    headers: { 'content-type': 'application/json', ...headers },
+    body: JSON.stringify(request),
+  });
+}
+
+/** Sends bytes on a connection, piece by piece, and returns everything that came until the server closed it. */
+export async function talk(url: string, ...pieces: readonly (string | Uint8Array)[]): Promise<string> {
+  const { hostname, port } = new URL(url);
+  const socket = connect({ host: hostname, port: Number(port), noDelay: true });
+  const answer = text(socket);
+  for (const piece of pieces) await new Promise((resolve) => socket.write(piece, () => setImmediate(resolve)));
+  return answer;
+}

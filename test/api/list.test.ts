@@ -1,0 +1,209 @@
+import { Status } from 'nice-grpc';
+import { expect, test } from 'vitest';
+import { Log } from '../../src/core/rumors/log.js';
+import { type ListMessagesRequest, MessageKind } from '../../src/gen/peerster/v1/node.js';
+import { FakeControl } from './fake-control.js';
+import { callError, type NodeClient, startTestServer } from './test-server.js';
+
+function filled(count: number, options: ConstructorParameters<typeof FakeControl>[0] = {}): FakeControl {
+  const control = new FakeControl(options);
+  for (let i = 0; i < count; i++)
+    control.accept(i % 3 === 0 ? 'bob' : 'cid', `text ${i}`, { host: '127.0.0.1', port: 5001 });
+  return control;
+}
+
+async function allPages(
+  client: NodeClient,
+  request: { pageSize?: number; filter?: { origin?: string; kind?: MessageKind }; newestFirst?: boolean },
+): Promise<string[][]> {
+  const pages: string[][] = [];
+  let pageToken = '';
+  do {
+    const page = await client.listMessages({ ...request, pageToken });
+    pages.push(page.messages.map(({ text }) => text));
+    pageToken = page.nextPageToken;
+  } while (pageToken !== '');
+  return pages;
+}
+
+test('ListMessages tells everything about a message', async () => {
+  const { client, control } = await startTestServer();
+  control.accept('bob', 'from afar', { host: '::1', port: 5001 });
+  control.accept('ann', 'own');
+  control.accept('cid', 'plain', { host: '10.0.0.1', port: 80 }, 'simple');
+  const { messages, nextPageToken, next } = await client.listMessages({});
+  expect(messages[0]).toEqual({
+    kind: MessageKind.MESSAGE_KIND_RUMOR,
+    origin: 'bob',
+    id: 1,
+    text: 'from afar',
+    receivedFrom: '[::1]:5001',
+    acceptTime: { seconds: 1_700_000_000n, nanos: 251_000_000 },
+    number: 1n,
+    destination: '',
+    next: expect.any(String),
+    node: '',
+  });
+  expect((await client.listMessages({ pageToken: messages[0]?.next ?? '' })).messages).toEqual(messages.slice(1));
+  expect(messages[1]).toMatchObject({ origin: 'ann', receivedFrom: '', number: 2n });
+  expect(messages[2]).toMatchObject({ kind: MessageKind.MESSAGE_KIND_SIMPLE, receivedFrom: '10.0.0.1:80' });
+  expect([nextPageToken, Number.parseInt(next)]).toEqual(['', 3]);
+});
+
+test('pages follow one another without a gap and without a repeat', async () => {
+  const { client } = await startTestServer(filled(25));
+  const pages = await allPages(client, { pageSize: 10 });
+  expect(pages.map((page) => page.length)).toEqual([10, 10, 5]);
+  expect(pages.flat()).toEqual(Array.from({ length: 25 }, (_, i) => `text ${i}`));
+});
+
+test('with wait, a page after the last message comes once there is one, or empty in the end', async () => {
+  const control = filled(2);
+  const { client } = await startTestServer(control);
+  const { next } = await client.listMessages({});
+  expect(await client.listMessages({ pageToken: next, wait: { seconds: 0n, nanos: 20e6 } })).toMatchObject({
+    messages: [],
+    next,
+  });
+  const filter = { origin: 'ann' };
+  const page = client.listMessages({ pageToken: next, filter, wait: { seconds: 60n, nanos: 0 } });
+  control.accept('bob', 'of another one');
+  control.accept('ann', 'awaited');
+  expect(await page).toMatchObject({ messages: [{ text: 'awaited' }] });
+  const backwards = client.listMessages({ newestFirst: true, wait: { seconds: 1n, nanos: 0 } });
+  expect(await callError(backwards)).toMatchObject({
+    reason: 'INVALID_REQUEST',
+    message: expect.stringMatching(/leave newest_first out/),
+  });
+});
+
+test('newest_first reads the log backwards, without a gap and without a repeat', async () => {
+  const { client } = await startTestServer(filled(25));
+  const pages = await allPages(client, { pageSize: 10, newestFirst: true });
+  expect(pages.map((page) => page.length)).toEqual([10, 10, 5]);
+  expect(pages.flat()).toEqual(Array.from({ length: 25 }, (_, i) => `text ${24 - i}`));
+});
+
+test('what comes after the first page of newest_first is read from next on, and is in no later page', async () => {
+  const control = filled(5);
+  const { client } = await startTestServer(control);
+  const { nextPageToken: pageToken, next } = await client.listMessages({ pageSize: 3, newestFirst: true });
+  control.accept('bob', 'later');
+  expect((await client.listMessages({ pageToken: next })).messages.map(({ text }) => text)).toEqual(['later']);
+  const { messages, nextPageToken } = await client.listMessages({ pageToken, newestFirst: true });
+  expect(messages.map(({ text }) => text)).toEqual(['text 1', 'text 0']);
+  expect(nextPageToken).toBe('');
+});
+
+test('newest_first finds the private messages among many rumors', async () => {
+  const control = new FakeControl();
+  const texts = ['one', 'two', 'three'];
+  for (const text of texts) {
+    control.accept('bob', text, undefined, 'private');
+    for (let i = 0; i < 5; i++) control.accept('bob', 'a rumor');
+  }
+  const { client } = await startTestServer(control);
+  const filter = { kind: MessageKind.MESSAGE_KIND_PRIVATE };
+  expect(await allPages(client, { pageSize: 2, newestFirst: true, filter })).toEqual([['three', 'two'], ['one']]);
+});
+
+test('newest_first ends where older messages are no longer kept', async () => {
+  const control = filled(10, { log: new Log(10) });
+  const { client } = await startTestServer(control);
+  const { nextPageToken: pageToken } = await client.listMessages({ pageSize: 8, newestFirst: true });
+  for (let i = 0; i < 8; i++) control.accept('bob', 'more');
+  expect(await client.listMessages({ pageToken, newestFirst: true })).toMatchObject({
+    messages: [],
+    nextPageToken: '',
+  });
+});
+
+test('page_size 0 means 100, and over 1,000 means 1,000', async () => {
+  const { client } = await startTestServer(filled(1_200));
+  expect((await client.listMessages({})).messages).toHaveLength(100);
+  expect((await client.listMessages({ pageSize: 2 ** 31 - 1 })).messages).toHaveLength(1_000);
+});
+
+test('a page ends at about 1 MiB', async () => {
+  const { client, control } = await startTestServer();
+  for (let i = 0; i < 300; i++) control.accept('bob', 'x'.repeat(8_192));
+  const pages = await allPages(client, { pageSize: 1_000 });
+  expect(pages.flat()).toHaveLength(300);
+  for (const page of pages) expect(page.length).toBeLessThanOrEqual(130);
+});
+
+test('a page of texts that take three bytes a character is still one that clients accept', async () => {
+  const { client, control } = await startTestServer();
+  for (let i = 0; i < 500; i++) control.accept('bob', '語'.repeat(2_730));
+  expect((await allPages(client, { pageSize: 1_000 })).flat()).toHaveLength(500);
+});
+
+test('a filter by origin and kind gives just what matches', async () => {
+  const control = filled(9);
+  control.accept('bob', 'plain', undefined, 'simple');
+  const { client } = await startTestServer(control);
+  expect((await allPages(client, { pageSize: 2, filter: { origin: 'bob' } })).flat()).toEqual([
+    'text 0',
+    'text 3',
+    'text 6',
+    'plain',
+  ]);
+  expect((await allPages(client, { filter: { kind: MessageKind.MESSAGE_KIND_SIMPLE } })).flat()).toEqual(['plain']);
+  expect((await allPages(client, { filter: { origin: 'cid', kind: MessageKind.MESSAGE_KIND_SIMPLE } })).flat()).toEqual(
+    [],
+  );
+});
+
+test('an empty log is an empty page', async () => {
+  const { client } = await startTestServer();
+  expect(await client.listMessages({})).toMatchObject({ messages: [], nextPageToken: '' });
+});
+
+test.each([
+  ['a negative page_size', { pageSize: -1 }],
+  ['a page_token that is none', { pageToken: 'garbage' }],
+  ['a page_token with a huge number', { pageToken: `${'9'.repeat(30)}.first-run` }],
+  ['a filter by a kind that does not exist', { filter: { kind: MessageKind.UNRECOGNIZED } }],
+  ['a conversation of rumors', { filter: { conversation: 'bob', kind: MessageKind.MESSAGE_KIND_RUMOR } }],
+])('ListMessages refuses %s', async (_what, request) => {
+  const { client } = await startTestServer(filled(3));
+  expect(await callError(client.listMessages(request))).toMatchObject({
+    code: Status.INVALID_ARGUMENT,
+    reason: 'INVALID_REQUEST',
+  });
+});
+
+test('a page that is no longer kept is OUT_OF_RANGE and the error has the oldest position', async () => {
+  const control = filled(10, { log: new Log(10) });
+  const { client } = await startTestServer(control);
+  const { nextPageToken: pageToken } = await client.listMessages({ pageSize: 2 });
+  for (let i = 0; i < 8; i++) control.accept('bob', 'more');
+  expect(await callError(client.listMessages({ pageToken }))).toMatchObject({
+    code: Status.OUT_OF_RANGE,
+    reason: 'POSITION_GONE',
+    facts: { oldest: '9' },
+  });
+});
+
+test('a page_token of an earlier run of the node is OUT_OF_RANGE', async () => {
+  const { client: before } = await startTestServer(filled(5));
+  const { nextPageToken: pageToken } = await before.listMessages({ pageSize: 2 });
+  const { client: after } = await startTestServer(filled(5, { incarnation: 'second-run' }));
+  expect(await callError(after.listMessages({ pageToken }))).toMatchObject({
+    code: Status.OUT_OF_RANGE,
+    reason: 'POSITION_GONE',
+  });
+});
+
+test('a page goes on after the message of its token, in either direction and with any filter', async () => {
+  const { client, control } = await startTestServer(filled(3));
+  const { next: pageToken } = await client.sendMessage({ text: 'mine' });
+  control.accept('bob', 'last');
+  const after = async (more: Partial<ListMessagesRequest>) =>
+    (await client.listMessages({ pageToken, ...more })).messages.map(({ text }) => text);
+  expect(await after({})).toEqual(['last']);
+  expect(await after({ newestFirst: true })).toEqual(['text 2', 'text 1', 'text 0']);
+  expect(
+    await after({ filter: { origin: 'nobody', kind: MessageKind.MESSAGE_KIND_UNSPECIFIED, conversation: '' } }),
+  ).toEqual([]);
+});

@@ -1,0 +1,138 @@
+import { Status } from 'nice-grpc';
+import { expect, test } from 'vitest';
+import { IdempotencyCache } from '../../src/api/server/idempotency-cache.js';
+import { SETTING_NAMES } from '../../src/core/protocol/settings.js';
+import { FakeControl } from './fake-control.js';
+import { callError, startTestServer } from './test-server.js';
+
+test('GetNode tells who the node is and what it has counted', async () => {
+  const { client, control } = await startTestServer();
+  control.accept('bob', 'x');
+  control.counters.countIn('rumor', 118);
+  control.counters.countOut('status', 40);
+  control.counters.countDrop('malformed');
+  control.sendErrors = 2;
+  const { node } = await client.getNode({});
+  expect(node).toMatchObject({
+    name: 'ann',
+    incarnation: 'first-run',
+    gossipAddress: '127.0.0.1:5000',
+    uiAddress: '127.0.0.1:10000',
+    version: '1.2.3',
+    spreading: 'mongering',
+    startTime: { seconds: 1_700_000_000n, nanos: 250_000_000 },
+    oldestNumber: 1n,
+  });
+  expect(node?.counters).toEqual({
+    packets: [
+      { kind: 'rumor', packetsIn: 1n, bytesIn: 118n, packetsOut: 0n, bytesOut: 0n },
+      { kind: 'status', packetsIn: 0n, bytesIn: 0n, packetsOut: 1n, bytesOut: 40n },
+    ],
+    drops: [{ reason: 'malformed', count: 1n }],
+    sendErrors: 2n,
+    receiveBufferErrors: 3n,
+  });
+});
+
+test('GetNode tells every setting with its unit', async () => {
+  const { client } = await startTestServer();
+  const { settings = [] } = (await client.getNode({})).node ?? {};
+  expect(settings.map(({ name }) => name)).toEqual(SETTING_NAMES);
+  expect(settings.find(({ name }) => name === 'coin')).toEqual({ name: 'coin', value: 0.5, unit: 'probability' });
+  expect(settings.every(({ unit }) => unit !== '')).toBe(true);
+});
+
+test('a peer can be added, listed and removed, again and again', async () => {
+  const { client } = await startTestServer();
+  const peer = { address: '127.0.0.1:5001', configured: true, lastHeardTime: undefined, dialect: 0 };
+  expect(await client.addPeer({ address: '127.0.0.1:5001' })).toEqual({ peer });
+  expect(await client.listPeers({})).toEqual({ peers: [peer], nextPageToken: '' });
+  for (let time = 0; time < 2; time++) expect(await client.removePeer({ address: '127.0.0.1:5001' })).toEqual({});
+  expect(await client.listPeers({})).toEqual({ peers: [], nextPageToken: '' });
+});
+
+test.each(['addPeer', 'removePeer'] as const)('%s refuses what is no address, however long', async (method) => {
+  const { client } = await startTestServer();
+  for (const address of ['', 'nonsense', '語'.repeat(500_000)])
+    expect(await callError(client[method]({ address }))).toMatchObject({
+      code: Status.INVALID_ARGUMENT,
+      reason: 'INVALID_ADDRESS',
+    });
+});
+
+test('SendMessage answers with the origin and the id of the message', async () => {
+  const { client, control } = await startTestServer();
+  control.accept('bob', 'first');
+  expect(await client.sendMessage({ text: 'hello' })).toMatchObject({ origin: 'ann', id: 1 });
+  expect(await client.sendMessage({ text: 'again' })).toMatchObject({ id: 2 });
+  expect(control.log.at(1).text).toBe('hello');
+});
+
+test.each([
+  ['an empty text', { text: '' }, Status.INVALID_ARGUMENT, 'INVALID_TEXT'],
+  ['a text over the bound', { text: 'é'.repeat(4_097) }, Status.INVALID_ARGUMENT, 'TEXT_TOO_LONG'],
+  ['a destination without a route', { text: 'x', destination: 'bob' }, Status.NOT_FOUND, 'NO_ROUTE'],
+  [
+    'a request id over the bound',
+    { text: 'x', requestId: 'r'.repeat(129) },
+    Status.INVALID_ARGUMENT,
+    'INVALID_REQUEST',
+  ],
+])('SendMessage refuses %s and publishes nothing', async (_what, request, code, reason) => {
+  const { client, control } = await startTestServer();
+  expect(await callError(client.sendMessage(request))).toMatchObject({ code, reason });
+  expect(control.log.end).toBe(0);
+});
+
+test('SendMessage waits until the node may issue its own ids', async () => {
+  const { client, control } = await startTestServer(new FakeControl({ settled: false }));
+  const answers = [client.sendMessage({ text: 'early' }), client.sendMessage({ text: 'with id', requestId: 'r' })];
+  await client.getNode({});
+  expect(control.log.end).toBe(0);
+  control.settle();
+  expect(new Set((await Promise.all(answers)).map(({ id }) => id))).toEqual(new Set([1, 2]));
+});
+
+test('a repeat with the same request id returns the first answer and publishes nothing', async () => {
+  const { client, control } = await startTestServer();
+  const first = await client.sendMessage({ text: 'once', requestId: 'r1' });
+  expect(await client.sendMessage({ text: 'once', requestId: 'r1' })).toEqual(first);
+  expect(control.log.end).toBe(1);
+  expect(await client.sendMessage({ text: 'once', requestId: 'r2' })).toMatchObject({ id: 2 });
+});
+
+test('a repeat while the first is on its way gets the same answer, also if the first is cancelled', async () => {
+  const { client, control } = await startTestServer(new FakeControl({ settled: false }));
+  const caller = new AbortController();
+  const first = client.sendMessage({ text: 'once', requestId: 'r' }, { signal: caller.signal });
+  const second = client.sendMessage({ text: 'once', requestId: 'r' });
+  await client.getNode({});
+  caller.abort();
+  await expect(first).rejects.toMatchObject({ name: 'AbortError' });
+  control.settle();
+  expect(await second).toMatchObject({ id: 1 });
+  expect(control.log.end).toBe(1);
+});
+
+test('a request id that comes with another text is refused', async () => {
+  const { client, control } = await startTestServer();
+  await client.sendMessage({ text: 'one', requestId: 'r' });
+  expect(await callError(client.sendMessage({ text: 'two', requestId: 'r' }))).toMatchObject({
+    code: Status.INVALID_ARGUMENT,
+    reason: 'REQUEST_ID_REUSED',
+  });
+  expect(control.log.end).toBe(1);
+});
+
+test('what was refused may be tried again under the same request id', async () => {
+  const { client } = await startTestServer();
+  await callError(client.sendMessage({ text: '', requestId: 'r' }));
+  expect(await client.sendMessage({ text: 'right', requestId: 'r' })).toMatchObject({ id: 1 });
+});
+
+test('only so many request ids are remembered, and the oldest goes first', async () => {
+  const answers = new IdempotencyCache<number>(2);
+  const ask = (id: string, answer: number) => answers.answer(id, '', () => Promise.resolve(answer));
+  expect([await ask('a', 1), await ask('b', 2), await ask('c', 3)]).toEqual([1, 2, 3]);
+  expect([await ask('b', 9), await ask('c', 9), await ask('a', 9)]).toEqual([2, 3, 9]);
+});

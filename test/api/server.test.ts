@@ -1,0 +1,220 @@
+import { once } from 'node:events';
+import { connect as connectHttp2 } from 'node:http2';
+import { connect, createServer as createTcpServer } from 'node:net';
+import { createClient, Metadata, Status } from 'nice-grpc';
+import { expect, test, vi } from 'vitest';
+import type { Method } from '../../src/api/method.js';
+import { serveNode } from '../../src/api/serve-node.js';
+import { listen } from '../../src/api/server/listen.js';
+import { reflectionMethods } from '../../src/api/server/reflection.js';
+import { BOUNDS } from '../../src/core/protocol/bounds.js';
+import { PeersterError } from '../../src/core/protocol/errors.js';
+import { HealthDefinition } from '../../src/gen/grpc/health/v1/health.js';
+import { NodeServiceDefinition } from '../../src/gen/peerster/v1/node.js';
+import { FakeControl } from './fake-control.js';
+import { callError, startTestServer, stepReader } from './test-server.js';
+
+/** HealthCheckResponse.ServingStatus. */
+const SERVING = 1;
+const NOT_SERVING = 2;
+const SERVICE_UNKNOWN = 3;
+
+function failure(host: string, port = 0): Promise<unknown> {
+  return serveNode(new FakeControl(), { host, port, version: '1', insecure: false }).then(
+    async (server) => (await server.close(), undefined),
+    (error: unknown) => error,
+  );
+}
+
+test('the real port is reported', async () => {
+  const { server, client } = await startTestServer();
+  expect(server.address).toMatch(/^127\.0\.0\.1:[1-9]\d*$/);
+  expect((await client.getNode({})).node?.name).toBe('ann');
+});
+
+test('a call that is meant for another node, of a network, is refused and not carried out here', async () => {
+  const { client, control } = await startTestServer();
+  const callFor = (name: string) => ({ metadata: Metadata({ 'peerster-node': name }) });
+  expect((await client.getNode({}, callFor('ann'))).node?.name).toBe('ann');
+  for (const name of ['zed', '*']) {
+    const { reason, message } = await callError(client.sendMessage({ text: 'hi' }, callFor(name)));
+    expect([reason, message]).toEqual([
+      'UNKNOWN_NODE',
+      expect.stringContaining(`a single node here, called ann, and the call is for ${name}`),
+    ]);
+  }
+  expect(control.query((node) => node.nextId('ann'))).toBe(1);
+});
+
+test.each(['127.0.0.1', '127.1.2.3', 'localhost', '::1', '[::1]'])('%s is served without a question', async (host) => {
+  expect(await failure(host)).toBeUndefined();
+});
+
+test.each(['0.0.0.0', '::', '192.0.2.1', 'example.org', '127.0.0.1.example.org', '::ffff:192.0.2.1'])(
+  '%s is refused without -insecure',
+  async (host) => {
+    const error = (await failure(host)) as PeersterError;
+    expect(error).toBeInstanceOf(PeersterError);
+    expect(error.code).toBe('INVALID_ADDRESS');
+    expect(error.message).toContain('-insecure');
+  },
+);
+
+test('with -insecure any address of this machine is served', async () => {
+  const { client } = await startTestServer(new FakeControl(), { host: '0.0.0.0', insecure: true });
+  expect((await client.getNode({})).node?.name).toBe('ann');
+});
+
+test('a busy port is one clear error and nothing else', async () => {
+  const other = createTcpServer();
+  const port = await new Promise<number>((resolve) =>
+    other.listen(0, '127.0.0.1', () => resolve((other.address() as { port: number }).port)),
+  );
+  const error = (await failure('127.0.0.1', port)) as PeersterError;
+  other.close();
+  expect(error.code).toBe('INVALID_ADDRESS');
+  expect(error.message).toBe(
+    `cannot serve the UIPort on 127.0.0.1:${port}: the port is in use; choose another with -UIPort, or 0 for any free one`,
+  );
+});
+
+test('a port that another program takes at the same moment is one clear error, too', async () => {
+  const other = createTcpServer();
+  const { server } = await startTestServer();
+  await server.close(); // its port is free now
+  const options = { host: '127.0.0.1', port: server.port, insecure: false, ending: new AbortController() };
+  const calls = { add: () => void other.listen(server.port), begin: () => () => {} }; // between the first look at the port and taking it
+  const [method] = reflectionMethods([]);
+  await expect(listen({ ...options, calls }, [method as Method])).rejects.toMatchObject({
+    code: 'INVALID_ADDRESS',
+    message: expect.stringContaining('the port is in use'),
+  });
+  other.close();
+});
+
+test('an address that this machine does not have is one clear error', async () => {
+  const options = { host: '192.0.2.1', port: 0, version: '1', insecure: true };
+  await expect(serveNode(new FakeControl(), options)).rejects.toMatchObject({
+    code: 'INVALID_ADDRESS',
+    message: 'cannot serve the UIPort on 192.0.2.1:0: this machine has no such address',
+  });
+});
+
+test('a client that leaves all its connections open locks out nobody', async () => {
+  const { server, client } = await startTestServer();
+  const port = Number(server.address.split(':')[1]);
+  const idle = Array.from({ length: BOUNDS.apiConnections }, () => connect(port, '127.0.0.1').on('error', () => {}));
+  await Promise.all(idle.map((socket) => once(socket.resume(), 'connect')));
+  const ended = Promise.race(idle.map((socket) => once(socket, 'close')));
+  expect((await client.getNode({})).node?.name).toBe('ann');
+  await ended;
+  for (const socket of idle) socket.destroy();
+});
+
+test('a connection without a call for ten minutes is closed', async () => {
+  vi.useFakeTimers({ toFake: ['setTimeout', 'clearTimeout', 'Date'] });
+  try {
+    const { server } = await startTestServer();
+    const session = connectHttp2(`http://${server.address}`);
+    await once(session, 'remoteSettings');
+    vi.advanceTimersByTime(600_000);
+    await once(session, 'close');
+  } finally {
+    vi.useRealTimers();
+  }
+});
+
+test('calls are refused on a connection with too many answers that nobody reads', async () => {
+  const { server, control } = await startTestServer();
+  for (let id = 1; id <= 200; id++) control.accept('bob', 'x'.repeat(8_000));
+  const session = connectHttp2(`http://${server.address}`, { settings: { initialWindowSize: 0 } });
+  const refused = new Promise<unknown>((resolve) => {
+    for (let call = 0; call < 200; call++) {
+      const stream = session.request({
+        ':method': 'POST',
+        ':path': `/${NodeServiceDefinition.fullName}/ListMessages`,
+        'content-type': 'application/grpc',
+        te: 'trailers',
+      });
+      stream.on('error', resolve).end(Buffer.alloc(5));
+    }
+  });
+  expect(await refused).toMatchObject({ code: 'ERR_HTTP2_STREAM_ERROR' });
+  session.destroy();
+});
+
+test('when the node closes, every open call ends with UNAVAILABLE', async () => {
+  const { client, control, server } = await startTestServer();
+  const watches = [stepReader(client.watchRumors({})), stepReader(client.watchEvents({}))];
+  for (const watch of watches) await watch.next();
+  const call = client.awaitRumors({ origins: [{ origin: 'bob', lastId: 1 }] });
+  await expect.poll(() => control.listeners).toBe(2);
+  control.close();
+  const ends = [...watches.map((watch) => watch.next()), call];
+  for (const end of await Promise.all(ends.map(callError)))
+    expect(end).toMatchObject({ code: Status.UNAVAILABLE, reason: 'CLOSED' });
+  expect(control.listeners).toBe(0);
+  await server.close();
+});
+
+test('new calls on a closing node are UNAVAILABLE', async () => {
+  const { client, control } = await startTestServer();
+  control.close();
+  expect(await callError(client.sendMessage({ text: 'x' }))).toMatchObject({
+    code: Status.UNAVAILABLE,
+    reason: 'CLOSED',
+  });
+});
+
+test('a text that waits for the node to settle is refused when the node closes', async () => {
+  const control = new FakeControl({ settled: false });
+  const { client } = await startTestServer(control);
+  const call = callError(client.sendMessage({ text: 'x', requestId: 'r' }));
+  await client.getNode({});
+  control.close();
+  expect(await call).toMatchObject({ code: Status.UNAVAILABLE, reason: 'CLOSED' });
+});
+
+test('the server closes although a watcher does not read', async () => {
+  const { client, server, control } = await startTestServer();
+  for (let i = 0; i < 30_000; i++) control.accept('bob', 'x'.repeat(100));
+  await stepReader(client.watchRumors({ beginning: true })).next();
+  control.close();
+  await server.close();
+  await expect(client.getNode({})).rejects.toMatchObject({ code: Status.UNAVAILABLE });
+});
+
+test('closing twice is closing once, and the port is free at once', async () => {
+  const server = await serveNode(new FakeControl(), { host: '127.0.0.1', port: 0, version: '1', insecure: false });
+  await Promise.all([server.close(), server.close()]);
+  expect(await failure('127.0.0.1', Number(server.address.split(':')[1]))).toBeUndefined();
+});
+
+test('health is served, and tells when the node closes', async () => {
+  const { channel, control } = await startTestServer();
+  const health = createClient(HealthDefinition, channel);
+  for (const service of ['', 'peerster.v1.NodeService'])
+    expect(await health.check({ service })).toEqual({ status: SERVING });
+  await expect(health.check({ service: 'none.such' })).rejects.toMatchObject({ code: Status.NOT_FOUND });
+  expect(await health.list({})).toEqual({
+    statuses: { '': { status: SERVING }, 'peerster.v1.NodeService': { status: SERVING } },
+  });
+  expect(await stepReader(health.watch({ service: 'none.such' })).next()).toEqual({ status: SERVICE_UNKNOWN });
+  const watch = stepReader(health.watch({ service: 'peerster.v1.NodeService' }));
+  expect(await watch.next()).toEqual({ status: SERVING });
+  control.close();
+  expect(await watch.next()).toEqual({ status: NOT_SERVING });
+});
+
+test('health says that a node serves once it may issue ids', async () => {
+  const { channel, control } = await startTestServer(new FakeControl({ settled: false }));
+  const health = createClient(HealthDefinition, channel);
+  expect(await health.check({})).toEqual({ status: NOT_SERVING });
+  const watch = stepReader(health.watch({}));
+  expect(await watch.next()).toEqual({ status: NOT_SERVING });
+  control.settle();
+  expect(await watch.next()).toEqual({ status: SERVING });
+  expect(await health.check({})).toEqual({ status: SERVING });
+  control.close();
+  expect(await watch.next()).toEqual({ status: NOT_SERVING });
+});

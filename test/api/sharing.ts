@@ -1,0 +1,46 @@
+import { once } from 'node:events';
+import { connect } from 'node:http2';
+import { ShareFileRequest } from '../../src/gen/peerster/v1/node.js';
+
+/** The requests of ShareFile for a file in the shared folder. */
+export async function* byPath(path: string) {
+  yield { content: { $case: 'path', value: path } } as const;
+}
+
+/** Those for a file that comes along in these pieces. */
+export async function* streamed(name: string, ...pieces: readonly Uint8Array[]) {
+  yield { content: { $case: 'name', value: name } } as const;
+  for (const piece of pieces) yield { content: { $case: 'data', value: piece } } as const;
+}
+
+/**
+ * Begins to share bytes and is gone. Not a client of gRPC, because these are told of the answer first. `metadata`: of the call.
+ */
+export async function shareAndDisconnect(
+  address: string,
+  name: string,
+  bytes: Uint8Array,
+  metadata: Readonly<Record<string, string>> = {},
+) {
+  const session = connect(`http://${address}`);
+  const headers = {
+    ':method': 'POST',
+    ':path': '/peerster.v1.NodeService/ShareFile',
+    'content-type': 'application/grpc',
+    ...metadata,
+  };
+  const call = session.request(headers);
+  call.on('error', () => {}).resume();
+  for await (const request of streamed(name, bytes))
+    await new Promise((resolve) => call.write(toGrpcFrame(ShareFileRequest.encode(request).finish()), resolve));
+  session.destroy();
+  await once(call, 'close');
+}
+
+/** A message as it travels in gRPC. */
+function toGrpcFrame(message: Uint8Array): Uint8Array {
+  const frame = new Uint8Array(5 + message.length);
+  new DataView(frame.buffer).setUint32(1, message.length);
+  frame.set(message, 5);
+  return frame;
+}

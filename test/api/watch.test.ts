@@ -1,0 +1,214 @@
+import * as fc from 'fast-check';
+import { Status } from 'nice-grpc';
+import { expect, test } from 'vitest';
+import { positionOf } from '../../src/api/messages/next.js';
+import { Log } from '../../src/core/rumors/log.js';
+import { MessageKind, type Node } from '../../src/gen/peerster/v1/node.js';
+import { FakeControl } from './fake-control.js';
+import { callError, collect, messagesOf, startTestServer, stepReader } from './test-server.js';
+
+const BEGINNING = { beginning: true } as const;
+
+test('the first response says that the subscription stands, and from where', async () => {
+  const { client, control } = await startTestServer();
+  control.accept('bob', 'before');
+  const watch = stepReader(client.watchRumors({}));
+  const { event, next } = await watch.next();
+  expect(event).toEqual({ $case: 'subscribed', value: { restarted: false, virtualTime: false } });
+  expect(positionOf(next)).toBe(1);
+});
+
+test('live, each message comes in a response of its own with where to resume', async () => {
+  const { client, control } = await startTestServer();
+  const watch = stepReader(client.watchRumors({}));
+  await watch.next();
+  for (const text of ['a', 'b', 'c']) control.accept('bob', text);
+  control.endTurn();
+  const responses = [await watch.next(), await watch.next(), await watch.next()];
+  expect(responses.map((response) => messagesOf(response).map(({ text }) => text))).toEqual([['a'], ['b'], ['c']]);
+  expect(responses.map(({ next }) => positionOf(next))).toEqual([1, 2, 3]);
+});
+
+test('catching up, many messages come in one response, all of them in order', async () => {
+  const { client, control } = await startTestServer();
+  for (let i = 0; i < 1_000; i++) control.accept('bob', String(i));
+  const watch = stepReader(client.watchRumors(BEGINNING));
+  await watch.next();
+  const response = await watch.next();
+  const first = messagesOf(response);
+  expect(first.length).toBeGreaterThan(50);
+  expect(positionOf(response.next)).toBe(first.length);
+  const all = [...first, ...(await collect(watch, 1_000 - first.length))];
+  expect(all.map(({ text }) => text)).toEqual(Array.from({ length: 1_000 }, (_, i) => String(i)));
+});
+
+test('a watch that is cut and resumed where it was loses and repeats nothing', async () => {
+  const bursts = fc.array(
+    fc.record({ accepted: fc.integer({ min: 1, max: 60 }), read: fc.integer({ min: 0, max: 3 }) }),
+    {
+      minLength: 1,
+      maxLength: 8,
+    },
+  );
+  const { client, control } = await startTestServer();
+  await fc.assert(
+    fc.asyncProperty(bursts, async (steps) => {
+      let { next = '' } = (await client.getNode({})).node ?? {};
+      const seen: number[] = [];
+      const first = control.log.end;
+      const take = async (responses: number): Promise<void> => {
+        for await (const response of client.watchRumors({ next })) {
+          seen.push(...messagesOf(response).map(({ number }) => Number(number)));
+          next = response.next;
+          if (responses-- === 0 || positionOf(next) === control.log.end) break;
+        }
+      };
+      for (const { accepted, read } of steps) {
+        for (let i = 0; i < accepted; i++) control.accept('bob', 'x');
+        control.endTurn();
+        await take(read);
+      }
+      await take(Number.POSITIVE_INFINITY);
+      expect(seen).toEqual(Array.from({ length: control.log.end - first }, (_, i) => first + i + 1));
+    }),
+    { numRuns: 10 },
+  );
+});
+
+test('a filter gives what matches, live and catching up, and goes on after what does not', async () => {
+  const { client, control } = await startTestServer();
+  for (let i = 0; i < 500; i++) control.accept(i % 100 === 0 ? 'bob' : 'cid', String(i));
+  const watch = stepReader(client.watchRumors({ ...BEGINNING, filter: { origin: 'bob' } }));
+  expect((await collect(watch, 5)).map(({ text }) => text)).toEqual(['0', '100', '200', '300', '400']);
+  control.accept('cid', 'no');
+  control.accept('bob', 'yes');
+  control.endTurn();
+  const response = await watch.next();
+  expect(messagesOf(response).map(({ text }) => text)).toEqual(['yes']);
+  expect(positionOf(response.next)).toBe(502);
+});
+
+test('a filter that matches nothing in a long log still leaves others their turn and marks progress', async () => {
+  const { client, control } = await startTestServer();
+  for (let i = 0; i < 30_000; i++) control.accept('cid', 'x');
+  const progressInterval = { seconds: 0n, nanos: 100_000_000 };
+  const watch = stepReader(client.watchRumors({ ...BEGINNING, filter: { origin: 'bob' }, progressInterval }));
+  await watch.next();
+  let response = await watch.next();
+  while (positionOf(response.next) !== 30_000) response = await watch.next();
+  expect(response.event).toEqual({ $case: 'progress', value: {} });
+});
+
+test('an idle watch marks its progress', async () => {
+  const { client } = await startTestServer();
+  const watch = stepReader(client.watchRumors({ progressInterval: { seconds: 0n, nanos: 100_000_000 } }));
+  await watch.next();
+  for (let i = 0; i < 2; i++) expect((await watch.next()).event).toEqual({ $case: 'progress', value: {} });
+});
+
+/** `next` after so many messages of a node. */
+async function nextOf(texts: readonly string[], incarnation = 'first-run'): Promise<string> {
+  const control = new FakeControl({ incarnation });
+  for (const text of texts) control.accept('bob', text);
+  return (await (await startTestServer(control)).client.getNode({})).node?.next ?? '';
+}
+
+test.each([
+  ['an earlier run', () => nextOf(['old'], 'zeroth-run')],
+  ['a log that was longer before it was restored from a backup', () => nextOf(['new', 'and lost'])],
+  ['a log that has gone on in another way since then', () => nextOf(['lost'])],
+])('who was reading %s is served from the beginning of this log, and hears so', async (_what, next) => {
+  const { client, control } = await startTestServer();
+  control.accept('bob', 'new');
+  const watch = stepReader(client.watchRumors({ next: await next() }));
+  expect((await watch.next()).event).toEqual({ $case: 'subscribed', value: { restarted: true, virtualTime: false } });
+  expect((await collect(watch, 1)).map(({ text }) => text)).toEqual(['new']);
+});
+
+test('where what follows is no longer kept, it is OUT_OF_RANGE and the error has the number of the oldest message', async () => {
+  const control = new FakeControl({ log: new Log(10) });
+  const { client } = await startTestServer(control);
+  const { next } = (await client.getNode({})).node as Node;
+  for (let i = 0; i < 40; i++) control.accept('bob', 'x');
+  expect(await callError(stepReader(client.watchRumors({ next })).next())).toMatchObject({
+    code: Status.OUT_OF_RANGE,
+    reason: 'POSITION_GONE',
+    facts: { oldest: String(control.log.oldest + 1) },
+  });
+});
+
+test('a watcher that falls behind what is kept is told so', async () => {
+  const control = new FakeControl({ log: new Log(2_000) });
+  const { client } = await startTestServer(control);
+  const watch = stepReader(client.watchRumors({}));
+  await watch.next();
+  await client.getNode({});
+  for (let i = 0; i < 5_000; i++) control.accept('bob', 'x');
+  control.endTurn();
+  expect(await callError(watch.rest())).toMatchObject({ code: Status.OUT_OF_RANGE, reason: 'POSITION_GONE' });
+});
+
+test.each([
+  ['a next that nobody returned', { next: '17' }, Status.INVALID_ARGUMENT, 'INVALID_REQUEST'],
+  [
+    'a progress_interval under 100 ms',
+    { progressInterval: { seconds: 0n, nanos: 99_000_000 } },
+    Status.INVALID_ARGUMENT,
+    'INVALID_REQUEST',
+  ],
+  [
+    'a negative progress_interval',
+    { progressInterval: { seconds: -5n, nanos: 0 } },
+    Status.INVALID_ARGUMENT,
+    'INVALID_REQUEST',
+  ],
+  [
+    'a kind that does not exist',
+    { filter: { kind: MessageKind.UNRECOGNIZED } },
+    Status.INVALID_ARGUMENT,
+    'INVALID_REQUEST',
+  ],
+])('WatchRumors refuses %s', async (_what, request, code, reason) => {
+  const { client } = await startTestServer();
+  expect(await callError(stepReader(client.watchRumors(request)).next())).toMatchObject({ code, reason });
+});
+
+test('the longest progress_interval there is does not wake the watch all the time', async () => {
+  const { client, control } = await startTestServer();
+  const watch = stepReader(client.watchRumors({ progressInterval: { seconds: 315_576_000_000n, nanos: 0 } }));
+  await watch.next();
+  control.accept('bob', 'first thing to come');
+  control.endTurn();
+  expect((await watch.next()).event?.$case).toBe('messages');
+});
+
+test('a watcher that does not read lags, holds nothing, and then gets everything', async () => {
+  const control = new FakeControl();
+  let furthest = 0;
+  const read = control.log.at.bind(control.log);
+  control.log.at = (position) => read((furthest = Math.max(furthest, position)));
+  const { client } = await startTestServer(control);
+  const watch = stepReader(client.watchRumors({}));
+  await watch.next();
+  for (let i = 0; i < 5_000; i++) {
+    control.accept('bob', 'x'.repeat(1_000));
+    if (i % 250 === 0) {
+      control.endTurn();
+      await client.listPeers({}); // lets the stream take what it will
+    }
+  }
+  expect(furthest).toBeLessThan(2_500);
+  const all = await collect(watch, 5_000);
+  expect(all.every(({ number }, index) => Number(number) === index + 1)).toBe(true);
+});
+
+test('nothing listens any longer once the watchers have gone', async () => {
+  const { client, control } = await startTestServer();
+  const callers = Array.from({ length: 3 }, () => new AbortController());
+  const watches = callers.map(({ signal }) => stepReader(client.watchRumors({}, { signal })));
+  await Promise.all(watches.map((watch) => watch.next()));
+  expect(control.listeners).toBe(1);
+  for (const caller of callers) caller.abort();
+  await Promise.allSettled(watches.map((watch) => watch.next()));
+  await expect.poll(() => control.listeners).toBe(0);
+});

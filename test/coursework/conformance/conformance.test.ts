@@ -1,0 +1,146 @@
+import { describe, expect, test } from 'vitest';
+import { lineViolation, wireViolations } from '../../../src/coursework/conformance/passive.js';
+import type { Requirement } from '../../../src/coursework/conformance/requirement.js';
+import { type Attempt, runWithRetries, sumUp } from '../../../src/coursework/conformance/run-conformance.js';
+import { fromHex } from '../../wire/support/hex.js';
+import { encodeVectors } from '../../wire/support/vectors.js';
+
+const EVIDENCE = { expected: 'x', bytes: undefined, seen: '', entries: [] };
+
+/** An attempt that showed `kept` and `broken`. */
+function play(kept: readonly Requirement[], broken: readonly Requirement[]): Attempt {
+  const evidence = new Map(broken.map((requirement) => [requirement, EVIDENCE]));
+  return {
+    kept: new Set(kept),
+    violations: evidence,
+    unchecked: undefined,
+    excessiveLag: undefined,
+    hasSent: true,
+    hasPrinted: true,
+    foreignDatagram: undefined,
+    failures: [],
+  };
+}
+
+const after = (...plays: readonly Attempt[]) => sumUp(plays, ['F3', 'F15'], 3);
+
+describe('what several attempts say together', () => {
+  test('nothing broken is settled at once', () => {
+    const together = after(play(['F3', 'F15'], []));
+    expect(together.isSettled).toBe(true);
+    expect([...together.kept]).toEqual(['F3', 'F15']);
+    expect(together.violations.size).toBe(0);
+  });
+
+  test('broken so many times is broken, and not before', () => {
+    expect(after(play([], ['F3']), play([], ['F3'])).isSettled).toBe(false);
+    const together = after(play([], ['F3']), play([], ['F3']), play([], ['F3']));
+    expect([...together.violations.keys()]).toEqual(['F3']);
+  });
+
+  test('kept once is never broken', () => {
+    const together = after(play([], ['F3']), play(['F3', 'F15'], []), play([], ['F3']), play([], ['F3']));
+    expect(together.violations.size).toBe(0);
+    expect([...together.flaky]).toEqual(['F3']);
+  });
+
+  test('a requirement that another one hid is not taken for kept', () => {
+    const plays = [play([], ['F3']), play([], ['F15']), play([], ['F15'])];
+    expect(after(...plays).isSettled).toBe(false);
+    expect([...after(...plays, play([], ['F15'])).violations.keys()]).toEqual(['F15']);
+  });
+
+  test('what is looked at in all attempts is kept where it is not broken', () => {
+    const together = after(play(['F3', 'F15'], ['W5']), play(['F3', 'F15'], []));
+    expect(together.isSettled).toBe(true);
+    expect([...together.flaky]).toEqual(['W5']);
+  });
+
+  test('attempts come to an end', () => {
+    const plays = Array.from({ length: 9 }, (_, i) => play([], [`Q${i + 1}` as Requirement]));
+    const together = sumUp(
+      plays,
+      plays.map((_, i) => `Q${i + 1}` as Requirement),
+      3,
+    );
+    expect(together.isSettled).toBe(true);
+    expect(together.violations.size).toBe(0);
+  });
+});
+
+test('a program that failed is not tried again, however busy the machine', async () => {
+  const check = { requirements: { F3: 'x' } as Record<Requirement, string>, run: async () => {} };
+  const failed: Attempt = { ...play([], ['F3']), excessiveLag: 900, failures: ['it ended with status 2'] };
+  const { failures, violations } = await runWithRetries(check, async () => failed, { attempts: 3, toleratesLag: true });
+  expect(failures).toEqual(failed.failures);
+  expect([...violations.keys()]).toEqual(['F3']);
+});
+
+describe('the form of datagrams', () => {
+  const packets = encodeVectors.filter(({ name }) => !/\.(empty|two)$/.test(name) || name.includes('status'));
+
+  test.each(packets.map((vector) => [vector.name, vector.hex]))(
+    '%s, as the Go codec writes it, breaks nothing',
+    (_name, bytes) => {
+      expect(wireViolations(fromHex(bytes))).toEqual([]);
+    },
+  );
+
+  test.each([
+    ['W1', 'the length of a field is wrong', '120c0a0141'],
+    ['W2', 'two messages', '12080a014110011a01781a00'],
+    ['W2', 'no message', ''],
+    ['W4', 'a field of another year', '12080a014110011a01784a00'],
+    ['W5', 'the id comes before the origin', '120810010a01411a0178'],
+    ['W6', 'the text is left out', '12050a01411001'],
+    ['W14', 'the id has two bytes where one does', '12090a01411081001a0178'],
+  ])('%s: %s', (requirement, _what, bytes) => {
+    expect(wireViolations(fromHex(bytes)).map(([broken]) => broken)).toEqual([requirement]);
+  });
+
+  test('W17: more bytes than a datagram carries', () => {
+    expect(wireViolations(new Uint8Array(65_508)).map(([broken]) => broken)).toEqual(['W17']);
+  });
+});
+
+describe('the form of lines', () => {
+  test.each([
+    'RUMOR origin A from 127.0.0.1:5000 ID 1 contents hello  there',
+    'RUMOR origin A from 127.0.0.1:5000 ID 1 contents',
+    'STATUS from 127.0.0.1:5000',
+    'STATUS from 127.0.0.1:5000 peer A nextID 2 peer B nextID 1',
+    'PEERS',
+    'PEERS 127.0.0.1:5000,127.0.0.1:5001',
+    'a line of its own',
+    'PEERSONAL',
+  ])('%s', (line) => {
+    expect(lineViolation(line)).toBeUndefined();
+  });
+
+  test.each([
+    ['O1', 'PEERS 127.0.0.1:5000 '],
+    ['O8', 'PEERS 127.0.0.1:5000, 127.0.0.1:5001'],
+    ['O6', 'RUMOR origin A from A ID 1 contents x'],
+    ['O7', 'STATUS from 127.0.0.1:5000 origin A nextID 2'],
+    ['O12', 'DSDV A: 127.0.0.1:5000:'],
+  ])('%s: %s', (requirement, line) => {
+    expect(lineViolation(line)?.[0]).toBe(requirement);
+  });
+
+  test.each([
+    'CLIENT MESSAGE',
+    'SIMPLE MESSAGE ?',
+    'RUMOR origin ?',
+    'STATUS from ?',
+    'PEERS ?',
+    'MONGERING ?',
+    'FLIPPED COIN ?',
+    'IN SYNC WITH ?',
+    'DSDV ?',
+    'PRIVATE ?',
+  ])('%s: the expected line is shown, and is a right one', (line) => {
+    const [, example = ''] = /^a line like "(.+)"$/.exec(lineViolation(line)?.[1] ?? '') ?? [];
+    expect(example).toMatch(new RegExp(`^${line.replace(' ?', '')} `));
+    expect(lineViolation(example)).toBeUndefined();
+  });
+});

@@ -1,0 +1,223 @@
+import { describe, expect, test } from 'vitest';
+import { REQUIREMENTS as REQUIREMENT_NAMES } from '../../../src/coursework/conformance/checks/all.js';
+import {
+  conformanceReport,
+  conformanceToJson,
+  conformanceToJunit,
+  evidenceLines,
+  nextStep,
+} from '../../../src/coursework/conformance/report.js';
+import { CHAPTERS, type Requirement } from '../../../src/coursework/conformance/requirement.js';
+import type {
+  ConformanceResult,
+  RequirementResult,
+  RequirementState,
+} from '../../../src/coursework/conformance/run-conformance.js';
+import { plainText } from '../../../src/testbed/report/terminal/board.js';
+
+const FAILURE = 'the node has ended: it ended with status 2; it wrote last:\n  panic: no such <map>';
+const REQUIREMENTS: ConformanceResult['requirements'] = [
+  { requirement: 'G4', state: 'kept', about: 'holds back', note: '', evidence: undefined },
+  {
+    requirement: 'G5',
+    state: 'broken',
+    about: 'answers <all> rumors',
+    note: '',
+    evidence: {
+      expected: 'a Status',
+      hex: '1a090a070a03416e6e1002',
+      words: 'status { want { identifier "Ann", next_id 2 } }',
+      seen: '',
+      entries: [
+        {
+          at: 12,
+          kind: 'sent',
+          peer: '127.0.0.1:4000',
+          hex: '120e0a03416e6e10011a0568656c6c6f',
+          words: 'rumor { origin "Ann", id 1, text "hello" }',
+        },
+        { at: 13, kind: 'line', text: 'RUMOR \u001b[31m' },
+      ],
+    },
+  },
+  { requirement: 'L1', state: 'not-judged', about: '', note: 'advice', evidence: undefined },
+  { requirement: 'L2', state: 'not-judged', about: '', note: 'advice', evidence: undefined },
+];
+const RESULT: ConformanceResult = { failures: [], requirements: REQUIREMENTS };
+const EVIDENCE = [
+  'BROKEN  G5  answers <all> rumors',
+  '  expected  a Status',
+  '            status { want { identifier "Ann", next_id 2 } }',
+  '            1a090a070a03416e6e1002',
+  '  got       no datagram',
+  '  sent      +0.012 s  from 127.0.0.1:4000  rumor { origin "Ann", id 1, text "hello" }',
+  '                      120e0a03416e6e10011a0568656c6c6f',
+  '  printed   +0.013 s  RUMOR \\u001b[31m',
+  '',
+];
+
+function resultOf(requirement: Requirement, state: RequirementState): RequirementResult {
+  return { requirement, state, about: '', note: '', evidence: undefined };
+}
+
+describe('reports of results', () => {
+  test('what is broken comes first, with its datagrams in words and bytes; then what was judged, by topic, and what to do next', () => {
+    expect(conformanceReport(RESULT, false).map(plainText)).toEqual([
+      ...EVIDENCE,
+      'gossip                     BROKEN G5   kept G4',
+      '',
+      '1 kept, 1 broken, 2 not judged',
+      'not judged  2 that decide nothing (--verbose shows each reason)',
+      'next        mend G5 first: docs/protocol.md#g-gossip and docs/guide/rumors.md; --only G5 judges it alone',
+    ]);
+  });
+
+  test('verbose, there is a line for each requirement', () => {
+    expect(conformanceReport(RESULT, true).map(plainText).slice(0, -4)).toEqual([
+      ...EVIDENCE,
+      'G4       kept        holds back',
+      'G5       BROKEN      answers <all> rumors',
+      'L1–L2    not judged  advice',
+    ]);
+  });
+
+  test('of many broken requirements those are shown with their evidence on which others build, and all if verbose', () => {
+    const broken = ['Q1', 'G12', 'G9', 'W3', 'G5'].map((name) => ({
+      ...resultOf(name as Requirement, 'broken'),
+      about: 'x',
+    }));
+    const heads = (isVerbose: boolean) =>
+      conformanceReport({ failures: [], requirements: broken }, isVerbose)
+        .map(plainText)
+        .flatMap((line) => /^BROKEN  (\S+)|^(broken, too .*)/.exec(line)?.slice(1).join('') ?? []);
+    expect(heads(false)).toEqual(['G5', 'G9', 'G12', 'broken, too Q1 W3; --verbose shows how']);
+    expect(heads(true)).toEqual(['G5', 'G9', 'G12', 'Q1', 'W3']);
+  });
+
+  test('what was not judged is one line, with what stood in the way of the first requirement that decides', () => {
+    const requirements = [
+      resultOf('G1', 'kept'),
+      { ...resultOf('G12', 'not-judged'), note: 'G5 was broken before it could be seen' },
+      { ...resultOf('G2', 'not-judged'), note: 'the client failed' },
+      { ...resultOf('D3', 'not-judged'), note: 'no reference node' },
+    ];
+    expect(conformanceReport({ failures: [], requirements }, false).map(plainText).slice(-2)).toEqual([
+      'not judged  2 that the course asks for, G2 first: the client failed; 1 that decides nothing (--verbose shows each reason)',
+      'next        G2 is not judged yet: the line above says what that needs',
+    ]);
+  });
+
+  test('advice is named, and the guide goes on behind it', () => {
+    const chapter = CHAPTERS.find(({ name }) => name === 'rumors')?.requirements ?? [];
+    const requirements = chapter.map((name) => resultOf(name, name === 'I2' ? 'advice' : 'kept'));
+    expect(conformanceReport({ failures: [], requirements }, false).map(plainText).slice(-3)).toEqual([
+      '12 kept, 0 broken, 1 otherwise than advised, 0 not judged',
+      'advice      I2: the node does otherwise, which decides nothing; --strict shows how',
+      'next        chapter 3 of the guide, docs/guide/status.md; --only status judges it',
+    ]);
+  });
+
+  test('a program that failed comes first, with its last lines', () => {
+    const failed = { ...RESULT, failures: [FAILURE] };
+    expect(nextStep(failed)).toMatch(/^find out from its last lines, above, why the program failed/);
+    expect(conformanceReport(failed, false).map(plainText).slice(0, 3)).toEqual([
+      'FAILED  the node has ended: it ended with status 2; it wrote last:',
+      '  panic: no such <map>',
+      '',
+    ]);
+    expect(JSON.parse(conformanceToJson([], failed))).toMatchObject({ failures: [FAILURE] });
+    const xml = conformanceToJunit([], failed);
+    expect(xml).toContain('tests="5" failures="2"');
+    expect(xml).toContain('<failure message="the node has ended: it ended with status 2; it wrote last:">');
+  });
+
+  test('what cannot be seen in a printed line is shown', () => {
+    const entries = [{ at: 1, kind: 'line', text: 'PEERS\u00a0a\u200b,b ' }] as const;
+    expect(evidenceLines('O8', { expected: '', seen: '', entries }).at(-1)).toContain('PEERS\\u00a0a\\u200b,b\\u0020');
+  });
+
+  test('of many datagrams and lines those that decide are shown, and all where so many are wanted', () => {
+    const printed = Array.from({ length: 12 }, (_, at) => ({ at, kind: 'line', text: `line ${at}` }) as const);
+    const sent = { at: 0, kind: 'sent', peer: 'a', hex: '12', words: 'rumor' } as const;
+    const entries = [
+      sent,
+      { ...sent, kind: 'got', hex: '22', words: 'private' } as const,
+      ...printed,
+      { ...sent, kind: 'got' } as const,
+    ];
+    const shown = (requirement: Requirement, most?: number) =>
+      evidenceLines(requirement, { expected: '', hex: '22', seen: '', entries }, most).flatMap(
+        (line) => /… .*|rumor|private|line \d+$/.exec(line) ?? [],
+      );
+    expect(shown('R3')).toEqual([
+      '… 5 others, which --verbose shows',
+      'rumor',
+      'private',
+      ...printed.slice(5).map(({ text }) => text),
+      'rumor',
+    ]);
+    expect(shown('R3', 2).slice(1)).toEqual(['rumor', 'private']);
+    expect(shown('O6', 2).slice(1)).toEqual(['line 10', 'line 11']);
+    expect(shown('R3', 15)).toHaveLength(15);
+  });
+
+  test('JSON has the same, datagrams as hex and words', () => {
+    const told = JSON.parse(conformanceToJson(['./Peerster'], RESULT)) as {
+      counts: unknown;
+      command: unknown;
+      requirements: { evidence?: unknown }[];
+    };
+    expect(told).toMatchObject({ command: ['./Peerster'], counts: { kept: 1, broken: 1, 'not-judged': 2 } });
+    expect(told.requirements[1]?.evidence).toEqual(REQUIREMENTS[1]?.evidence);
+  });
+
+  test('JUnit XML has a test case for each, and what is not judged is skipped', () => {
+    const xml = conformanceToJunit(['./Peerster', '-x="1"'], RESULT);
+    expect(xml).toContain(
+      '<testsuite name="./Peerster -x=&quot;1&quot;" tests="4" failures="1" errors="0" skipped="2">',
+    );
+    expect(xml).toContain('<testcase classname="docs/protocol.md" name="G4 holds back"/>');
+    expect(xml).toContain('name="G5 answers &lt;all&gt; rumors">');
+    expect(xml).toContain('<failure message="expected  a Status">');
+    expect(xml).toContain('<skipped message="advice"/>');
+    expect(xml).not.toContain('\u001b');
+  });
+});
+
+describe('the next step', () => {
+  const kept = (...names: readonly string[]) => ({
+    failures: [],
+    requirements: REQUIREMENT_NAMES.filter((name) => names.includes(name)).map((name) => resultOf(name, 'kept')),
+  });
+  const chapter = (name: string) => CHAPTERS.find((each) => each.name === name)?.requirements ?? [];
+
+  test.each([
+    [
+      'a chapter is the next one',
+      chapter('rumors'),
+      'chapter 3 of the guide, docs/guide/status.md; --only status judges it',
+    ],
+    ['the last chapter is the whole node', chapter('search'), 'judge the whole node: the same command without --only'],
+    ['part of a chapter is the whole node', ['G5'], 'judge the whole node: the same command without --only'],
+    [
+      'the whole node is a network',
+      REQUIREMENT_NAMES,
+      'run several of these nodes in a network with faults: docs/external-nodes.md',
+    ],
+  ])('after %s', (_, names, step) => {
+    expect(nextStep(kept(...names))).toBe(step);
+  });
+
+  test('after one broken requirement that was judged alone is its description', () => {
+    expect(nextStep({ failures: [], requirements: [resultOf('G2', 'broken')] })).toBe(
+      'mend G2 first: docs/protocol.md#g-gossip and docs/guide/rumors.md',
+    );
+  });
+
+  test('where nothing could be judged is how programs are started', () => {
+    const requirements = [{ ...resultOf('G5', 'not-judged'), note: 'the node is gone' }];
+    expect(nextStep({ failures: [], requirements })).toBe(
+      'docs/conform.md shows how a node and its client are started',
+    );
+  });
+});

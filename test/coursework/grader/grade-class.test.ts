@@ -1,0 +1,250 @@
+import { describe, expect, test } from 'vitest';
+import {
+  findClassBreaches,
+  firstReason,
+  type Grade,
+  gradeClass,
+  type NetworkRun,
+  type SubmissionResult,
+} from '../../../src/coursework/grader/grade-class.js';
+import { deservesRepetition } from '../../../src/coursework/grader/grading-queue.js';
+import { studentPage } from '../../../src/coursework/grader/pages.js';
+import { UNFIT } from '../../support/submission-result.js';
+import { assertion, conformance, grading, NETWORK, run, submission, violation } from './submissions.js';
+
+const RING = `networks: { name: ring, points: 10, ${NETWORK} }\nrounding: 0.01\n`;
+
+function gradeOf(text: string, result: Partial<SubmissionResult>): Grade {
+  return gradeClass(grading(text), [submission('ann', result)]).grades[0] as Grade;
+}
+
+const played = (...runs: readonly NetworkRun[]) => ({ networks: [{ name: 'ring', runs }] });
+const LOST = [assertion('in order', true), assertion('none lost', false)];
+
+describe('the points of a network', () => {
+  test('are all there for runs that keep everything', () => {
+    expect(gradeOf(RING, played(run(), run({ seed: 2 })))).toMatchObject({ total: 10, flaws: [], doubts: [] });
+  });
+
+  test('are shared by its runs, and in a run by what arrived and by the other assertions', () => {
+    const lost = run({ seed: 2, assertionResults: LOST, arrivedShare: 0.8, deliveries: 8 });
+    const { total, flaws } = gradeOf(RING, played(run(), lost));
+    expect(total).toBe(5 + 5 * 0.8);
+    expect(flaws).toMatchObject([
+      { title: 'in network ring "none lost" was not kept with seed 2: 1 of 2 never', cost: 1 },
+    ]);
+    const mixed = { ...lost, assertionResults: [assertion('in order', false), assertion('none lost', false)] };
+    expect(gradeOf(RING, played(run(), mixed)).total).toBe(5 + 5 * 0.5 * 0.8);
+  });
+
+  test('are none for nodes that do nothing, though these keep every order', () => {
+    const nothing = run({ assertionResults: LOST, arrivedShare: 0.1, deliveries: 0 });
+    expect(gradeOf(RING, played(nothing)).total).toBe(0);
+  });
+
+  test('are fewer where a program ended by itself, which comes first with its last lines', () => {
+    const ended = run({
+      result: {
+        outcome: 'FAIL',
+        failures: ['n1 has ended: it ended with status 2; it wrote last:\n  panic', 'n2 ended too'],
+      },
+    });
+    const { total, flaws } = gradeOf(RING, played(ended));
+    expect(total).toBe(6.67);
+    expect(flaws).toMatchObject([
+      { title: 'n1 has ended: it ended with status 2', details: ['in ring, with seed 1', '  panic', 'n2 ended too'] },
+    ]);
+  });
+
+  test('do not suffer from a machine that was not fit, and the teacher sees it', () => {
+    const invalid = run({
+      assertionResults: LOST,
+      result: { outcome: 'INVALID', machine: UNFIT, violations: [violation('G5')] },
+    });
+    expect(gradeOf(RING, played(invalid, run()))).toMatchObject({
+      total: 10,
+      flaws: [],
+      doubts: ['1 of 2 runs of ring do not count: the machine was not fit to decide'],
+    });
+    expect(gradeOf(RING, played(invalid))).toMatchObject({
+      total: 10,
+      doubts: ['ring counts as kept: the machine was not fit to decide'],
+    });
+  });
+
+  test('do not suffer where nothing shows whether an assertion was kept, and the teacher sees it', () => {
+    const unknown = { ...assertion('few hops', false), isUnknown: true };
+    const doubts = ['"few hops" counts as kept in ring: nothing shows whether it was'];
+    const alone = played(
+      run({ assertionResults: [assertion('in order', true), unknown], result: { outcome: 'INVALID' } }),
+    );
+    expect(gradeOf(RING, alone)).toMatchObject({ total: 10, flaws: [], doubts });
+    expect(deservesRepetition(submission('ann', alone))).toBe(false);
+    const lost = run({
+      assertionResults: [unknown, assertion('none lost', false)],
+      arrivedShare: 0.8,
+      result: { outcome: 'FAIL' },
+    });
+    expect(gradeOf(RING, played(lost))).toMatchObject({ total: 8, flaws: [{ cost: 2, details: [] }], doubts });
+  });
+
+  test('are none where the nodes did not start', () => {
+    const { total, flaws } = gradeOf(RING, {
+      networks: [{ name: 'ring', reasons: ['n1 did not open its port'], runs: [] }],
+    });
+    expect([total, flaws.map(({ title }) => title)]).toEqual([0, ['n1 did not open its port']]);
+    expect(
+      gradeOf(RING, { networks: [{ name: 'ring', reasons: ['n1 did not open its port'], runs: [run()] }] }).total,
+    ).toBe(5);
+  });
+});
+
+describe('the points of requirements', () => {
+  const BOTH = `${RING}conform: { points: 20, only: [G5, G1] }\n`;
+
+  test('are lost once, however many networks and runs show that one is broken', () => {
+    const broken = run({ result: { outcome: 'FAIL', violations: [violation('G5'), violation('G5', 'n3')] } });
+    const { total, flaws } = gradeOf(BOTH, {
+      ...played(broken, { ...broken, seed: 2 }),
+      conformance: conformance({ G1: 'kept', G5: 'broken' }),
+    });
+    expect(total).toBe(20);
+    expect(flaws).toMatchObject([
+      { title: expect.stringMatching(/^G5 is broken, by which a node answers every rumor/), cost: 10 },
+    ]);
+    expect(flaws[0]?.details).toHaveLength(4);
+  });
+
+  test('are those of the requirement where it has some, also if the course only advises it', () => {
+    const text = 'conform: 0\nrequirements: { F15: 4, G5: 6 }';
+    expect(gradeOf(text, { conformance: conformance({ F15: 'advice', G5: 'kept' }) }).total).toBe(6);
+  });
+
+  test('are shared within a section', () => {
+    const { parts } = gradeOf('conform: 0\nrequirements: { A: 9 }', {
+      conformance: conformance({ A1: 'kept', A2: 'kept', A3: 'broken' }),
+    });
+    expect(parts).toMatchObject([
+      { name: 'requirements', earned: 6, points: 9, why: '2 of 3 requirements kept; broken: A3' },
+    ]);
+  });
+
+  test('are none for what the node did not come to, and given where the machine was too busy', () => {
+    const notes = {
+      G1: { note: 'G5 was broken before it could be seen' },
+      G5: { note: 'busy', reason: { kind: 'machine-busy' } },
+    } as const;
+    const { total, doubts, parts } = gradeOf('conform: { points: 20, only: [G5, G1] }', {
+      conformance: conformance(notes),
+    });
+    expect([total, parts[0]?.why]).toEqual([10, '1 of 2 requirements kept; not shown: G1']);
+    expect(doubts).toEqual(['G5 counts as kept: busy']);
+  });
+
+  test('that one reason costs are one flaw', () => {
+    const silent = { note: 'the node prints none of the lines' };
+    const { flaws } = gradeOf('conform: { points: 20, only: [G5, O6, O8, O9] }', {
+      conformance: conformance({ G5: 'kept', O6: silent, O8: silent, O9: silent }),
+    });
+    expect(flaws).toMatchObject([{ title: 'the node prints none of the lines; not shown: O6 O8 O9', cost: 15 }]);
+  });
+
+  test('hidden by one basic flaw are earned as far as the others are kept', () => {
+    const hidden = { note: '', reason: { kind: 'hidden-by', requirement: 'G5' } } as const;
+    const text = 'rounding: 0.01\nconform: { points: 60, only: [G5, G1, G2, W1, M1, F1] }';
+    const mostlyRight = conformance({ G5: 'broken', G1: 'kept', G2: 'kept', W1: 'kept', M1: hidden, F1: hidden });
+    // Three kept, and two that earn (3 - 1) / 4.
+    expect(gradeOf(text, { conformance: mostlyRight })).toMatchObject({
+      total: 40,
+      parts: [{ why: '3 of 6 requirements kept; broken: G5; hidden by a basic flaw: M1 F1' }],
+    });
+    const mostlyWrong = conformance({ G5: 'broken', G1: 'broken', G2: 'broken', W1: 'kept', M1: hidden, F1: hidden });
+    expect(gradeOf(text, { conformance: mostlyWrong }).total).toBe(10);
+  });
+
+  test("are shared by the others where the teacher's command cannot ask for one", () => {
+    const unasked = { note: 'the command of the client has no {dest}', reason: { kind: 'no-placeholder' } } as const;
+    const gradedBy = (text: string, state: 'kept' | 'broken') =>
+      gradeOf(text, { conformance: conformance({ G5: state, G1: 'kept', M1: unasked, M2: unasked }) });
+    const text = 'conform: { points: 20, only: [G5, G1, M1, M2] }';
+    expect(gradedBy(text, 'kept')).toMatchObject({
+      total: 20,
+      doubts: [],
+      parts: [{ why: '2 of 2 requirements kept' }],
+    });
+    expect(gradedBy(text, 'broken').total).toBe(10);
+    expect(gradedBy('conform: { points: 20, only: M1 }', 'broken').total).toBe(20);
+  });
+
+  test('do not depend on what a client prints', () => {
+    const earned = ['cannot send', 'cannot send (X9)', 'the machine was too busy'].map(
+      (note) =>
+        gradeOf('conform: { points: 100, only: [C2, C4] }', { conformance: conformance({ C2: 'kept', C4: { note } }) })
+          .total,
+    );
+    expect(earned).toEqual([50, 50, 50]);
+  });
+
+  test('show flaws in the order of the guide, each with a line that repeats it', () => {
+    const { flaws } = gradeOf('profile: 2018\nconform: { points: 10, only: [G5, Q1, S2] }', {
+      conformance: conformance({ G5: 'broken', Q1: 'broken', S2: 'broken' }),
+    });
+    expect(flaws.map(({ title }) => title.slice(0, 2))).toEqual(['S2', 'G5', 'Q1']);
+    expect(flaws[1]?.command).toBe('peerster conform --only G5 --profile 2018 --directory .');
+  });
+});
+
+test('what was not asked for costs nothing, and comes last', () => {
+  const observed = { conformance: conformance({ G5: 'broken', G12: 'broken', F1: 'broken' }) };
+  const { parts, flaws } = gradeOf('conform: { points: 20, only: [G5, G12, F1] }\nrequirements: { G12: 0 }', observed);
+  expect(parts).toMatchObject([{ name: 'conform', why: '0 of 2 requirements kept; broken: G5 F1' }]);
+  expect(flaws.map(({ title, cost }) => [title.slice(0, 3).trim(), cost])).toEqual([
+    ['G5', 10],
+    ['F1', 10],
+    ['G12', 0],
+  ]);
+  const only = 'conform: { points: 20, only: [G5, G12] }\nrequirements: { G12: 0 }';
+  const free = gradeOf(only, { conformance: conformance({ G5: 'kept', G12: 'broken' }) });
+  expect(firstReason(free)).toBe('');
+  expect(studentPage(grading('conform: 20'), free)).toMatch(/No flaw was found that costs points.*costs nothing/s);
+});
+
+test('a submission that does not build has no points, and its reason', () => {
+  const failure = 'go build -o Peerster .: it ended with status 1; it wrote last:\n  main.go:3: undefined: x';
+  expect(gradeOf(`${RING}conform: 10`, { failure })).toMatchObject({
+    total: 0,
+    doubts: [],
+    flaws: [{ title: 'go build -o Peerster .: it ended with status 1', details: ['  main.go:3: undefined: x'] }],
+    parts: [{ earned: 0 }, { earned: 0, points: expect.closeTo(10) }],
+  });
+  expect(gradeOf('profile: 2021', { failure }).flaws[0]?.command).toBe(
+    'peerster network run steady.yaml --seed 1 --directory .',
+  );
+});
+
+test.each([
+  ['a half is rounded upwards', 'rounding: 1', 5],
+  ['a quarter is kept', 'rounding: 0.25', 4.5],
+  ['no total exceeds the maximum', 'rounding: 1\nmaximum: 4', 4],
+])('%s', (_, options, total) => {
+  const text = `networks: { name: ring, points: 9, ${NETWORK} }\n${options}`;
+  expect(gradeOf(text, played(run({ assertionResults: LOST, arrivedShare: 0.5, deliveries: 1 }))).total).toBe(total);
+});
+
+test('a requirement that most of a class breaks costs nothing until the teacher has asked for it, and those that did not build do not count', () => {
+  const breaking = (count: number) =>
+    Array.from({ length: 6 }, (_, at) =>
+      submission(`s${at}`, { conformance: conformance({ G5: at < count ? 'broken' : 'kept' }) }),
+    );
+  const breachesOf = (results: readonly SubmissionResult[]) =>
+    findClassBreaches(gradeClass(grading('conform: 10'), results));
+  expect(breachesOf([...breaking(4), submission('none', { failure: 'no program' })])).toMatchObject([
+    { requirement: 'G5', breakers: 4, judged: 6, isSuspicious: true },
+  ]);
+  expect(breachesOf(breaking(3))).toMatchObject([{ breakers: 3, isSuspicious: false }]);
+  const totalsBy = (text: string, results: readonly SubmissionResult[]) =>
+    gradeClass(grading(text), results).grades.map(({ total }) => total);
+  const only = 'conform: { points: 10, only: G5 }\n';
+  expect(totalsBy(only, breaking(4))).toEqual([10, 10, 10, 10, 10, 10]);
+  expect(totalsBy(`${only}asked: G5`, breaking(4))).toEqual([0, 0, 0, 0, 10, 10]);
+});

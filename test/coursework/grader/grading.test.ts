@@ -1,0 +1,197 @@
+import { readdirSync, writeFileSync } from 'node:fs';
+import { dirname, join } from 'node:path';
+import { describe, expect, test } from 'vitest';
+import type { SubmissionResult } from '../../../src/coursework/grader/grade-class.js';
+import { defaultGradingFile, parseGradingFile } from '../../../src/coursework/grader/grading-file.js';
+import {
+  findCommonFailures,
+  GradingQueue,
+  mergeObserved,
+  type QueuedSubmission,
+} from '../../../src/coursework/grader/grading-queue.js';
+import { fingerprintOf, ResultStore } from '../../../src/coursework/grader/result-store.js';
+import type { Outcome } from '../../../src/testbed/checker/result.js';
+import { copyFolder } from '../../../src/testbed/external/build/build-program.js';
+import { gradedRun, submissionResult } from '../../support/submission-result.js';
+import { makeTestFolder } from '../../support/test-folder.js';
+
+const candidate = (name: string, known?: SubmissionResult): QueuedSubmission => ({
+  submission: { name, path: name, folder: name, problem: undefined },
+  fingerprint: 'f',
+  known,
+});
+
+const invalid = (name: string): SubmissionResult =>
+  submissionResult(name, { networks: [{ name: 'ring', runs: [gradedRun('INVALID')] }] });
+
+/** Grades by `results`, one for each time that a submission is graded, and records what happens. */
+function makeQueue(
+  results: Readonly<Record<string, readonly (SubmissionResult | Error)[]>>,
+  signal = new AbortController().signal,
+) {
+  const begun: string[] = [];
+  const final = new Map<string, SubmissionResult>();
+  let running = 0;
+  let most = 0;
+  const queue = new GradingQueue({
+    jobs: 2,
+    signal,
+    grade: async ({ submission: { name } }, before) => {
+      most = Math.max(most, ++running);
+      const isAlone = running === 1;
+      const times = begun.filter((each) => each.startsWith(name)).length;
+      begun.push(`${name}${before === undefined ? '' : isAlone ? ' again, alone' : ' again'}`);
+      await Promise.resolve();
+      running--;
+      const result = results[name]?.[times] ?? submissionResult(name);
+      if (result instanceof Error) throw result;
+      return result;
+    },
+    onResult: (result, isFinal) => void (isFinal && final.set(result.submission, result)),
+  });
+  return { queue, begun, final, most: () => most };
+}
+
+describe('a class', () => {
+  test('is graded in its order, as many at a time as there are jobs', async () => {
+    const { queue, begun, final, most } = makeQueue({});
+    await queue.run(['ann', 'bob', 'cleo'].map((name) => candidate(name)));
+    expect([begun, [...final.keys()], most()]).toEqual([['ann', 'bob', 'cleo'], ['ann', 'bob', 'cleo'], 2]);
+  });
+
+  test('whom a busy machine left undecided is graded again, alone, until it is decided', async () => {
+    const { queue, begun, final } = makeQueue({ ann: [invalid('ann'), invalid('ann')] });
+    await queue.run(['ann', 'bob', 'cleo'].map((name) => candidate(name)));
+    expect(begun).toEqual(['ann', 'bob', 'cleo', 'ann again, alone', 'ann again, alone']);
+    expect(final.get('ann')).toEqual(submissionResult('ann'));
+  });
+
+  test('what stays undecided stands after three repetitions', async () => {
+    const { queue, begun, final } = makeQueue({ ann: Array.from({ length: 9 }, () => invalid('ann')) });
+    await queue.run([candidate('ann')]);
+    expect(begun).toHaveLength(4);
+    expect(final.get('ann')).toEqual(invalid('ann'));
+  });
+
+  test('who has started before loses nothing where a repetition does not start', async () => {
+    const failed = submissionResult('ann', { failure: 'n1 has ended' });
+    const { queue, final } = makeQueue({ ann: [invalid('ann'), failed, failed, failed] });
+    await queue.run([candidate('ann')]);
+    expect(final.get('ann')).toEqual(invalid('ann'));
+  });
+
+  test('what was late is graded once more: alone it is slow itself', async () => {
+    const late = submissionResult('ann', { failure: 'not ready after 15 s', isLate: true });
+    const { queue, begun, final } = makeQueue({ ann: [late, late] });
+    await queue.run([candidate('ann')]);
+    expect(begun).toEqual(['ann', 'ann again, alone']);
+    expect(final.get('ann')?.failure).toBe('not ready after 15 s');
+  });
+
+  test('an undecided result of an earlier command is only repeated', async () => {
+    const { queue, begun } = makeQueue({});
+    await queue.run([candidate('ann', invalid('ann'))]);
+    expect(begun).toEqual(['ann again, alone']);
+  });
+
+  test('is graded to its end, whatever goes wrong with one submission', async () => {
+    const { queue, final } = makeQueue({ ann: Array.from({ length: 4 }, () => new Error('EACCES')) });
+    await queue.run(['ann', 'bob'].map((name) => candidate(name)));
+    expect(final.get('ann')).toMatchObject({ isOwnFailure: true, failure: 'it was not graded: EACCES' });
+    expect(final.get('bob')).toEqual(submissionResult('bob'));
+  });
+
+  test('begins nobody else once it is stopped', async () => {
+    const stop = new AbortController();
+    const { queue, begun } = makeQueue({}, stop.signal);
+    const run = queue.run(['ann', 'bob', 'cleo'].map((name) => candidate(name)));
+    stop.abort();
+    await run;
+    expect(begun).toEqual(['ann', 'bob']);
+  });
+});
+
+test('a failure that many share word for word is none of theirs', () => {
+  const failing = (name: string, failure: string) => submissionResult(name, { failure });
+  const own = failing('eve', 'main.go:3: undefined: x');
+  const alike = ['ann', 'bob', 'cleo'].map((name) => failing(name, 'cc: not found'));
+  expect(findCommonFailures([...alike, own])).toMatchObject(
+    alike.map(({ submission }) => ({ submission, isOwnFailure: true })),
+  );
+  expect(findCommonFailures([...alike.slice(1), own])).toEqual([]);
+});
+
+const { path: root, write } = makeTestFolder();
+
+test('a result is kept for the submission and everything that decided it', () => {
+  const folder = join(root, 'results');
+  const store = new ResultStore(folder);
+  for (const name of ['Ann Lee', 'Ann/Lee', 'ann lee', '../up']) store.write(submissionResult(name));
+  expect(store.read('Ann Lee', 'f')).toEqual(submissionResult('Ann Lee'));
+  expect(store.read('../up', 'f')?.submission).toBe('../up');
+  expect(store.read('Ann Lee', 'other')).toBeUndefined();
+  expect(store.read('Bob', 'f')).toBeUndefined();
+  expect(readdirSync(folder)).toHaveLength(4);
+  store.write(
+    submissionResult('Ann Lee', { failure: 'your commands do not fit', isOwnFailure: true, isSettled: true }),
+  );
+  expect(store.read('Ann Lee', 'f')).toBeUndefined();
+});
+
+test('a damaged file is no result', () => {
+  const folder = join(root, 'damaged');
+  const store = new ResultStore(folder);
+  store.write(submissionResult('ann'));
+  writeFileSync(join(folder, readdirSync(folder)[0] as string), '{"submission":"ann"');
+  expect(store.read('ann', 'f')).toBeUndefined();
+});
+
+test('a fingerprint changes with the files, the networks, the commands and the program, and not with points or places', async () => {
+  const gradingOf = (text: string) => parseGradingFile(text, 'grading.yaml', () => '');
+  const conditions = { grading: gradingOf(defaultGradingFile()), isSandboxed: true, program: 'p' };
+  const submissionIn = (folder: string) => ({ name: 'ann', path: folder, folder, problem: undefined });
+  const [folder, copy] = ['ann', 'copy'].map((name) => dirname(write(`${name}/main.go`, 'package main'))) as [
+    string,
+    string,
+  ];
+  const fingerprint = await fingerprintOf(submissionIn(folder), conditions);
+  const otherPoints = gradingOf(
+    defaultGradingFile().replace('points: 10', 'points: 12').replace('conform: 50', 'conform: 48'),
+  );
+  expect(await fingerprintOf(submissionIn(copy), { ...conditions, grading: otherPoints })).toBe(fingerprint);
+  const otherNetworks = gradingOf(defaultGradingFile().replace('loss: 20%', 'loss: 21%'));
+  const changed = [
+    { grading: otherNetworks },
+    { grading: { ...conditions.grading, commands: { node: './node' } } },
+    { isSandboxed: false },
+    { program: 'q' },
+  ];
+  for (const change of changed)
+    expect(await fingerprintOf(submissionIn(folder), { ...conditions, ...change })).not.toBe(fingerprint);
+  write('copy/main.go', 'package node');
+  expect(await fingerprintOf(submissionIn(copy), conditions)).not.toBe(fingerprint);
+});
+
+test('a file whose name is not in UTF-8 keeps no submission from being graded', async () => {
+  const folder = dirname(write('latin/main.go', 'package main'));
+  writeFileSync(Buffer.concat([Buffer.from(join(folder, 'r')), Buffer.from([0xe9])]), '');
+  const conditions = { grading: parseGradingFile(defaultGradingFile(), '', () => ''), isSandboxed: true, program: 'p' };
+  expect(await fingerprintOf({ name: 'ann', path: folder, folder, problem: undefined }, conditions)).toMatch(/^\w+$/);
+  await copyFolder(folder, join(root, 'copied'));
+  expect(readdirSync(join(root, 'copied'))).toEqual(['main.go']);
+});
+
+test('a repetition replaces what was undecided, and leaves the rest as it was', () => {
+  const network = (name: string, outcome: Outcome) => ({ name, runs: [gradedRun(outcome)] });
+  const conformance = { requirements: [] } as unknown as NonNullable<SubmissionResult['conformance']>;
+  const before = submissionResult('ann', {
+    networks: [network('ring', 'INVALID'), network('star', 'PASS')],
+    conformance,
+  });
+  const observed = { failure: undefined, isLate: false, networks: [network('ring', 'FAIL')], conformance: undefined };
+  expect(mergeObserved(before, observed)).toEqual({
+    ...observed,
+    networks: [network('ring', 'FAIL'), network('star', 'PASS')],
+    conformance,
+  });
+});

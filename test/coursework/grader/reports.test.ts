@@ -1,0 +1,289 @@
+import { existsSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import fc from 'fast-check';
+import { strFromU8, unzipSync } from 'fflate';
+import { describe, expect, test } from 'vitest';
+import type { Grade } from '../../../src/coursework/grader/grade-class.js';
+import { gradeClass } from '../../../src/coursework/grader/grade-class.js';
+import {
+  fileNamesOf,
+  gradeReports,
+  gradesToCsv,
+  gradesToJunit,
+  gradeToGradescope,
+  writeReports,
+} from '../../../src/coursework/grader/grade-reports.js';
+import { classPage, studentPage } from '../../../src/coursework/grader/pages.js';
+import { formatCsvCell } from '../../../src/testbed/report/exports.js';
+import { newFolder } from '../../support/test-folder.js';
+import { assertion, conformance, grading, NETWORK, run, submission } from './submissions.js';
+
+const GRADING = grading(
+  `name: Homework <1>\nnetworks: { name: ring, points: 10, ${NETWORK} }\nconform: { points: 10, only: [G5, G1] }\n`,
+);
+const lost = run({
+  assertionResults: [assertion('in order', true), assertion('none lost', false)],
+  arrivedShare: 0.5,
+  deliveries: 1,
+});
+const GRADED = gradeClass(GRADING, [
+  submission('Zoë', {
+    networks: [{ name: 'ring', runs: [run()] }],
+    conformance: conformance({ G5: 'kept', G1: 'kept' }),
+    seconds: 75.4,
+  }),
+  submission('=HYPERLINK("x")', {
+    networks: [{ name: 'ring', runs: [lost] }],
+    conformance: conformance({ G5: 'broken', G1: 'kept' }),
+  }),
+  submission('Carl', {
+    networks: [{ name: 'ring', runs: [run()] }],
+    conformance: conformance({ G5: 'kept', G1: { note: 'no client' } }),
+  }),
+  submission('Bob, B.', { failure: 'make: it ended with status 2; it wrote last:\n  no "rule"' }),
+]);
+const gradeOf = (name: string) => GRADED.grades.find(({ result }) => result.submission === name) as Grade;
+
+/** The cells of CSV by RFC 4180, as a spreadsheet reads them. */
+function parseCsv(text: string): readonly (readonly string[])[] {
+  const rows: string[][] = [[]];
+  for (const [, quoted, plain, end] of text.matchAll(/(?:"((?:[^"]|"")*)"|([^",\r\n]*))(,|\r\n|$)/g)) {
+    rows.at(-1)?.push(quoted?.replaceAll('""', '"') ?? plain ?? '');
+    if (end === '\r\n') rows.push([]);
+  }
+  return rows.slice(0, -1);
+}
+
+describe('grades.csv', () => {
+  test('has a line for each submission, by name, with points by part and the first reason', () => {
+    const text = gradesToCsv(GRADED);
+    expect(text.charAt(0)).toBe('\uFEFF');
+    const [head, ...rows] = parseCsv(text.slice(1));
+    expect(head).toEqual([
+      'student',
+      'ring (10)',
+      'conform (10)',
+      'total',
+      'maximum',
+      'first reason',
+      'to check',
+      'seconds',
+    ]);
+    expect(rows).toEqual([
+      [
+        `'=HYPERLINK("x")`,
+        '5',
+        '5',
+        '10',
+        '20',
+        expect.stringMatching(/^G5 is broken, by which a node answers/),
+        '',
+        '60',
+      ],
+      ['Bob, B.', '0', '0', '0', '20', 'make: it ended with status 2', '', '60'],
+      ['Carl', '10', '5', '15', '20', 'no client; not shown: G1', '', '60'],
+      ['Zoë', '10', '10', '20', '20', '', '', '75'],
+    ]);
+  });
+
+  test('returns any text as it was, but for control characters, and never as a formula', () => {
+    const unit = fc.constantFrom(
+      '=',
+      '+',
+      '-',
+      '@',
+      '"',
+      "'",
+      ',',
+      '\n',
+      '\r',
+      '\t',
+      '\0',
+      ' ',
+      'a',
+      'é',
+      '😀',
+      '\uFEFF',
+      '\u2028',
+    );
+    const cell = fc.string({ unit });
+    const isFormula = (text: string) => /^\s*[=+\-@]/.test(text);
+    const withoutApostrophe = (text: string) =>
+      text.startsWith("'") && isFormula(text.slice(1)) ? text.slice(1) : text;
+    fc.assert(
+      fc.property(fc.array(cell, { minLength: 1, maxLength: 4 }), (cells) => {
+        const [row = []] = parseCsv(`${cells.map(formatCsvCell).join(',')}\r\n`);
+        const expected = cells.map((text) => withoutApostrophe(text.replaceAll(/\p{Cc}+/gu, ' ')));
+        return (
+          row.length === cells.length &&
+          row.every((text, at) => !isFormula(text) && withoutApostrophe(text) === expected[at])
+        );
+      }),
+    );
+  });
+});
+
+test("Gradescope's results.json has the total as score, a test for each part, and all flaws", () => {
+  const results = JSON.parse(gradeToGradescope(gradeOf('=HYPERLINK("x")'))) as { readonly output: string };
+  expect(results).toMatchObject({
+    score: 10,
+    execution_time: 60,
+    tests: [
+      { name: 'ring', score: 5, max_score: 10, status: 'failed' },
+      { name: 'conform', score: 5, max_score: 10, status: 'failed' },
+    ],
+  });
+  expect(results.output).toContain('0.012 s  127.0.0.1:4000 -> the node  rumor { text "<b>" }');
+  expect(results.output).toContain('again: peerster network run ring.yaml --seed 1 --directory .');
+});
+
+test('JUnit XML has a suite for each submission, and a failure for each flaw', () => {
+  const xml = gradesToJunit(GRADED);
+  expect(xml).toContain('<testsuites name="Homework &lt;1&gt;">');
+  expect(xml).toContain(
+    '<testsuite name="=HYPERLINK(&quot;x&quot;)" tests="2" failures="2" errors="0" skipped="0" time="60.000">',
+  );
+  expect(xml).toContain('<testsuite name="Zoë" tests="2" failures="0"');
+});
+
+describe('the page of a student', () => {
+  const page = studentPage(GRADING, gradeOf('=HYPERLINK("x")'));
+
+  test('shows flaws before points, with their evidence in order of time and a line that repeats each', () => {
+    const inOrder = [
+      '10 <span class="quiet">of 20 points',
+      'G5 is broken',
+      'rumor { text &quot;&lt;b&gt;&quot; }',
+      'RUMOR origin Ann',
+      '--only G5',
+      'in network ring',
+      '<h2>Points',
+    ];
+    const places = inOrder.map((text) => page.indexOf(text));
+    expect(places).toEqual(places.toSorted((a, b) => a - b));
+    expect(places).not.toContain(-1);
+  });
+
+  test('has the networks in it, to be saved', () => {
+    const [, text = ''] = /download="ring.yaml" href="data:text\/plain;charset=utf-8,([^"]*)"/.exec(page) ?? [];
+    expect(decodeURIComponent(text)).toBe(GRADING.networks[0]?.files[0].text);
+  });
+
+  test('says so where there is no flaw', () => {
+    expect(studentPage(GRADING, gradeOf('Zoë'))).toContain('No flaw was found.');
+    expect(studentPage(GRADING, gradeOf('Carl'))).toContain('One flaw was found.');
+  });
+
+  test('asks for the commands where only they are missing', () => {
+    const pageOf = (isUnclear: boolean) => {
+      const result = submission('Ann', {
+        failure: 'nothing shows how its node is built',
+        isOwnFailure: true,
+        isSettled: true,
+        isUnclear,
+      });
+      return studentPage(GRADING, gradeClass(GRADING, [result]).grades[0] as Grade);
+    };
+    expect(pageOf(true)).toContain('send the commands by which you build and start your node');
+    expect(pageOf(false)).not.toContain('send the commands');
+  });
+});
+
+test('the overview links to the page of each student and warns of what did not build', () => {
+  const page = classPage(GRADED, (name) => `students/${name.length}.html`);
+  expect([...page.matchAll(/<a href="students\/(\d+)\.html"/g)].map(([, length]) => Number(length))).toEqual([
+    15, 7, 4, 3,
+  ]);
+  expect(page).toContain('1 did not build or start');
+});
+
+test('reports are files, each with a name of its own', () => {
+  const paths = [...gradeReports(GRADED)].map(({ path }) => path);
+  expect(paths).toHaveLength(new Set(paths).size);
+  expect(paths).toEqual(
+    expect.arrayContaining([
+      'grades.csv',
+      'index.html',
+      'grades.xml',
+      'students/Zoë.html',
+      'gradescope/Zoë/results.json',
+    ]),
+  );
+  const changed = [...gradeReports(GRADED, 'Zoë')].map(({ path }) => path);
+  expect(changed).toEqual([
+    'grades.csv',
+    'index.html',
+    'grades.xml',
+    'students/Zoë.html',
+    'gradescope/Zoë/results.json',
+  ]);
+  expect([...fileNamesOf(['a/b', 'a b', 'A-B', '../x', '..']).values()]).toEqual([
+    'a-b',
+    'a-b-2',
+    'A-B-3',
+    'x',
+    'submission',
+  ]);
+  const long = 'a'.repeat(59);
+  expect([...fileNamesOf([`${long}\u{20BB7}`]).values()]).toEqual([long]); // the first half of the last letter could stand in no link
+});
+
+test('Moodle gets back the grades and the pages of its participants', () => {
+  const of = (name: string, participant?: string, about = {}) => submission(name, { participant, ...about });
+  const results = [
+    ...[of('Zoë_L', '4711'), of('Ann', '12', { failure: 'there is no go', isOwnFailure: true }), of('not from Moodle')],
+    ...[of('Bob/first', '13'), of('Bob/second', '13')], // no one knows which program counts
+  ];
+  const all = [...gradeReports(gradeClass(GRADING, results))];
+  for (const { text } of all.filter(({ path }) => ['grades.csv', 'index.html'].includes(path)))
+    expect(text?.match(/Bob handed in 2 programs: enter the grade that counts/g)).toHaveLength(2);
+  const reports = all.filter(({ path }) => path.startsWith('moodle/'));
+  expect(reports.map(({ path }) => path)).toEqual([
+    'moodle/grades.csv',
+    'moodle/feedback/Ann_12_assignfeedback_file_/feedback.html',
+    'moodle/feedback/Zoë-L_4711_assignfeedback_file_/feedback.html',
+  ]);
+  expect(reports[0]?.text?.replaceAll(/\d{4}-.*Z/g, 'now')).toMatch(
+    /^Identifier,Full name,Grade,Last modified \(grade\)\nParticipant 12,Ann,,now\nParticipant 4711,Zoë_L,\d+,now\n$/,
+  );
+});
+
+test('grades.xlsx has texts as texts and points as numbers, whatever stands between their digits in a country', async () => {
+  const folder = newFolder();
+  await writeReports(folder, GRADED);
+  const parts = unzipSync(readFileSync(join(folder, 'grades.xlsx')));
+  const read = (path: string) => strFromU8(parts[path] as Uint8Array);
+  const sheet = read('xl/worksheets/sheet1.xml');
+  const texts = [...read('xl/sharedStrings.xml').matchAll(/<t[^>]*>([^<]*)<\/t>/g)].map(([, text]) => text);
+  const cells = [...sheet.matchAll(/<c ([^>]*)><v>([^<]*)<\/v>/g)].map(([, kind = '', value]) =>
+    kind.includes('t="s"') ? texts[Number(value)] : Number(value),
+  );
+  expect(cells.slice(8, 13)).toEqual(['=HYPERLINK("x")', 5, 5, 10, 20]);
+  expect(sheet).not.toContain('<f>');
+  expect(sheet).toMatch(/<cols><col [^>]*width="17/); // as wide as the longest name
+});
+
+test('Gradescope gets no result, not even an older one, of a submission without a grade', async () => {
+  const folder = newFolder();
+  await writeReports(folder, GRADED);
+  await writeReports(
+    folder,
+    gradeClass(GRADING, [submission('Zoë', { failure: 'there is no go', isOwnFailure: true })]),
+  );
+  expect(readdirSync(join(folder, 'gradescope/Zoë'))).toEqual([]);
+  await writeReports(folder, gradeClass(GRADING, [submission('Carl', {})]));
+  expect(readdirSync(join(folder, 'students'))).toEqual(['Carl.html']);
+});
+
+test('reports of a submission that is no longer there are removed, and nothing else', async () => {
+  const folder = newFolder();
+  await writeReports(folder, GRADED);
+  writeFileSync(join(folder, 'students/notes.html'), 'of the teacher');
+  await writeReports(folder, gradeClass(GRADING, [submission('Ann', { participant: '12' })]));
+  const inMoodle = (): readonly string[] => readdirSync(join(folder, 'moodle'), { recursive: true, encoding: 'utf8' });
+  expect(inMoodle()).toContain('feedback/Ann_12_assignfeedback_file_/feedback.html');
+  await writeReports(folder, gradeClass(GRADING, [submission('Carl', {})]));
+  expect(readdirSync(join(folder, 'students')).toSorted()).toEqual(['Carl.html', 'notes.html']);
+  expect(existsSync(join(folder, 'gradescope/Zoë/results.json'))).toBe(false);
+  expect(inMoodle()).toEqual(['feedback', 'feedback/Ann_12_assignfeedback_file_']);
+});

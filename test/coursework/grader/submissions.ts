@@ -1,0 +1,84 @@
+import type { ConformanceReport } from '../../../src/coursework/conformance/report.js';
+import type { Requirement } from '../../../src/coursework/conformance/requirement.js';
+import type { RequirementResult, RequirementState } from '../../../src/coursework/conformance/run-conformance.js';
+import type { NetworkRun, SubmissionResult } from '../../../src/coursework/grader/grade-class.js';
+import { type Grading, parseGradingFile } from '../../../src/coursework/grader/grading-file.js';
+import type { Violation } from '../../../src/testbed/checker/result.js';
+import type { TrafficRequirement } from '../../../src/testbed/scenario/traffic-requirements.js';
+
+/** A network of three nodes, as it is written into a grading file. */
+export const NETWORK = 'network: { nodes: 3, topology: ring, workload: { once: 0 }, assert: [inOrder, noneLost] }';
+
+export function grading(text: string, files: Readonly<Record<string, string>> = {}): Grading {
+  return parseGradingFile(text, 'grading.yaml', (path) => {
+    const content = files[path];
+    if (content === undefined) throw new Error('there is no such file');
+    return content;
+  });
+}
+
+export function submission(name: string, about: Partial<SubmissionResult> = {}): SubmissionResult {
+  return {
+    submission: name,
+    fingerprint: '',
+    steps: [],
+    failure: undefined,
+    networks: [],
+    conformance: undefined,
+    seconds: 60,
+    ...about,
+  };
+}
+
+/** A run in which two assertions are kept and everything arrives, unless told otherwise. */
+export function run(
+  about: Partial<Omit<NetworkRun, 'result'>> & { readonly result?: Partial<NetworkRun['result']> } = {},
+): NetworkRun {
+  const { result, ...rest } = about;
+  return {
+    seed: 1,
+    seconds: 10,
+    assertionResults: [assertion('in order', true), assertion('none lost', true)],
+    arrivedShare: 1,
+    deliveries: 1,
+    ...rest,
+    result: { outcome: 'PASS', reasons: [], failures: [], violations: [], checked: {}, machine: undefined, ...result },
+  };
+}
+
+export function assertion(name: string, isKept: boolean): NetworkRun['assertionResults'][number] {
+  return { assertion: name, isKept, measured: isKept ? 'all' : '1 of 2 never' };
+}
+
+export function violation(requirement: TrafficRequirement, node = 'n2'): Violation {
+  const evidence = [{ at: 400, from: 'n1', to: node, summary: 'rumor { origin "n1", id 1 }', bytes: '12' }];
+  const printed = [{ at: 399, text: 'before <it>' }];
+  return { requirement, statement: '', node, at: 500, description: 'did not answer', count: 1, evidence, printed };
+}
+
+/** The results of `peerster conform` for these requirements, each with its state or the reason why it was not judged. */
+export function conformance(
+  states: Readonly<Partial<Record<Requirement, RequirementState | Pick<RequirementResult, 'note' | 'reason'>>>>,
+): ConformanceReport {
+  const evidence = {
+    expected: 'a Status',
+    words: 'status {}',
+    seen: '',
+    entries: [
+      { at: 12, kind: 'sent', peer: '127.0.0.1:4000', hex: '12', words: 'rumor { text "<b>" }' },
+      { at: 13, kind: 'line', text: 'RUMOR origin Ann' },
+    ],
+  } as const;
+  const requirements = Object.entries(states).map(([requirement, state]) => {
+    const result = { requirement: requirement as Requirement, about: '', note: '' };
+    if (typeof state === 'object') return { ...result, ...state, state: 'not-judged' as const };
+    return state === 'kept' ? { ...result, state } : { ...result, state: state as RequirementState, evidence };
+  });
+  return {
+    version: '',
+    command: [],
+    failures: [],
+    counts: { kept: 0, broken: 0, advice: 0, 'not-judged': 0 },
+    requirements,
+  };
+}

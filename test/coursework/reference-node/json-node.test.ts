@@ -1,0 +1,254 @@
+import { createHash } from 'node:crypto';
+import { createSocket } from 'node:dgram';
+import { readdirSync } from 'node:fs';
+import { join } from 'node:path';
+import { expect, onTestFinished, test } from 'vitest';
+import { openPort } from '../../../src/api/server/bind.js';
+import { createHttpProxy, parseGoDuration } from '../../../src/coursework/reference-node/http-proxy.js';
+import { JsonNode, type JsonNodeOptions } from '../../../src/coursework/reference-node/json-node.js';
+import { formatJson, parseJson, RecentList } from '../../../src/coursework/reference-node/json-socket.js';
+import type { JsonMessage, JsonPacket } from '../../../src/wire/json-packets.js';
+import { makeTestFolder } from '../../support/test-folder.js';
+
+const { path: folder, write } = makeTestFolder();
+
+async function open(options: Partial<JsonNodeOptions> = {}): Promise<JsonNode> {
+  const gossip = { nodeaddr: '127.0.0.1:0', antientropy: 100, heartbeat: 0, acktimeout: 1_000, continuemongering: 0.5 };
+  const node = await JsonNode.open({
+    ...gossip,
+    chunksize: 8_192,
+    backoffinitial: 100,
+    backofffactor: 1,
+    backoffretry: 20,
+    ...options,
+  });
+  onTestFinished(() => node.close());
+  return node;
+}
+
+/** Each a peer of the next one, which is not told. */
+async function openLine(
+  options: Partial<JsonNodeOptions> = {},
+  count = 3,
+): Promise<[JsonNode, JsonNode, JsonNode, ...JsonNode[]]> {
+  const line = await Promise.all(Array.from({ length: count }, () => open(options)));
+  for (const [at, node] of line.slice(1).entries()) await line[at]?.addPeers([node.address]);
+  return line as Awaited<ReturnType<typeof openLine>>;
+}
+
+const NOBODY = '127.0.0.1:9';
+const stranger = createSocket('udp4').unref();
+const sendText = ({ address }: JsonNode, text: string) =>
+  stranger.send(text, Number(address.split(':')[1]), '127.0.0.1');
+
+/** Sends a message as `text` in a packet of the stranger. `fields`: what its header has instead. */
+function sendPacket(to: JsonNode, text: string, fields = {}): void {
+  const header = { PacketID: 'x', Timestamp: 1, Source: NOBODY, RelayedBy: NOBODY, Destination: to.address, ...fields };
+  sendText(to, `{"Header":${formatJson(header)},"Msg":${text}}`);
+}
+
+const chat = (Message: string): JsonMessage => ({ Type: 'chat', Payload: { Message } });
+const chatsOf = ({ processed }: JsonNode) =>
+  processed.filter(({ Type }) => Type === 'chat').map(({ Payload }) => Payload?.Message);
+const newestAt = ({ core }: JsonNode) => core.query(({ log }) => log.at(log.end - 1));
+const payloadsIn = (packets: readonly JsonPacket[], type: string) =>
+  packets.flatMap(({ Msg }) => (Msg.Type === type ? [Msg.Payload] : []));
+
+test('every node processes each broadcast once, in the order of its origin, and can send a private message back', async () => {
+  const line = await openLine({}, 4);
+  for (const text of ['a', 'b', 'c']) line[0].broadcast(chat(text));
+  for (const node of line) await expect.poll(() => chatsOf(node)).toEqual(['a', 'b', 'c']);
+  expect(line[3]?.routes.get(line[0].address)).toBe(line[2].address);
+  line[3]?.core.command(({ services }) => services.sendPrivate('psst', line[0].address));
+  await expect.poll(() => newestAt(line[0])).toMatchObject({ kind: 'private', origin: line[3]?.address, text: 'psst' });
+});
+
+test('a rumor that a neighbour does not acknowledge goes to another one, whatever the coin would show', async () => {
+  const [node, living] = await openLine({ antientropy: 0, acktimeout: 50, continuemongering: 0 });
+  await node.addPeers(Array.from({ length: 100 }, (_, at) => `127.0.0.${at + 2}:9`));
+  const texts = Array.from({ length: 12 }, (_, at) => `text ${at}`);
+  for (const text of texts) node.broadcast(chat(text));
+  await expect.poll(() => chatsOf(living)).toEqual(texts);
+});
+
+test('numbers beyond 2^53 keep their digits on the whole way', async () => {
+  const [first, , last] = await openLine();
+  const text = '{"Type":"chat","Payload":{"Message":"hi","Number":18446744073709551615,"Ratio":1.10}}';
+  first.broadcast(parseJson(text) as JsonMessage);
+  await expect.poll(() => last.processed.map(formatJson)).toContain(text);
+});
+
+test('a private message is opened by its recipients only', async () => {
+  const [first, second, third] = await openLine();
+  first.broadcast({ Type: 'private', Payload: { Recipients: { [third.address]: {} }, Msg: chat('psst') } });
+  await expect.poll(() => chatsOf(third)).toEqual(['psst']);
+  expect(newestAt(third)).toMatchObject({ kind: 'private', origin: first.address, text: 'psst' });
+  expect(second.processed.map(({ Type }) => Type)).toContain('private');
+  expect([...chatsOf(first), ...chatsOf(second)]).toEqual([]);
+});
+
+test('a packet for one node goes along the table, and without an entry nowhere', async () => {
+  const [first, second, third] = await openLine();
+  expect(() => first.unicast(third.address, chat('too early'))).toThrow(/no route/);
+  await first.setRoute(third.address, second.address);
+  first.unicast(third.address, chat('hi'));
+  first.unicast(first.address, chat('to myself'));
+  await expect.poll(() => [chatsOf(third), chatsOf(first)]).toEqual([['hi'], ['to myself']]);
+  expect(chatsOf(second)).toEqual([]);
+  expect(second.socket.sent[0]?.Header).toMatchObject({
+    Source: first.address,
+    RelayedBy: second.address,
+    Destination: third.address,
+  });
+});
+
+test('a packet goes on with TTL 1, or where it began with 0, as in Go, and ends once it was counted down to that; what the tests of the course do not know is in no list', async () => {
+  const [{ address: Source }, second, third] = await openLine();
+  const send = (Type: string, TTL: number, RelayedBy = Source) =>
+    sendPacket(second, formatJson({ Type, Payload: {} }), { TTL, Source, RelayedBy, Destination: third.address });
+  send('private', 0, NOBODY);
+  send('custom', 0);
+  send('empty', 0);
+  send('chat', 1);
+  const passedOn = () =>
+    third.socket.received.filter(({ Header }) => Header.Source === Source).map(({ Header }) => formatJson(Header.TTL));
+  await expect.poll(passedOn).toEqual([...Array(2).fill(String(2n ** 64n - 1n)), '0']);
+  expect(third.processed.map(({ Type }) => Type).filter((type) => type !== 'status')).toEqual(['empty', 'chat']);
+});
+
+test('a packet without an id or an address is dropped, and in no list; a whole one shows the way to an origin: by who passed its rumor on', async () => {
+  const node = await open();
+  const rumor = formatJson({ Type: 'rumor', Payload: { Rumors: [{ Origin: 'a', Sequence: 1, Msg: chat('hi') }] } });
+  for (const field of ['PacketID', 'Source', 'RelayedBy', 'Destination'])
+    sendPacket(node, rumor, { [field]: undefined });
+  sendPacket(node, rumor, { Source: 'nowhere' });
+  sendPacket(node, rumor, { RelayedBy: '127.0.0.1:5' });
+  await expect.poll(() => chatsOf(node)).toEqual(['hi']);
+  expect(node.routes.get('a')).toBe('127.0.0.1:5');
+  expect(node.socket.received).toHaveLength(1);
+  expect(node.core.counters.drops['not-one-message']).toBe(5);
+});
+
+test('a search that fits more files than a datagram holds finds all of them', async () => {
+  const [first, second] = await openLine();
+  await second.addPeers([first.address]);
+  const names = Array.from({ length: 15 }, (_, at) => `file ${at}`);
+  for (const name of names) second.files.tag(name, second.files.upload(Buffer.alloc(500_000, name)));
+  await expect.poll(async () => (await first.files.searchAll('^file', 1, 500)).toSorted()).toEqual(names.toSorted());
+});
+
+test('a search with a large budget does not circle', async () => {
+  const ring = await openLine();
+  await ring[2].addPeers([ring[0].address]);
+  await ring[0].files.searchAll('x', 1_000, 300);
+  expect(ring.flatMap(({ socket }) => payloadsIn(socket.sent, 'searchrequest')).length).toBeLessThan(7);
+});
+
+test('a file is found and downloaded over a node between', async () => {
+  const [{ files, routes }, , third] = await openLine({ heartbeat: 100 });
+  await expect.poll(() => [routes.size, third.routes.size]).toEqual([3, 3]);
+  const bytes = Buffer.from(Array.from({ length: 20_000 }, (_, at) => at % 251));
+  const metahash = third.files.upload(bytes);
+  third.files.tag('notes.txt', metahash);
+  await expect(files.download(metahash)).rejects.toThrow(/search for the file first/);
+  expect(await files.searchFirst('^N', { Initial: 2, Factor: 2, Retry: 1 }, 100)).toBe('');
+  expect(await files.searchFirst('(?i)^N', { Initial: 2, Factor: 2, Retry: 9 }, 1_000)).toBe('notes.txt');
+  await expect.poll(() => files.searchAll('x', 4, 200)).toEqual(['notes.txt']);
+  expect(await files.download(files.resolve('notes.txt'))).toEqual(bytes);
+});
+
+test('a file of 2021 is downloaded by its metahash, that of the joined hashes', async () => {
+  const hash = (bytes: string | Uint8Array) => createHash('sha256').update(bytes).digest('hex');
+  const key = hash('block');
+  const metahash = hash(Buffer.from(key, 'hex'));
+  write(`old/blob/${key}`, 'block');
+  write(`old/blob/${metahash}`, key);
+  const [node, holder] = [await open(), await open({ storagefolder: join(folder, 'old') })];
+  await node.addPeers([holder.address]);
+  await holder.addPeers([node.address]);
+  for (const each of [key, metahash]) node.files.note(each, holder.address);
+  expect(await node.files.download(metahash)).toEqual(Buffer.from('block'));
+});
+
+test('the folder for names may have any file, and gets a file by the name itself', async () => {
+  const storagefolder = join(folder, 'names');
+  write('names/naming/50%.txt', 'a');
+  write('names/naming/folder/x', 'b');
+  const names = ['50%.txt', 'notes of today.txt', '..', '../%2F'];
+  const { files } = await open({ storagefolder });
+  for (const name of names.slice(1)) files.tag(name, 'a');
+  const written = ['%2E%2E', '..%2F%252F', '50%.txt', 'folder', 'notes of today.txt'];
+  expect(readdirSync(join(storagefolder, 'naming')).toSorted()).toEqual(written);
+  const again = await open({ storagefolder });
+  expect(names.map((name) => again.files.resolve(name))).toEqual(['a', 'a', 'a', 'a']);
+});
+
+test('a lost answer is asked for again under another id; a copy of a request gets no second answer', async () => {
+  const [node, { address, socket }] = await openLine({ backoffinitial: 300 });
+  const asked = () => payloadsIn(socket.received, 'datarequest');
+  socket.onPacket = () =>
+    asked()[2] && socket.sendMessage({ Type: 'datareply', Payload: { ...asked()[2], Value: 'AAAA' } }, node.address);
+  node.files.note('key', address);
+  await expect(node.files.download('key')).rejects.toThrow(/does not have/); // the bytes have another hash
+  expect(new Set(asked().map((request) => request?.['RequestID'])).size).toBe(3);
+  for (const _ of [1, 2])
+    socket.sendMessage({ Type: 'datarequest', Payload: { RequestID: 'r1', Key: 'unknown' } }, node.address);
+  await expect.poll(() => payloadsIn(node.socket.received, 'datarequest')).toHaveLength(2);
+  expect(payloadsIn(node.socket.sent, 'datareply')).toHaveLength(1);
+});
+
+test.each([
+  'no JSON',
+  '{"Header":{},"Msg":{}}',
+  '{"Type":"rumor","Payload":null}',
+  '{"Type":"rumor","Payload":{"Rumors":[{"Origin":"a","Sequence":1e99,"Msg":null}]}}',
+  '{"Type":"status","Payload":{"a":"b"}}',
+  '{"Type":"status","Payload":{"x":5}}',
+  '{"Type":"ack","Payload":5}',
+  '{"Type":"searchrequest","Payload":{"RequestID":"s","Origin":"nowhere","Pattern":"(","Budget":-3}}',
+  '{"Type":"searchreply","Payload":{"RequestID":"s","Responses":[{"Name":"../../escape","Metahash":"a","Chunks":[5]}]}}',
+])('a packet that cannot be understood ends nothing: %s', async (text) => {
+  const [node, other] = await openLine();
+  sendText(other, text);
+  for (const address of [NOBODY, '[::1]:5']) sendPacket(other, text, { Source: address, RelayedBy: address });
+  node.broadcast(chat('after it'));
+  await expect.poll(() => chatsOf(other)).toEqual(['after it']);
+});
+
+test('the lists of packets are bounded by their size, too', () => {
+  const list = new RecentList<string>();
+  for (let count = 0; count < 60; count++) list.add('x'.repeat(1_000_000));
+  expect(list.length).toBeLessThan(51);
+});
+
+test.each(['1..5s', '5', '.s', '1s ', ''])('"%s" is no duration', (text) =>
+  expect(() => parseGoDuration(text)).toThrow('no duration'),
+);
+
+test('its HTTP paths answer as the tests of the course expect, and say what is wrong', async () => {
+  const node = await open({ storagefolder: folder });
+  const server = createHttpProxy(node);
+  onTestFinished(() => void server.close());
+  const port = await openPort(server, '127.0.0.1', 0);
+  const call = async (path: string, body: string | null = null): Promise<string> => {
+    const response = await fetch(`http://127.0.0.1:${port}${path}`, { method: body === null ? 'GET' : 'POST', body });
+    return `${response.status} ${await response.text()}`;
+  };
+  expect(await call('/messaging/peers', '["127.0.0.1:4002"]')).toBe('200 ');
+  expect(await call('/messaging/routing')).toBe(
+    `200 ${formatJson({ [node.address]: node.address, '127.0.0.1:4002': '127.0.0.1:4002' })}`,
+  );
+  expect(await call('/messaging/unicast', '{"Dest":"127.0.0.1:4003","Msg":{"Type":"chat"}}')).toMatch(
+    /^400 there is no route/,
+  );
+  expect(await call('/messaging/broadcast', '{"type":"chat"}')).toMatch(/^400 a message is as/);
+  expect(await call('/messaging/unicast', `{"Dest":"${node.address}"}`)).toMatch(/^400 Msg is missing/);
+  expect(await call('/messaging/routing', '{"Origin":"127.0.0.1:4002"}')).toMatch(/^400 RelayAddr is missing/);
+  expect(await call('/messaging/peers', '[4002]')).toBe('500 /messaging/peers takes a body as ["127.0.0.1:4002"]');
+  expect(await call('/datasharing/naming', `["${'x'.repeat(300)}","a"]`)).toMatch(/^400 .* too long/);
+  expect(await call('/datasharing/naming', '["../notes.txt","a"]')).toBe('200 ');
+  expect(await call('/datasharing/naming?name=../notes.txt')).toBe('200 a');
+  expect([await call('/messaging/peers'), await call('/unknown')]).toEqual(['405 ', '502 ']);
+  expect(await call('/service/stop', '')).toBe('200 ');
+  expect(await call('/messaging/unicast', `{"Dest":"${node.address}","Msg":{"Type":"chat"}}`)).toMatch(/^400 /);
+});

@@ -1,0 +1,36 @@
+// Mutants of the gRPC server and the HTTP gateway.
+
+/** Each entry is a name, a file in src/api, the source text to find, and its replacement. */
+export const API = [
+  [
+    'another-text-under-a-forgotten-id-is-a-copy',
+    'node-service.ts',
+    '({ areIdsFinal }) => areIdsFinal',
+    '({ isSettled }) => isSettled',
+  ],
+  [
+    'text-is-confirmed-before-it-is-saved',
+    'node-service.ts',
+    'if (storage === undefined) return response;',
+    'return response;',
+  ],
+  [
+    'refused-text-stays-refused',
+    'server/idempotency-cache.ts',
+    'if (this.answers.get(id) === cached) this.answers.delete(id);',
+    '',
+  ],
+  [
+    'resumed-watch-repeats-a-message',
+    'service-context.ts',
+    'responseWith([message], message.next)',
+    'responseWith([message], this.nextOf(position))',
+  ],
+  [
+    'taken-back-token-keeps-its-watch',
+    'access/access-control.ts',
+    'if (scope !== undefined) this.keepChecking(call);',
+    '',
+  ],
+  ['token-in-plain-text-counts', 'access/access-control.ts', ' || (this.speaksTls && !isEncrypted(socket))', ''],
+];

@@ -1,0 +1,109 @@
+// Mutants of the engines that run networks.
+
+/** Each entry is a name, a file in src/testbed/engines, the source text to find, and its replacement. */
+export const ENGINES = [
+  ['text-that-only-lost-nodes-hold-is-waited-for', 'convergence.ts', '!isRunning(engine, texts.holder) || ', ''],
+  [
+    'paused-node-is-not-waited-for',
+    'convergence.ts',
+    "return state === 'up' || state === 'paused';",
+    "return state === 'up';",
+  ],
+  [
+    'text-is-answered-before-it-is-saved',
+    'emulated/emulated-network.ts',
+    '    if (this.logDisks !== undefined) await wait(() => this.control(index)?.storage?.saved());\n',
+    '',
+  ],
+  [
+    'what-a-disk-has-kept-counts-as-missing',
+    'emulated/emulated-network.ts',
+    'if (this.logDisks?.of(index) !== undefined) this.reportAccepted(index);',
+    '',
+  ],
+  [
+    'resumed-node-has-lost-what-waited-for-it',
+    'emulated/emulated-network.ts',
+    'for (const datagram of datagrams) this.arrive(datagram);',
+    'datagrams.length;',
+  ],
+  [
+    'datagram-outlives-the-cut-of-its-link',
+    'emulated/simulator.ts',
+    'else if (event.cuts === this.links.cutsOf(event.from, event.to)) this.arrive(event);',
+    'else this.arrive(event);',
+  ],
+  [
+    'planned-action-comes-before-an-answer-of-the-same-ms',
+    'emulated/virtual-time.ts',
+    "if (mustWait()) return 'held';",
+    '',
+  ],
+  [
+    'copy-arrives-with-its-original',
+    'sockets/proxy/link-player.ts',
+    'this.forward(from, to, bytes, link, now, behaviour.transitTime(from, to, bytes.length, now));',
+    'this.forward(from, to, bytes, link, now, delay);',
+  ],
+  [
+    'stranger-sends-over-a-link',
+    'sockets/proxy/proxy-ports.ts',
+    'if (port === this.target?.port && host === this.target.host)',
+    'if (true)',
+  ],
+  [
+    'socket-of-a-cut-link-stays-open',
+    'sockets/proxy/proxy-ports.ts',
+    'if (this.senderOf === undefined) this.close();',
+    '',
+  ],
+  [
+    'node-that-is-called-by-its-address-has-several',
+    'sockets/proxy/udp-proxy.ts',
+    'if (senderOf !== undefined) this.sockets.set(node, socket);',
+    '',
+  ],
+  ['data-folders-outlive-their-network', 'sockets/real-network.ts', 'await this.folders.remove();', ''],
+  [
+    'two-runs-take-half-of-the-nodes-each',
+    'attached/attached-network.ts',
+    'if (gossip !== this.first) await this.firstTaken;',
+    '',
+  ],
+  [
+    'wrong-address-in-the-list-of-nodes-is-waited-for',
+    'attached/attached-network.ts',
+    "if (heardName !== '')\n",
+    "if (isLastTry && heardName !== '')\n",
+  ],
+  [
+    'fault-begins-anew-whenever-the-network-changes',
+    'attached/node/own-links.ts',
+    'if (wanted.get(id)?.text === text) continue;',
+    '',
+  ],
+  [
+    'node-of-a-run-keeps-a-neighbour-without-a-link',
+    'attached/node/attachable-node.ts',
+    'for (const peer of this.peers) if (!neighbours.includes(peer)) node.command((core) => core.removePeer(peer));',
+    '',
+  ],
+  [
+    'node-in-a-process-has-no-log-on-disk',
+    'processes/process-network.ts',
+    "...(data === undefined ? [] : [`-data=${data}`, '-forget-peers']),",
+    '',
+  ],
+  [
+    'node-that-held-all-is-not-looked-at-again',
+    'convergence.ts',
+    'index + 1 < all ? index + 1 : 0',
+    'Math.min(index + 1, all - 1)',
+  ],
+  [
+    'event-a-round-ahead-comes-at-once',
+    'emulated/timing-wheel.ts',
+    'time >= this.start + SLOTS',
+    'time > this.start + SLOTS',
+  ],
+];

@@ -1,0 +1,150 @@
+import {
+  appendFileSync,
+  cpSync,
+  existsSync,
+  readdirSync,
+  readFileSync,
+  statSync,
+  symlinkSync,
+  truncateSync,
+  writeFileSync,
+} from 'node:fs';
+import { join } from 'node:path';
+import { beforeEach, describe, expect, it } from 'vitest';
+import { toHex } from '../../../../src/core/hashing/hash.js';
+import { BlockStore } from '../../../../src/node/storage/blobs/block-store.js';
+import { sha256 } from '../../../../src/node/storage/blobs/sha256.js';
+import { openDataFolder } from '../../../../src/node/storage/blobs/volume.js';
+import { ensureFolder } from '../../../../src/node/storage/ensure-folder.js';
+import { seededBytes } from '../../../support/bytes.js';
+import { refusal } from '../../../support/refusal.js';
+import { folderForEachTest } from '../../../support/test-folder.js';
+import { OWNER } from './store-owner.js';
+
+const CHUNK = 8_192;
+
+let root: string;
+let folder: string;
+folderForEachTest((path) => void (root = path));
+beforeEach(() => {
+  folder = join(root, 'data');
+});
+
+const open = async (at = folder): Promise<BlockStore> => new BlockStore(OWNER, await openDataFolder(at));
+
+/** `count` different blocks from number `first` on, one in five of them short. */
+function blocks(count: number, first = 0): { readonly hash: string; readonly bytes: Uint8Array }[] {
+  const all = seededBytes((first + count) * CHUNK + CHUNK);
+  return Array.from({ length: count }, (_, at) => {
+    const bytes = all.slice((first + at) * CHUNK, (first + at) * CHUNK + (at % 5 === 0 ? 100 + at : CHUNK));
+    return { hash: toHex(sha256(bytes)), bytes };
+  });
+}
+
+async function fill(store: BlockStore, what: ReturnType<typeof blocks>): Promise<void> {
+  for (const { hash, bytes } of what) {
+    store.keep(hash, bytes);
+    await store.waitForRoom();
+  }
+}
+
+/** Which of the blocks are there, as they were. */
+async function held(store: BlockStore, what: ReturnType<typeof blocks>): Promise<number[]> {
+  const found: number[] = [];
+  for (const [at, { hash, bytes }] of what.entries()) {
+    const block = await new Promise<Uint8Array | undefined>((resolve) => {
+      const atHand = store.read(hash, resolve);
+      if (atHand !== undefined) resolve(atHand);
+    });
+    if (block !== undefined && Buffer.compare(block, bytes) === 0) found.push(at);
+  }
+  return found;
+}
+
+describe('a data folder', () => {
+  it('gives a later store every block of those before it, whatever was under way when they were closed', async () => {
+    const [one, two] = [blocks(200), blocks(70, 200)];
+    for (const part of [one, two]) {
+      const store = await open();
+      await fill(store, part);
+      await store.close();
+    }
+    const store = await open();
+    expect((await held(store, [...one, ...two])).length).toBe(270);
+    await store.close();
+    expect(readdirSync(folder).sort()).toEqual(['chunks', 'chunks.index']);
+  });
+
+  it('keeps what came a moment before its node was killed', async () => {
+    const what = blocks(10);
+    const store = await open();
+    await fill(store, what);
+    await expect.poll(() => statSync(join(folder, 'chunks.index')).size).toBe(10 * 38);
+    await expect.poll(() => statSync(join(folder, 'chunks')).size).toBeGreaterThanOrEqual(9 * CHUNK + 1);
+    cpSync(folder, `${folder}-then`, { recursive: true });
+    const next = await open(`${folder}-then`);
+    expect(await held(next, what)).toHaveLength(10);
+    await next.close();
+    await store.close();
+  });
+
+  it('leaves out what is not what was noted of it: changed, cut off, or noted and never written', async () => {
+    const what = blocks(100);
+    const store = await open();
+    await fill(store, what);
+    await store.close();
+    const chunks = readFileSync(join(folder, 'chunks'));
+    chunks[3 * CHUNK + 7] = (chunks[3 * CHUNK + 7] as number) ^ 1;
+    writeFileSync(join(folder, 'chunks'), chunks);
+    truncateSync(join(folder, 'chunks'), 90 * CHUNK + 5);
+    appendFileSync(join(folder, 'chunks.index'), Buffer.alloc(50, 9));
+    const next = await open();
+    expect(await held(next, what)).toEqual(what.map((_, at) => at).filter((at) => at !== 3 && at < 90));
+    await fill(next, what);
+    expect(await held(next, what)).toHaveLength(100);
+    await next.close();
+  });
+
+  it('is of one node at a time, and free as soon as that one has closed it', async () => {
+    const store = await open();
+    await fill(store, blocks(70));
+    expect(await refusal(open().then(() => undefined))).toMatchObject({
+      code: 'DISK_FAILED',
+      message: `${folder} is the data folder of another running node: give each node its own`,
+    });
+    await store.close();
+    await (await open()).close();
+  });
+
+  it('cannot be where a file is', async () => {
+    writeFileSync(folder, 'a file');
+    expect(await refusal(open().then(() => undefined))).toMatchObject({ code: 'DISK_FAILED' });
+  });
+});
+
+it('a folder is made with those around it, and may be there already', () => {
+  const path = join(root, 'a/b/c');
+  ensureFolder(path, 0o700);
+  ensureFolder(path);
+  expect([path, join(root, 'a')].map((each) => statSync(each).mode & 0o777)).toEqual([0o700, 0o700]);
+});
+
+it('a link to a folder is one, and a link to nothing or a file is none', () => {
+  symlinkSync(root, join(root, 'link'));
+  ensureFolder(join(root, 'link/in-link'));
+  expect(existsSync(join(root, 'in-link'))).toBe(true);
+  symlinkSync(join(root, 'nowhere'), join(root, 'dangling'));
+  writeFileSync(join(root, 'file'), '');
+  for (const [path, code] of [
+    ['dangling', 'EEXIST'],
+    ['dangling/in-it', 'EEXIST'],
+    ['file', 'EEXIST'],
+    ['file/in-it', 'ENOTDIR'],
+  ] as const)
+    expect(() => ensureFolder(join(root, path)), path).toThrow(code);
+});
+
+it.skipIf(process.platform !== 'linux')('where the system lets nobody make a folder, its error is thrown', () => {
+  for (const path of ['/proc/grades', '/proc/grades/of/2026'])
+    expect(() => ensureFolder(path)).toThrow(/ENOENT.*'\/proc\/grades'/);
+});

@@ -1,0 +1,276 @@
+import { spawnSync } from 'node:child_process';
+import { randomUUID } from 'node:crypto';
+import { chmodSync, openSync, readdirSync, readFileSync, rmSync, statSync, utimesSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { basename, join } from 'node:path';
+import { afterEach, beforeEach, describe, expect, it, onTestFinished, vi } from 'vitest';
+import { type FilePart, HashTree } from '../../../../src/core/files/hash-tree.js';
+import { fromHex, toHex } from '../../../../src/core/hashing/hash.js';
+import { Random } from '../../../../src/core/protocol/random.js';
+import { BlockStore } from '../../../../src/node/storage/blobs/block-store.js';
+import { DownloadWriter } from '../../../../src/node/storage/blobs/disk.js';
+import { OpenFile } from '../../../../src/node/storage/blobs/open-file.js';
+import { sha256 } from '../../../../src/node/storage/blobs/sha256.js';
+import { indexFile } from '../../../../src/node/storage/blobs/stored-file.js';
+import { openTemporaryVolume } from '../../../../src/node/storage/blobs/volume.js';
+import { makePartialPath } from '../../../../src/node/storage/partial-files.js';
+import { seededBytes } from '../../../support/bytes.js';
+import { refusal } from '../../../support/refusal.js';
+import { folderForEachTest } from '../../../support/test-folder.js';
+import { OWNER } from './store-owner.js';
+
+const CHUNK = 8_192;
+const MiB = 1_048_576;
+
+let folder: string;
+let store: BlockStore;
+folderForEachTest((path) => void (folder = path));
+beforeEach(() => {
+  store = new BlockStore(OWNER, openTemporaryVolume());
+});
+afterEach(() => void store.close());
+
+const read = (hash: string, from = store): Promise<Uint8Array | undefined> =>
+  new Promise((resolve) => {
+    const atHand = from.read(hash, (late) => resolve(late === undefined ? undefined : new Uint8Array(late)));
+    if (atHand !== undefined) resolve(new Uint8Array(atHand));
+  });
+
+/** Keeps more blocks than stay in memory, each with the low byte of its number. Returns their hashes. */
+async function keepBlocks(into = store): Promise<readonly string[]> {
+  const hashes = Array.from({ length: (12 * MiB) / CHUNK }, (_, block) => block.toString(16).padStart(64, '0'));
+  for (const [block, hash] of hashes.entries()) {
+    into.keep(hash, Buffer.of(block));
+    await into.waitForRoom();
+  }
+  return hashes;
+}
+
+/** Saves a file part by part, as a download does. */
+async function saveFile(metahash: string, name: string, into: string): Promise<number> {
+  const result = new DownloadWriter(store, into);
+  const outline = new HashTree(fromHex(metahash) as Uint8Array);
+  for (let wanted = outline.nextBlock(); wanted !== undefined; wanted = outline.nextBlock()) {
+    expect(outline.addBlock((await read(wanted.key)) as Uint8Array)).toBeUndefined();
+    for (const part of outline.parts.splice(0)) result.write(part.firstChunk * CHUNK, part.keys);
+  }
+  return result.finish(name);
+}
+
+describe('the store of blocks', () => {
+  it('gives back every block, in any order, whether it is still in memory or not', async () => {
+    const bytes = seededBytes(12 * MiB);
+    const hashes: string[] = [];
+    for (let at = 0; at < bytes.length; at += CHUNK) {
+      const chunk = bytes.subarray(at, at + CHUNK - (at % 5));
+      hashes.push(toHex(sha256(chunk)));
+      store.keep(hashes.at(-1) as string, chunk);
+      await store.waitForRoom();
+    }
+    const random = new Random(1);
+    for (let tries = 0; tries < 500; tries++) {
+      const at = random.below(hashes.length);
+      const block = await read(hashes[at] as string);
+      expect(
+        Buffer.compare(block as Uint8Array, bytes.subarray(at * CHUNK, (at + 1) * CHUNK - ((at * CHUNK) % 5))),
+      ).toBe(0);
+    }
+    expect(await read('ab'.repeat(32))).toBeUndefined();
+    expect(store.lengthOf('ab'.repeat(32))).toBe(-1);
+  });
+
+  it('holds a few pieces of 512 KiB in memory, wherever in a large file is read', async () => {
+    const alloc = vi.spyOn(Buffer, 'alloc');
+    const hashes = await keepBlocks();
+    for (let block = 0; block < hashes.length; block += 150)
+      expect((await read(hashes[block] as string))?.[0]).toBe(block & 255);
+    const pieces = alloc.mock.calls.filter(([bytes]) => bytes === MiB / 2).length;
+    alloc.mockRestore();
+    expect(pieces).toBeLessThanOrEqual(20);
+  });
+
+  it('answers those who read while it closes, and reads nothing afterwards: its file may be that of another node then', async () => {
+    const closing = new BlockStore(OWNER, openTemporaryVolume());
+    const [first = ''] = await keepBlocks(closing);
+    const waiting = read(first, closing);
+    await closing.close();
+    expect([await waiting, await read(first, closing)]).toEqual([undefined, undefined]);
+    expect(await refusal(closing.copy(0, 0, Buffer.alloc(1)))).toMatchObject({
+      code: 'DISK_FAILED',
+      message: 'the store of chunks cannot be read: the node is closing',
+    });
+  });
+
+  it('lets an error of its node end the process, and not the upload that waits for room', async () => {
+    const others = process.listeners('uncaughtException');
+    process.removeAllListeners('uncaughtException');
+    onTestFinished(() => others.forEach((listener) => process.on('uncaughtException', listener)));
+    const ended = new Promise((resolve) => process.once('uncaughtException', resolve));
+    const onRoom = (): void => {
+      throw new Error('a fault of the node');
+    };
+    const faulty = new BlockStore({ ...OWNER, onRoom }, openTemporaryVolume());
+    for (let block = 0; faulty.hasRoom; block++) faulty.keep(block.toString(16).padStart(64, '0'), Buffer.of(block));
+    await faulty.waitForRoom();
+    expect(await ended).toMatchObject({ message: 'a fault of the node' });
+    await faulty.close();
+  });
+
+  it('closes a file after the sync that follows its last write', async () => {
+    const file = new OpenFile(openSync(join(folder, 'file'), 'w'));
+    const done: string[] = [];
+    const synced = file.write(Buffer.alloc(MiB), 0).then(() => file.sync().then(() => done.push('synced')));
+    await Promise.all([synced, file.close().then(() => done.push('closed'))]);
+    expect(done).toEqual(['synced', 'closed']);
+  });
+
+  it('has no name that others could see', async () => {
+    const before = readdirSync(tmpdir());
+    const another = new BlockStore(OWNER, openTemporaryVolume());
+    expect(
+      readdirSync(tmpdir()).filter((name) => name.startsWith('peerster-') && !before.includes(name) && isStore(name)),
+    ).toEqual([]);
+    await another.close();
+  });
+});
+
+/** Tests of other files make folders there too. */
+/** Root may read everything, so it becomes nobody for a moment. */
+async function asNobody<T>(act: () => Promise<T>): Promise<T> {
+  const isRoot = process.getuid?.() === 0;
+  if (isRoot) process.seteuid?.('nobody');
+  try {
+    return await act();
+  } finally {
+    if (isRoot) process.seteuid?.(0);
+  }
+}
+
+function isStore(name: string): boolean {
+  try {
+    return readdirSync(join(tmpdir(), name)).includes('blocks');
+  } catch {
+    return false;
+  }
+}
+
+describe('a file that is shared', () => {
+  const put = (bytes: Uint8Array): string => {
+    const file = join(folder, 'film');
+    writeFileSync(file, bytes);
+    return file;
+  };
+
+  it('is saved again as it was, though it is gone by then', async () => {
+    const bytes = seededBytes(3 * MiB + 5);
+    const { metahash, size, chunkCount } = await indexFile(store, put(bytes), 'film');
+    rmSync(join(folder, 'film'));
+    expect([size, chunkCount]).toEqual([bytes.length, 385]);
+    expect(await saveFile(metahash, 'copy', join(folder, 'got'))).toBe(bytes.length);
+    expect(Buffer.compare(readFileSync(join(folder, 'got', 'copy')), bytes)).toBe(0);
+    expect(readdirSync(folder)).toEqual(['got']);
+  });
+
+  it('is saved as it was where its chunks are strewn in the store, or are the same', async () => {
+    const bytes = seededBytes(5 * MiB + 5);
+    bytes.fill(7, MiB, 2 * MiB);
+    const chunks: Uint8Array[] = [];
+    for (let at = 0; at < bytes.length; at += CHUNK) chunks.push(bytes.subarray(at, at + CHUNK));
+    const random = new Random(1);
+    for (const chunk of chunks
+      .map((each) => ({ each, order: random.below(1_000) }))
+      .sort((a, b) => a.order - b.order)
+      .slice(200))
+      store.keep(toHex(sha256(chunk.each)), chunk.each);
+    await store.waitForRoom();
+    const { metahash } = await indexFile(store, put(bytes), 'film');
+    await saveFile(metahash, 'copy', join(folder, 'got'));
+    expect(Buffer.compare(readFileSync(join(folder, 'got', 'copy')), bytes)).toBe(0);
+  });
+
+  it('replaces a result of the same name at once', async () => {
+    const { metahash } = await indexFile(store, put(seededBytes(5)), 'film');
+    await saveFile(metahash, 'copy', join(folder, 'got'));
+    const first = statSync(join(folder, 'got', 'copy')).ino;
+    await saveFile(metahash, 'copy', join(folder, 'got'));
+    expect(statSync(join(folder, 'got', 'copy')).ino).not.toBe(first);
+  });
+
+  it('is refused where it changes while it is read', async () => {
+    const file = put(seededBytes(3 * MiB));
+    const room = store.waitForRoom.bind(store);
+    store.waitForRoom = () => {
+      utimesSync(file, 1, 1);
+      return room();
+    };
+    expect(await refusal(indexFile(store, file, 'film'))).toMatchObject({
+      code: 'FILE_CHANGED',
+      message: expect.stringContaining('share it again'),
+    });
+  });
+
+  it('is refused where it cannot be read, with what to do or why', async () => {
+    expect(await refusal(indexFile(store, put(new Uint8Array(0)), 'film'))).toMatchObject({
+      code: 'INVALID_FILE',
+      message: 'film is empty: there is nothing to share',
+    });
+    expect(await refusal(indexFile(store, folder, 'folder'))).toMatchObject({
+      code: 'INVALID_FILE',
+      message: 'folder is not a file',
+    });
+    expect(await refusal(indexFile(store, join(folder, 'nothing'), 'nothing'))).toMatchObject({ code: 'UNKNOWN_FILE' });
+    const long = 'x'.repeat(300);
+    expect(await refusal(indexFile(store, join(folder, long), long))).toMatchObject({ code: 'UNREADABLE_FILE' });
+  });
+
+  it('is refused where the system does not allow to read it', async () => {
+    const file = put(seededBytes(5));
+    chmodSync(file, 0);
+    const asked = asNobody(() => refusal(indexFile(store, file, 'film')));
+    expect(await asked).toMatchObject({
+      code: 'UNREADABLE_FILE',
+      message: 'film cannot be read: the system does not allow it',
+    });
+  });
+
+  it('is nowhere to be seen before it is whole, and leaves nothing behind where it is given up', async () => {
+    const { metahash } = await indexFile(store, put(seededBytes(5)), 'film');
+    const outline = new HashTree(fromHex(metahash) as Uint8Array);
+    outline.addBlock((await read(metahash)) as Uint8Array);
+    const result = new DownloadWriter(store, join(folder, 'got'));
+    result.write(0, (outline.parts[0] as FilePart).keys);
+    await expect.poll(() => readdirSync(folder)).toHaveLength(3); // the film, the folder, and what will be in it
+    expect(readdirSync(join(folder, 'got'))).toEqual([]);
+    result.discard();
+    expect(readdirSync(folder).sort()).toEqual(['film', 'got']);
+    expect(await refusal(result.finish('copy').then(() => undefined))).toMatchObject({ code: 'DISK_FAILED' });
+    expect(readdirSync(join(folder, 'got'))).toEqual([]);
+  });
+
+  it('takes away, when it is saved, what nodes have left that were killed', async () => {
+    const { metahash } = await indexFile(store, put(seededBytes(5)), 'film');
+    const { pid } = spawnSync(process.execPath, ['-e', '']); // it has ended
+    const own = basename(makePartialPath(folder));
+    const [dead, elsewhere, longGone] = [
+      own.replace(`-${process.pid}-`, `-${pid}-`),
+      '.peerster-00000000-1-a',
+      '.peerster-00000000-1-b',
+    ];
+    const sameNumber = `${own.slice(0, own.indexOf(`-${process.pid}-`))}-${process.pid}-${randomUUID()}`; // of the container's former process 1
+    for (const name of [own, dead, sameNumber, elsewhere, longGone, '.peerster-mine'])
+      writeFileSync(join(folder, name), 'a part');
+    const aDayAgo = Date.now() / 1_000 - 90_000;
+    for (const name of [own, longGone, '.peerster-mine']) utimesSync(join(folder, name), aDayAgo, aDayAgo);
+    await saveFile(metahash, 'copy', join(folder, 'got'));
+    expect(readdirSync(folder).sort()).toEqual([elsewhere, own, '.peerster-mine', 'film', 'got'].sort());
+  });
+
+  it('is not saved where the folder cannot be, and leaves nothing behind', async () => {
+    const { metahash } = await indexFile(store, put(seededBytes(5)), 'film');
+    writeFileSync(join(folder, 'got'), 'a file');
+    expect(await refusal(saveFile(metahash, 'copy', join(folder, 'got')).then(() => undefined))).toMatchObject({
+      code: 'DISK_FAILED',
+    });
+    expect(readdirSync(folder).sort()).toEqual(['film', 'got']);
+  });
+});

@@ -1,0 +1,307 @@
+import { describe, expect, test } from 'vitest';
+import { Random } from '../../../../src/core/protocol/random.js';
+import { salvageLog } from '../../../../src/node/storage/log/read-log.js';
+import { segmentName } from '../../../../src/node/storage/log/segment.js';
+import { replay, seeds } from '../../../support/seeds.js';
+import { message, NotingReader, openLog, range, saveEach, textsOf } from './test-log.js';
+import { TestLogDisk } from './test-log-disk.js';
+
+/** A log with messages 1 to 9, the last three in one group, of a node that was killed. */
+function killedLog(): { disk: TestLogDisk; lastGroup: number } {
+  const disk = new TestLogDisk();
+  const { store } = openLog(disk);
+  saveEach(disk, store, range(1, 6));
+  const lastGroup = disk.newest.bytes.length;
+  for (const id of [7, 8, 9]) store.append(message(id));
+  store.flush();
+  disk.run();
+  return { disk, lastGroup };
+}
+
+/** The same log, in which a new segment was begun. */
+function logWithNewSegment(): TestLogDisk {
+  const { disk } = killedLog();
+  const { store } = openLog(disk, { retention: { age: 8_000 }, now: () => 3_000 });
+  saveEach(disk, store, [10]);
+  expect(disk.files.size).toBe(2);
+  return disk;
+}
+
+/** The log opens and goes on: what is saved now is there after the next crash, behind what was read. */
+function expectToGoOn(disk: TestLogDisk, texts: readonly string[]): void {
+  const { store } = openLog(disk);
+  saveEach(disk, store, [100, 101]);
+  expect(openLog(disk.afterPowerLoss()).read.texts).toEqual([...texts, ...textsOf([100, 101])]);
+}
+
+describe('a log whose end is damaged', () => {
+  test('cut at any byte of its last group: all whole messages before it are there, and the log goes on without a doubt', () => {
+    const { disk: whole, lastGroup } = killedLog();
+    const found = new Set<string>();
+    for (let end = lastGroup; end <= whole.newest.bytes.length; end++) {
+      const disk = whole.afterKill();
+      disk.newest.bytes = disk.newest.synced = disk.newest.bytes.slice(0, end);
+      const { store, read } = openLog(disk);
+      saveEach(disk, store, [100]);
+      found.add(`${idsOf(read)}, then ${idsOf(openLog(disk.afterPowerLoss()).read)}, doubt: ${store.doubt}`);
+    }
+    const before = '1 2 3 4 5 6';
+    expect([...found]).toEqual(
+      ['', ' 7', ' 7 8', ' 7 8 9'].map((more) => `${before}${more}, then ${before}${more} 100, doubt: undefined`),
+    );
+  });
+
+  test('empty sectors are damage while the machine runs, and a doubt once it has started anew: nobody knows then what was in them', () => {
+    const disk = new TestLogDisk();
+    const { store } = openLog(disk);
+    saveEach(disk, store, [1, 2]);
+    const end = disk.newest.bytes.length;
+    for (const id of range(3, 60)) store.append(message(id));
+    store.flush();
+    disk.run();
+    disk.newest.bytes.fill(0, Math.ceil(end / 512) * 512);
+    expect(tryToOpen(disk)).toMatch(/^DISK_FAILED: 00000001\.segment is damaged/);
+    disk.bootId = 'boot-2';
+    const { store: again, read } = openLog(disk);
+    expect(read.texts).toEqual(textsOf(range(1, read.texts.length)));
+    expect(again.doubt).toMatch(/^the end of the log was damaged/);
+    expectToGoOn(disk, read.texts);
+  });
+
+  test('a flipped bit in any byte of its last group: nothing is invented, and what is lost is not lost in silence', () => {
+    const { disk: whole, lastGroup } = killedLog();
+    const found = new Set<string>();
+    for (let at = lastGroup; at < whole.newest.bytes.length; at++)
+      for (let bit = 1; bit < 256; bit *= 2) {
+        const { store, read } = openLog(flipBit(whole, at, bit));
+        found.add(`${idsOf(read)}, doubt: ${store.doubt?.replace(/\d+/, 'N')}`);
+      }
+    const doubt = 'doubt: the end of the log was damaged, and N bytes are lost';
+    expect([...found]).toEqual([`1 2 3 4 5 6, ${doubt}`, `1 2 3 4 5 6 7, ${doubt}`, `1 2 3 4 5 6 7 8, ${doubt}`]);
+  });
+
+  test('a file that was begun behind it changes nothing: the node has ended before that one was saved', () => {
+    const { disk, lastGroup } = killedLog();
+    disk.newest.bytes[lastGroup + 30] = 0;
+    const { doubt } = openLog(disk.afterKill()).store;
+    expect(doubt).toContain(`${disk.newest.bytes.length - lastGroup - 12} bytes are lost`);
+    disk.create(segmentName(2));
+    expect(openLog(disk.afterKill()).store.doubt).toBe(doubt);
+  });
+
+  test('the search behind it does not stop at each text that looks like the frame of a long group', () => {
+    const disk = new TestLogDisk();
+    const { store } = openLog(disk, { sync: 'interval' });
+    saveEach(disk, store, [1]);
+    const end = disk.newest.bytes.length;
+    for (let id = 2; id <= 300; id++) {
+      store.append(message(id, '\u0001\u0001\u0003\u0005'.repeat(1_500)));
+      store.flush();
+      disk.run();
+    }
+    const { store: again, read } = openLog(flipBit(disk, end + 40, 1));
+    expect(read.texts).toEqual(textsOf([1]));
+    expect(again.doubt).toMatch(/^the end of the log was damaged/);
+  });
+
+  test('the doubt stays until something was saved with it, and a crash before that does not hide it', () => {
+    const { disk, lastGroup } = killedLog();
+    const damaged = flipBit(disk, lastGroup + 20, 1);
+    const { store } = openLog(damaged);
+    store.setFact('incarnation', 'new');
+    store.flush();
+    const found: string[] = [];
+    do {
+      const { store: next } = openLog(damaged.afterPowerLoss());
+      found.push(`${next.facts.get('incarnation') ?? 'old'}, ${next.doubt === undefined ? 'no doubt' : 'doubt'}`);
+    } while (damaged.step());
+    expect(new Set(found)).toEqual(new Set(['old, doubt', 'new, no doubt']));
+    expect(found.at(-1)).toBe('new, no doubt');
+  });
+});
+
+/** `make kills` flips each; otherwise one of each byte is. */
+const ALL_BITS = process.env['PEERSTER_SEEDS'] !== undefined;
+
+describe('a flipped bit or an empty sector at any place', () => {
+  /** Each file of a small log that is not as it was written. */
+  function* damaged(whole: TestLogDisk): Generator<TestLogDisk> {
+    for (let at = 0; at < whole.newest.bytes.length; at++)
+      for (const bit of ALL_BITS ? [0, 1, 2, 3, 4, 5, 6, 7] : [at % 8]) yield flipBit(whole, at, 1 << bit);
+    for (let at = 0; at < whole.newest.bytes.length; at += 512) {
+      const disk = whole.afterKill();
+      disk.newest.bytes = disk.newest.bytes.slice().fill(0, at, at + 512);
+      yield disk;
+    }
+  }
+
+  test.each([
+    ['was closed', true, 'boot-1'],
+    ['was closed, on a machine that has started anew', true, 'boot-2'],
+    ['was killed', false, 'boot-1'],
+    ['was killed with its machine', false, 'boot-2'],
+  ])('of a log that %s: it is refused, or in doubt, or all of it is there', (_, isClosed, bootId) => {
+    const whole = new TestLogDisk();
+    const { store } = openLog(whole);
+    saveEach(whole, store, range(1, 30));
+    if (isClosed) store.close(() => {});
+    whole.run();
+    whole.bootId = bootId;
+    const all = range(1, 30).join(' ');
+    const silent = [...damaged(whole)].flatMap((disk, at) => {
+      const found = tryToOpen(disk);
+      return found === all || found.startsWith('DISK_FAILED') || openLog(disk).store.doubt !== undefined
+        ? []
+        : [`${at}: ${found}`];
+    });
+    expect(silent).toEqual([]);
+  });
+});
+
+describe('a log whose newest file has lost its beginning', () => {
+  test.each([
+    [16, 1],
+    [512, 8],
+    [4_096, 69],
+  ])('%i bytes: the log is refused, the file stays, and all from message %i on can be saved', (bytes, first) => {
+    const disk = new TestLogDisk();
+    saveEach(disk, openLog(disk).store, range(1, 100));
+    disk.newest.bytes = disk.newest.bytes.slice().fill(0, 0, bytes);
+    expect(tryToOpen(disk)).toMatch(
+      /^DISK_FAILED: 00000001\.segment is damaged at byte 28, .* peerster log compact --skip-damaged$/,
+    );
+    expect(disk.list()).toEqual([segmentName(1)]);
+    expect(idsOf(salvage(disk).read)).toBe(range(first, 100).join(' '));
+  });
+
+  test('a new one, behind others, is no file that was only begun', () => {
+    const disk = logWithNewSegment();
+    disk.newest.bytes = disk.newest.bytes.slice(0, 40);
+    expect(tryToOpen(disk)).toMatch(/^DISK_FAILED: 00000002\.segment is damaged/);
+  });
+});
+
+describe('a log that is damaged before messages that were saved later', () => {
+  test('a flipped bit anywhere: the log is refused, or all of it is there', () => {
+    const { disk: whole, lastGroup } = killedLog();
+    const found = new Set<string>();
+    for (let at = 0; at < lastGroup; at++)
+      found.add(tryToOpen(flipBit(whole, at, 1 << (at % 8))).replace(/byte \d+/, 'byte N'));
+    expect([...found].sort()).toEqual([
+      '1 2 3 4 5 6 7 8 9',
+      expect.stringMatching(/^DISK_FAILED: 00000001\.segment is damaged at byte N, among messages that/),
+    ]);
+  });
+
+  test('all else is readable', () => {
+    const { disk: whole, lastGroup } = killedLog();
+    const found = new Set<string>();
+    for (let at = 28; at < lastGroup; at++) {
+      const { read, damages } = salvage(flipBit(whole, at, 4));
+      found.add(`${damages}: ${idsOf(read)}`);
+    }
+    const all = range(1, 9);
+    const withoutOne = range(1, 6).map((lost) => `1: ${all.filter((id) => id !== lost).join(' ')}`);
+    expect(found).toEqual(new Set([`1: ${all.join(' ')}`, ...withoutOne]));
+  });
+
+  test('bytes of a message that look like records are none, because nobody knows the salt', () => {
+    const other = new TestLogDisk();
+    saveEach(other, openLog(other, { random: () => 99 }).store, range(1, 40));
+    const fake = other.newest.bytes;
+    const placeOf = (payload: Uint8Array, random: () => number): { disk: TestLogDisk; at: number } => {
+      const disk = new TestLogDisk();
+      const { store } = openLog(disk, { random });
+      saveEach(disk, store, [1]);
+      store.append({
+        ...message(2, 'hi'),
+        raw: new Uint8Array([0x0a, 3, 65, 110, 110, 0x10, 2, 0x1a, 2, 104, 105, 0x82, 1, 0xe8, 7, ...payload]),
+      });
+      store.flush();
+      disk.run();
+      return { disk, at: Buffer.from(disk.newest.bytes).indexOf(payload) };
+    };
+    const { at } = placeOf(new Uint8Array(1_000).fill(0xab), () => 1);
+    const payload = fake.slice(at, at + 1_000); // each record where it was in its own file
+    const tryWith = (salt: number) => tryToOpen(flipBit(placeOf(payload, () => salt).disk, at - 2, 1));
+    expect(tryWith(1)).toBe('1');
+    expect(tryWith(99)).toMatch(/among messages that were saved/);
+  });
+});
+
+function flipBit(disk: TestLogDisk, at: number, bit: number): TestLogDisk {
+  const copy = disk.afterKill();
+  copy.newest.bytes = copy.newest.bytes.slice();
+  copy.newest.bytes[at] = (copy.newest.bytes[at] as number) ^ bit;
+  copy.newest.synced = copy.newest.bytes;
+  return copy;
+}
+
+/** What is readable of a log, and how many parts are not. */
+function salvage(disk: TestLogDisk): { read: NotingReader; damages: number } {
+  const read = new NotingReader();
+  let damages = 0;
+  const steps = salvageLog(disk, read, () => damages++);
+  while (steps.next().done !== true);
+  return { read, damages };
+}
+
+/** The ids that are there, or why the log is refused. */
+function tryToOpen(disk: TestLogDisk): string {
+  try {
+    return idsOf(openLog(disk).read);
+  } catch (error) {
+    const { code, message: text } = error as { code: string; message: string };
+    return `${code}: ${text}`;
+  }
+}
+
+/** The ids of the messages that are as they were written. */
+function idsOf({ messages }: NotingReader): string {
+  return messages.map((each) => (each.text === message(each.id).text ? each.id : `not ${each.id}`)).join(' ');
+}
+
+const SEEDS = seeds(25);
+const CRASHES = 12;
+
+/** A node that writes, and crashes at any moment, again and again. Returns what is wrong after a start; undefined: nothing. */
+function findFault(seed: number): string | undefined {
+  const random = new Random(seed);
+  const chance = (): number => random.next() / 2 ** 32;
+  const losesSectors = seed % 2 === 0; // nobody can know then that nothing was in them
+  const history: string[] = [];
+  let [saved, now, disk] = [0, 0, new TestLogDisk()];
+  for (let crash = 0; crash < CRASHES; crash++) {
+    const { store, read } = openLog(disk, { retention: { age: 40_000 }, now: () => now });
+    const expected = history.slice(read.start, read.start + read.texts.length);
+    const fact = store.facts.get('last');
+    if (read.texts.join() !== expected.join()) return `${crash}: ${read.texts.join()} instead of ${expected.join()}`;
+    if (store.end < saved) return `${crash}: ${saved} messages were saved, and ${store.end} are there`;
+    if (store.end > 0 && fact !== history[store.end - 1])
+      return `${crash}: the last message is ${history[store.end - 1]}, its fact ${fact}`;
+    if (store.doubt !== undefined && !losesSectors) return `${crash}: ${store.doubt}`;
+    history.length = store.end;
+    for (let steps = random.below(60); steps > 0; steps--) {
+      if (chance() < 0.15) now += 6_000;
+      if (chance() < 0.5) {
+        const text = `${crash}/${steps}`;
+        const end = history.push(text);
+        store.append(message(end, text), [{ key: 'last', value: text }]);
+        store.whenSaved(() => (saved = Math.max(saved, end)));
+      }
+      if (chance() < 0.5) store.flush();
+      if (chance() < 0.7) disk.step();
+    }
+    disk = chance() < 0.5 ? disk.afterKill() : disk.afterTornWrites(chance, losesSectors);
+  }
+  return undefined;
+}
+
+test(`a log survives ${CRASHES} crashes with torn writes, one after another: all that was saved is there, nothing else, in ${SEEDS.length} histories`, () => {
+  const faults: string[] = [];
+  for (const seed of SEEDS) {
+    const fault = findFault(seed);
+    if (fault !== undefined) faults.push(`start ${fault}; ${replay(seed)}`);
+  }
+  expect(faults.slice(0, 5)).toEqual([]);
+});

@@ -1,0 +1,204 @@
+import { crc32 as zlibCrc32 } from 'node:zlib';
+import { describe, expect, test } from 'vitest';
+import { readLog } from '../../../../src/node/storage/log/read-log.js';
+import { crc32, type StoredMessage } from '../../../../src/node/storage/log/records.js';
+import { seededBytes } from '../../../support/bytes.js';
+import { message, NotingReader, openLog, range, saveEach, textsOf } from './test-log.js';
+import { TestLogDisk } from './test-log-disk.js';
+
+const MESSAGES: readonly StoredMessage[] = [
+  message(1),
+  { ...message(2, 'grüezi 👋'), receivedFrom: undefined },
+  message(3, ''),
+  { ...message(0, 'to all'), kind: 'simple' },
+  { ...message(0, 'only for you'), kind: 'private', destination: 'Bob' },
+  { ...message(4, 'hi'), raw: new Uint8Array([0x0a, 3, 65, 110, 110, 0x10, 4, 0x1a, 2, 104, 105, 0x82, 1, 1, 7]) },
+  message(7, 'x'.repeat(8_192), 'Bob'),
+];
+
+describe('a log on disk', () => {
+  test('gives back every message as it was, at its position', () => {
+    const disk = new TestLogDisk();
+    const { store } = openLog(disk);
+    const positions = MESSAGES.map((each) => store.append(each));
+    store.close(() => {});
+    disk.run();
+    const { read, store: again } = openLog(disk.afterKill());
+    expect(read.messages).toEqual(MESSAGES);
+    expect(read.positions).toEqual(positions);
+    expect(positions).toEqual([0, 1, undefined, 2, 3, 4, 5]);
+    expect([again.end, again.savedEnd, again.doubt]).toEqual([6, 6, undefined]);
+    expect([...again.nextIds]).toEqual([
+      ['Ann', 5],
+      ['Bob', 8],
+    ]);
+  });
+
+  test('keeps the newest value of each fact, and forgets removed ones', () => {
+    const disk = new TestLogDisk();
+    const { store } = openLog(disk);
+    store.setFact('peer/a', 'learnt');
+    store.setFact('peer/b', 'learnt');
+    store.append(message(1), [{ key: 'request/1', value: '7' }]);
+    store.setFact('peer/a', 'configured');
+    store.setFact('peer/b', undefined);
+    store.flush();
+    disk.run();
+    const facts = [...openLog(disk.afterPowerLoss()).store.facts].filter(([key]) => !key.startsWith('log/'));
+    expect(facts).toEqual([
+      ['peer/a', 'configured'],
+      ['request/1', '7'],
+    ]);
+  });
+
+  test('reports no message as saved before the sync that covers it, and 64 writers share their syncs', () => {
+    const disk = new TestLogDisk();
+    const { store } = openLog(disk);
+    let [saved, syncsRead, onDisk] = [0, -1, new Set<string>()];
+    const write = (writer: number, round: number): void => {
+      const text = `${writer}/${round}`;
+      store.append(message(1 + writer + 64 * round, text));
+      store.whenSaved((error) => {
+        expect(error).toBeUndefined();
+        if (syncsRead !== disk.syncs) {
+          const read = new NotingReader();
+          readLog(disk.afterPowerLoss(), read);
+          [syncsRead, onDisk] = [disk.syncs, new Set(read.texts)];
+        }
+        expect(onDisk).toContain(text);
+        saved++;
+        if (round < 19) write(writer, round + 1);
+      });
+    };
+    for (let writer = 0; writer < 64; writer++) write(writer, 0);
+    store.flush();
+    disk.run();
+    expect(saved).toBe(64 * 20);
+    expect(disk.syncs).toBeLessThanOrEqual(21);
+  });
+
+  test('counts as saved only what was synced: readers see no position that a crash could give to another message', () => {
+    const disk = new TestLogDisk();
+    const { store } = openLog(disk);
+    for (const id of range(1, 30)) {
+      store.append(message(id));
+      if (id % 3 === 0) store.flush();
+      if (id % 2 === 0) disk.step();
+      const read = new NotingReader();
+      readLog(disk.afterPowerLoss(), read);
+      expect(read.messages.length).toBeGreaterThanOrEqual(store.savedEnd);
+    }
+    disk.run();
+    expect(store.savedEnd).toBe(30);
+  });
+
+  test('writes with -sync=interval at once, and syncs when told to', () => {
+    const disk = new TestLogDisk();
+    const { store } = openLog(disk, { sync: 'interval' });
+    saveEach(disk, store, [1]);
+    const { syncs } = disk;
+    saveEach(disk, store, range(2, 50));
+    expect([disk.syncs, store.savedEnd]).toEqual([syncs, 50]);
+    expect(openLog(disk.afterKill()).read.texts).toEqual(textsOf(range(1, 50)));
+    store.sync();
+    store.sync();
+    disk.run();
+    expect(disk.syncs).toBe(syncs + 1);
+    expect(openLog(disk.afterPowerLoss()).read.texts).toEqual(textsOf(range(1, 50)));
+  });
+
+  test('writes again after a crash what may be in the memory of the system only', () => {
+    const disk = new TestLogDisk();
+    const { store } = openLog(disk);
+    saveEach(disk, store, [1]);
+    disk.failsToSync = true;
+    saveEach(disk, store, [2]);
+    const next = disk.afterKill();
+    expect(openLog(disk.afterPowerLoss()).read.texts).toEqual(textsOf([1])); // the system shows more than the disk has
+    const { store: again, read } = openLog(next);
+    expect([read.texts, again.savedEnd]).toEqual([textsOf([1, 2]), 1]);
+    again.flush();
+    next.run();
+    expect([again.savedEnd, openLog(next.afterPowerLoss()).read.texts]).toEqual([2, textsOf([1, 2])]);
+  });
+});
+
+describe('a disk that fails', () => {
+  test('is full: what was saved stays, who waits is told, the next start goes on, and with room this one does', () => {
+    const found = new Set<string>();
+    for (const room of range(0, 90)) {
+      const disk = new TestLogDisk();
+      const { store } = openLog(disk);
+      saveEach(disk, store, range(1, 5));
+      disk.room = room;
+      const errors: unknown[] = [];
+      for (const id of [6, 7]) {
+        store.append(message(id));
+        store.whenSaved((error) => errors.push(error?.message), false);
+        store.flush();
+        disk.run();
+      }
+      const next = disk.afterKill();
+      const { store: again, read } = openLog(next);
+      saveEach(next, again, [100]);
+      const ids = openLog(next.afterPowerLoss()).read.messages.map(({ id }) => id);
+      found.add(
+        `${errors.filter((error) => error !== undefined).length} refused, ${store.savedEnd} saved, ${read.messages.length} read, then ${ids.join(' ')}`,
+      );
+      expect(store.full?.message).toMatch(/the disk is full.*ENOSPC.*make room on it$/);
+      disk.room = Number.POSITIVE_INFINITY;
+      store.flush(true);
+      disk.run();
+      expect([store.full, store.savedEnd, openLog(disk.afterPowerLoss()).read.texts]).toEqual([
+        undefined,
+        7,
+        textsOf(range(1, 7)),
+      ]);
+    }
+    expect([...found]).toEqual([
+      '2 refused, 5 saved, 5 read, then 1 2 3 4 5 100',
+      '1 refused, 6 saved, 6 read, then 1 2 3 4 5 6 100',
+    ]);
+  });
+
+  test('is still full at each of many starts: no start leaves a file more', () => {
+    let disk = new TestLogDisk();
+    saveEach(disk, openLog(disk).store, [1]);
+    for (let start = 0; start < 10; start++) {
+      disk.room = 70;
+      saveEach(disk, openLog(disk).store, [2]);
+      disk = disk.afterKill();
+    }
+    expect(disk.files.size).toBeLessThanOrEqual(3);
+    expect(openLog(disk).read.texts).toEqual(textsOf([1]));
+  });
+
+  test('cannot sync: everything is refused from then on, also when it could again', () => {
+    const disk = new TestLogDisk();
+    const { store } = openLog(disk);
+    saveEach(disk, store, [1, 2]);
+    disk.failsToSync = true;
+    const errors: unknown[] = [];
+    const save = (id: number): void => {
+      store.append(message(id));
+      store.whenSaved((error) => errors.push(error?.code));
+      store.flush();
+      disk.run();
+    };
+    save(3);
+    disk.failsToSync = false;
+    const { syncs } = disk;
+    save(4);
+    expect(errors).toEqual(['DISK_FAILED', 'DISK_FAILED']);
+    expect([disk.syncs, store.savedEnd]).toEqual([syncs, 2]);
+    expect(store.failure?.message).toMatch(/EIO.*start the node again/);
+  });
+});
+
+test('the checksum of a record is that of zlib, whatever its length, place and seed: logs of earlier versions stay readable', () => {
+  const bytes = seededBytes(100);
+  for (let at = 0; at < 9; at++)
+    for (let end = at; end < bytes.length; end++)
+      for (const seed of [0, 0xdead_beef])
+        expect(crc32(bytes, at, end, seed)).toBe(zlibCrc32(bytes.subarray(at, end), seed));
+});

@@ -1,0 +1,172 @@
+import { describe, expect, test } from 'vitest';
+import type { LogStoreOptions } from '../../../../src/node/storage/log/log-store.js';
+import { segmentName } from '../../../../src/node/storage/log/segment.js';
+import { refusalOf } from '../../../support/refusal.js';
+import { message, type OpenedLog, openLog, range, saveEach, textsOf } from './test-log.js';
+import { TestLogDisk } from './test-log-disk.js';
+
+/** A log of segments of about 20 messages, and one fact of its beginning. */
+function segmentedLog(options: Partial<LogStoreOptions> = {}, count = 200): OpenedLog & { disk: TestLogDisk } {
+  const disk = new TestLogDisk();
+  const opened = openLog(disk, { retention: { bytes: 100_000 }, ...options });
+  opened.store.setFact('name', 'Ann');
+  opened.store.append(message(5, 'of long ago', 'Bob'));
+  for (const id of range(1, count)) {
+    opened.store.append(message(id, `${id} ${'x'.repeat(500)}`));
+    opened.store.flush();
+    disk.run();
+  }
+  return { disk, ...opened };
+}
+
+describe('the segments of a log', () => {
+  test('are removed, the oldest first, beyond the size that is kept; positions and all but their messages stay', () => {
+    const { disk, store } = segmentedLog({}, 1_000);
+    const total = [...disk.files.values()].reduce((sum, { bytes }) => sum + bytes.length, 0);
+    expect(total).toBeLessThanOrEqual(100_000);
+    expect(total).toBeGreaterThan(70_000);
+    expect(total).toBe(store.bytes);
+    const { store: again, read } = openLog(disk.afterPowerLoss());
+    expect([read.start + read.messages.length, again.end]).toEqual([1_001, 1_001]);
+    expect(read.start).toBeGreaterThan(700);
+    expect([...read.nextIds]).toEqual([
+      ['Bob', 6],
+      ['Ann', read.messages[0]?.id ?? 0],
+    ]);
+    expect(again.facts.get('name')).toBe('Ann');
+  });
+
+  test('are removed once all their messages are too old', () => {
+    const disk = new TestLogDisk();
+    let now = 0;
+    const { store } = openLog(disk, { retention: { age: 80_000 }, now: () => now });
+    for (const id of range(1, 1_000)) {
+      now += 500;
+      saveEach(disk, store, [id]);
+    }
+    const kept = openLog(disk).read.messages.length;
+    expect(kept).toBeGreaterThanOrEqual(80_000 / 500);
+    expect(kept).toBeLessThanOrEqual((1.2 * 80_000) / 500);
+  });
+
+  test('stay unread where only the newest messages are wanted', () => {
+    const { disk } = segmentedLog({ retention: { bytes: 1_000_000 } }, 1_000);
+    const { store, read } = openLog(disk, {}, 300);
+    expect(read.messages.length).toBeGreaterThanOrEqual(300);
+    expect(read.messages.length).toBeLessThan(700);
+    expect(read.start + read.messages.length).toBe(1_001);
+    expect([openLog(disk).read.start, store.end]).toEqual([0, 1_001]);
+  });
+
+  test('are on the disk before the next one is, also where that is synced now and then only', () => {
+    const disk = new TestLogDisk();
+    const { store } = openLog(disk, { sync: 'interval', retention: { bytes: 100_000 } });
+    for (const id of range(1, 60)) {
+      store.append(message(id, 'x'.repeat(500)));
+      store.flush();
+      do expect(openLog(disk.afterPowerLoss()).store.end).toBeLessThanOrEqual(id);
+      while (disk.step());
+      expect(store.savedEnd).toBe(id);
+    }
+    expect(disk.files.size).toBe(3);
+  });
+
+  test('one that was begun when the node or its machine stopped changes nothing, at whichever moment', () => {
+    const { disk } = segmentedLog({ retention: {} }, 3);
+    const { store: last } = openLog(disk, { retention: { age: 8_000 }, now: () => 3_000 }); // it is time for a new segment
+    last.append(message(4));
+    last.flush();
+    const found = new Set<string>();
+    do
+      for (const crashed of [
+        disk.afterKill(),
+        disk.afterPowerLoss(),
+        disk.afterTornWrites(() => 0.4),
+        disk.afterTornWrites(() => 0.9),
+      ]) {
+        const { store, read } = openLog(crashed);
+        saveEach(crashed, store, [5]);
+        const texts = openLog(crashed.afterPowerLoss()).read.texts.slice(4).join();
+        found.add(`${read.texts.length} messages, then ${texts}, doubt: ${store.doubt}`);
+      }
+    while (disk.step());
+    expect([...found]).toEqual([
+      '4 messages, then text 5, doubt: undefined',
+      '5 messages, then text 4,text 5, doubt: undefined',
+    ]);
+  });
+
+  test('that were removed show no gap where a power cut brings some back, also after a kill before that was certain', () => {
+    const { disk } = segmentedLog({}, 190);
+    const [oldest] = [...disk.files.keys()].sort() as [string];
+    const removeMany = (on: TestLogDisk): void => {
+      const { store } = openLog(on, { retention: { bytes: 50_000 } });
+      store.append(message(181));
+      store.flush();
+    };
+    removeMany(disk);
+    while (disk.files.has(oldest) && disk.step());
+    const next = disk.afterKill();
+    removeMany(next);
+    do {
+      let calls = 0;
+      openLog(next.afterTornWrites(() => (calls++ === 0 ? 0.4 : 0.6))); // the first is back, and no other: throws where one is missing
+    } while (next.step());
+  });
+
+  test('a missing one is named', () => {
+    const { disk } = segmentedLog();
+    const names = [...disk.files.keys()].sort();
+    disk.files.delete(names[2] as string);
+    expect(refusalOf(() => openLog(disk))).toMatchObject({
+      code: 'DISK_FAILED',
+      message: expect.stringContaining(`${names[2]} is missing`),
+    });
+  });
+
+  test('of different backups are not taken for one log', () => {
+    const [old, later] = [segmentedLog({}, 30).disk, segmentedLog({}, 60).disk];
+    const first = segmentName(1);
+    later.files.set(first, old.files.get(first) as never);
+    later.files.get(first)!.bytes = (old.files.get(first) as { bytes: Uint8Array }).bytes.slice(0, 5_000);
+    expect(() => openLog(later)).toThrow(/damaged|different backups/);
+  });
+});
+
+describe('a log in doubt', () => {
+  test('is one that was copied, until it was written to', () => {
+    const disk = new TestLogDisk();
+    const { store } = openLog(disk);
+    saveEach(disk, store, [1, 2]);
+    store.close(() => {});
+    disk.run();
+    const copy = disk.afterRestoring();
+    const { store: restored, read } = openLog(copy);
+    expect(read.texts).toEqual(textsOf([1, 2]));
+    expect(restored.doubt).toMatch(/copy/);
+    restored.close(() => {});
+    copy.run();
+    expect(openLog(copy).store.doubt).toMatch(/copy/);
+    saveEach(copy, openLog(copy).store, [3]);
+    expect(openLog(copy).store.doubt).toBeUndefined();
+    expect(openLog(copy).read.texts).toEqual(textsOf([1, 2, 3]));
+  });
+
+  test('is one that was synced now and then only, where the machine has stopped and not only the process', () => {
+    const disk = new TestLogDisk();
+    const { store } = openLog(disk, { sync: 'interval' });
+    saveEach(disk, store, [1, 2, 3]);
+    expect(openLog(disk.afterKill()).store.doubt).toBeUndefined();
+    expect(openLog(disk.afterPowerLoss()).store.doubt).toMatch(/machine/);
+    store.close(() => {});
+    disk.run();
+    expect(openLog(disk.afterPowerLoss()).store.doubt).toBeUndefined();
+  });
+
+  test('is not one that was synced each time', () => {
+    const disk = new TestLogDisk();
+    saveEach(disk, openLog(disk).store, [1, 2, 3]);
+    const { store, read } = openLog(disk.afterPowerLoss());
+    expect([store.doubt, read.texts]).toEqual([undefined, textsOf([1, 2, 3])]);
+  });
+});

@@ -1,0 +1,67 @@
+import type { LogDisk } from '../../../../src/node/storage/log/log-disk.js';
+import { type LogStore, type LogStoreOptions, openLogStore } from '../../../../src/node/storage/log/log-store.js';
+import type { LogReader } from '../../../../src/node/storage/log/read-log.js';
+import type { MessageRecord, StoredMessage } from '../../../../src/node/storage/log/records.js';
+import type { TestLogDisk } from './test-log-disk.js';
+
+/** Notes what it reads. */
+export class NotingReader implements LogReader {
+  start = -1;
+  nextIds: ReadonlyMap<string, number> = new Map();
+  readonly messages: StoredMessage[] = [];
+  readonly positions: (number | undefined)[] = [];
+
+  onStart(position: number, nextIds: ReadonlyMap<string, number>): void {
+    this.start = position;
+    this.nextIds = nextIds;
+  }
+
+  onMessage(record: MessageRecord, position: number | undefined): void {
+    this.messages.push(record.read());
+    this.positions.push(position);
+  }
+
+  get texts(): string[] {
+    return this.messages.map(({ text }) => text);
+  }
+}
+
+export interface OpenedLog {
+  readonly store: LogStore;
+  readonly read: NotingReader;
+}
+
+/** `messages`: as for `readLog`. */
+export function openLog(disk: LogDisk, options: Partial<LogStoreOptions> = {}, messages?: number): OpenedLog {
+  const read = new NotingReader();
+  const all = { sync: 'always', retention: {}, now: () => 1_000, random: () => 0x1234_5678, ...options } as const;
+  return { store: openLogStore(disk, all, read, messages), read };
+}
+
+export function message(id: number, text = `text ${id}`, origin = 'Ann'): StoredMessage {
+  return {
+    kind: 'rumor',
+    origin,
+    id,
+    text,
+    destination: undefined,
+    receivedFrom: '127.0.0.1:5001',
+    at: 1_700_000_000_000 + id,
+    raw: undefined,
+  };
+}
+
+/** Saves messages of Ann, each in a group of its own. */
+export function saveEach(disk: TestLogDisk, store: LogStore, ids: readonly number[]): void {
+  for (const id of ids) {
+    store.append(message(id));
+    store.flush();
+    disk.run();
+  }
+}
+
+export function range(from: number, to: number): number[] {
+  return Array.from({ length: to - from + 1 }, (_, index) => from + index);
+}
+
+export const textsOf = (ids: readonly number[]): string[] => ids.map((id) => message(id).text);

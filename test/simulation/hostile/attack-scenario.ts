@@ -1,0 +1,114 @@
+import { expect } from 'vitest';
+import { BOUNDS } from '../../../src/core/protocol/bounds.js';
+import type { Packet } from '../../../src/core/protocol/packet.js';
+import { encode } from '../../../src/wire/codec.js';
+import { MemoryNetwork, type MemoryNode } from '../../support/memory-network.js';
+import { datagramsOut, ring } from '../../support/ring.js';
+
+/** Virtual ms between two texts of one honest node. */
+const PUBLISH_INTERVAL = 400;
+
+/** Six honest nodes that talk all the time, and somebody else with as many addresses as he likes. */
+export class AttackScenario {
+  readonly network: MemoryNetwork;
+  readonly nodes: readonly MemoryNode[];
+  private readonly publishedTexts: string[] = [];
+  private nextPublishAt = 0;
+
+  constructor(
+    options: {
+      readonly seed?: number;
+      readonly extensions?: number;
+      readonly size?: number;
+      readonly signatures?: number;
+    } = {},
+  ) {
+    this.network = new MemoryNetwork(options.seed ?? 1);
+    const { extensions = 1, signatures = 0 } = options;
+    this.nodes = ring(this.network, options.size ?? 6, { extensions, signatures });
+    this.nextPublishAt = this.network.now;
+  }
+
+  /** The number of the attacker's address `which`; each is nobody's. */
+  attackerIndex(attacker = 0): number {
+    return this.nodes.length + attacker;
+  }
+
+  /** Says something to one node. */
+  attack(packet: Packet, to: MemoryNode): void {
+    this.attackAll(packet, [to]);
+  }
+
+  attackAll(packet: Packet, nodes = this.nodes): void {
+    const bytes = encode(packet, 'course');
+    for (const { address } of nodes) this.network.send(bytes, this.network.peer(this.attackerIndex()), address);
+  }
+
+  /** Lets time pass, in which the honest nodes go on talking. */
+  run(ms: number): void {
+    const end = this.network.now + ms;
+    while (this.nextPublishAt <= end) {
+      this.network.run(Math.max(0, this.nextPublishAt - this.network.now));
+      this.publishTexts();
+      this.nextPublishAt += PUBLISH_INTERVAL;
+    }
+    this.network.run(end - this.network.now);
+  }
+
+  /** Calls `act` so many times within `ms`, with the life of the village going on. */
+  runWhile(times: number, ms: number, act: (time: number) => void): void {
+    const start = this.network.now;
+    for (let time = 0; time < times; time++) {
+      const at = start + (time * ms) / times;
+      if (at > this.network.now) this.run(at - this.network.now);
+      act(time);
+    }
+  }
+
+  /** Every honest text is in every log once, in the order of its origin; in the end, within so many ms. */
+  expectAllDelivered(within = 20_000): void {
+    const texts = this.publishedTexts;
+    const end = this.network.now + within;
+    const isDelivered = () => this.nodes.every((node) => this.textsOf(node).length >= texts.length);
+    // Not after each datagram: a log may have a hundred thousand texts.
+    while (!isDelivered() && this.network.now < end) this.network.run(10);
+    for (const node of this.nodes) {
+      for (const { node: origin } of this.nodes) {
+        const expected = texts.filter((text) => text.startsWith(`${origin.name}:`));
+        const received = this.textsOf(node).filter((text) => text.startsWith(`${origin.name}:`));
+        expect({ at: node.node.name, of: origin.name, had: received }).toEqual({
+          at: node.node.name,
+          of: origin.name,
+          had: expected,
+        });
+      }
+    }
+  }
+
+  /** Nothing that a node keeps has outgrown its bound. */
+  expectBounded(): void {
+    for (const { node } of this.nodes) {
+      expect(node.vector().length).toBeLessThanOrEqual(BOUNDS.origins);
+      expect(node.neighbours.length).toBeLessThanOrEqual(2 + BOUNDS.learntPeers);
+    }
+  }
+
+  /** Datagrams a second that the busiest node sends over the next `ms`, in which nobody says anything. */
+  idleSendRate(ms: number): number {
+    const before = this.nodes.map(datagramsOut);
+    this.network.run(ms);
+    return Math.max(...this.nodes.map((node, index) => datagramsOut(node) - (before[index] as number))) / (ms / 1_000);
+  }
+
+  private publishTexts(): void {
+    this.nodes.forEach((node) => {
+      const text = `${node.node.name}: ${this.publishedTexts.length}`;
+      this.publishedTexts.push(text);
+      node.publish(text);
+    });
+  }
+
+  private textsOf(node: MemoryNode): readonly string[] {
+    return node.texts().filter((text) => /^n\d+: \d+$/.test(text));
+  }
+}

@@ -1,0 +1,40 @@
+import { expect, it } from 'vitest';
+import { fromHex } from '../../../src/core/hashing/hash.js';
+import { HEADER_BYTES } from '../../../src/core/protocol/bounds.js';
+import type { MemoryNode } from '../../support/memory-network.js';
+import { replay, seeds } from '../../support/seeds.js';
+import { AttackScenario } from './attack-scenario.js';
+import { answerChallenge, PACKET_KINDS, PacketFuzzer, STRANGER_KINDS } from './packet-fuzzer.js';
+
+/** Each sends about one datagram, so that none pays for what another draws; but for the insiders, which show that they are at their addresses. */
+const [SENDERS, INSIDERS, DATAGRAMS] = [600, 4, 1_200];
+
+it.each(seeds(1))(
+  'valid and nearly valid packets of every kind change no honest text, and draw little from strangers (seed %d)',
+  (seed) => {
+    const scenario = new AttackScenario({ seed, size: 3, signatures: 1 });
+    const { network, nodes } = scenario;
+    scenario.run(1_000);
+    const block = fromHex((nodes[0] as MemoryNode).share('shared', new Uint8Array(9_000))) as Uint8Array;
+    const names = nodes.map(({ node }) => node.name);
+    const fuzzer = new PacketFuzzer(seed, names, block, network.signatures.open('fuzzer').signatures);
+    const senders = Array.from({ length: SENDERS }, (_, at) => {
+      const sender = { address: network.peer(scenario.attackerIndex(at)), isInsider: at < INSIDERS, sent: 0, drawn: 0 };
+      network.attach(sender.address, (bytes, from) => {
+        sender.drawn += bytes.length + HEADER_BYTES;
+        const answer = sender.isInsider ? answerChallenge(bytes) : undefined;
+        if (answer !== undefined) network.send(answer, sender.address, from);
+      });
+      return sender;
+    });
+    scenario.runWhile(DATAGRAMS, 2_000, (time) => {
+      const sender = fuzzer.one(time % 2 === 0 ? senders.slice(0, INSIDERS) : senders.slice(INSIDERS));
+      const bytes = fuzzer.next(fuzzer.one(sender.isInsider ? PACKET_KINDS : STRANGER_KINDS), !sender.isInsider);
+      sender.sent += bytes.length + HEADER_BYTES;
+      network.send(bytes, sender.address, fuzzer.one(nodes).address);
+    });
+    scenario.expectAllDelivered();
+    scenario.expectBounded();
+    for (const { sent, drawn } of senders.slice(INSIDERS)) expect(drawn, replay(seed)).toBeLessThanOrEqual(3 * sent);
+  },
+);

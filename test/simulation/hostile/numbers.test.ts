@@ -1,0 +1,92 @@
+import { expect, test } from 'vitest';
+import { BOUNDS } from '../../../src/core/protocol/bounds.js';
+import {
+  Ability,
+  dataReply,
+  type Packet,
+  privateMessage,
+  rumor,
+  searchRequest,
+  simple,
+  treeStatus,
+} from '../../../src/core/protocol/packet.js';
+import { encode } from '../../../src/wire/codec.js';
+import { NodeHarness, peer, vector } from '../../core/node-harness.js';
+import { MemoryNetwork } from '../../support/memory-network.js';
+import { datagramsOut } from '../../support/ring.js';
+
+// What numbers, counts and lengths in a datagram make others do: no more than the datagram's own size is worth.
+
+const TOP = 2 ** 32 - 1;
+const [a, b, c] = [peer(1), peer(2), peer(3)];
+
+test('a packet with a hop limit of four billion, in a loop of forged routes, goes round it for a moment', () => {
+  const network = new MemoryNetwork(1);
+  const settings = { antiEntropy: 0, settleTime: 0 };
+  const nodes = [0, 1].map((index) => network.spawn({ name: `n${index}`, index, peers: [1 - index], settings }));
+  const say = (packet: Packet, from: number, to: number) =>
+    network.send(encode(packet, 'course'), network.peer(from), network.peer(to));
+  for (const to of [0, 1]) say(rumor('nobody', 1, 'x'), 1 - to, to);
+  network.run(5_000);
+  const before = nodes.map(datagramsOut);
+  say(privateMessage('x', 1, 'x', 'nobody', TOP), 9, 0);
+  network.run(5_000);
+  const drawn = nodes.reduce((sum, node, at) => sum + datagramsOut(node) - (before[at] as number), 0);
+  expect(drawn).toBeLessThanOrEqual(BOUNDS.hops);
+});
+
+test('thousands of empty blocks in one answer are not passed on in a datagram each', () => {
+  const empty = { hashValue: new Uint8Array(0), data: new Uint8Array(0) };
+  const node = new NodeHarness({ peers: [a, b] }).receive(a, rumor('Ann', 1, 'x')).skip();
+  node.receive(
+    b,
+    dataReply(
+      'Bob',
+      'Ann',
+      9,
+      empty.hashValue,
+      empty.data,
+      Array.from({ length: 10_000 }, () => empty),
+    ),
+  );
+  expect(node.takeSent()).toHaveLength(BOUNDS.replyBlocks);
+});
+
+test('a search with a budget without end goes on with a bounded one', () => {
+  const node = new NodeHarness({ peers: [a, b] }).receive(a, searchRequest('Ann', Number.MAX_SAFE_INTEGER, ['*']));
+  expect(node.takeSent()).toMatchObject([{ packet: { budget: BOUNDS.searchBudget - 1 }, to: b }]);
+});
+
+test('a name as long as a datagram is kept by nobody', () => {
+  const name = 'x'.repeat(60_000);
+  const entry = { origin: name, nextId: 9, age: 0, isWanted: true, hops: 0 };
+  const nodes = [
+    new NodeHarness({ simple: true }).receive(a, simple(name, '', 'x')),
+    new NodeHarness().receive(a, treeStatus([entry])),
+  ];
+  for (const node of nodes) expect(node.takeEvents('dropped')).toMatchObject([{ reason: 'bad-name' }]);
+});
+
+test('unknown fields as long as a datagram are passed on with a route rumor, and not kept', () => {
+  const received = rumor('A', 1, '', new Uint8Array(60_000));
+  const node = new NodeHarness({ peers: [a, b] }).receive(a, received);
+  expect(node.takeRumors()).toEqual([{ rumor: received, to: b }]);
+  expect(node.receive(c, vector()).takeRumors()).toEqual([{ rumor: rumor('A', 1, ''), to: c }]);
+});
+
+test('an origin with thousands of rumors does not hold up another one on the way to a peer that catches up', () => {
+  const node = new NodeHarness({ peers: [a], settings: { extensions: 1 } });
+  for (let id = 1; id <= 5_000; id++) node.receive(a, rumor('many', id, 'x'.repeat(1_000)));
+  node
+    .receive(a, rumor('Ann', 1, 'x'))
+    .wait(10_000)
+    .skip();
+  let next = 1;
+  for (let hasAnn = false; node.now < 15_000 && !hasAnn; node.wait(10)) {
+    node.receive(c, { ...vector('many', next), abilities: Ability.bundles });
+    const sent = node.takeRumors().filter(({ to }) => to === c);
+    hasAnn = sent.some((each) => each.rumor.origin === 'Ann');
+    next = Math.max(next, ...sent.map((each) => each.rumor.id + 1));
+  }
+  expect(node.now).toBeLessThan(15_000);
+});

@@ -1,0 +1,159 @@
+import { describe, expect, test } from 'vitest';
+import { type Rumor, rumor } from '../../../src/core/protocol/packet.js';
+import type { RumorSignature, Signatures } from '../../../src/core/rumors/signatures.js';
+import { AttackScenario } from './attack-scenario.js';
+
+const FORGERIES = 5_000;
+
+/** Four nodes that sign, and somebody who has read all that they have said. */
+class SignedScenario extends AttackScenario {
+  /** The rumors of n0 that have come to n1, in their order. */
+  readonly overheard: Rumor[] = [];
+
+  constructor() {
+    super({ size: 4, signatures: 1 });
+    (this.nodes[1] as (typeof this.nodes)[number]).onEvent = (event) => {
+      if (event.kind === 'rumor' && event.isNew && event.rumor.origin === 'n0') this.overheard.push(event.rumor);
+    };
+    this.run(2_000);
+  }
+
+  keysOf(name: string): Signatures {
+    return this.network.signatures.open(name).signatures;
+  }
+
+  get last(): Rumor {
+    return this.overheard.at(-1) as Rumor;
+  }
+
+  /** What a node has refused, by reason. */
+  drops(reason: 'unsigned' | 'forged' | 'forked'): number {
+    return this.nodes.reduce((sum, { counters }) => sum + counters.drops[reason], 0);
+  }
+
+  /** What any node has accepted that no honest one has published. */
+  get acceptedForgeries(): readonly string[] {
+    return this.nodes.flatMap((node) => node.texts().filter((text) => !/^n\d+: \d+$/.test(text)));
+  }
+}
+
+/** A rumor with a signature, and what else is said in it. */
+function sign(signatures: Signatures, text: Rumor, changes: Partial<RumorSignature>): Rumor {
+  const first = { runId: 7, previousId: 0, previousHash: new Uint8Array(0), key: signatures.key };
+  return signatures.sign(text, { ...first, ...changes });
+}
+
+/** The signature of one rumor under other words. */
+function withSignatureOf({ raw = new Uint8Array(0) }: Rumor, other: Rumor): Rumor {
+  const fields = raw.subarray(raw.length - 67);
+  const plain = other.raw as Uint8Array;
+  return rumor(
+    other.origin,
+    other.id,
+    other.text,
+    Uint8Array.from([...plain.subarray(0, plain.length - 67), ...fields]),
+  );
+}
+
+/** What an attacker without the key of n0 may try; `time` makes each one another. */
+const FORGERS: Readonly<Record<string, (scenario: SignedScenario, time: number) => Rumor>> = {
+  'the next text, without a signature': ({ last }, time) => rumor('n0', last.id + 1, `forged ${time}`),
+  'the next route rumor, without a signature': ({ last }) => rumor('n0', last.id + 1, ''),
+  'the next text, signed with a key of his own': (scenario, time) =>
+    sign(scenario.keysOf('mallory'), rumor('n0', scenario.last.id + 1, `forged ${time}`), { previousId: 0 }),
+  'the next text, with the signature of another one': (scenario, time) => {
+    const { last } = scenario;
+    const victim = scenario.keysOf('n0');
+    const next = rumor('n0', last.id + 1, `forged ${time}`);
+    const claimed = { previousId: last.id, previousHash: victim.hash(last), key: victim.key };
+    return withSignatureOf(last, scenario.keysOf('mallory').sign(next, { runId: 7, ...claimed }));
+  },
+  'a text that all hold, again': ({ overheard }, time) => overheard[time % overheard.length] as Rumor,
+  'a text that all hold, under the name of another node': ({ last }) => rumor('n2', last.id + 1, last.text, last.raw),
+  'a text that all hold, with something behind the signature': ({ last }) =>
+    rumor('n0', last.id + 1, 'forged', Uint8Array.from([...(last.raw as Uint8Array), 0xf8, 0x01, 0x01])),
+};
+
+describe('five thousand forged and replayed rumors', () => {
+  test('are not accepted by anybody, and all honest ones are', { timeout: 60_000 }, () => {
+    const scenario = new SignedScenario();
+    const forgers = Object.values(FORGERS);
+    scenario.runWhile(100, 10_000, (time) => {
+      for (let each = 0; each < FORGERIES / 100; each++) {
+        const forge = forgers[each % forgers.length] as (typeof forgers)[number];
+        scenario.attack(
+          forge(scenario, 100 * time + each),
+          scenario.nodes[each % 4] as (typeof scenario.nodes)[number],
+        );
+      }
+    });
+    scenario.expectAllDelivered();
+    expect(scenario.acceptedForgeries).toEqual([]);
+    expect(scenario.drops('unsigned')).toBeGreaterThan(1_000);
+    expect(scenario.drops('forged')).toBeGreaterThan(1_000);
+    expect(scenario.idleSendRate(20_000)).toBeLessThan(100);
+  });
+
+  test.each(Object.keys(FORGERS))('%s: is not accepted, nor does it lead what is for the node elsewhere', (kind) => {
+    const scenario = new SignedScenario();
+    const target = scenario.nodes[2] as (typeof scenario.nodes)[number];
+    scenario.attack((FORGERS[kind] as (typeof FORGERS)[string])(scenario, 1), target);
+    scenario.network.run(50);
+    expect(scenario.nodes.map(({ address }) => address)).toContain(target.node.routes.nextHop('n0')); // honest rumors change it, too
+    scenario.expectAllDelivered();
+    expect(scenario.acceptedForgeries).toEqual([]);
+  });
+});
+
+describe('an origin that says two things', () => {
+  /** Another text of n0, signed with its key, after one that all hold. */
+  function fork(scenario: SignedScenario, after: number, text: string): Rumor {
+    const victim = scenario.keysOf('n0');
+    const before = scenario.overheard[after] as Rumor;
+    const { runId } = victim.read(before) as RumorSignature;
+    return sign(victim, rumor('n0', before.id + 1, text), {
+      runId,
+      previousId: before.id,
+      previousHash: victim.hash(before),
+    });
+  }
+
+  test('is reported once by each node, and neither its second text nor what it builds on that is accepted', {
+    timeout: 60_000,
+  }, () => {
+    const scenario = new SignedScenario();
+    const target = scenario.nodes[2] as (typeof scenario.nodes)[number];
+    let reported = 0;
+    target.onEvent = (event) => void (event.kind === 'forked' && reported++);
+    scenario.runWhile(500, 5_000, (time) => {
+      const second = fork(scenario, time % 3, `forged ${time}`);
+      const victim = scenario.keysOf('n0');
+      scenario.attackAll(second);
+      const next = rumor('n0', scenario.last.id + 1, `forged later ${time}`);
+      const { runId } = victim.read(second) as RumorSignature;
+      scenario.attackAll(sign(victim, next, { runId, previousId: second.id, previousHash: victim.hash(second) }));
+    });
+    scenario.expectAllDelivered();
+    expect(scenario.acceptedForgeries).toEqual([]);
+    expect(reported).toBe(1);
+    expect(target.node.signing?.forkedOrigins).toEqual(['n0']);
+    expect(scenario.drops('forked')).toBeGreaterThan(2_000);
+  });
+
+  test('leaves a network at rest, also where its nodes hold different texts of it', () => {
+    const scenario = new AttackScenario({ size: 4, signatures: 1 });
+    const two = scenario.network.signatures.open('liar').signatures;
+    for (const [index, node] of scenario.nodes.entries()) {
+      let previous: Partial<RumorSignature> = {};
+      for (let id = 1; id <= 20; id++) {
+        const said = sign(two, rumor('liar', id, `${index % 2} says ${id}`), previous);
+        previous = { previousId: id, previousHash: two.hash(said) };
+        scenario.attack(said, node);
+      }
+    }
+    scenario.run(5_000);
+    scenario.expectAllDelivered();
+    for (const { node } of scenario.nodes) expect(node.signing?.forkedOrigins).toEqual(['liar']);
+    expect(scenario.idleSendRate(20_000)).toBeLessThan(10);
+  });
+});

@@ -1,0 +1,130 @@
+import { describe, expect, test } from 'vitest';
+import { SPREADING_RULES } from '../../../src/core/dissemination/spreading-rules.js';
+import {
+  Ability,
+  ALL_ORIGINS,
+  LISTED_ORIGINS,
+  status,
+  type TreeEntry,
+  treeStatus,
+  want,
+} from '../../../src/core/protocol/packet.js';
+import type { Links } from '../../../src/testbed/scenario/topology/links.js';
+import { decode, encode, unbundle } from '../../../src/wire/codec.js';
+import { linksBetween } from '../../support/graphs.js';
+import { MemoryNetwork, type MemoryNode, type MemoryPeer } from '../../support/memory-network.js';
+import { replay, seeds } from '../../support/seeds.js';
+import { seededLinks } from '../../support/spread.js';
+import { sampleOf } from '../../support/thorough.js';
+
+/** What an attacker says of one origin, of which it has heard of the rumors below `nextId`. */
+type Lie = (origin: string, nextId: number) => Omit<TreeEntry, 'origin'>;
+
+const LIES: Readonly<Record<string, Lie>> = {
+  'wants nothing from anybody': (_, nextId) => ({ nextId, age: 0, isWanted: false, hops: 0 }),
+  'wants everything from everybody, again and again': () => ({ nextId: 1, age: 0, isWanted: true, hops: 0 }),
+  'claims to have had everything first': (_, nextId) => ({ nextId, age: 10_000, isWanted: true, hops: 0 }),
+  'claims to have what nobody has published yet': (_, nextId) => ({
+    nextId: nextId + 3,
+    age: 10_000,
+    isWanted: true,
+    hops: 0,
+  }),
+};
+
+/** A neighbour that was honest until now. It passes no rumor on any more, and says the same lie to all every 50 ms. */
+class HostileNeighbour {
+  private readonly address: MemoryPeer;
+  private readonly nextIds = new Map<string, number>();
+
+  constructor(
+    private readonly network: MemoryNetwork,
+    index: number,
+    private readonly victims: readonly number[],
+    private readonly lie: Lie,
+  ) {
+    this.address = network.peer(index);
+    network.attach(this.address, (bytes) => this.read(bytes));
+  }
+
+  /** Says it now, and again and again. */
+  speak(): void {
+    const entries = Array.from(this.nextIds, ([origin, nextId]) => ({ origin, ...this.lie(origin, nextId) }));
+    const claims = entries.map(({ origin, nextId }) => want(origin, nextId));
+    const vector = status(claims, entries.length === 0 ? ALL_ORIGINS : LISTED_ORIGINS, Ability.bundles | Ability.trees);
+    for (const packet of [vector, treeStatus(entries)])
+      for (const victim of this.victims)
+        this.network.send(encode(packet, 'course'), this.address, this.network.peer(victim));
+    this.network.queue.put(this.network.now + 50, () => this.speak());
+  }
+
+  private read(bytes: Uint8Array): void {
+    const datagram = decode(bytes, 'course');
+    if (typeof datagram === 'string') return;
+    for (const packet of unbundle(datagram)) {
+      if (packet.kind === 'rumor') this.note(packet.origin, packet.id + 1);
+      if (packet.kind === 'status') for (const { identifier, nextId } of packet.want) this.note(identifier, nextId);
+      if (packet.kind === 'tree') for (const { origin, nextId } of packet.entries) this.note(origin, nextId);
+    }
+  }
+
+  private note(origin: string, nextId: number): void {
+    this.nextIds.set(origin, Math.max(nextId, this.nextIds.get(origin) ?? 1));
+  }
+}
+
+/** A ring, and the last node linked with all of it. */
+function wheel(nodes: number): Links {
+  const hub = nodes - 1;
+  return linksBetween(nodes, Array.from({ length: hub }, (_, node) => [node, (node + 1) % hub, node, hub]).flat());
+}
+
+const GRAPHS: Readonly<Record<string, (seed: number) => Links>> = {
+  'that is linked with all nodes of a ring': () => wheel(11),
+  'that is one of sixteen nodes with four neighbours each': (seed) => seededLinks('regular:4', 16, seed),
+};
+
+/** Ms that the slowest text took to the last honest node, where the last node of the graph lies. */
+function slowestText(links: Links, lie: Lie, seed: number): number {
+  const network = new MemoryNetwork(seed, { delay: { least: 10, most: 20 } });
+  const hostile = links.nodes - 1;
+  const neighbours = (node: number) => Array.from({ length: links.degree(node) }, (_, at) => links.neighbour(node, at));
+  const nodes: MemoryNode[] = [];
+  const publishedAt = new Map<string, number>();
+  let slowest = 0;
+  for (let index = 0; index < hostile; index++) {
+    const node = network.spawn({ name: `n${index}`, index, peers: neighbours(index), rule: SPREADING_RULES.tree });
+    node.onEvent = (event) => {
+      if (event.kind !== 'released' && !(event.kind === 'rumor' && event.isNew)) return;
+      slowest = Math.max(slowest, network.now - (publishedAt.get(event.rumor.text) as number));
+    };
+    nodes.push(node);
+  }
+  const victims = neighbours(hostile);
+  const honestAtFirst = network.spawn({ name: 'hostile', index: hostile, peers: victims, rule: SPREADING_RULES.tree });
+  network.run(1_000);
+  const texts = 20 * nodes.length;
+  for (let text = 0; text < texts; text++) {
+    if (text === texts / 4) {
+      honestAtFirst.stop();
+      new HostileNeighbour(network, hostile, victims, lie).speak();
+    }
+    publishedAt.set(`text ${text}`, network.now);
+    nodes[text % nodes.length]?.publish(`text ${text}`);
+    network.run(30);
+  }
+  const isComplete = network.runUntil(() => nodes.every(({ node }) => node.log.end === texts), 20_000);
+  return isComplete ? slowest : Number.POSITIVE_INFINITY;
+}
+
+describe.each(Object.keys(GRAPHS))('on trees a neighbour %s', (graph) => {
+  // Each lie is told in one of the graphs every day.
+  const lies = sampleOf(Object.keys(LIES), (lie) => lie.startsWith('claims') === graph.endsWith('ring'));
+  test.each(lies)('and %s keeps no text from the others for longer than two periods of anti-entropy', (lie) => {
+    for (const seed of seeds(1))
+      expect(
+        slowestText((GRAPHS[graph] as (seed: number) => Links)(seed), LIES[lie] as Lie, seed),
+        replay(seed),
+      ).toBeLessThanOrEqual(2_000);
+  });
+});

@@ -1,0 +1,164 @@
+import { describe, expect, test, vi } from 'vitest';
+import { formatPercent as formatInTable } from '../../../src/cli/output/format-values.js';
+import { status } from '../../../src/core/protocol/packet.js';
+import { Random } from '../../../src/core/protocol/random.js';
+import { settings } from '../../../src/core/protocol/settings.js';
+import { ObstacleFinder } from '../../../src/testbed/checker/missing-rumors.js';
+import { checkAssertion } from '../../../src/testbed/checker/result.js';
+import { RunMonitor } from '../../../src/testbed/checker/run-monitor.js';
+import type { Engine } from '../../../src/testbed/engines/engine.js';
+import type { ObservedNodes } from '../../../src/testbed/engines/network-observer.js';
+import type { NetworkReport } from '../../../src/testbed/recording/network-report.js';
+import { NO_NODE, Recorder } from '../../../src/testbed/recording/recorder.js';
+import { type Assertion, formatPercent } from '../../../src/testbed/scenario/assertion.js';
+import { COURSE_2018 } from '../../../src/testbed/scenario/courses/peerster.js';
+import { ActiveFaults } from '../../../src/testbed/scenario/faults/active-faults.js';
+import type { LinkFault } from '../../../src/testbed/scenario/faults/fault.js';
+import { makeLinks } from '../../../src/testbed/scenario/topology/registry.js';
+
+const NAMES = ['a', 'b', 'c'];
+const LINKS = makeLinks('line', NAMES.length, new Random(1));
+
+describe('the assertion that everything is delivered', () => {
+  const delivered = (within: number | undefined): Assertion => ({
+    kind: 'delivered',
+    to: ['*'],
+    share: 1,
+    within,
+    by: undefined,
+  });
+
+  /** a publishes at 1,100; b has it 20 ms later, and c at a time of its own. */
+  const check = (assertion: Assertion, acceptedAt?: number, startedAt?: number) => {
+    const recorder = new Recorder(NAMES.length);
+    recorder.onAccepted(1_100, 0, 'a', 1, NO_NODE);
+    recorder.onAccepted(1_120, 1, 'a', 1, 0);
+    if (startedAt !== undefined) recorder.onNodeChange(startedAt, 2, 'added');
+    if (acceptedAt !== undefined) recorder.onAccepted(acceptedAt, 2, 'a', 1, 1);
+    const report = () => expect.fail('it takes long, and is not needed');
+    return checkAssertion(assertion, {
+      report,
+      recorder,
+      living: [0, 1, 2],
+      names: NAMES,
+      began: 1_000,
+      isOrdered: true,
+      violations: [],
+    });
+  };
+
+  test('is broken by what comes late, and counts from the start of a node that joins later', () => {
+    expect(check(delivered(50), 1_151).isKept).toBe(false);
+    expect(check(delivered(51), 1_151).isKept).toBe(true);
+    expect(check(delivered(50), 9_050, 9_000).isKept).toBe(true);
+  });
+
+  test('at a time counts what was there to be had by then', () => {
+    expect(check({ kind: 'coverage', to: ['*'], at: 500, atLeast: 1 }, 9_050, 9_000).isKept).toBe(true);
+  });
+
+  test('names what is missing, and where', () => {
+    expect(check({ kind: 'noneLost' })).toMatchObject({
+      isKept: false,
+      measured: expect.stringContaining('1 of 3 deliveries missing: message 1 of a never reached c'),
+    });
+  });
+});
+
+test('the assertion about the order tells a text that came twice, which no slow machine explains, from a late one', () => {
+  const check = (...ids: number[]) => {
+    const recorder = new Recorder(NAMES.length);
+    for (const [at, id] of ids.entries()) recorder.onAccepted(at, 1, 'a', id, 0);
+    const report = () => ({ disorder: recorder.order.report() }) as NetworkReport;
+    const run = { report, recorder, living: [0, 1, 2], names: NAMES, began: 0, isOrdered: true, violations: [] };
+    return checkAssertion({ kind: 'inOrder' }, run);
+  };
+  expect(check(1, 2, 1, 3)).toMatchObject({
+    isKept: false,
+    isCertain: true,
+    measured: 'b processed message 1 of a twice',
+  });
+  expect(check(2, 1, 3)).toEqual({ assertion: expect.any(String), isKept: false, measured: '3 out of order' });
+});
+
+describe('what stands between a node and a rumor', () => {
+  /** In a line of three, of which only a holds it. */
+  const obstaclesOf = (node: number, fault: LinkFault['fault'], groups = [['a'], ['b']]) => {
+    const on: LinkFault['on'] = { links: 'oneWay', groups };
+    const faults = new ActiveFaults(new Random(1), NAMES, [{ id: 'wall', on, fault }]);
+    const engine = {
+      names: NAMES,
+      state: () => 'up',
+      nextId: (at: number) => (at === 0 ? 2 : 1),
+      neighbours: (at: number) =>
+        new Set(Array.from({ length: LINKS.degree(at) }, (_, place) => LINKS.neighbour(at, place))),
+      control: () => undefined,
+    } as unknown as Engine;
+    const recorder = new Recorder(NAMES.length);
+    return new ObstacleFinder({ engine, recorder }, (from, to) => faults.affecting(from, to)).find({
+      node,
+      origin: 'a',
+      first: 1,
+      last: 1,
+    });
+  };
+
+  test('is a cut in the direction in which the rumor would come, also far away', () => {
+    expect(obstaclesOf(2, { kind: 'cut' })).toEqual([{ kind: 'cut', from: 0, to: 1, faults: ['wall'] }]);
+  });
+
+  test('is a link that loses some datagrams', () => {
+    expect(obstaclesOf(1, { kind: 'loss', probability: 0.5 })).toEqual([
+      { kind: 'lossy', from: 0, to: 1, faults: ['wall'], share: 0.5 },
+      { kind: 'waiting', from: 0, to: 1, due: undefined },
+    ]);
+  });
+
+  test('is no link to a node that cannot get it either', () => {
+    expect(obstaclesOf(1, { kind: 'cut' }, [['b'], ['c']])).toEqual([
+      { kind: 'waiting', from: 0, to: 1, due: undefined },
+    ]);
+  });
+});
+
+describe('the monitor of a run', () => {
+  const makeMonitor = () =>
+    new RunMonitor({
+      course: COURSE_2018,
+      mongers: true,
+      repairs: true,
+      ackTimeout: 1_000,
+      links: LINKS,
+      isVirtual: true,
+    });
+
+  test('checks nothing any more once it is stopped', () => {
+    const cancel = vi.fn<() => void>();
+    const monitor = makeMonitor();
+    monitor.start({ kind: 'processes', time: { now: 0, at: () => cancel } } as unknown as Engine);
+    expect(cancel).not.toHaveBeenCalled();
+    monitor.close();
+    expect(cancel).toHaveBeenCalledOnce();
+  });
+
+  test('shows the lines from the time of the evidence, however much later that is a violation', async () => {
+    const monitor = makeMonitor();
+    const nodes = { nameOf: (node: number) => `n${node}`, settingsOf: () => settings({}), isSimple: () => false };
+    const [checker] = monitor.attach(nodes as unknown as ObservedNodes).packetObservers ?? [];
+    const ticks: (() => void)[] = [];
+    const time = { now: 0, at: (_at: number, tick: () => void) => ticks.push(tick) };
+    const printed = async () => Array.from({ length: 100 }, (_, line) => ({ at: 1_000 * line, text: `line ${line}` }));
+    monitor.start({ kind: 'processes', time, printed, observe: () => {} } as unknown as Engine);
+    checker?.sent?.(status([]), { at: 5_000, from: 0, to: 1, bytes: new Uint8Array() });
+    time.now = 99_000;
+    ticks[0]?.();
+    const silent = (await monitor.observations())?.violations.find(
+      ({ requirement, node }) => requirement === 'A1' && node === 'n0',
+    );
+    expect(silent?.printed.map(({ at }) => at)).toContain(5_000);
+  });
+});
+
+test('a small share is not shown as none, in assertions and in tables', () => {
+  expect([formatPercent(0), formatPercent(0.000_047), formatInTable(0.000_47)]).toEqual(['0 %', '0.0047 %', '0.047 %']);
+});

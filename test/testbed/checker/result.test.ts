@@ -1,0 +1,96 @@
+import { readFileSync } from 'node:fs';
+import { expect, test } from 'vitest';
+import { status } from '../../../src/core/protocol/packet.js';
+import { describeViolation, evidenceItems, resultOf, type Violation } from '../../../src/testbed/checker/result.js';
+import { type DetectedViolation, Violations } from '../../../src/testbed/checker/traffic/checker-state.js';
+import { TRAFFIC_REQUIREMENTS } from '../../../src/testbed/scenario/traffic-requirements.js';
+import { encode } from '../../../src/wire/codec.js';
+import { UNFIT } from '../../support/submission-result.js';
+
+const KEPT = { assertion: 'none lost', isKept: true, measured: '100 %' };
+const BROKEN = { assertion: 'none lost', isKept: false, measured: '90 %' };
+const DETECTED: DetectedViolation = {
+  requirement: 'G5',
+  node: 1,
+  at: 1_500,
+  description: 'answered nothing',
+  evidence: [{ at: 1_400, from: 0, to: 1, bytes: encode(status([]), 'course') }],
+  count: 2,
+};
+
+const PRINTED = [
+  { at: 1_300, text: 'PEERS 127.0.0.1:5000' },
+  { at: 1_450, text: 'RUMOR origin n0' },
+];
+const FINDING = describeViolation(DETECTED, (node) => `n${node}`, PRINTED);
+
+function seen(violations: readonly Violation[], unfit: readonly string[]) {
+  const machine = { ...UNFIT, unfit };
+  return { violations, checked: [['G5', 3]] as const, machine, overloads: [] };
+}
+
+test('what was kept on any machine is PASS; what was not is FAIL on a fit one and INVALID on another', () => {
+  expect(resultOf([KEPT], seen([], [])).outcome).toBe('PASS');
+  expect(resultOf([KEPT], seen([], ['it stood still'])).outcome).toBe('PASS');
+  expect(resultOf([BROKEN], seen([], [])).outcome).toBe('FAIL');
+  expect(resultOf([KEPT], seen([FINDING], [])).outcome).toBe('FAIL');
+  expect(resultOf([KEPT], seen([FINDING], ['it stood still'])).outcome).toBe('INVALID');
+  expect(resultOf([BROKEN], undefined).outcome).toBe('FAIL');
+  const twice = { ...BROKEN, isCertain: true };
+  expect(resultOf([KEPT, twice], seen([], ['it stood still'])).outcome).toBe('FAIL');
+  expect(resultOf([BROKEN, twice], seen([FINDING], ['it stood still'])).outcome).toBe('FAIL');
+});
+
+test('an assertion about what is not known is INVALID, and excuses nothing else', () => {
+  const unknown = { ...BROKEN, isUnknown: true };
+  expect(
+    [[unknown], [KEPT, unknown], [BROKEN, unknown]].map((results) => resultOf(results, seen([], [])).outcome),
+  ).toEqual(['INVALID', 'INVALID', 'FAIL']);
+});
+
+test('the reasons name the requirement, the node, the time and what was seen, with the datagrams', () => {
+  const { reasons, violations, checked } = resultOf([BROKEN], seen([FINDING], []));
+  expect(reasons).toEqual(['G5: n1 answered nothing (1.500 s)', 'none lost: 90 %']);
+  expect(violations[0]?.evidence).toEqual([{ at: 1_400, from: 'n0', to: 'n1', summary: 'status {}', bytes: '1a00' }]);
+  expect(checked).toEqual({ G5: 3 });
+});
+
+test('what somebody from outside complains of counts as a broken assertion does', () => {
+  expect(resultOf([KEPT], seen([], []), ['n1 lacks a text'])).toMatchObject({
+    outcome: 'FAIL',
+    reasons: ['n1 lacks a text'],
+  });
+  const unfit = resultOf([KEPT], seen([], ['it stood still']), ['n1 lacks a text']);
+  expect(unfit).toMatchObject({
+    outcome: 'INVALID',
+    reasons: ['n1 lacks a text', 'the machine was not fit: it stood still'],
+  });
+});
+
+test('a program that ended by itself is a FAIL, named first, whatever the machine did', () => {
+  const result = resultOf([BROKEN], seen([FINDING], ['it stood still']), ['n1 lacks a text'], ['n2 has ended: panic']);
+  expect(result.outcome).toBe('FAIL');
+  expect(result.reasons.slice(0, 2)).toEqual(['n2 has ended: panic', 'n1 lacks a text']);
+});
+
+test('datagrams and printed lines are shown in one order of time', () => {
+  const [one] = resultOf([], seen([FINDING], [])).violations as [Violation];
+  expect(evidenceItems(one).map(({ at, who, says }) => `${at} ${who}: ${says}`)).toEqual([
+    '1300 n1 printed: PEERS 127.0.0.1:5000',
+    '1400 n0 -> n1: status {}',
+    '1450 n1 printed: RUMOR origin n0',
+  ]);
+  expect(evidenceItems(one, 0).map(({ at }) => at)).toEqual([1_300, 1_450]);
+});
+
+test('every requirement that is judged is one of docs/protocol.md', () => {
+  const text = readFileSync(new URL('../../../docs/protocol.md', import.meta.url), 'utf8');
+  expect(Object.keys(TRAFFIC_REQUIREMENTS).filter((name) => !text.includes(`- **${name}.**`))).toEqual([]);
+});
+
+test('of much evidence the last datagrams are kept, of which the violation follows', () => {
+  const violations = new Violations();
+  const evidence = Array.from({ length: 20 }, (_, at) => ({ at, from: 0, to: 1, bytes: new Uint8Array() }));
+  violations.add('G5', 1, 20, 'answered nothing', evidence);
+  expect(violations.all[0]?.evidence).toEqual(evidence.slice(-8));
+});

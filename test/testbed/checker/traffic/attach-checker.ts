@@ -1,0 +1,44 @@
+import { settings } from '../../../../src/core/protocol/settings.js';
+import type { DetectedViolation } from '../../../../src/testbed/checker/traffic/checker-state.js';
+import { TrafficChecker } from '../../../../src/testbed/checker/traffic/traffic-checker.js';
+import { TrafficDecoder } from '../../../../src/testbed/external/inference/traffic-inference.js';
+import type { MemoryNetwork } from '../../../support/memory-network.js';
+
+/** ms between two looks at what is overdue. */
+const CHECK_INTERVAL = 50;
+
+/** Attaches the traffic checker to every link of a network in virtual time. To be called before any node is there. */
+export function attachChecker(network: MemoryNetwork): TrafficChecker {
+  const checker = new TrafficChecker({
+    mongers: true,
+    repairs: true,
+    nameOf: (node) => `n${node}`,
+    settingsOf: () => ({ ...settings({}), gossips: true }),
+  });
+  const decoder = new TrafficDecoder((name) => /^n\d+$/.test(name));
+  decoder.add(checker);
+  const [send, attach] = [network.send.bind(network), network.attach.bind(network)];
+  network.send = (bytes, from, to) => {
+    decoder.sent(network.now, from.index, to.index, bytes);
+    send(bytes, from, to);
+  };
+  network.attach = (at, receiver) =>
+    attach(at, (bytes, from) => {
+      decoder.arrived(network.now, from.index, at.index, bytes, bytes, false);
+      receiver(bytes, from);
+    });
+  const checkOverdue = () => {
+    checker.tick(network.now);
+    network.queue.put(network.now + CHECK_INTERVAL, checkOverdue);
+  };
+  checkOverdue();
+  return checker;
+}
+
+/** Violations as a line each, for the message of a test that fails. */
+export function formatViolations(violations: readonly DetectedViolation[]): string[] {
+  return violations.map(
+    ({ requirement, node, at, description: what, count: times }) =>
+      `${requirement}: n${node} ${what} (at ${Math.round(at)} ms, ${times} times)`,
+  );
+}

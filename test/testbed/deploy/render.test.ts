@@ -1,0 +1,293 @@
+import { describe, expect, test } from 'vitest';
+import { parse, parseAllDocuments } from 'yaml';
+import { parseFlags } from '../../../src/cli/go-flags.js';
+import { NODE_FLAGS, parseNodeArguments } from '../../../src/cli/node/flags.js';
+import { type PodAccess, renderKubernetes } from '../../../src/testbed/deploy/kubernetes.js';
+import { type RenderedNetwork, renderCompose, renderPodman } from '../../../src/testbed/deploy/rendered-network.js';
+import type { AttachedNode } from '../../../src/testbed/scenario/attached-node.js';
+import type { Scenario } from '../../../src/testbed/scenario/scenario.js';
+import { parseNetworkFile } from '../../../src/testbed/scenario/yaml/network-file.js';
+
+interface Container {
+  readonly image: string;
+  readonly args: readonly string[];
+  readonly env: readonly { readonly name: string; readonly value: string }[];
+}
+
+interface PodSpec {
+  readonly securityContext: object;
+  readonly containers: readonly [Container];
+  readonly volumes: readonly object[];
+}
+
+/** What the tests read of an object of Kubernetes. */
+interface Manifest {
+  readonly kind: string;
+  readonly metadata: { readonly name: string };
+  readonly stringData?: object;
+  readonly spec: PodSpec & {
+    readonly clusterIP?: string;
+    readonly serviceName?: string;
+    readonly replicas: number;
+    readonly ordinals?: { readonly start: number };
+    readonly volumeClaimTemplates?: readonly object[];
+    readonly template: { readonly spec: PodSpec };
+  };
+}
+
+/** Tests know how many there are; where one is missing, what they read of it fails. */
+type Several<T> = [T, T, T, ...T[]];
+
+function scenarioOf(text: string): Scenario {
+  return { ...parseNetworkFile(text, 'lab.yaml'), name: 'lab' };
+}
+
+/** The documents of a manifest, with the lines that several parts share in each of them. */
+function documentsOf<T = Manifest>({ files, manifest }: RenderedNetwork): Several<T> {
+  return parseAllDocuments(files[manifest] as string, { merge: true }).map((document) => document.toJS()) as Several<T>;
+}
+
+function nodeListOf({ files }: RenderedNetwork): { readonly tls?: string; readonly nodes: readonly AttachedNode[] } {
+  return parse(files['nodes.yaml'] as string);
+}
+
+const OPTIONS = { image: 'peerster', firstPort: 20_001, isInsecure: false };
+const TWO_KINDS =
+  'nodes: [ann, bob, "Bob"]\ntopology: line\noverrides: { nodes: ann, settings: { antiEntropy: 2 s } }\n';
+
+interface ComposeFile {
+  readonly name: string;
+  readonly services: Readonly<Record<string, { readonly command: readonly string[] }>>;
+  readonly volumes: object;
+}
+
+test('Compose has a service for each node', () => {
+  const network = renderCompose(scenarioOf(TWO_KINDS), OPTIONS);
+  const [{ name, services, volumes }] = documentsOf<ComposeFile>(network);
+  expect([name, volumes]).toEqual(['lab', { tls: {} }]);
+  expect(Object.keys(services)).toEqual(['ann', 'bob', 'bob-2']);
+  expect(services['bob-2']).toMatchObject({
+    image: 'peerster',
+    command: ['node', '-name=Bob', '-faults', '-spreading=tree', expect.stringMatching(/^-set=/)],
+    environment: { PEERSTER_DATA: '' },
+    ports: ['127.0.0.1:20003:10000'],
+    volumes: ['tls:/data/tls'],
+    tmpfs: ['/tmp'],
+  });
+  expect(services.ann?.command.join()).toContain('antiEntropy=2000');
+  expect(services.bob?.command.join()).not.toContain('antiEntropy=2000');
+});
+
+test('podman has a Pod for each node, named after the network, too, whose API is a port of this machine alone', () => {
+  const network = renderPodman(scenarioOf(TWO_KINDS), { ...OPTIONS, isInsecure: true });
+  const pods = documentsOf(network);
+  expect(pods.map(({ kind, metadata }) => `${kind} ${metadata.name}`)).toEqual([
+    'Pod lab-ann',
+    'Pod lab-bob',
+    'Pod lab-bob-2',
+  ]);
+  expect(pods[2].spec.containers[0]).toMatchObject({
+    args: expect.arrayContaining(['node', '-faults']),
+    ports: [{ containerPort: 10_000, hostIP: '127.0.0.1', hostPort: 20_003 }],
+  });
+  expect(pods[2].spec.containers[0].env).toContainEqual({ name: 'PEERSTER_NAME', value: 'Bob' });
+  expect(pods[2].spec.containers[0].env).toContainEqual({ name: 'PEERSTER_INSECURE', value: 'true' });
+  expect(pods[2].spec.containers[0].env).toContainEqual({ name: 'TMPDIR', value: '/data' });
+});
+
+test.each([renderCompose, renderPodman])(
+  '%o: the list names the certificates that the nodes have made, unless they have none',
+  (render) => {
+    const scenario = scenarioOf('nodes: 1\ntopology: line\n');
+    const nodes = [{ name: 'n1', api: '127.0.0.1:20001', gossip: expect.stringMatching(/^(lab-)?n1:5000$/) }];
+    expect(nodeListOf(render(scenario, OPTIONS))).toEqual({ tls: 'certificates', nodes });
+    expect(render(scenario, OPTIONS).start.at(-1)).toBe('sh certificates.sh');
+    expect(render(scenario, OPTIONS).files['certificates.sh']).toContain('copy client-key.pem');
+    expect(nodeListOf(render(scenario, { ...OPTIONS, isInsecure: true }))).toEqual({ nodes });
+  },
+);
+
+test('names to which YAML gives a meaning stay names, also for readers of YAML 1.1', () => {
+  const names = ['yes', 'null', '1e3', '12:30', '<<', '=', '~', '*a', 'a: b', '$1', '?'];
+  const network = renderPodman(scenarioOf(`nodes: ${JSON.stringify(names)}\ntopology: ring\n`), OPTIONS);
+  expect(documentsOf(network).map(({ spec }) => spec.containers[0].env[0]?.value)).toEqual(names);
+  for (const text of [network.files['pods.yaml'], network.files['nodes.yaml']]) {
+    expect(text).toMatch(/: "<<"\n/);
+    expect(text).toMatch(/: "="\n/);
+    expect(text).toMatch(/: "\?"\n/);
+    expect(text).toMatch(/: "12:30"\n/);
+  }
+});
+
+describe('every platform', () => {
+  const RENDERERS = {
+    kubernetes: (text: string) =>
+      renderKubernetes(scenarioOf(text), { image: 'peerster', access: { kind: 'insecure' } }),
+    compose: (text: string) => renderCompose(scenarioOf(text), OPTIONS),
+    podman: (text: string) => renderPodman(scenarioOf(text), OPTIONS),
+  };
+
+  test.each(Object.entries(RENDERERS))('%s: the same file gives the same text', (_, render) => {
+    const text = 'nodes: 12\ntopology: regular:4\ndata: true\nprofile: 2018\n';
+    expect(render(text)).toEqual(render(text));
+  });
+
+  test.each(Object.entries(RENDERERS))(
+    '%s: what containers of the image cannot be is refused by its key',
+    (_, render) => {
+      const refused = {
+        programs: 'programs: { node: "gossiper {gossip} {name} {peers}" }',
+        spreading: 'spreading: ./my-rule.ts',
+        data: 'data: { powerLoss: 50% }',
+        pcap: 'pcap: captures',
+        churn: 'churn: { joins: { every: 1 s, session: 2 s }, until: 3 s }',
+      };
+      for (const [key, line] of Object.entries(refused))
+        expect(() => render(`nodes: 4\ntopology: ring\n${line}\n`), key).toThrow(new RegExp(`^${key}: `));
+    },
+  );
+
+  test.each(Object.entries(RENDERERS))(
+    '%s: what no run on the nodes could play is refused before they are started',
+    (_, render) => {
+      const slow = 'slow: { packetsPerSecond: 5 }, on: { of: n1 }';
+      for (const line of [`links: { ${slow} }`, `timeline: { at: 1 s, ${slow} }`])
+        expect(() => render(`nodes: 4\ntopology: ring\n${line}\n`), line).toThrow(
+          /^attached nodes cannot play a slow node/,
+        );
+      expect(() => render('nodes: 1001\ntopology: ring\n')).toThrow(/too many for the engine attached/);
+    },
+  );
+});
+
+const FORWARDED: PodAccess = { kind: 'forwarded', firstPort: 20_001 };
+
+function render(text: string, access = FORWARDED) {
+  return renderKubernetes(scenarioOf(text), { image: 'registry.example.org/peerster:1', access });
+}
+
+function setsOf(text: string, access?: PodAccess): Several<Manifest> {
+  return documentsOf(render(text, access)).filter(({ kind }) => kind === 'StatefulSet') as Several<Manifest>;
+}
+
+function containerOf(set: Manifest) {
+  return set.spec.template.spec.containers[0];
+}
+
+function variablesOf(set: Manifest): Record<string, string> {
+  return Object.fromEntries(containerOf(set).env.map(({ name, value }) => [name, value]));
+}
+
+function flagOf(set: Manifest, name: string): string | undefined {
+  return containerOf(set)
+    .args.find((arg) => arg.startsWith(`-${name}=`))
+    ?.slice(name.length + 2);
+}
+
+test('nodes start with all settings of the file, also with those of a rule that only others have', () => {
+  const [set] = setsOf('nodes: 2\ntopology: line\nspreading: tree\nsettings: { coin: 0.8 }\n');
+  const values = parseFlags(NODE_FLAGS, containerOf(set).args.slice(1), {});
+  expect(parseNodeArguments(values)).toMatchObject({ spreading: 'tree', settings: { coin: 0.8 }, hasFaults: true });
+});
+
+test('equal nodes are one StatefulSet, whose pods have their numbers', () => {
+  const [set, ...others] = setsOf('nodes: 30\ntopology: ring\n');
+  expect(others).toEqual([]);
+  expect(set.metadata.name).toBe('lab-n');
+  expect([set.spec.replicas, set.spec.ordinals?.start]).toEqual([30, 1]);
+  const node = containerOf(set);
+  expect(node.image).toBe('registry.example.org/peerster:1');
+  expect(node.args.slice(0, 2)).toEqual(['node', '-name=n$(NUMBER)']);
+  expect(node.env[0]).toEqual({
+    name: 'NUMBER',
+    valueFrom: { fieldRef: { fieldPath: "metadata.labels['apps.kubernetes.io/pod-index']" } },
+  });
+});
+
+test('nodes that differ in more than their names are sets of their own', () => {
+  const sets = setsOf(`
+nodes: 6
+topology: ring
+settings: { antiEntropy: 2 s }
+overrides: { nodes: n3, settings: { coin: 0.2 }, spreading: mongering }
+`);
+  expect(sets.map(({ metadata, spec }) => [metadata.name, spec.replicas])).toEqual([
+    ['lab-n', 2],
+    ['lab-n3', 1],
+    ['lab-n4', 3],
+  ]);
+  expect(sets.map((set) => flagOf(set, 'spreading'))).toEqual(['tree', 'mongering', 'tree']);
+  expect(flagOf(sets[1], 'set')?.split(',')).toEqual(expect.arrayContaining(['antiEntropy=2000', 'coin=0.2']));
+  expect(flagOf(sets[1], 'name')).toBe('n3');
+  expect(sets[2].spec.ordinals).toEqual({ start: 4 });
+});
+
+test('the list has each node with its own port of this machine and its name in the cluster, and the script connects the two', () => {
+  const network = render('nodes: [ann, "Bob $1"]\ntopology: line\n');
+  expect(nodeListOf(network)).toEqual({
+    nodes: [
+      { name: 'ann', api: '127.0.0.1:20001', gossip: 'lab-ann-0.lab:5000' },
+      { name: 'Bob $1', api: '127.0.0.1:20002', gossip: 'lab-bob-1-0.lab:5000' },
+    ],
+  });
+  expect(network.files['forward.sh']).toContain('\nforward lab-ann-0 20001\nforward lab-bob-1-0 20002\n');
+  const [service, , bob] = documentsOf(network);
+  expect([service.kind, service.metadata.name, service.spec.clusterIP]).toEqual(['Service', 'lab', 'None']);
+  expect(bob.spec.serviceName).toBe('lab');
+  expect(flagOf(bob, 'name')).toBe('Bob $$1'); // Kubernetes reads $$ as $
+});
+
+test('a node that joins later is there from the beginning', () => {
+  const text = 'nodes: 2\ntopology: line\ntimeline: { at: 1 s, add: { name: eve, neighbours: n1 } }\n';
+  expect(nodeListOf(render(text)).nodes.map(({ name }) => name)).toEqual(['n1', 'n2', 'eve']);
+});
+
+test('the API is open within its pod only, unless somebody says who may call it', () => {
+  const text = 'nodes: 2\ntopology: line\n';
+  expect(variablesOf(setsOf(text)[0])).toMatchObject({ PEERSTER_UIADDR: '127.0.0.1', PEERSTER_NODE_TLS: '' });
+  const insecure = variablesOf(setsOf(text, { kind: 'insecure' })[0]);
+  expect(insecure).toMatchObject({ PEERSTER_INSECURE: 'true', PEERSTER_NODE_TLS: '' });
+  expect(insecure).not.toHaveProperty('PEERSTER_UIADDR');
+});
+
+test('certificates are a Secret that each pod has as a folder, and the list says where those of the client are', () => {
+  const network = render('nodes: 2\ntopology: line\n', {
+    kind: 'tls',
+    folder: '../certificates',
+    files: { 'server-key.pem': 'KEY' },
+  });
+  const [, secret, set] = documentsOf(network);
+  expect([secret.kind, secret.stringData]).toEqual(['Secret', { 'server-key.pem': 'KEY' }]);
+  expect(set.spec.template.spec.volumes).toContainEqual({
+    name: 'tls',
+    secret: { secretName: secret.metadata.name, defaultMode: 0o440 },
+  });
+  expect(variablesOf(set).PEERSTER_NODE_TLS).toBe('/tls');
+  expect(nodeListOf(network)).toMatchObject({
+    tls: '../certificates',
+    nodes: [{ api: 'lab-n-1.lab:10000' }, { api: 'lab-n-2.lab:10000' }],
+  });
+  expect(network.files).not.toHaveProperty('forward.sh');
+});
+
+test('a log on disk has a volume that outlives its pod, and without one the node keeps none', () => {
+  const [kept] = setsOf('nodes: 2\ntopology: line\ndata: true\n');
+  expect(kept.spec.volumeClaimTemplates).toMatchObject([{ metadata: { name: 'data' } }]);
+  expect(variablesOf(kept)).not.toHaveProperty('PEERSTER_DATA');
+  const [forgotten] = setsOf('nodes: 2\ntopology: line\n');
+  expect(forgotten.spec.volumeClaimTemplates).toBeUndefined();
+  expect(variablesOf(forgotten).PEERSTER_DATA).toBe('');
+});
+
+test('pods run as nobody, without rights and with probes and limits', () => {
+  const [set] = setsOf('nodes: 2\ntopology: line\n');
+  const { securityContext, containers } = set.spec.template.spec;
+  expect(securityContext).toMatchObject({ runAsNonRoot: true, runAsUser: 65_534, fsGroup: 65_534 });
+  expect(containers[0]).toMatchObject({
+    securityContext: { allowPrivilegeEscalation: false, readOnlyRootFilesystem: true, capabilities: { drop: ['ALL'] } },
+    livenessProbe: { httpGet: { path: '/livez', port: 'metrics' } },
+    readinessProbe: { httpGet: { path: '/readyz', port: 'metrics' } },
+    resources: { limits: { memory: expect.any(String) } },
+    volumeMounts: expect.arrayContaining([{ name: 'tmp', mountPath: '/tmp' }]),
+  });
+});

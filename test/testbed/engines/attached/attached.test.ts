@@ -1,0 +1,241 @@
+import { expect, onTestFinished, test } from 'vitest';
+import { formatAddress } from '../../../../src/core/protocol/address.js';
+import { BOUNDS } from '../../../../src/core/protocol/bounds.js';
+import type { Peer } from '../../../../src/core/protocol/context.js';
+import { Random } from '../../../../src/core/protocol/random.js';
+import { settings } from '../../../../src/core/protocol/settings.js';
+import { peerAt } from '../../../../src/node/udp/addresses/address-book.js';
+import type { UdpNode } from '../../../../src/node/udp/udp-node.js';
+import {
+  AttachedLinks,
+  AttachedNetwork,
+  AttachmentQueue,
+} from '../../../../src/testbed/engines/attached/attached-network.js';
+import { RunAttachment } from '../../../../src/testbed/engines/attached/node/attachable-node.js';
+import {
+  encodeProbe,
+  OwnLinks,
+  type ReportedDatagram,
+  RunMark,
+} from '../../../../src/testbed/engines/attached/node/own-links.js';
+import { ClockOffset, LatestUpdate, NodeAttachment } from '../../../../src/testbed/engines/attached/node-attachment.js';
+import type { LinksContext } from '../../../../src/testbed/engines/sockets/real-network.js';
+import type { AttachedNode } from '../../../../src/testbed/scenario/attached-node.js';
+import { ActiveFaults } from '../../../../src/testbed/scenario/faults/active-faults.js';
+import { DROP } from '../../../../src/testbed/scenario/links/link-rule.js';
+import { isEqual } from '../../../support/bytes.js';
+import { openTestEngine } from '../test-engine.js';
+
+const [BOB, EVE] = [peerAt('10.0.0.2', 5_000, 4), peerAt('10.0.0.3', 5_000, 4)];
+const HELLO = Uint8Array.of(1, 2, 3);
+/** As it goes from node to node. */
+const SENT_HELLO = new RunMark('run').add(HELLO);
+
+let links: OwnLinks;
+
+/** The links of ann, whose neighbour is bob. Returns what they send, but for questions to bob. */
+function linksOfAnn(): Uint8Array[] {
+  const sent: Uint8Array[] = [];
+  const question = encodeProbe({ kind: 'question', name: 'ann' }).toString();
+  links = new OwnLinks({
+    run: 'run',
+    name: 'ann',
+    seed: 1,
+    send: (bytes) => void (bytes.toString() === question || sent.push(bytes)),
+  });
+  onTestFinished(() => links.close());
+  links.update({ names: ['ann', 'bob', 'eve'], neighbours: [{ name: 'bob', peer: BOB }], faults: [] });
+  return sent;
+}
+
+test('nobody but neighbours gets through to a node, and the addresses of others are remembered', () => {
+  linksOfAnn();
+  expect([links.receive(SENT_HELLO, '10.0.0.2', 5_000), links.receive(SENT_HELLO, '::ffff:10.0.0.3', 5_000)]).toEqual([
+    HELLO,
+    undefined,
+  ]);
+  expect(links.unknownSenders).toEqual(['10.0.0.3:5000']);
+});
+
+test('a peer that a user adds is greeted, and one that greets is heard; over a link that was cut nothing goes any more', () => {
+  const sent = linksOfAnn();
+  links.send(HELLO, EVE);
+  expect(sent).toEqual([encodeProbe({ kind: 'greeting', name: 'ann' }), SENT_HELLO]);
+  expect(links.receive(encodeProbe({ kind: 'greeting', name: 'dan' }), '10.0.0.4', 5_000)).toBeUndefined(); // not of this run
+  expect(links.receive(SENT_HELLO, '10.0.0.4', 5_000)).toBeUndefined();
+  expect(links.receive(encodeProbe({ kind: 'greeting', name: 'eve' }), '10.0.0.5', 5_000)).toBeUndefined();
+  expect(links.receive(SENT_HELLO, '10.0.0.5', 5_000)).toEqual(HELLO);
+  links.update({ names: ['ann', 'bob', 'eve'], neighbours: [], faults: [] });
+  sent.length = 0;
+  links.send(HELLO, BOB);
+  expect([sent, links.receive(SENT_HELLO, '10.0.0.2', 5_000)]).toEqual([[], undefined]);
+});
+
+test('a neighbour that has not entered the run yet, or is in another one, is not heard', () => {
+  linksOfAnn();
+  for (const bytes of [HELLO, new RunMark('another run').add(HELLO)])
+    expect(links.receive(bytes, '10.0.0.2', 5_000)).toBeUndefined();
+});
+
+test('a datagram that is as large as datagrams can be arrives', () => {
+  const sent = linksOfAnn();
+  for (const length of [BOUNDS.datagramBytes, BOUNDS.datagramBytes - 7, BOUNDS.datagramBytes - 8]) {
+    const datagram = new Uint8Array(length).fill(7);
+    links.send(datagram, BOB);
+    const bytes = sent.pop() as Uint8Array;
+    expect(bytes.length).toBeLessThanOrEqual(BOUNDS.datagramBytes);
+    expect(isEqual(links.receive(bytes, '10.0.0.2', 5_000), datagram)).toBe(true);
+  }
+});
+
+test('neighbours are asked for their names, and the node gets nothing of that', () => {
+  const sent = linksOfAnn();
+  expect(links.neighbours.map(({ heardName }) => heardName)).toEqual(['']);
+  expect(links.receive(encodeProbe({ kind: 'question', name: 'bob' }), '10.0.0.2', 5_000)).toBeUndefined();
+  expect(links.neighbours.map(({ heardName }) => heardName)).toEqual(['bob']);
+  expect(sent).toEqual([encodeProbe({ kind: 'answer', name: 'ann' })]);
+});
+
+test('faults come and go with the view, and those that stay go on where they are', async () => {
+  const sent = linksOfAnn();
+  const view = { names: ['ann', 'bob', 'eve'], neighbours: [{ name: 'bob', peer: BOB }] };
+  const cut = { id: 'cut', on: { links: 'all' }, fault: { kind: 'cut' } } as const;
+  const narrow = {
+    id: 'narrow',
+    on: { links: 'all' },
+    fault: { kind: 'bandwidth', bytesPerSecond: 1, queueBytes: 31 },
+  } as const;
+  const reports = links.reports.watch(AbortSignal.timeout(10_000));
+  await reports.next();
+  for (const faults of [[cut], [narrow], [narrow], []]) {
+    links.update({ ...view, faults });
+    links.send(HELLO, BOB);
+  }
+  const sentDatagrams = (await reports.next()).value as readonly ReportedDatagram[];
+  expect(sentDatagrams.map(({ delay }) => delay)).toEqual([DROP, 31_000, DROP, 0]); // the first one still fills the queue of the same fault
+  expect(sent).toEqual([SENT_HELLO]);
+  await reports.return(undefined);
+});
+
+test('the shortest round trip decides: it leaves the least room for error', () => {
+  const clock = new ClockOffset();
+  expect([clock.ms, clock.error]).toEqual([0, Number.POSITIVE_INFINITY]);
+  clock.add(1_000, 1_100, 6_090);
+  clock.add(2_000, 2_010, 7_006);
+  clock.add(3_000, 3_040, 8_039);
+  expect([clock.ms, clock.error]).toEqual([5_001, 5]);
+});
+
+test('old round trips are forgotten, because clocks drift apart', () => {
+  const clock = new ClockOffset();
+  clock.add(0, 0, 10);
+  for (let trip = 0; trip < 16; trip++) clock.add(100, 102, 151);
+  expect(clock.ms).toBe(50);
+});
+
+test('updates go one after another; those that wait are one, which shows the state of its own time', async () => {
+  let state = 1;
+  const shown: number[] = [];
+  const answers: ((error?: Error) => void)[] = [];
+  const updates = new LatestUpdate(() => {
+    shown.push(state);
+    return new Promise((resolve, reject) => answers.push((error) => (error === undefined ? resolve() : reject(error))));
+  });
+  const first = updates.request();
+  const [second, third] = [updates.request(), updates.request()];
+  state = 2;
+  expect(shown).toEqual([1]);
+  answers[0]?.(new Error('lost'));
+  await expect(first).rejects.toThrow('lost');
+  await expect.poll(() => shown).toEqual([1, 2]);
+  answers[1]?.();
+  await Promise.all([second, third]);
+  expect(shown).toEqual([1, 2]);
+});
+
+test('every run takes the same node first, and all others once it has that one', async () => {
+  const nodes = ['b:1', 'a:1', 'c:1'].map((gossip) => ({ gossip }) as AttachedNode);
+  const queue = new AttachmentQueue(nodes);
+  const taken: string[] = [];
+  let admit: () => void = () => {};
+  const admission = new Promise<void>((resolve) => (admit = resolve));
+  const takes = nodes.map((node) => queue.take(node, () => (taken.push(node.gossip), admission)));
+  await new Promise(setImmediate);
+  expect(taken).toEqual(['a:1']);
+  admit();
+  await Promise.all(takes);
+  expect(taken).toEqual(['a:1', 'b:1', 'c:1']);
+});
+
+test('a node whose credentials cannot be used ends the start of its network, also for the nodes that wait for it', async () => {
+  const attached = [
+    { name: 'n0', api: '127.0.0.1:1', gossip: '127.0.0.1:2', tokenFile: '/no/tokens' },
+    { name: 'n1', api: '127.0.0.1:1', gossip: '127.0.0.1:3' },
+  ];
+  const playedLinks = { faults: new ActiveFaults(new Random(1), ['n0', 'n1']), described: [] };
+  const opened = openTestEngine((options) => AttachedNetwork.open(options), {
+    nodes: 2,
+    topology: 'line',
+    attached,
+    playedLinks,
+  });
+  await expect(opened).rejects.toThrow('there is no /no/tokens');
+});
+
+test('a node that answers in the place of another ends the wait for the links at once', async () => {
+  let asked = 0;
+  const names = ['ann', 'bob'];
+  const played = { faults: new ActiveFaults(new Random(1), names), described: [] };
+  const between = new AttachedLinks({ names } as unknown as LinksContext, played, (name) => ({
+    name,
+    api: '',
+    gossip: `${name}:1`,
+  }));
+  const state = { neighbours: [{ address: '10.0.0.2:1', heardName: 'eve' }], unknownSenders: [] };
+  const done = async () => {};
+  await between.add(0, {
+    state,
+    watchDatagrams: done,
+    update: done,
+    refresh: async () => void asked++,
+  } as unknown as NodeAttachment);
+  await between.link(0, 1);
+  await expect(between.awaitNeighbours()).rejects.toThrow('ann reaches eve at bob:1, not bob: correct "gossip"');
+  expect(asked).toBe(1);
+});
+
+test('a node in a run has its neighbours as peers, and former ones no more', async () => {
+  const changes: string[] = [];
+  const note = (change: string) => (peer: Peer) => void changes.push(`${change} ${formatAddress(peer)}`);
+  const core = { listPeers: () => [], addPeer: note('add'), removePeer: note('remove') };
+  const act = (command: (at: typeof core) => unknown) => command(core);
+  const resolve = async (address: string) => [BOB, EVE].find((peer) => formatAddress(peer) === address);
+  const node = { closing: new AbortController().signal, query: act, command: act, resolve } as unknown as UdpNode;
+  const options = {
+    run: 'run',
+    holder: 'me',
+    lease: 60_000,
+    settings: settings({}),
+    spreading: 'tree',
+    hasData: false,
+    seed: 1,
+  };
+  const attachment = new RunAttachment(
+    options,
+    'ann',
+    () => {},
+    () => {},
+  );
+  for (const [name, peer] of Object.entries({ bob: BOB, eve: EVE }))
+    await attachment.update(node, { names: ['ann', 'bob', 'eve'], neighbours: [{ name, peer }], faults: [] });
+  expect(changes).toEqual(['add 10.0.0.2:5000', 'remove 10.0.0.2:5000', 'add 10.0.0.3:5000']);
+  await attachment.end();
+});
+
+test('an error names its node, also one whose name is a letter', () => {
+  const place = { name: 'a', api: '127.0.0.1:1', gossip: '127.0.0.1:2' };
+  const attachment = new NodeAttachment({ place } as ConstructorParameters<typeof NodeAttachment>[0]);
+  expect(attachment.explain(new Error('what was read is late')).message).toBe(
+    'a at 127.0.0.1:1: what was read is late',
+  );
+});

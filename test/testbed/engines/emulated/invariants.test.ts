@@ -1,0 +1,116 @@
+import { expect, test } from 'vitest';
+import type { Node } from '../../../../src/core/node.js';
+import { privateMessage } from '../../../../src/core/protocol/packet.js';
+import { Log } from '../../../../src/core/rumors/log.js';
+import { Invariants } from '../../../../src/testbed/engines/emulated/invariants.js';
+
+/** A node that holds whatever a test wants it to, right or wrong. */
+class Liar {
+  vectorVersion = 0;
+  readonly log = new Log();
+  readonly neighbours = [];
+  private readonly nextIds = new Map<string, number>();
+
+  constructor(readonly name: string) {}
+
+  accept(origin: string, id: number, text: string): void {
+    this.log.append({ kind: 'rumor', origin, id, text, destination: undefined, receivedFrom: undefined, at: 0 });
+    this.tell(origin, id + 1);
+  }
+
+  keep(origin: string, destination: string, text: string): void {
+    this.log.append({ kind: 'private', origin, id: 0, text, destination, receivedFrom: undefined, at: 0 });
+  }
+
+  tell(origin: string, nextId: number): void {
+    this.nextIds.set(origin, nextId);
+    this.vectorVersion++;
+  }
+
+  vector() {
+    return [...this.nextIds].map(([identifier, nextId]) => ({ identifier, nextId }));
+  }
+}
+
+function createPeers() {
+  const [ann, bob] = [new Liar('ann'), new Liar('bob')];
+  const invariants = new Invariants();
+  const network = { now: 7, names: ['ann', 'bob'], node: (index: number) => [ann, bob][index] as unknown as Node };
+  const publish = (id: number, text: string): void => {
+    invariants.onPublish('ann', text);
+    ann.accept('ann', id, text);
+    invariants.check(network, 0);
+  };
+  return { bob, publish, invariants, node: network.node(1), check: () => invariants.check(network, 1) };
+}
+
+test('rumors in their order are right, with route rumors between them', () => {
+  const { bob, publish, check } = createPeers();
+  publish(1, 'one');
+  publish(3, 'three'); // 2 was a route rumor
+  bob.accept('ann', 1, 'one');
+  check();
+  bob.tell('ann', 3);
+  check();
+  bob.accept('ann', 3, 'three');
+  check();
+});
+
+type Peers = ReturnType<typeof createPeers>;
+
+test.each<[string, string, (peers: Peers) => void]>([
+  [
+    'a rumor that comes twice',
+    'at 7 ms bob accepted ann:1 twice',
+    ({ bob }) => {
+      bob.accept('ann', 1, 'one');
+      bob.accept('ann', 1, 'one');
+    },
+  ],
+  [
+    'a rumor before an earlier one',
+    'bob went past ann:1 without having accepted it',
+    ({ bob }) => bob.accept('ann', 2, 'two'),
+  ],
+  [
+    'a vector that goes back',
+    'bob told 1 as next of ann after 2',
+    ({ bob, check }) => {
+      bob.accept('ann', 1, 'one');
+      check();
+      bob.tell('ann', 1);
+    },
+  ],
+  ['a vector that claims what was not accepted', 'bob went past ann:1', ({ bob }) => bob.tell('ann', 2)],
+  ['what nobody published', 'which nobody published', ({ bob }) => bob.accept('ann', 1, 'won')],
+  [
+    'a private message that nobody sent',
+    'bob holds "sacred" from ann to bob, which nobody sent',
+    ({ bob, check }) => {
+      bob.keep('ann', 'bob', 'secret');
+      check();
+      bob.keep('ann', 'bob', 'sacred');
+    },
+  ],
+  [
+    'a private message at a node that it does not concern',
+    'bob keeps a message from ann to cid',
+    ({ bob }) => bob.keep('ann', 'cid', 'psst'),
+  ],
+])('%s is seen', (_what, message, lie) => {
+  const peers = createPeers();
+  peers.publish(1, 'one');
+  peers.publish(2, 'two');
+  peers.invariants.onPublish('ann', 'secret', 'bob');
+  peers.invariants.onPublish('ann', 'psst', 'cid');
+  lie(peers);
+  expect(peers.check).toThrow(message);
+});
+
+test('packets with more hops before them than any setting allows are seen', () => {
+  const { invariants, node } = createPeers();
+  invariants.allowHops(10);
+  const send = (hops: number) => () => invariants.checkPacket(node, privateMessage('ann', 1, 'x', 'cid', hops), 7);
+  for (const hops of [0, 9]) expect(send(hops)).not.toThrow();
+  for (const hops of [-1, 10]) expect(send(hops)).toThrow(`bob sent a packet (private) with ${hops} hops left`);
+});

@@ -1,0 +1,128 @@
+import * as fc from 'fast-check';
+import { describe, expect, test } from 'vitest';
+import type { PeerList } from '../../../../src/core/protocol/context.js';
+import { Random } from '../../../../src/core/protocol/random.js';
+import { VirtualPeer } from '../../../../src/testbed/engines/emulated/emulated-node.js';
+import { LinkTable } from '../../../../src/testbed/engines/emulated/links.js';
+import { NodeAddresses } from '../../../../src/testbed/engines/emulated/node-addresses.js';
+import { peersOf } from '../../../../src/testbed/engines/emulated/node-options.js';
+import { makeLinks } from '../../../../src/testbed/scenario/topology/registry.js';
+
+const FEW = 6;
+
+test('links are those that the network began with, and whatever was added and cut since', () => {
+  const topologies = fc.constantFrom('ring', 'complete', 'star');
+  const pairs = fc.array(fc.tuple(fc.nat(FEW - 1), fc.nat(FEW - 1)), { maxLength: 60 });
+  fc.assert(
+    fc.property(topologies, pairs, (topology, changes) => {
+      const base = makeLinks(topology, FEW, new Random(1));
+      const linkTable = new LinkTable(base);
+      const model = new Set<string>();
+      const key = (a: number, b: number) => `${Math.min(a, b)} ${Math.max(a, b)}`;
+      for (let node = 0; node < FEW; node++)
+        for (let at = 0; at < base.degree(node); at++) model.add(key(node, base.neighbour(node, at)));
+      const cuts = new Map<string, number>();
+      for (const [a, b] of changes) {
+        if (a === b) continue;
+        if (linkTable.has(a, b)) {
+          linkTable.remove(a, b);
+          model.delete(key(a, b));
+          cuts.set(key(a, b), (cuts.get(key(a, b)) ?? 0) + 1);
+        } else {
+          linkTable.add(a, b);
+          model.add(key(a, b));
+        }
+      }
+      expect(linkTable.count).toBe(model.size);
+      for (let a = 0; a < FEW; a++) {
+        const neighbours = [...linkTable.of(a)];
+        expect(new Set(neighbours).size).toBe(linkTable.degree(a));
+        for (let b = 0; b < FEW; b++) {
+          if (a === b) continue;
+          expect([linkTable.has(a, b), neighbours.includes(b)]).toEqual([model.has(key(a, b)), model.has(key(a, b))]);
+          expect(linkTable.cutsOf(a, b)).toBe(cuts.get(key(a, b)) ?? 0);
+          expect(linkTable.carries(a, b)).toBe(model.has(key(a, b)) || !cuts.has(key(a, b)));
+        }
+      }
+    }),
+  );
+});
+
+test('a node that joins has no links until one is added', () => {
+  const linkTable = new LinkTable(makeLinks('ring', 3, new Random(1)));
+  linkTable.addNode();
+  expect([linkTable.nodes, [...linkTable.of(3)]]).toEqual([4, []]);
+  linkTable.add(3, 1);
+  expect([...linkTable.of(3)]).toEqual([1]);
+  expect(new Set([...linkTable.of(1)])).toEqual(new Set([0, 2, 3]));
+});
+
+test('a complete graph of a million nodes lists nothing but what has changed', () => {
+  const linkTable = new LinkTable(makeLinks('complete', 1_000_000, new Random(1)));
+  linkTable.remove(5, 999_999);
+  linkTable.remove(5, 7);
+  linkTable.add(5, 7);
+  expect([linkTable.count, linkTable.degree(5), linkTable.degree(999_999), linkTable.degree(6)]).toEqual([
+    499_999_499_999, 999_998, 999_998, 999_999,
+  ]);
+  expect([linkTable.has(5, 999_999), linkTable.has(999_999, 5), linkTable.has(5, 7), linkTable.has(5, 5)]).toEqual([
+    false,
+    false,
+    true,
+    false,
+  ]);
+  expect([...linkTable.of(999_999)].slice(3, 7)).toEqual([3, 4, 6, 7]);
+  expect(linkTable.unchanged(6)).toBeDefined();
+});
+
+const NODES = 40;
+const PEERS = Array.from({ length: NODES }, (_, index) => new VirtualPeer(index));
+
+describe.each(['complete', 'regular:8', 'star', 'line'])('the neighbours of a node of a %s', (topology) => {
+  const links = makeLinks(topology, NODES, new Random(1));
+
+  test('are those of the graph, each at one place', () => {
+    for (let node = 0; node < NODES; node++) {
+      const list = peersOf(node, new LinkTable(links), PEERS);
+      const listed = Array.from({ length: list.length }, (_, at) => list.at(at));
+      expect(listed).toEqual(Array.from({ length: links.degree(node) }, (_, at) => PEERS[links.neighbour(node, at)]));
+      listed.forEach((peer, at) => expect(list.indexOf(peer as VirtualPeer)).toBe(at));
+      const strangers = PEERS.filter((peer) => !listed.includes(peer));
+      for (const stranger of strangers) expect(list.indexOf(stranger)).toBe(-1);
+    }
+  });
+
+  test('are without those who have left, each still at one place', () => {
+    for (let node = 0; node < NODES; node++) {
+      let list: PeerList = peersOf(node, new LinkTable(links), PEERS);
+      const model = [...list];
+      for (const leaver of [3, 0, 30, 3]) {
+        if (leaver >= model.length || list.without === undefined) continue;
+        list = list.without(leaver);
+        const [gone] = model.splice(leaver, 1);
+        expect(list.indexOf(gone as VirtualPeer)).toBe(-1);
+      }
+      expect([list.length, [...list]]).toEqual([model.length, model]);
+      model.forEach((peer, at) => expect([list.at(at), list.indexOf(peer)]).toEqual([peer, at]));
+      expect(list.at(model.length)).toBeUndefined();
+    }
+  });
+});
+
+describe('in a network whose links come and go', () => {
+  const linkTable = new LinkTable(makeLinks('complete', NODES, new Random(1)));
+  linkTable.remove(0, 1);
+
+  test('a node whose links have changed begins with those of now, and any other with the graph', () => {
+    expect([...peersOf(0, linkTable, PEERS)]).toEqual(PEERS.slice(2));
+    expect([...peersOf(2, linkTable, PEERS)]).toEqual(PEERS.filter((peer) => peer.port !== 2));
+    expect(Array.isArray(peersOf(2, linkTable, PEERS))).toBe(false);
+  });
+});
+
+test('each node has an address that leads back to it', () => {
+  const addresses = new NodeAddresses();
+  expect(addresses.textOf(0)).toBe('10.0.0.1:5000');
+  for (const node of [0, 254, 255, 65_535, 1_000_000]) expect(addresses.nodeOf(addresses.textOf(node))).toBe(node);
+  expect(addresses.nodeOf('127.0.0.1:5000')).toBeUndefined();
+});

@@ -1,0 +1,302 @@
+import { describe, expect, onTestFinished, test } from 'vitest';
+import { factoryOfFunction } from '../../../../src/core/dissemination/user-rule.js';
+import { rumor } from '../../../../src/core/protocol/packet.js';
+import { Random } from '../../../../src/core/protocol/random.js';
+import { settings } from '../../../../src/core/protocol/settings.js';
+import { Digest } from '../../../../src/testbed/engines/digest.js';
+import { EmulatedNetwork } from '../../../../src/testbed/engines/emulated/emulated-network.js';
+import type { EmulatedOptions } from '../../../../src/testbed/engines/emulated/simulator.js';
+import type { VirtualNode } from '../../../../src/testbed/engines/emulated/virtual-node.js';
+import { VirtualTime } from '../../../../src/testbed/engines/emulated/virtual-time.js';
+import { EVENT_LOOP, type EventLoop } from '../../../../src/testbed/engines/time-slicing.js';
+import { RELIABLE_DISK } from '../../../../src/testbed/scenario/disk-behaviour.js';
+import { uniformDelay } from '../../../../src/testbed/scenario/faults/fault.js';
+import { makeLinks } from '../../../../src/testbed/scenario/topology/registry.js';
+import { seeds } from '../../../support/seeds.js';
+import { openSimulator, type SimulatorOptions } from '../../../support/simulator.js';
+import { engineStatements } from '../statements.js';
+import { IDEAL_LINKS } from '../test-engine.js';
+
+const QUIET = settings({ antiEntropy: 0, settleTime: 0, greet: 0 });
+
+function open(options: Partial<EmulatedOptions> = {}): EmulatedNetwork {
+  const links = makeLinks('line', 3, new Random(1));
+  const nodes = ['ann', 'bob', 'cid'].map((name) => ({ name }));
+  const network = EmulatedNetwork.open({
+    seed: 1,
+    settings: QUIET,
+    behaviour: { ...IDEAL_LINKS, transitTime: () => 20 },
+    links,
+    nodes,
+    ...options,
+  });
+  onTestFinished(() => network.close());
+  return network;
+}
+
+describe('an emulated network', () => {
+  engineStatements((options) => EmulatedNetwork.open({ ...options, audit: { invariants: true, digest: undefined } }));
+});
+
+test('time stops at the very ms in which a fact comes true', async () => {
+  const network = open();
+  await network.publish(0, 'hello');
+  expect(await network.time.until(() => network.nextId(2, 'ann') > 1, 10_000)).toBe(true);
+  expect(network.time.now).toBe(40);
+  expect(network.time.wall(network.time.now)).toBe(Date.UTC(2000, 0, 1) + 40);
+});
+
+test('each of several who wait is told at its own time', async () => {
+  const network = open();
+  const times: number[] = [];
+  const note = () => void times.push(network.time.now);
+  await network.publish(0, 'hello');
+  const waits = [1, 2].map((node) => network.time.until(() => network.nextId(node, 'ann') > 1, 10_000).then(note));
+  await Promise.all([
+    ...waits,
+    network.time.until(() => false, 33).then(note),
+    network.time.until(() => false, 500).then(note),
+  ]);
+  expect(times).toEqual([20, 33, 40, 500]);
+});
+
+test('who waited for something goes on before what is planned for the same ms', async () => {
+  const network = open();
+  const done: string[] = [];
+  network.time.at(20, () => done.push('planned'));
+  network.observe({
+    onAccepted: (_at, node) => {
+      if (node !== 1) return;
+      network.time.requestPause();
+      queueMicrotask(() => done.push('answered'));
+    },
+  });
+  await network.publish(0, 'hello');
+  await network.time.until(() => false, 30);
+  expect(done).toEqual(['answered', 'planned']);
+});
+
+test('what happens in one ms of a large network is done in several turns of the process, and who waits sees the end of the ms only', async () => {
+  const links = makeLinks('star', 10_000, new Random(1));
+  const nodes = Array.from({ length: 10_000 }, (_, node) => ({ name: `n${node}` }));
+  let turns = 0;
+  const loop: EventLoop = {
+    ...EVENT_LOOP,
+    now: () => 0,
+    soon: (act) => void (turns++, setImmediate(act)),
+    later: () => {},
+  };
+  const network = open({
+    links,
+    nodes,
+    loop,
+    settings: settings({ greet: 8 }),
+    behaviour: { ...IDEAL_LINKS, transitTime: () => 0 },
+  });
+  const seen = new Set<number>();
+  await network.time.until(() => seen.add(network.events).size < 0, 0);
+  expect(network.time.now).toBe(0);
+  expect(seen).toEqual(new Set([network.events]));
+  expect(turns).toBeGreaterThan(3);
+});
+
+test('where programs take part, which may be slow, the process has its turns after few events', async () => {
+  const played: number[] = [];
+  const runUntil = (_condition: () => boolean, _limit: number, mostEvents: number): boolean =>
+    played.push(mostEvents) === 0;
+  const simulation = {
+    now: 0,
+    events: 0,
+    isQuiet: false,
+    isDue: true,
+    isInterrupted: false,
+    hasPrograms: true,
+    runUntil,
+  };
+  await new VirtualTime(simulation, EVENT_LOOP, () => {}).until(() => false, 0);
+  expect(played).toEqual([200]);
+});
+
+test('a packet that is in flight when its link is cut is lost, also if the link is back before it would have arrived', async () => {
+  const network = open();
+  await network.publish(0, 'hello');
+  network.time.at(5, () => void network.unlink(0, 1));
+  network.time.at(10, () => void network.link(0, 1));
+  await network.time.until(() => network.time.now >= 30, 30);
+  expect(network.nextId(1, 'ann')).toBe(1);
+});
+
+test('what comes to a paused node waits for it, as many as a socket would hold', async () => {
+  const network = open();
+  await network.pause(1);
+  await network.publish(0, 'hello');
+  await network.time.until(() => false, 30);
+  await network.resume(1);
+  expect(network.nextId(1, 'ann')).toBe(2);
+  await network.pause(1);
+  network.act(0, () => {
+    for (let id = 2; id < 302; id++) network.transmit(rumor('ann', id, 'more'), network.peer(1), 20);
+  });
+  await network.time.until(() => false, 30);
+  await network.resume(1);
+  expect(network.nextId(1, 'ann')).toBe(2 + 256);
+});
+
+test('a text is on disk when its publication is answered, and counts as held by its node after the machine lost its power', async () => {
+  const network = open({ data: { ...RELIABLE_DISK, sync: { min: 20, max: 20 }, powerLoss: 1 } });
+  const accepted: string[] = [];
+  network.observe({ onAccepted: (_at, node, origin, id) => void accepted.push(`${node} ${origin} ${id}`) });
+  await network.publish(0, 'hello');
+  await network.crash(0);
+  accepted.length = 0;
+  await network.restart(0, 'lost');
+  expect([network.nextId(0, 'ann'), accepted]).toEqual([2, ['0 ann 1']]);
+});
+
+test('links that change while a node is down are known to it when it is back', async () => {
+  const network = open();
+  await network.crash(1);
+  await network.unlink(0, 1);
+  await network.link(0, 2);
+  await network.restart(1, 'kept');
+  const peersOf = (node: number) =>
+    (network.control(node) as VirtualNode).query((at) => Array.from(at.neighbours, (peer) => network.nodeOf(peer)));
+  expect([0, 1, 2].map(peersOf)).toEqual([[2], [2], [1, 0]]);
+});
+
+test('without anything that can happen, endless waits take no time and go on once something can', async () => {
+  const network = open();
+  const waiting = network.time.until(() => network.nextId(2, 'ann') > 1, Number.POSITIVE_INFINITY);
+  await new Promise(setImmediate);
+  await network.publish(0, 'hello');
+  expect(await waiting).toBe(true);
+});
+
+test('at a speed, time follows that of the machine, and wakes what waits in between', async () => {
+  let real = 0;
+  const turns: (() => void)[] = [];
+  const loop: EventLoop = {
+    ...EVENT_LOOP,
+    now: () => real,
+    soon: (act) => turns.push(act),
+    later: (_ms, act) => turns.push(act),
+  };
+  const network = open({ loop });
+  const pass = (ms: number) => {
+    real += ms;
+    for (const turn of turns.splice(0)) turn();
+  };
+  network.time.setSpeed(10);
+  void network.publish(0, 'hello');
+  pass(1);
+  expect([network.time.now, network.nextId(1, 'ann')]).toEqual([10, 1]);
+  pass(1);
+  expect([network.time.now, network.nextId(1, 'ann')]).toEqual([20, 2]);
+  pass(100);
+  expect([network.time.now, network.nextId(2, 'ann')]).toEqual([1_020, 2]);
+  network.time.setSpeed(0);
+  pass(100);
+  expect(network.time.now).toBe(1_020);
+});
+
+test('speeds that are none are refused', () => {
+  const network = open();
+  for (const speed of [-1, Number.NaN, Number.POSITIVE_INFINITY])
+    expect(() => network.time.setSpeed(speed)).toThrow('real time');
+});
+
+test('where an invariant is broken, time ends, and who waits is told which', async () => {
+  const network = open({ audit: { invariants: true, digest: undefined } });
+  const control = network.control(0) as VirtualNode;
+  const waiting = network.time.until(() => false, 10_000);
+  network.time.at(10, () => {
+    throw new Error('it rains');
+  });
+  await expect(waiting).rejects.toThrow('it rains');
+  expect(control.closing.aborted).toBe(true);
+  await expect(network.time.until(() => true, 0)).rejects.toThrow('it rains');
+});
+
+test('two nodes of one name are refused', () => {
+  expect(() => open({ nodes: ['ann', 'bob', 'ann'].map((name) => ({ name })) })).toThrow('"ann"');
+});
+
+test('a fact that throws is the matter of who asked', async () => {
+  const network = open();
+  const odd = network.time.until(() => {
+    throw new Error('odd');
+  }, 100);
+  const even = network.time.until(() => false, 100);
+  await expect(odd).rejects.toThrow('odd');
+  expect(await even).toBe(false);
+});
+
+const simulate = (options: Partial<SimulatorOptions> = {}) =>
+  openSimulator({ links: makeLinks('ring', 10, new Random(1)), seed: 1, settings: settings({}), ...options });
+
+test('what nobody wants to happen any more ends: without anti-entropy a network falls quiet', () => {
+  const simulator = simulate({ settings: settings({ antiEntropy: 0, settleTime: 0 }), linkRule: () => 5 });
+  expect(simulator.runUntil(() => simulator.isQuiet, 100_000)).toBe(true);
+  expect(simulator.now).toBeLessThan(100_000);
+  simulator.run(10_000_000);
+  expect(simulator.isQuiet).toBe(true);
+});
+
+test('time stops in the midst of a ms after so many events, goes on from there, and makes the same run', () => {
+  const simulators = [Number.POSITIVE_INFINITY, 3].map((most) => {
+    const digest = new Digest();
+    const simulator = simulate({ digest, linkRule: () => 20 });
+    let stops = 0;
+    for (const fact = (): boolean => simulator.now >= 2_000; !simulator.runUntil(fact, 2_000 - simulator.now, most); )
+      stops += simulator.network.isInterrupted ? 1 : 0;
+    return { stops, digest: digest.hex() };
+  });
+  expect(simulators[0]?.stops).toBe(0);
+  expect(simulators[1]?.stops).toBeGreaterThan(10);
+  expect(simulators[1]?.digest).toBe(simulators[0]?.digest);
+});
+
+test('packets and bytes are the same whether handed over or encoded, bundles included', () => {
+  const run = (encoded: boolean) => {
+    const random = new Random(3);
+    const simulator = simulate({
+      links: makeLinks('regular:4', 30, random),
+      linkRule: uniformDelay({ min: 5, max: 50 }, random),
+      encoded,
+    });
+    simulator.run(2_500);
+    for (let text = 0; text < 40; text++) simulator.publish(text % 3, `text ${text}`);
+    simulator.runUntil(() => simulator.accepted === 40 * 30, 60_000);
+    const out = Object.entries(simulator.counters.byKind).map(([kind, { packetsOut, bytesOut }]) => [
+      kind,
+      packetsOut,
+      bytesOut,
+    ]);
+    return { now: simulator.now, events: simulator.network.events, out };
+  };
+  expect(run(false)).toEqual(run(true));
+  expect(run(false).out.find(([kind]) => kind === 'bundle')?.[1]).toBeGreaterThan(0);
+});
+
+test('the first message of a rule to a peer goes at once, and is all that passes between them', async () => {
+  const heard: number[] = [];
+  const rule = factoryOfFunction((node) => {
+    for (const peer of node.peers) node.sendMessage(Uint8Array.of(1), peer);
+    return { onMessage: () => void heard.push(node.now) };
+  });
+  const network = open({ rule: { name: 'greeting', ...rule } });
+  const others: string[] = [];
+  network.observe({ onPacket: (_at, _from, _to, kind) => void others.push(kind) });
+  await network.time.until(() => false, 1_000);
+  expect([heard, others]).toEqual([[20, 20, 20, 20], []]);
+});
+
+test.each(seeds(40))('time passes where links take parts of a ms, and for whoever waits: seed %i', async (seed) => {
+  const behaviour = { ...IDEAL_LINKS, transitTime: uniformDelay({ min: 0.001, max: 5 }, new Random(seed)) };
+  const network = open({ seed, behaviour, settings: settings({ antiEntropy: 50 }) });
+  for (let text = 0; text < 20; text++) {
+    await network.publish(0, `${text}`);
+    await network.time.until(() => !Number.isInteger(network.time.now), 2_000);
+    expect(await network.time.until(() => false, 7)).toBe(false);
+  }
+});

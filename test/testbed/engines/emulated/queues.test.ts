@@ -1,0 +1,93 @@
+import * as fc from 'fast-check';
+import { expect, test } from 'vitest';
+import { TimingWheel } from '../../../../src/testbed/engines/emulated/timing-wheel.js';
+import { ActionQueue } from '../../../../src/testbed/engines/emulated/virtual-time.js';
+import { TimeQueue } from '../../../../src/testbed/engines/time-queue.js';
+
+const item = fc.record({ time: fc.integer({ min: 0, max: 40 }), later: fc.option(fc.integer({ min: 0, max: 20 })) });
+
+test('what is queued comes by time and then in the order of putting, also what is put while time passes', () => {
+  fc.assert(
+    fc.property(fc.array(item, { maxLength: 200 }), (items) => {
+      const queue = new TimeQueue<string>();
+      const put: { time: number; name: string }[] = [];
+      const add = (time: number, name: string): void => {
+        put.push({ time, name });
+        queue.put(time, name);
+      };
+      items.forEach(({ time }, index) => add(time, `${index}`));
+      const taken: string[] = [];
+      for (let now = 0; queue.size > 0; now++) {
+        expect(queue.next).toBeGreaterThanOrEqual(now);
+        for (let name = queue.take(now); name !== undefined; name = queue.take(now)) {
+          taken.push(name);
+          const { later } = items[Number(name)] ?? {};
+          if (typeof later === 'number') add(now + later, `after ${name}`);
+        }
+      }
+      expect(taken).toEqual(put.toSorted((a, b) => a.time - b.time).map(({ name }) => name));
+      expect([queue.next, queue.peek(), queue.take(100)]).toEqual([Number.POSITIVE_INFINITY, undefined, undefined]);
+    }),
+  );
+});
+
+test('something earlier may be put while others of a time are taken', () => {
+  const queue = new TimeQueue<string>();
+  for (const name of ['a', 'b', 'c']) queue.put(5, name);
+  expect(queue.take(5)).toBe('a');
+  queue.put(3, 'early');
+  queue.put(5, 'd');
+  expect([queue.next, queue.take(2)]).toEqual([3, undefined]);
+  expect([1, 2, 3, 4, 5].map(() => queue.take(5))).toEqual(['early', 'b', 'c', 'd', undefined]);
+});
+
+test('a timing wheel has the order of a queue: at whole ms and between them, a round ahead and long ago', () => {
+  const ahead = fc.constantFrom(-3, 0, 0.25, 0.75, 1, 2, 1_024, 2_047, 2_048, 2_049, 4_096, 2 ** 31);
+  const step = fc.record({ kind: fc.constantFrom('put', 'put', 'take', 'wait'), ms: ahead });
+  fc.assert(
+    fc.property(fc.array(step, { maxLength: 300, size: 'max' }), (steps) => {
+      const [wheel, queue] = [new TimingWheel<number>(), new TimeQueue<number>()];
+      let now = 0;
+      for (const [name, { kind, ms }] of steps.entries()) {
+        if (kind === 'put') for (const each of [wheel, queue]) each.put(now + ms, name);
+        if (kind === 'wait') now = Math.max(now, Math.min(now + ms, queue.next));
+        const [seen, wanted] = [wheel, queue].map((each) => [kind === 'take' && each.take(now), each.next, each.size]);
+        expect(seen).toEqual(wanted);
+      }
+      while (queue.size > 0) expect(wheel.take(wheel.next)).toBe(queue.take(queue.next));
+    }),
+  );
+});
+
+test('acts come in the order of their times and then of asking, without those that were called off', () => {
+  const asked = fc.array(fc.record({ at: fc.nat(20), isOff: fc.boolean() }), { maxLength: 60 });
+  fc.assert(
+    fc.property(asked, (list) => {
+      const acts = new ActionQueue();
+      const done: number[] = [];
+      const callOff = list.map(({ at }, index) => acts.add(at, () => done.push(index)));
+      list.forEach(({ isOff }, index) => isOff && callOff[index]?.());
+      for (let now = 0; now <= 20; now++) {
+        acts.run(now);
+        expect(acts.next).toBeGreaterThan(now);
+      }
+      const wanted = list.map(({ at, isOff }, index) => ({ at, isOff, index })).filter(({ isOff }) => !isOff);
+      expect(done).toEqual(wanted.toSorted((a, b) => a.at - b.at || a.index - b.index).map(({ index }) => index));
+      expect(acts.next).toBe(Number.POSITIVE_INFINITY);
+    }),
+  );
+});
+
+test('an act may ask for more, also for now', () => {
+  const acts = new ActionQueue();
+  const done: string[] = [];
+  acts.add(5, () => {
+    done.push('first');
+    acts.add(5, () => done.push('second'));
+    acts.add(6, () => done.push('later'));
+  });
+  acts.run(5);
+  expect(done).toEqual(['first', 'second']);
+  acts.run(6);
+  expect(done).toEqual(['first', 'second', 'later']);
+});

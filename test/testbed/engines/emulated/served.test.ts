@@ -1,0 +1,85 @@
+import { Status } from 'nice-grpc';
+import { expect, test } from 'vitest';
+import { EmulatedNetwork } from '../../../../src/testbed/engines/emulated/emulated-network.js';
+import { callError, messagesOf, startTestServer, stepReader } from '../../../api/test-server.js';
+import { IDEAL_LINKS, openTestEngine } from '../test-engine.js';
+
+const SLOW_LINKS = { ...IDEAL_LINKS, transitTime: () => 20 };
+const open = () => openTestEngine((options) => EmulatedNetwork.open(options), { nodes: 5, behaviour: SLOW_LINKS });
+
+const clientOf = async (network: EmulatedNetwork, node: number) =>
+  (await startTestServer(network.control(node))).client;
+const seconds = (count: number) => ({ seconds: BigInt(count), nanos: 0 });
+const all = { origins: [{ origin: 'n0', lastId: 1 }] };
+
+test('a timeout is one of virtual ms, and exact', async () => {
+  const network = await open();
+  const client = await clientOf(network, 2);
+  const { code, reason } = await callError(client.awaitRumors({ ...all, timeout: seconds(3_600) }));
+  expect({ code, reason }).toEqual({ code: Status.DEADLINE_EXCEEDED, reason: 'TIMED_OUT' });
+  expect(network.time.now).toBe(3_600_000);
+});
+
+test('a watcher hears of texts as time passes, and does not make it pass', async () => {
+  const network = await open();
+  const client = await clientOf(network, 2);
+  const stream = stepReader(client.watchRumors({}));
+  await stream.next();
+  await network.publish(0, 'hello');
+  const { now } = network.time;
+  await client.getNode({});
+  expect(network.time.now).toBe(now);
+  await client.awaitRumors(all);
+  const [message] = messagesOf(await stream.next());
+  expect(message).toMatchObject({ origin: 'n0', text: 'hello' });
+  expect(Number(message?.acceptTime?.seconds)).toBe(Date.UTC(2000, 0, 1) / 1_000);
+});
+
+test('peers are nodes of the network, by name or number, and a new one gets a link', async () => {
+  const network = await open();
+  const client = await clientOf(network, 0);
+  expect((await client.addPeer({ address: 'n2' })).peer?.address).toBe('virtual:2');
+  expect([network.areLinked(0, 2), network.areLinked(0, 3)]).toEqual([true, false]);
+  await client.addPeer({ address: 'virtual:3' });
+  expect(network.areLinked(0, 3)).toBe(true);
+  await client.removePeer({ address: 'n3' });
+  expect(network.areLinked(0, 3)).toBe(false);
+  for (const address of ['n0', '127.0.0.1:5000'])
+    expect((await callError(client.addPeer({ address }))).reason).toBe('INVALID_ADDRESS');
+});
+
+test('a node that is shut down is down; with its memory kept, readers of its log go on', async () => {
+  const network = await open();
+  const { client } = await startTestServer(network.control(0));
+  const { next } = await client.sendMessage({ text: 'hello' });
+  await client.shutdown({});
+  await expect.poll(() => network.state(0)).toBe('down');
+  expect((await callError(client.sendMessage({ text: 'too late' }))).reason).toBe('CLOSED');
+  await network.restart(0, 'kept');
+  const again = await clientOf(network, 0);
+  await again.sendMessage({ text: 'back' });
+  expect((await again.listMessages({ pageToken: next })).messages.map(({ text }) => text)).toEqual(['back']);
+  await network.crash(0);
+  await network.restart(0, 'lost');
+  expect((await (await clientOf(network, 0)).getNode({})).node?.incarnation).toBe('1-0-1');
+});
+
+test('a paused node answers questions, and refuses commands', async () => {
+  const network = await open();
+  const client = await clientOf(network, 0);
+  await network.time.until(() => false, 1_000);
+  await network.pause(0);
+  expect((await client.getNode({})).node?.name).toBe('n0');
+  expect((await callError(client.sendMessage({ text: 'hello' }))).reason).toBe('WRONG_STATE');
+});
+
+test('a search takes as much virtual time as its rounds, and hardly any real time', async () => {
+  const network = await open();
+  const responses = stepReader((await clientOf(network, 0)).searchFiles({ keywords: ['holiday'] }));
+  const last = (await responses.rest()).at(-1);
+  expect(last?.event).toMatchObject({ $case: 'ended', value: { fullMatches: 0 } });
+  const { now } = network.time;
+  expect(now).toBeGreaterThanOrEqual(1_000);
+  await (await clientOf(network, 0)).getNode({});
+  expect(network.time.now).toBe(now);
+});

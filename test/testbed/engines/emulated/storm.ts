@@ -1,0 +1,315 @@
+import { Random } from '../../../../src/core/protocol/random.js';
+import { type Settings, settings } from '../../../../src/core/protocol/settings.js';
+import { ConvergenceTarget, makeConvergenceCheck } from '../../../../src/testbed/engines/convergence.js';
+import { Digest } from '../../../../src/testbed/engines/digest.js';
+import { EmulatedNetwork } from '../../../../src/testbed/engines/emulated/emulated-network.js';
+import type { VirtualNode } from '../../../../src/testbed/engines/emulated/virtual-node.js';
+import type { DiskBehaviour } from '../../../../src/testbed/scenario/disk-behaviour.js';
+import { ActiveFaults } from '../../../../src/testbed/scenario/faults/active-faults.js';
+import type { Fault } from '../../../../src/testbed/scenario/faults/fault.js';
+import type { NamedSpreadingRule, NodeState } from '../../../../src/testbed/scenario/scenario-node.js';
+import { makeLinks } from '../../../../src/testbed/scenario/topology/registry.js';
+import { SavedLogs } from './saved-logs.js';
+
+interface StormOptions {
+  /** Mongering unless told otherwise. */
+  readonly rule?: NamedSpreadingRule;
+  /** Whether the nodes sign. */
+  readonly isSigned?: boolean;
+  /** The disks of ten nodes with their logs; without them, a node that loses its memory has nothing. */
+  readonly disks?: DiskBehaviour;
+}
+
+interface StormResult {
+  readonly digest: string;
+  /** What went wrong; empty where nothing did. */
+  readonly faults: readonly string[];
+  readonly published: number;
+  /** Virtual ms from the heal until all living nodes held the same. */
+  readonly healingTime: number;
+  readonly events: number;
+  /** Ids that stand for two texts, of two incarnations of a node. */
+  readonly reusedIds: number;
+}
+
+const TOPOLOGIES = [
+  'line',
+  'ring',
+  'star',
+  'tree',
+  'grid',
+  'regular:3',
+  'small-world:4',
+  'preferential:2',
+  'erdos',
+  'complete',
+];
+/** Virtual ms after the heal within which all must hold the same. */
+const HEAL_TIMEOUT = 120_000;
+/** Virtual ms after which a node is started again that its disk has ended. */
+const RESTART_INTERVAL = 1_000;
+
+/**
+ * A network of which everything is drawn from the seed: its graph, its settings, what its links do; then texts, faults, partitions, and
+ * nodes and links that come and go; then a heal. Every turn of every node is checked, and at last who holds what.
+ */
+class Storm {
+  private readonly random: Random;
+  private readonly digest = new Digest();
+  private readonly faults: ActiveFaults;
+  private readonly network: EmulatedNetwork;
+  private readonly texts: ConvergenceTarget;
+  /** Names of nodes that lost their memory. */
+  private readonly memoryLost = new Set<string>();
+  private readonly sendsRoutes: boolean;
+  private readonly logs: SavedLogs | undefined;
+  private requested = 0;
+  private privateMessages = 0;
+  private published = 0;
+  private refused = 0;
+  /** By `origin:id`: the texts. */
+  private readonly issued = new Map<string, Set<string>>();
+
+  constructor(
+    private readonly seed: number,
+    { rule, isSigned = false, disks }: StormOptions,
+  ) {
+    this.random = new Random(seed).fork('storm');
+    const nodes = disks === undefined ? 6 + 2 * this.random.below(6) : 10;
+    const names = Array.from({ length: nodes }, (_, at) => `n${at}`);
+    const slowest = 1 + this.random.below(80);
+    const delay: Fault = { kind: 'delay', distribution: 'uniform', min: 1, max: slowest };
+    this.faults = new ActiveFaults(this.random.fork('faults'), names, [{ on: { links: 'all' }, fault: delay }]);
+    const drawn = settings({ ...this.drawSettings(), signatures: isSigned ? 1 : 0 });
+    this.sendsRoutes = drawn.routeRumors > 0;
+    this.network = EmulatedNetwork.open({
+      seed,
+      settings: drawn,
+      nodes: names.map((name) => ({ name })),
+      links: makeLinks(this.drawFrom(TOPOLOGIES), nodes, this.random.fork('topology')),
+      behaviour: this.faults,
+      audit: { digest: this.digest, invariants: true },
+      rule,
+      data: disks,
+    });
+    this.logs = disks && new SavedLogs(this.network);
+    this.texts = new ConvergenceTarget(this.network);
+    this.network.observe({
+      onNodeChange: (_at, node, change) => {
+        if (change === 'added') this.faults.addNode(this.network.names[node] as string);
+        if (change === 'reborn') this.memoryLost.add(this.network.names[node] as string);
+      },
+      onAccepted: (_at, node, origin, id, from) => from < 0 && this.recordIssued(node, origin, id),
+    });
+  }
+
+  async play(): Promise<StormResult> {
+    const { network, random } = this;
+    const steps = 20 + random.below(30);
+    for (let step = 0; step < steps; step++) {
+      this.doSomething();
+      await network.time.until(() => false, random.below(400));
+      this.logs?.check();
+    }
+    this.heal();
+    const { now } = network.time;
+    const isConverged = makeConvergenceCheck(network, this.texts);
+    const isHealed = (): boolean => this.refused + this.published === this.requested && isConverged();
+    let hasConverged = false;
+    while (!hasConverged && network.time.now - now < HEAL_TIMEOUT) {
+      hasConverged = await network.time.until(isHealed, RESTART_INTERVAL);
+      if (!hasConverged && this.logs !== undefined) this.restartFailed();
+    }
+    const healing = network.time.now - now;
+    this.logs?.check();
+    await network.close();
+    const faults = hasConverged ? this.differences() : [`after ${HEAL_TIMEOUT} ms: ${this.vectors()}`];
+    if (this.logs !== undefined) faults.push(...this.logs.faults);
+    return {
+      digest: this.digest.hex(),
+      faults,
+      published: this.published,
+      healingTime: healing,
+      events: network.events,
+      reusedIds: this.reused(),
+    };
+  }
+
+  private drawSettings(): Partial<Settings> {
+    const { random } = this;
+    return {
+      extensions: random.below(2),
+      antiEntropy: 300 + random.below(1_500),
+      routeRumors: random.chance(0.25) ? 8_000 + random.below(8_000) : 0,
+      settleTime: random.below(300),
+    };
+  }
+
+  private doSomething(): void {
+    const { random, network } = this;
+    const choice = random.below(20);
+    if (choice < 7) return this.publish();
+    if (choice === 7) return this.sendPrivate();
+    if (choice < 10) return this.addFault();
+    if (choice === 10) return void this.faults.healAll();
+    if (choice < 13) return this.commandOne('up', (node) => network.crash(node));
+    if (choice < 15)
+      return this.commandOne('down', (node) => network.restart(node, random.chance(0.5) ? 'kept' : 'lost'));
+    if (choice === 15) return this.commandOne('up', (node) => network.pause(node));
+    if (choice === 16) return this.commandOne('paused', (node) => network.resume(node));
+    if (choice === 17) return this.changeNodes();
+    return this.toggleLink();
+  }
+
+  private publish(): void {
+    const node = this.drawNode('up');
+    if (node === undefined) return;
+    const text = `text ${++this.requested} of seed ${this.seed}`;
+    this.network.publish(node, text).then(
+      (id) => {
+        this.published++;
+        this.logs?.onAnswered(node, id, text);
+      },
+      () => this.refused++,
+    );
+  }
+
+  /** A private message, where there is a route. */
+  private sendPrivate(): void {
+    const [node, other] = [this.drawNode('up'), this.drawNode('up')];
+    if (node === undefined || other === undefined) return;
+    const [control, destination] = [this.network.control(node) as VirtualNode, this.network.names[other] as string];
+    const isKnown = control.query((at) => at.routes.nextHop(destination) !== undefined);
+    if (isKnown)
+      control.command((at) =>
+        at.services.sendPrivate(`secret ${++this.privateMessages} of seed ${this.seed}`, destination),
+      );
+  }
+
+  private addFault(): void {
+    const { random } = this;
+    const half = this.network.names.filter(() => random.chance(0.5));
+    const kinds: Fault[] = [
+      { kind: 'loss', probability: random.fraction() * 0.6 },
+      { kind: 'duplication', probability: random.fraction() * 0.4 },
+      { kind: 'delay', distribution: 'exponential', least: 0, more: 1 + random.below(100) },
+      { kind: 'bursts', worsens: 0.1, recovers: 0.2, lossWhenGood: 0, lossWhenBad: 0.9 },
+      { kind: 'bandwidth', bytesPerSecond: 2_000 + random.below(20_000), queueBytes: 4_000 },
+      { kind: 'cut' },
+      { kind: 'cut' },
+    ];
+    const fault = this.drawFrom(kinds);
+    const groups = [half, ['*']];
+    const links = random.chance(0.7) ? 'across' : 'oneWayAcross';
+    if (fault.kind !== 'cut') this.faults.add({ on: { links: 'all' }, fault });
+    else if (half.length > 0) this.faults.add({ on: { links, groups }, fault });
+  }
+
+  private changeNodes(): void {
+    const { network, random } = this;
+    const neighbour = this.drawNode('up');
+    if (random.chance(0.4)) return this.commandOne('down', (node) => network.remove(node));
+    if (neighbour === undefined) return;
+    const number = network.names.length;
+    void network.add({ name: `n${number}` });
+    void network.link(number, neighbour);
+  }
+
+  private toggleLink(): void {
+    const [a, b] = [this.drawNode('up'), this.drawNode('up')];
+    if (a === undefined || b === undefined || a === b) return;
+    if (this.network.areLinked(a, b)) void this.network.unlink(a, b);
+    else void this.network.link(a, b);
+  }
+
+  /** No more faults, everybody is up, and no part of the network is left alone. */
+  private heal(): void {
+    const { network } = this;
+    this.faults.healAll();
+    const living: number[] = [];
+    for (let node = 0; node < network.names.length; node++) {
+      if (network.state(node) === 'down') void network.restart(node, 'kept');
+      if (network.state(node) === 'paused') void network.resume(node);
+      if (network.state(node) === 'up') living.push(node);
+    }
+    for (const [at, node] of living.slice(1).entries())
+      if (!network.areLinked(living[at] as number, node)) void network.link(living[at] as number, node);
+  }
+
+  /** Disks go on failing after the heal. A node that ends by that has only what is on its disk. */
+  private restartFailed(): void {
+    for (const node of this.network.names.keys())
+      if (this.network.state(node) === 'down') void this.network.restart(node, 'lost');
+  }
+
+  /**
+   * What one living node holds and another does not, or holds otherwise. The two incarnations of a node that lost its memory may have given one id
+   * to two texts, or to a text and a route rumor, before they could hear of one another: then each holds one of them.
+   */
+  private differences(): string[] {
+    const holdings = this.living().map((node) => ({ node, held: this.heldBy(node) }));
+    const all = new Map(holdings.flatMap(({ held: rumors }) => [...rumors]));
+    return holdings.flatMap(({ node, held: rumors }) =>
+      [...all]
+        .filter(([rumor, text]) => rumors.get(rumor) !== text && !this.mayDiffer(rumor, rumors.has(rumor)))
+        .map(([rumor, text]) => `n${node} has ${rumors.get(rumor)} for ${rumor} ${text}`),
+    );
+  }
+
+  private mayDiffer(rumor: string, isText: boolean): boolean {
+    if (isText) return (this.issued.get(rumor)?.size ?? 0) > 1;
+    return this.sendsRoutes && this.memoryLost.has(rumor.slice(0, rumor.indexOf(':')));
+  }
+
+  private reused(): number {
+    return [...this.issued.values()].filter(({ size }) => size > 1).length;
+  }
+
+  private heldBy(node: number): Map<string, string> {
+    const { log } = this.network.node(node);
+    const rumors = new Map<string, string>();
+    for (let at = log.oldest; at < log.next; at++) {
+      const { kind, origin, id, text } = log.at(at);
+      if (kind === 'rumor') rumors.set(`${origin}:${id}`, text);
+    }
+    return rumors;
+  }
+
+  /** Notes what a node has published under which id. */
+  private recordIssued(node: number, origin: string, id: number): void {
+    const rumor = `${origin}:${id}`;
+    const text = this.heldBy(node).get(rumor) as string;
+    this.issued.set(rumor, (this.issued.get(rumor) ?? new Set()).add(text));
+  }
+
+  private vectors(): string {
+    return this.living()
+      .map(
+        (node) =>
+          `n${node} ${JSON.stringify(this.network.vector(node).map(({ identifier, nextId }) => `${identifier}:${nextId}`))}`,
+      )
+      .join('; ');
+  }
+
+  private living(): number[] {
+    return this.network.names.flatMap((_, node) => (this.network.state(node) === 'up' ? [node] : []));
+  }
+
+  private commandOne(state: NodeState, command: (node: number) => Promise<void>): void {
+    const node = this.drawNode(state);
+    if (node !== undefined) void command(node);
+  }
+
+  private drawNode(state: NodeState): number | undefined {
+    const nodes = this.network.names.flatMap((_, node) => (this.network.state(node) === state ? [node] : []));
+    return nodes.length === 0 ? undefined : this.drawFrom(nodes);
+  }
+
+  private drawFrom<Item>(list: readonly Item[]): Item {
+    return list[this.random.below(list.length)] as Item;
+  }
+}
+
+export async function storm(seed: number, options: StormOptions = {}): Promise<StormResult> {
+  return new Storm(seed, options).play();
+}

@@ -1,0 +1,169 @@
+import { PeersterError } from '../../../../src/core/protocol/errors.js';
+import type { EventKind, NodeEvent } from '../../../../src/core/protocol/events.js';
+import { DEFAULT_SETTINGS } from '../../../../src/core/protocol/settings.js';
+import type { Search } from '../../../../src/core/search/searches.js';
+import type { Datagram } from '../../../../src/testbed/engines/emulated/emulated-node.js';
+import type { NetworkObserver } from '../../../../src/testbed/engines/network-observer.js';
+import type { Simulator } from '../../../support/simulator.js';
+
+const KINDS: ReadonlySet<EventKind> = new Set<EventKind>(['route', 'private', 'found', 'dropped']);
+
+interface PrivateMessage {
+  readonly to: number;
+  delivered: number;
+}
+
+interface TrackedSearch {
+  search: Search | undefined;
+  readonly from: number;
+  /** The most requests that its budgets allow. */
+  readonly maxRequests: number;
+  readonly reportedHolders: Set<string>;
+  requests: number;
+}
+
+/** Requests of a search without a budget: those that its five rounds allow. */
+const MAX_REQUESTS = 1 + 3 + 7 + 15 + 31;
+
+/**
+ * Sends private messages and searches through a network and holds what becomes of them against the rules: no entry of a routing table leads
+ * round a loop, no message comes twice or to somebody else, no search asks more than its budget or finds what is not there.
+ */
+export class UnicastChecker implements NetworkObserver {
+  readonly faults: string[] = [];
+  /** Whether an entry that leads round a loop is a fault: nodes that lost their memory may make some, until newer rumors come. */
+  forbidsLoops = true;
+  /** Packets dropped for want of hops or of a route. */
+  dropped = 0;
+  private simulator: Simulator | undefined;
+  private readonly messages = new Map<string, PrivateMessage>();
+  /** By the keyword of the search, which each has for itself. */
+  private readonly searches = new Map<string, TrackedSearch>();
+  private readonly sharers = new Map<string, Set<number>>();
+
+  watch(simulator: Simulator): void {
+    this.simulator = simulator;
+  }
+
+  wants(kind: EventKind): boolean {
+    return KINDS.has(kind);
+  }
+
+  onEvent(_at: number, node: number, event: NodeEvent): void {
+    if (event.kind === 'route' && this.forbidsLoops) this.checkRoute(node, event.rumor.origin);
+    else if (event.kind === 'private') this.onPrivate(node, event.message.text, event.message.hopLimit);
+    else if (event.kind === 'found') this.onFound(node, event.match.fileName, event.match.node);
+    else if (event.kind === 'dropped' && (event.reason === 'hop-limit' || event.reason === 'no-route')) this.dropped++;
+  }
+
+  onDeparture(datagram: Datagram): void {
+    if (datagram instanceof Uint8Array) return;
+    if ('hopLimit' in datagram && !(datagram.hopLimit >= 0 && datagram.hopLimit < DEFAULT_SETTINGS.hopLimit))
+      this.faults.push(`a packet left with ${datagram.hopLimit} hops before it`);
+    if (datagram.kind !== 'searchRequest') return;
+    const tracked = this.searches.get(datagram.keywords[0] as string);
+    if (tracked !== undefined) tracked.requests++;
+  }
+
+  /** Returns whether there was a route. */
+  send(from: number, to: number): boolean {
+    const text = `letter ${this.messages.size} from ${from} to ${to}`;
+    this.messages.set(text, { to, delivered: 0 });
+    try {
+      this.current.act(from, ({ services }) => services.sendPrivate(text, this.nameOf(to)));
+      return true;
+    } catch (error) {
+      if (!(error instanceof PeersterError) || error.code !== 'NO_ROUTE') throw error;
+      return false;
+    }
+  }
+
+  /** Searches for a file that these nodes share. */
+  search(from: number, budget: number, holders: readonly number[]): Search {
+    const keyword = `treasure ${this.searches.size};`;
+    const metahash = this.searches.size.toString(16).padStart(64, '0');
+    this.sharers.set(keyword, new Set(holders));
+    for (const holder of this.sharers.get(keyword) as Set<number>)
+      this.current.act(holder, ({ files }) =>
+        files.share({ name: `the ${keyword}`, metahash, chunkCount: 2, size: 9_000 }),
+      );
+    // Its first requests leave with the command.
+    const tracked: TrackedSearch = {
+      from,
+      maxRequests: budget === 0 ? MAX_REQUESTS : budget - 1,
+      reportedHolders: new Set(),
+      requests: 0,
+      search: undefined,
+    };
+    this.searches.set(keyword, tracked);
+    tracked.search = this.current.act(from, ({ services }) => services.searches.start([keyword], budget));
+    return tracked.search;
+  }
+
+  /** How many letters there are, and how many of them have arrived. */
+  get sentCount(): number {
+    return this.messages.size;
+  }
+
+  get arrivedCount(): number {
+    return [...this.messages.values()].filter(({ delivered }) => delivered > 0).length;
+  }
+
+  /** Hops from one node to another by the tables as they are; undefined where they lead nowhere or round a loop. */
+  hops(from: number, to: number): number | undefined {
+    const seen = new Set<number>();
+    let at = from;
+    for (; at !== to; at = this.current.node(at).routes.nextHop(this.nameOf(to))?.port ?? -1) {
+      if (at < 0 || seen.has(at)) return undefined;
+      seen.add(at);
+    }
+    return seen.size;
+  }
+
+  /** At the end: what the searches have done. */
+  checkSearches(): void {
+    for (const [keyword, { search, requests, maxRequests }] of this.searches) {
+      if (requests > maxRequests)
+        this.faults.push(`${keyword} made ${requests} requests; its budget allows ${maxRequests}`);
+      if ((search?.fullMatches ?? 0) > (this.sharers.get(keyword) as Set<number>).size)
+        this.faults.push(`${keyword} has too many full matches`);
+    }
+  }
+
+  private checkRoute(from: number, destination: string): void {
+    const seen = new Set<number>();
+    for (let at: number | undefined = from; at !== undefined && this.nameOf(at) !== destination; ) {
+      if (seen.has(at))
+        return void this.faults.push(
+          `at ${this.current.now} ms the way from ${from} to ${destination} comes back to ${at}`,
+        );
+      seen.add(at);
+      at = this.current.node(at).routes.nextHop(destination)?.port;
+    }
+  }
+
+  private onPrivate(node: number, text: string, hopLimit: number): void {
+    const message = this.messages.get(text);
+    if (message === undefined || message.to !== node) return void this.faults.push(`${text} came to ${node}`);
+    if (++message.delivered > 1) this.faults.push(`${text} came ${message.delivered} times`);
+    if (hopLimit < 0 || hopLimit > 9) this.faults.push(`${text} came with hop limit ${hopLimit}`);
+  }
+
+  private onFound(node: number, fileName: string, holder: string): void {
+    const keyword = fileName.slice('the '.length);
+    const tracked = this.searches.get(keyword);
+    const has = [...(this.sharers.get(keyword) ?? [])].some((sharer) => this.nameOf(sharer) === holder);
+    if (tracked === undefined || tracked.from !== node || !has || holder === this.nameOf(node))
+      return void this.faults.push(`${node} found ${fileName} at ${holder}`);
+    if (tracked.reportedHolders.has(holder)) this.faults.push(`${node} was told twice of ${fileName} at ${holder}`);
+    tracked.reportedHolders.add(holder);
+  }
+
+  private nameOf(node: number): string {
+    return this.current.node(node).name;
+  }
+
+  private get current(): Simulator {
+    return this.simulator as Simulator;
+  }
+}

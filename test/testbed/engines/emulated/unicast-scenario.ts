@@ -1,0 +1,162 @@
+import { Random } from '../../../../src/core/protocol/random.js';
+import { settings } from '../../../../src/core/protocol/settings.js';
+import type { Digest } from '../../../../src/testbed/engines/digest.js';
+import { duplication, loss, uniformDelay } from '../../../../src/testbed/scenario/faults/fault.js';
+import { makeLinks } from '../../../../src/testbed/scenario/topology/registry.js';
+import { cut } from '../../../support/cut.js';
+import { LinkRules } from '../../../support/link-rules.js';
+import { openSimulator, type Simulator } from '../../../support/simulator.js';
+import { UnicastChecker } from './unicast-checker.js';
+
+interface UnicastResult {
+  readonly faults: readonly string[];
+  /** Private messages sent while there were faults, and how many of them arrived. */
+  readonly messages: { readonly sent: number; readonly arrived: number };
+}
+
+const TOPOLOGIES = [
+  'line',
+  'ring',
+  'star',
+  'tree',
+  'regular:3',
+  'torus:5',
+  'small-world:4',
+  'preferential:2',
+  'complete',
+];
+const ROUTE_PERIOD = 2_000;
+const STEPS = 16;
+/** Ms in which a packet is at its end, over ten hops of the slowest link. */
+const MAX_TRANSIT_TIME = 700;
+
+/** Half of the seeds duplicate datagrams and let nodes pause; in the other half nodes that come back have lost their memory. */
+interface UnicastPlan {
+  readonly size: number;
+  readonly forgets: boolean;
+}
+
+/** A small network with routing, private messages and searches under faults drawn from the seed, and after they are healed. */
+export function runUnicastScenario(
+  seed: number,
+  options: { readonly digest?: Digest; readonly encoded?: boolean } = {},
+): UnicastResult {
+  const random = new Random(seed).fork('errands');
+  const plan = { size: 10 * (1 + random.below(2)), forgets: random.chance(0.5) };
+  const faults = new LinkRules(uniformDelay({ min: 1, max: 1 + random.below(60) }, random.fork('delay')));
+  const duplicates = duplication(plan.forgets ? 0 : 0.2, random.fork('copies'));
+  const conditions = { isCalm: true };
+  const checker = new UnicastChecker();
+  const simulator = openSimulator({
+    links: makeLinks(TOPOLOGIES[random.below(TOPOLOGIES.length)] as string, plan.size, random.fork('topology')),
+    seed,
+    settings: settings({ routeRumors: ROUTE_PERIOD }),
+    linkRule: (...packet) => faults.transitTime(...packet),
+    copies: (...ends) => (conditions.isCalm ? 0 : duplicates(...ends)),
+    ...options,
+    observer: checker,
+    onDeparture: (datagram) => checker.onDeparture(datagram),
+    // A node without memory may use an id again, and others then hold what came first: what invariants of rumors forbid.
+    invariants: !plan.forgets,
+  });
+  checker.watch(simulator);
+  checker.forbidsLoops = !plan.forgets;
+  waitForRoutes(simulator, checker);
+  conditions.isCalm = false;
+  const heals = [faults.add(loss(random.fraction() * 0.3, random.fork('loss'))), faults.add(halves(plan.size, random))];
+  runWithFaults(simulator, checker, plan, random);
+  for (const heal of heals) heal();
+  conditions.isCalm = true;
+  for (let node = 0; node < plan.size; node++) simulator.startNode(node, plan.forgets ? 'lost' : 'kept');
+  simulator.run(3 * ROUTE_PERIOD); // by then every node has shown the way anew
+  const messages = { sent: checker.sentCount, arrived: checker.arrivedCount };
+  waitForRoutes(simulator, checker);
+  checker.forbidsLoops = true;
+  checkWithoutFaults(simulator, checker, random);
+  checker.checkSearches();
+  return { faults: checker.faults, messages };
+}
+
+/**
+ * Everybody knows the way to everybody, and no way leads round a loop. Where nodes have forgotten which ids they gave out, two incarnations of one
+ * may show different ways under one id; the next rumor of that node ends it.
+ */
+function waitForRoutes(simulator: Simulator, checker: UnicastChecker): void {
+  const nodes = allNodes(simulator);
+  const lost = (): string[] =>
+    nodes.flatMap((from) =>
+      nodes.flatMap((to) => (checker.hops(from, to) === undefined ? [`no way leads from ${from} to ${to}`] : [])),
+    );
+  const isKnown = (): boolean =>
+    nodes.every((node) => simulator.node(node).routes.list().length === simulator.size - 1);
+  if (!simulator.runUntil(() => isKnown() && lost().length === 0, 60_000))
+    checker.faults.push('somebody does not know the way to everybody');
+  checker.faults.push(...lost());
+}
+
+function runWithFaults(
+  simulator: Simulator,
+  checker: UnicastChecker,
+  { size, forgets }: UnicastPlan,
+  random: Random,
+): void {
+  const anyNode = (): number => random.below(size);
+  for (let step = 0; step < STEPS; step++) {
+    const node = anyNode();
+    if (random.chance(0.3)) simulator.stopNode(anyNode());
+    if (random.chance(0.3)) simulator.startNode(anyNode(), forgets ? 'lost' : 'kept');
+    if (simulator.isNodeUp(node) && simulator.node(node).isSettled) {
+      simulator.publish(node, `text ${step}`);
+      for (let messages = random.below(4); messages > 0; messages--) checker.send(node, otherThan(node, size, random));
+      if (random.chance(0.3)) checker.search(node, random.below(40), upNodes(simulator, [anyNode(), anyNode(), node]));
+    }
+    simulator.run(random.below(400));
+  }
+}
+
+/** Between all pairs a message, which arrives if the tables lead there in ten hops and is counted as dropped otherwise; and a search that floods. */
+function checkWithoutFaults(simulator: Simulator, checker: UnicastChecker, random: Random): void {
+  const before = { sent: checker.sentCount, arrived: checker.arrivedCount, strayed: checker.dropped };
+  let reachablePairs = 0;
+  for (const from of allNodes(simulator)) {
+    for (const to of allNodes(simulator)) {
+      if (from === to) continue;
+      if (!checker.send(from, to)) checker.faults.push(`${from} has no route to ${to}`);
+      if ((checker.hops(from, to) ?? 11) <= 10) reachablePairs++;
+    }
+  }
+  const holders = [random.below(simulator.size), random.below(simulator.size)];
+  const from = otherThan(holders[0] as number, simulator.size, random);
+  const search = checker.search(from, 1_000_000, holders);
+  const reachable = new Set(holders.filter((holder) => holder !== from && (checker.hops(holder, from) ?? 11) <= 10));
+  simulator.run(MAX_TRANSIT_TIME);
+  const sent = checker.sentCount - before.sent;
+  const arrived = checker.arrivedCount - before.arrived;
+  const dropped = checker.dropped - before.strayed;
+  if (arrived < reachablePairs - dropped)
+    checker.faults.push(`of ${reachablePairs} messages to near nodes only ${arrived} arrived`);
+  if (arrived + dropped < sent)
+    checker.faults.push(`of ${sent} messages ${arrived} arrived and ${dropped} are counted as dropped`);
+  if (search.matches.length + dropped < reachable.size)
+    checker.faults.push(`a flood found ${search.matches.length} of ${reachable.size}`);
+  simulator.run(8_000);
+  if (search.verdict === undefined) checker.faults.push('a search does not end');
+}
+
+function allNodes(simulator: Simulator): readonly number[] {
+  return Array.from({ length: simulator.size }, (_, node) => node);
+}
+
+function upNodes(simulator: Simulator, nodes: readonly number[]): readonly number[] {
+  return nodes.filter((node) => simulator.isNodeUp(node));
+}
+
+function otherThan(than: number, size: number, random: Random): number {
+  return (than + 1 + random.below(size - 1)) % size;
+}
+
+function halves(size: number, random: Random): ReturnType<typeof cut> {
+  const sides = [new Set<number>(), new Set<number>()] as const;
+  for (let node = 0; node < size; node++) sides[random.chance(0.5) ? 0 : 1].add(node);
+  return cut(...sides);
+}

@@ -1,0 +1,87 @@
+import { expect, test } from 'vitest';
+import { Random } from '../../../../src/core/protocol/random.js';
+import type { LogFile } from '../../../../src/node/storage/log/log-disk.js';
+import { VirtualLogDisk } from '../../../../src/testbed/engines/emulated/log-disks.js';
+import { type DiskBehaviour, RELIABLE_DISK } from '../../../../src/testbed/scenario/disk-behaviour.js';
+import { replay, seeds } from '../../../support/seeds.js';
+
+/** A disk that does at once what it is asked. */
+function openDisk(behaviour: Partial<DiskBehaviour>, seed = 1): VirtualLogDisk {
+  return new VirtualLogDisk({ ...RELIABLE_DISK, ...behaviour }, new Random(seed), (_ms, act) => act());
+}
+
+/** Returns what went wrong, if anything. */
+function write(file: LogFile, at: number, text: string): string | undefined {
+  let failure: string | undefined;
+  file.write(at, new TextEncoder().encode(text), (error) => (failure = error?.message));
+  return failure;
+}
+
+function sync(file: LogFile): string | undefined {
+  let failure: string | undefined;
+  file.sync((error) => (failure = error?.message));
+  return failure;
+}
+
+function read(disk: VirtualLogDisk): string {
+  const file = disk.open('a');
+  const bytes = new Uint8Array(file.size);
+  file.read(0, bytes);
+  return new TextDecoder().decode(bytes);
+}
+
+function createKept(disk: VirtualLogDisk): LogFile {
+  const file = disk.create('a');
+  disk.keep('a', () => {});
+  return file;
+}
+
+function writeBoth(disk: VirtualLogDisk): void {
+  const file = createKept(disk);
+  write(file, 0, 'synced,');
+  sync(file);
+  write(file, 7, 'written');
+}
+
+test('a crash of the node alone leaves all that was written', () => {
+  const disk = openDisk({});
+  writeBoth(disk);
+  disk.recover();
+  expect([read(disk), disk.bootId]).toEqual(['synced,written', 'boot-0']);
+});
+
+test('a crash of the machine leaves what was synced, and nothing, all or the beginning of the rest', () => {
+  const left = new Set<string>();
+  for (const seed of seeds(50)) {
+    const disk = openDisk({ powerLoss: 1 }, seed);
+    writeBoth(disk);
+    disk.recover();
+    expect('synced,written'.startsWith(read(disk)), replay(seed)).toBe(true);
+    expect([read(disk).length >= 7, disk.bootId]).toEqual([true, 'boot-1']);
+    left.add(read(disk));
+  }
+  expect([...left]).toEqual(expect.arrayContaining(['synced,', 'synced,written']));
+  expect(left.size).toBeGreaterThan(2);
+});
+
+test('a full disk takes the beginning, says so, and has room again after a restart', () => {
+  const disk = openDisk({ space: 10 });
+  const file = createKept(disk);
+  expect([write(file, 0, 'synced,'), write(file, 7, 'written')]).toEqual([
+    undefined,
+    'ENOSPC: no space left on device, write',
+  ]);
+  expect(read(disk)).toBe('synced,wri');
+  disk.recover();
+  expect(write(disk.open('a'), 10, 'tten')).toBeUndefined();
+});
+
+test('a sync that fails loses what it was for', () => {
+  const behaviour = { syncErrors: 1, powerLoss: 1 };
+  const disk = openDisk(behaviour);
+  const file = createKept(disk);
+  write(file, 0, 'lost');
+  expect(sync(file)).toBe('EIO: i/o error, fdatasync');
+  disk.recover();
+  expect(read(disk)).toBe('');
+});

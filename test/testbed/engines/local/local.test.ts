@@ -1,0 +1,100 @@
+import { existsSync } from 'node:fs';
+import { createChannel, createClient } from 'nice-grpc';
+import { describe, expect, onTestFinished, test } from 'vitest';
+import { NodeServiceDefinition } from '../../../../src/gen/peerster/v1/node.js';
+import { LocalNetwork } from '../../../../src/testbed/engines/local/local-network.js';
+import type { EngineOptions } from '../../../../src/testbed/engines/options.js';
+import { RELIABLE_DISK } from '../../../../src/testbed/scenario/disk-behaviour.js';
+import { refusal } from '../../../support/refusal.js';
+import { portOf, socketStatements } from '../socket-statements.js';
+import { engineStatements } from '../statements.js';
+import { eventuallyHolds, openTestEngine, withShortPeriods } from '../test-engine.js';
+
+const opened = (options?: Parameters<typeof openTestEngine>[1]) =>
+  openTestEngine((all) => LocalNetwork.open(all), options);
+
+function clientOf(network: LocalNetwork, node: number) {
+  const channel = createChannel(network.uiAddress(node) ?? '');
+  onTestFinished(() => channel.close());
+  return createClient(NodeServiceDefinition, channel);
+}
+
+describe('a local network', () => {
+  const open = (options: EngineOptions) => LocalNetwork.open(withShortPeriods(options));
+  engineStatements(open);
+  socketStatements(open);
+
+  test('commands that come at once are done in the order in which they came', async () => {
+    const engine = await openTestEngine(open, { nodes: 3, topology: 'line' });
+    await Promise.all([
+      engine.crash(1),
+      engine.restart(1, 'lost'),
+      engine.pause(1),
+      engine.unlink(0, 1),
+      engine.resume(1),
+      engine.link(0, 2),
+    ]);
+    await engine.publish(0, 'round');
+    for (const node of [1, 2]) expect(await eventuallyHolds(engine, node, 'n0', 1)).toBe(true);
+  });
+
+  test('each node is there on a UIPort of its own', async () => {
+    const network = await opened();
+    const timeout = { seconds: 10n, nanos: 0 };
+    await clientOf(network, 0).sendMessage({ text: 'hello' });
+    for (const node of [1, 2, 3])
+      await clientOf(network, node).awaitRumors({ origins: [{ origin: 'n0', lastId: 1 }], timeout });
+    expect(network.control(2)?.info.uiAddress).toBe(network.uiAddress(2));
+  });
+
+  test('no node ever learns the real address of another', async () => {
+    const network = await opened();
+    for (const node of [0, 1, 2, 3]) await network.publish(node, 'hello');
+    const all = () => [0, 1, 2, 3].every((node) => network.vector(node).length === 4);
+    expect(await network.time.until(all, 10_000)).toBe(true);
+    const known = await Promise.all(
+      [0, 1, 2, 3].map(async (node) => (await clientOf(network, node).listPeers({})).peers),
+    );
+    const ports = known.map((peers) => peers.map(({ address }) => portOf(address)));
+    const nodes = ports.map((list) => new Set(list.map((port) => network.nodeOf({ host: '127.0.0.1', port }))));
+    expect(nodes).toEqual([new Set([1, 3]), new Set([0, 2]), new Set([1, 3]), new Set([0, 2])]);
+    expect(ports.map((list) => list.length)).toEqual([2, 2, 2, 2]);
+    const real = [0, 1, 2, 3].map((node) => portOf(network.gossipAddress(node) ?? ''));
+    expect(ports.flat().filter((port) => real.includes(port))).toEqual([]);
+  });
+
+  test('the UIPorts follow one another from the one asked for, also those of nodes that join', async () => {
+    const first = 20_000 + (process.pid % 10_000);
+    const network = await opened({ uiPort: first });
+    await network.add({ name: 'late' });
+    expect(network.names.map((_, node) => network.uiAddress(node))).toEqual(
+      [0, 1, 2, 3, 4].map((node) => `127.0.0.1:${first + node}`),
+    );
+  });
+
+  test('UIPorts beyond the last port are refused', async () => {
+    expect((await refusal(opened({ uiPort: 65_534 }))).message).toMatch(/ports end at 65535/);
+  });
+
+  test('a node that is told to shut down by a caller is down, and comes back', async () => {
+    const network = await opened();
+    await clientOf(network, 0).shutdown({});
+    expect(await network.time.until(() => network.state(0) === 'down', 10_000)).toBe(true);
+    await network.restart(0, 'lost');
+    await network.publish(1, 'hello');
+    expect(await network.time.until(() => network.nextId(0, 'n1') === 2, 10_000)).toBe(true);
+  });
+
+  test('with data a node that has lost its memory has its log again, although nobody else has it, until the network ends', async () => {
+    const network = await opened({ data: RELIABLE_DISK, nodes: 1, topology: 'line' });
+    await network.publish(0, 'hello');
+    await network.crash(0);
+    await network.restart(0, 'lost');
+    expect(network.nextId(0, 'n0')).toBe(2);
+    expect(await network.publish(0, 'again')).toBe(2);
+    const { temporary: root } = (network as unknown as { readonly folders: { readonly temporary: string } }).folders;
+    expect(existsSync(root)).toBe(true);
+    await network.close();
+    expect(existsSync(root)).toBe(false);
+  });
+});

@@ -1,0 +1,205 @@
+import { EventEmitter } from 'node:events';
+import { chmodSync, symlinkSync } from 'node:fs';
+import { join } from 'node:path';
+import { beforeAll, describe, expect, test } from 'vitest';
+import { parseFlags } from '../../../../src/cli/go-flags.js';
+import { NODE_FLAGS, parseNodeArguments } from '../../../../src/cli/node/flags.js';
+import { settings } from '../../../../src/core/protocol/settings.js';
+import { nodeFlags } from '../../../../src/testbed/engines/processes/process-network.js';
+import type { NodeInit } from '../../../../src/testbed/engines/sockets/node-instance.js';
+import { FreePorts } from '../../../../src/testbed/external/build/external-programs.js';
+import { findBuiltProgram } from '../../../../src/testbed/supervisor/built-program.js';
+import { makePipes, nodeEnded, SupervisorClient } from '../../../../src/testbed/supervisor/process-handle.js';
+import type { LaunchOptions, SupervisorMessage } from '../../../../src/testbed/supervisor/protocol.js';
+import {
+  LineSplitter,
+  makeLineFilter,
+  OutputTail,
+  SupervisedProcess,
+} from '../../../../src/testbed/supervisor/supervised-process.js';
+import { runSupervisor } from '../../../../src/testbed/supervisor/supervisor.js';
+import { refusalOf } from '../../../support/refusal.js';
+import { makeTestFolder } from '../../../support/test-folder.js';
+
+const { path: folder, write } = makeTestFolder();
+
+type Ended = SupervisorMessage & { kind: 'ended' };
+
+/** Runs a script whose output is read slowly. Returns what is told of its end. */
+function run(script: string, more: Partial<LaunchOptions> = {}): Promise<Ended> {
+  return new Promise((resolve) => {
+    const launch = { argv: ['sh', '-c', script], reportsLines: 'all' as const, ...more };
+    const send = (message: SupervisorMessage, onSent?: () => void): void => {
+      if (message.kind === 'ended') resolve(message);
+      if (onSent !== undefined) setTimeout(onSent, 50);
+    };
+    void new SupervisedProcess(1, launch, send);
+  });
+}
+
+test('the end of a process is told with the last line that it wrote, however much is still unread', async () => {
+  const { lines, status } = await run('seq 1 40000; exit 3');
+  expect([lines.at(-1)?.text, status]).toEqual(['40000', 3]);
+});
+
+test.each([
+  ['#!/bin/sh\r\nexit 0\r\n', 'the first line of ./start.sh ends as on Windows'],
+  ['#!/usr/bin/no-such-shell\nexit 0\n', './start.sh needs /usr/bin/no-such-shell, which is not on this machine'],
+])('a script that is there and cannot be started is no missing file: %j', async (script, why) => {
+  write('start.sh', script);
+  chmodSync(join(folder, 'start.sh'), 0o755);
+  for (const argv of [['./start.sh'], ['sh', '-c', './start.sh']])
+    expect((await run('', { argv, folder })).why).toContain(why);
+  chmodSync(join(folder, 'start.sh'), 0o644);
+  expect((await run('', { argv: ['./start.sh'], folder })).why).toBe(
+    './start.sh may not be executed: chmod +x ./start.sh mends it',
+  );
+  expect((await run('', { argv: [folder] })).why).toBe(`${folder} is a folder: name the program in it`);
+});
+
+test('a process that is killed for what it did ends with that reason', async () => {
+  const { why } = await run('yes', { limits: { output: 10 } });
+  expect(why).toBe('it wrote more than the 10 bytes that it may');
+});
+
+test('a process that is killed from outside is told from one that this program kills', async () => {
+  const supervisor = SupervisorClient.open(findBuiltProgram());
+  const [killed, ended] = [
+    supervisor.launch({ argv: ['sh', '-c', 'kill -9 $$'] }),
+    supervisor.launch({ argv: ['sleep', '60'] }),
+  ];
+  await ended.kill();
+  expect([(await killed.exited).isKilled, (await ended.exited).isKilled]).toEqual([true, false]);
+  await supervisor.close();
+});
+
+test('a process whose network was killed before it opened the pipes is over, and keeps nobody waiting', async () => {
+  const pipes = { input: join(folder, 'input'), output: join(folder, 'output') };
+  await makePipes(Object.values(pipes));
+  expect((await run('cat', { pipes })).status).toBe(0);
+});
+
+test('a process that has left its output to another one has ended all the same', async () => {
+  const { lines, status } = await run('setsid sleep 5 & echo over');
+  expect([lines.at(-1)?.text, status]).toEqual(['over', 0]);
+});
+
+test.each([
+  ['a zero byte in a text', ['echo', 'a\0b'], 'null bytes'],
+  ['a program in what is no folder', [`${process.execPath}/node`], 'ENOTDIR'],
+])('a command that cannot be started ends nothing else: %s', async (_, argv, why) => {
+  const messages: SupervisorMessage[] = [];
+  const parent = Object.assign(new EventEmitter(), {
+    connected: true,
+    send: (message: SupervisorMessage) => messages.push(message),
+  });
+  const ended = runSupervisor(parent);
+  parent.emit('message', { kind: 'start', id: 1, launch: { argv } });
+  expect(messages).toEqual([{ kind: 'ended', id: 1, why: expect.stringContaining(why), status: undefined, lines: [] }]);
+  parent.emit('disconnect');
+  await ended;
+});
+
+test('of what lines say a list of peers is told once, until there is another', () => {
+  const lines = [
+    'PEERS 1.2.3.4:5',
+    'IN SYNC WITH 1.2.3.4:5',
+    'PEERS 1.2.3.4:5',
+    'RUMOR origin A from 1.2.3.4:5 ID 1 contents hi',
+    'PEERS 1.2.3.4:6',
+  ];
+  expect(lines.filter(makeLineFilter())).toEqual([lines[0], lines[1], lines[4]]);
+});
+
+test('lines that come in pieces are whole, and a line without end is no burden', () => {
+  const splitter = new LineSplitter();
+  expect(splitter.read('starting\nru')).toEqual(['starting']);
+  expect(splitter.read('nning on 5000')).toEqual([]);
+  expect(splitter.read('\nrun again\n')).toEqual(['running on 5000', 'run again']);
+  for (let written = 0; written < 100; written++) expect(splitter.read('y'.repeat(10_000))).toEqual([]);
+  expect(splitter.read('\nx\n').map(({ length }) => length)).toEqual([65_536, 1]);
+});
+
+test('the last lines are told with the time at which each ended, also one that has not ended yet', () => {
+  let now = 0;
+  const tail = new OutputTail(() => ++now);
+  for (const chunk of ['one\ntw', 'o\n\nthr', 'ee']) tail.add(chunk);
+  expect(tail.lines(9)).toEqual([
+    { wall: 1, text: 'one' },
+    { wall: 2, text: 'two' },
+    { wall: 2, text: '' },
+    { wall: 3, text: 'three' },
+  ]);
+  expect(tail.lines(1)).toEqual([{ wall: 3, text: 'three' }]);
+});
+
+test('who writes without end costs a bounded memory, and its last 16,384 characters are there', () => {
+  const tail = new OutputTail();
+  for (let written = 0; written < 500; written++) tail.add(`${written}`.padEnd(999, '.').concat('\n'));
+  tail.add('x'.repeat(1_000_000));
+  const small = new OutputTail();
+  for (let written = 0; written < 20_000; written++) small.add('y');
+  expect(tail.lines(1_000).map(({ text }) => text.length)).toEqual([16_384]);
+  expect(small.lines(1_000).map(({ text }) => text.length)).toEqual([16_384]);
+});
+
+const linesOf = (...texts: readonly string[]) => texts.map((text) => ({ wall: 0, text }));
+const trace = Array.from({ length: 40 }, (_, at) => `frame ${at}`);
+
+test('a crash is shown from its first line on, however long its trace', () => {
+  const lines = linesOf('PEERS', 'panic: nil map', ...trace);
+  const { message } = nodeEnded('n1', { why: 'it ended with status 2', lines });
+  expect(message.split('\n')).toEqual([
+    'n1 has ended: it ended with status 2; it wrote last:',
+    ...['panic: nil map', ...trace.slice(0, 4), ...trace.slice(-5)].map((text) => `  ${text}`),
+  ]);
+});
+
+test('of other ends the last ten lines are shown', () => {
+  const { message } = nodeEnded('n1', { why: 'it ended with status 1', lines: linesOf(...trace) });
+  expect(message.split('\n').slice(1)).toEqual(trace.slice(-10).map((text) => `  ${text}`));
+});
+
+describe('the program of a network of processes', () => {
+  beforeAll(() => {
+    for (const file of ['tree/dist/peerster.cjs', 'tree/test/some.mjs', 'alone.mjs']) write(file, '');
+    symlinkSync(join(folder, 'tree', 'dist', 'peerster.cjs'), join(folder, 'peerster'));
+  });
+
+  test.each(['tree/dist/peerster.cjs', 'peerster', 'tree/test/some.mjs'])('is found from %s', (running) => {
+    expect(findBuiltProgram(join(folder, running))).toBe(join(folder, 'tree', 'dist', 'peerster.cjs'));
+  });
+
+  test('where there is none, says how to have one', () => {
+    expect(refusalOf(() => findBuiltProgram(join(folder, 'alone.mjs')))).toMatchObject({
+      code: 'UNSUPPORTED',
+      message: expect.stringContaining('make build'),
+    });
+  });
+});
+
+test('the program of a node is told all that its network has settled for it', () => {
+  const init = {
+    name: 'ann',
+    peers: ['127.0.0.1:1', '127.0.0.1:2'],
+    seed: 7,
+    rule: { name: 'tree' },
+    data: '/data',
+    settings: settings({ antiEntropy: 300, hopLimit: 5 }),
+  } as unknown as NodeInit;
+  expect(parseNodeArguments(parseFlags(NODE_FLAGS, nodeFlags(init, '/key.pem', undefined), {}))).toMatchObject({
+    name: 'ann',
+    peers: ['127.0.0.1:1', '127.0.0.1:2'],
+    seed: 7,
+    spreading: 'tree',
+    folders: { data: '/data' },
+    settings: { antiEntropy: 300, hopLimit: 5, signatures: 1 },
+    signing: { key: '/key.pem' },
+  });
+});
+
+test('nodes that start at the same time get ports of their own', async () => {
+  const free = new FreePorts();
+  const ports = await Promise.all(Array.from({ length: 20 }, () => free.take()));
+  expect(new Set(ports).size).toBe(20);
+});

@@ -1,0 +1,96 @@
+import { describe, expect, test } from 'vitest';
+import { Random } from '../../../../src/core/protocol/random.js';
+import { settings } from '../../../../src/core/protocol/settings.js';
+import { LocalNetwork } from '../../../../src/testbed/engines/local/local-network.js';
+import { checkCapacity, readSystemLimits } from '../../../../src/testbed/engines/sockets/capacity.js';
+import { closeOnFailure } from '../../../../src/testbed/engines/sockets/node-instance.js';
+import { makeLinks } from '../../../../src/testbed/scenario/topology/registry.js';
+import { refusal, refusalOf } from '../../../support/refusal.js';
+import { IDEAL_LINKS } from '../test-engine.js';
+
+const MACHINE = { descriptors: 1_024, ports: 28_232, memory: 2 ** 30 };
+const NEEDS = { descriptors: 3, memory: 2 ** 20 };
+const linksOf = (topology: string, nodes: number) => makeLinks(topology, nodes, new Random(1));
+
+describe('room for a network on real sockets', () => {
+  test.each([
+    ['complete', 300, 'need 90,000 UDP ports, and here are 28,232'],
+    ['ring', 200, 'need 1,000 open sockets in this process, and here are 768'],
+  ])('there is none for %s of %i nodes', (topology, nodes, why) => {
+    expect(refusalOf(() => checkCapacity(linksOf(topology, nodes), NEEDS, MACHINE)).message).toContain(why);
+  });
+
+  test('there is for two', () => {
+    expect(() => checkCapacity(linksOf('line', 2), NEEDS, MACHINE)).not.toThrow();
+  });
+
+  test('memory counts as well', () => {
+    const attempt = () => checkCapacity(linksOf('line', 20), { descriptors: 1, memory: 64 * 2 ** 20 }, MACHINE);
+    expect(refusalOf(attempt).message).toContain('need 1,280 MiB of memory, and here are 1,024');
+  });
+
+  test('this machine has some of everything', () => {
+    const { descriptors, ports, memory } = readSystemLimits();
+    expect(Math.min(descriptors, ports, memory)).toBeGreaterThan(100);
+  });
+
+  test('100,000 nodes on real sockets are refused with what to do instead', async () => {
+    const nodes = Array.from({ length: 100_000 }, (_, node) => ({ name: `n${node}` }));
+    const options = {
+      seed: 1,
+      settings: settings({}),
+      nodes,
+      links: linksOf('ring', nodes.length),
+      behaviour: IDEAL_LINKS,
+    };
+    const { code, message } = await refusal(LocalNetwork.open(options));
+    expect(code).toBe('INVALID_SETTING');
+    expect(message).toMatch(
+      /^100,000 nodes and 100,000 links on real sockets need 300,000 UDP ports, and here are [\d,]+: take fewer, or the emulated engine/,
+    );
+  });
+});
+
+/** Something whose work fails once it is closed, as that of a network does. */
+function complete() {
+  let fail: (reason: Error) => void = () => {};
+  const closed = new Promise<never>((_resolve, reject) => (fail = reject));
+  closed.catch(() => {});
+  const it = {
+    closes: 0,
+    closed,
+    close: async (): Promise<void> => {
+      it.closes++;
+      fail(new Error('closed'));
+    },
+  };
+  return it;
+}
+
+test('what is called off while it begins is closed at once, and says why', async () => {
+  const it = complete();
+  const ender = new AbortController();
+  const beginning = closeOnFailure(it, ender.signal, () => it.closed);
+  ender.abort(new Error('enough'));
+  await expect(beginning).rejects.toThrow('enough');
+  expect(it.closes).toBeGreaterThan(0);
+});
+
+test('what was called off before does not begin', async () => {
+  const it = complete();
+  let hasBegun = false;
+  const begin = async (): Promise<void> => void (hasBegun = true);
+  await expect(closeOnFailure(it, AbortSignal.abort(new Error('enough')), begin)).rejects.toThrow('enough');
+  expect(hasBegun).toBe(false);
+});
+
+test('what fails is closed, and what succeeds is not, nor by a signal that comes later', async () => {
+  const [failed, begun] = [complete(), complete()];
+  await expect(closeOnFailure(failed, undefined, () => Promise.reject(new Error('no port')))).rejects.toThrow(
+    'no port',
+  );
+  const ender = new AbortController();
+  await closeOnFailure(begun, ender.signal, () => Promise.resolve());
+  ender.abort();
+  expect([failed.closes, begun.closes]).toEqual([1, 0]);
+});

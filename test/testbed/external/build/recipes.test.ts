@@ -1,0 +1,769 @@
+import { describe, expect, test } from 'vitest';
+import { findRecipe } from '../../../../src/testbed/external/build/recipes/find-recipe.js';
+import type { Purpose, Recipe } from '../../../../src/testbed/external/build/recipes/recipe.js';
+
+/** The recipe for files that are given by path and text. */
+function recipeFor(
+  files: Readonly<Record<string, string>>,
+  purpose?: Purpose,
+): Required<Omit<Recipe, 'interface' | 'bin'>> & Pick<Recipe, 'interface' | 'bin'> {
+  return {
+    files: {},
+    fetch: [],
+    trial: [],
+    fetchTrial: [],
+    ...findRecipe({ paths: Object.keys(files).toSorted(), read: (path) => files[path] as string }, purpose),
+  };
+}
+
+const NODE_FLAGS = '-UIPort={ui} -gossipAddr={gossip} -name={name} -peers={peers}';
+const CLIENT_FLAGS =
+  '-UIPort={ui} -msg={text} -dest={dest} -file={file} -request={request} -keywords={keywords} -budget={budget}';
+
+/** A Go file with these imports. */
+function goFile(name: string, imports: readonly string[], code = ''): string {
+  return `package ${name}\n\nimport (\n${imports.map((path) => `\t"${path}"\n`).join('')})\n\n${code}\n`;
+}
+
+const GO_NODE = 'func main() { flag.String("UIPort", "", ""); flag.String("gossipAddr", "", "") }';
+const GO_CLIENT = 'func main() { flag.String("UIPort", "", ""); flag.String("msg", "", "") }';
+
+const CLIENT = { 'client/main.go': goFile('main', ['flag'], GO_CLIENT) };
+
+/** A node below its project is started by a script. */
+const SCRIPT = 'chmod +x Peerster';
+
+describe('a hand-in in Go', () => {
+  test('with a go.mod and without dependencies is built as the course says', () => {
+    const files = {
+      'go.mod': 'module example.org/Peerster\n\ngo 1.21\n',
+      'main.go': goFile('main', ['flag', 'net'], GO_NODE),
+      ...CLIENT,
+    };
+    expect(recipeFor(files)).toEqual({
+      folder: '',
+      steps: ['found a node in Go in its folder, and its client in client'],
+      files: {},
+      fetch: [],
+      trial: [String.raw`printf 'module trial\n\ngo 1.21\n' > go.mod && go list -m`],
+      fetchTrial: [],
+      build: ['go build -o Peerster .', 'go build -o client/client ./client'],
+      node: `./Peerster ${NODE_FLAGS}`,
+      client: `./client/client ${CLIENT_FLAGS}`,
+    });
+  });
+
+  test('of the course since 2021 is controlled over HTTP', () => {
+    const flags = '&cli.StringFlag{Name: "proxyaddr"}, &cli.StringFlag{Name: "nodeaddr"}';
+    const recipe = recipeFor({
+      'go.mod': 'module go.dedis.ch/cs438\n\ngo 1.23\n',
+      'gui/mod.go': goFile('main', ['fmt'], flags),
+    });
+    expect(recipe).toMatchObject({
+      interface: 'http',
+      build: ['go build -o gui/Peerster ./gui', SCRIPT],
+      client: undefined,
+    });
+    expect(recipe.node).toMatch(/ \.\/Peerster start --proxyaddr 127\.0\.0\.1:\{ui\} --nodeaddr \{gossip\} /);
+  });
+
+  test('without a folder of its own module is to blame for that, and not the network', () => {
+    const files = {
+      'go.mod': 'module go.dedis.ch/cs438\n\ngo 1.23\n',
+      'main.go': goFile('main', ['go.dedis.ch/cs438/peer'], GO_NODE),
+      'peer/peer.go': goFile('peer', ['go.dedis.ch/cs438/transport']),
+    };
+    expect(() => recipeFor(files)).toThrow(
+      /^the package go\.dedis\.ch\/cs438\/transport, of its own module, was not handed in$/,
+    );
+    expect(recipeFor({ ...files, 'transport/mod.go': goFile('transport', []) }).fetch).toEqual([]);
+    for (const own of [
+      'go.dedis.ch/cs438/target',
+      'go.dedis.ch/cs438/peer/testdata',
+      'fmt" /*\n"go.dedis.ch/cs438/old" */ "os',
+    ])
+      expect(() => recipeFor({ ...files, 'peer/peer.go': goFile('peer', [own]) })).not.toThrow();
+    const others = { ...files, 'go.mod': `${files['go.mod']}\nrequire go.dedis.ch/cs438/transport v1.0.0\n` };
+    expect(recipeFor(others).fetch).toHaveLength(1);
+  });
+
+  test("is for the whole hand-in where the teacher's node is built there, whatever his client is called", () => {
+    const own = {
+      'src/go.mod': 'module peerster\n',
+      'src/main.go': goFile('main', ['flag'], GO_NODE),
+      'src/client/main.go': CLIENT['client/main.go'],
+    };
+    const folderFor = (node: string) => recipeFor({ ...own, Makefile: '' }, { node, client: './client/client' }).folder;
+    expect([folderFor('./bin/node'), folderFor('./Peerster')]).toEqual(['', 'src']);
+  });
+
+  test('may have a file that ends within its imports, behind a line of slashes', () => {
+    const files = {
+      'main.go': goFile('main', ['flag'], GO_NODE),
+      'old/old.go': `package old\nimport (\n${'/'.repeat(79)}\n`,
+    };
+    expect(recipeFor(files).build[0]).toMatch(/^go build /);
+  });
+
+  test('for GOPATH gets a go.mod with the name by which it imports its own folders', () => {
+    const { steps, files, fetch, build } = recipeFor({
+      'main.go': goFile('main', ['flag', 'github.com/ann/Peerster/gossip', 'github.com/gorilla/mux'], GO_NODE),
+      'gossip/gossip.go': goFile('gossip', ['fmt']),
+      ...CLIENT,
+    });
+    expect(files).toEqual({ 'go.mod': 'module github.com/ann/Peerster\n\ngo 1.21\n' });
+    expect(fetch).toEqual(['go list -mod=mod -deps . ./client > /dev/null && go mod vendor -e']);
+    expect(build[0]).toBe('go build -mod=vendor -o Peerster .');
+    expect(steps).toEqual([
+      'found a node in Go in its folder, and its client in client',
+      'wrote a go.mod for module github.com/ann/Peerster, which main.go imports',
+      'fetched its dependencies: github.com/gorilla/mux',
+    ]);
+  });
+
+  test('takes the codec of the course under the name that it has since modules', () => {
+    const { steps, files } = recipeFor({ 'main.go': goFile('main', ['flag', 'github.com/dedis/protobuf'], GO_NODE) });
+    expect(files['go.mod']).toBe(
+      'module Peerster\n\ngo 1.21\n\nrequire github.com/dedis/protobuf v1.0.11\n\nreplace github.com/dedis/protobuf => go.dedis.ch/protobuf v1.0.11\n',
+    );
+    expect(steps).toContain('took go.dedis.ch/protobuf for github.com/dedis/protobuf, its new name');
+    const own = {
+      'go.mod': 'module Peerster\n\ngo 1.21\n',
+      'main.go': goFile('main', ['flag', 'github.com/dedis/protobuf'], GO_NODE),
+    };
+    expect(recipeFor(own).files).toEqual({ 'go.mod': files['go.mod'] });
+  });
+
+  test('is found in the folders of GOPATH and under a wrapper folder', () => {
+    const inside = 'hw1/src/github.com/ann/Peerster';
+    const recipe = recipeFor({
+      [`${inside}/main.go`]: goFile('main', ['flag', 'github.com/ann/Peerster/gossip'], GO_NODE),
+      [`${inside}/gossip/gossip.go`]: goFile('gossip', ['fmt']),
+      [`${inside}/client/client.go`]: goFile('main', ['flag'], GO_CLIENT),
+      'hw1/report.pdf': '%PDF',
+    });
+    expect(recipe.folder).toBe(inside);
+    expect(recipe.files).toEqual({ 'go.mod': 'module github.com/ann/Peerster\n\ngo 1.21\n' });
+    expect(recipe.build).toEqual(['go build -o Peerster .', 'go build -o client/client ./client']);
+  });
+
+  test('has its relative imports, and those of a copied project, changed to its own module', () => {
+    const { steps, files } = recipeFor({
+      'main.go': goFile(
+        'main',
+        ['flag', './gossip', 'github.com/ann/Peerster/gossip', 'github.com/Bob/peerster/wire'],
+        GO_NODE,
+      ),
+      'gossip/gossip.go': `package gossip\n\nimport w "../wire"\nimport "github.com/ann/Peerster/wire" // the same\n`,
+      'wire/wire.go': 'package wire\n',
+    });
+    expect(files['main.go']).toContain(
+      '"github.com/ann/Peerster/gossip"\n\t"github.com/ann/Peerster/gossip"\n\t"github.com/ann/Peerster/wire"',
+    );
+    expect(files['gossip/gossip.go']).toContain('import w "github.com/ann/Peerster/wire"');
+    expect(steps).toContain('changed imports to github.com/ann/Peerster/… in gossip/gossip.go, main.go');
+  });
+
+  test('written on macOS may write the names of its folders otherwise', () => {
+    const { files } = recipeFor({
+      'main.go': goFile('main', ['flag', 'github.com/ann/Peerster/Gossip', 'github.com/ann/Peerster/wire'], GO_NODE),
+      'gossip/gossip.go': 'package gossip\n',
+      'wire/wire.go': 'package wire\n',
+    });
+    expect(files['main.go']).toContain('"github.com/ann/Peerster/gossip"\n\t"github.com/ann/Peerster/wire"');
+  });
+
+  test('may import its folders by their names alone, as in GOPATH/src', () => {
+    const { files } = recipeFor({
+      'main.go': goFile('main', ['flag', 'gossip'], GO_NODE),
+      'gossip/gossip.go': 'package gossip\n',
+    });
+    expect(files['main.go']).toContain('"Peerster/gossip"');
+    expect(files['go.mod']).toContain('module Peerster\n');
+  });
+
+  test('may import folders beside its own one, as in GOPATH/src', () => {
+    const { folder, files, build } = recipeFor({
+      'hw/src/Peerster/main.go': goFile('main', ['flag', 'Peerster/wire', 'utils'], GO_NODE),
+      'hw/src/Peerster/wire/wire.go': 'package wire\n',
+      'hw/src/utils/utils.go': 'package utils\n',
+    });
+    expect([folder, build]).toEqual(['hw/src', ['go build -o Peerster/Peerster ./Peerster', 'chmod +x Peerster_']]);
+    expect(files['Peerster/main.go']).toContain('"Peerster/Peerster/wire"\n\t"Peerster/utils"');
+  });
+
+  test('may have blanks and accents in the names of its folders', () => {
+    const { files, build } = recipeFor({ 'Gossip Nœud/main.go': goFile('main', ['flag'], GO_NODE), ...CLIENT });
+    expect(Object.keys(files)).toEqual(['Gossip Nœud/go.mod', 'client/go.mod', 'Peerster']);
+    expect(files['Peerster']).toContain("\ncd 'Gossip Nœud' ");
+    expect(build).toEqual([
+      "cd 'Gossip Nœud' && go build -o '../Gossip Nœud/Peerster' .",
+      'cd client && go build -o ../client/client .',
+      SCRIPT,
+    ]);
+  });
+
+  test('is started in the folder itself where its nodes share that, which stays as it is', () => {
+    const files = { 'go.mod': 'module example.org/x\n\ngo 1.21\n', 'node/main.go': goFile('main', ['flag'], GO_NODE) };
+    expect(recipeFor(files, { isShared: true })).toMatchObject({ files: {}, build: ['go build -o Peerster ./node'] });
+  });
+
+  test('may have its programs in folders, and a module for each', () => {
+    const files = { 'node/main.go': goFile('main', ['flag'], GO_NODE), ...CLIENT };
+    expect(recipeFor(files).build).toEqual([
+      'go build -o node/Peerster ./node',
+      'go build -o client/client ./client',
+      SCRIPT,
+    ]);
+    const isBuiltElsewhere = { Peerster: '\u00cf\u00fa\u00ed\u00fe' };
+    expect(recipeFor({ ...files, ...isBuiltElsewhere }).build.slice(2)).toEqual(['chmod +x Peerster_']);
+    const modules = {
+      'node/go.mod': 'module node\n\ngo 1.21\n',
+      'client/go.mod': 'module client\n\nrequire example.org/x v1.0.0\n',
+    };
+    expect(recipeFor({ ...files, ...modules })).toMatchObject({
+      folder: '',
+      files: { 'client/go.mod': `${modules['client/go.mod']}\ngo 1.21\n` },
+      fetch: ['cd client && go list -mod=mod -deps . > /dev/null && go mod vendor -e'],
+      build: [
+        'cd node && go build -o ../node/Peerster .',
+        'cd client && go build -mod=vendor -o ../client/client .',
+        SCRIPT,
+      ],
+    });
+  });
+
+  test('has the client that defines the flags, whatever its comments and its help speak of', () => {
+    const words = `// The port is that of the node beside -gossipAddr.\n/* flag.String("gossipAddr") */ // see "gossipAddr"`;
+    const client = GO_CLIENT.replace('"", "")', '"10000", "not the port of gossipAddr")');
+    const { steps } = recipeFor({
+      'main.go': goFile('main', ['flag'], GO_NODE),
+      'client/main.go': goFile('main', ['flag'], `${words}\n${client}`),
+    });
+    expect(steps).toEqual(expect.arrayContaining(['found a node in Go in its folder, and its client in client']));
+  });
+
+  test('may have its client beside the node, or in another language', () => {
+    const node = { 'main.go': goFile('main', ['flag'], GO_NODE), 'node.go': goFile('main', ['net']) };
+    const beside = { ...node, 'client.go': goFile('main', ['flag'], `${GO_CLIENT}\nvar _ = encode()`) };
+    expect(recipeFor({ ...beside, 'wire.go': goFile('main', [], 'func encode() int { return 0 }') }).build).toEqual([
+      'go build -o Peerster main.go node.go wire.go',
+      'go build -o client client.go || go build -o client client.go wire.go',
+    ]);
+    expect(recipeFor(beside)).toMatchObject({
+      build: ['go build -o Peerster main.go node.go', 'go build -o client client.go'],
+      client: `./client ${CLIENT_FLAGS}`,
+    });
+    expect(recipeFor({ ...node, 'client/say.py': PYTHON_CLIENT }).client).toBe(
+      `python3 client/say.py ${twoDashes(CLIENT_FLAGS)}`,
+    );
+  });
+
+  test.each([
+    ['client/client.py', PYTHON_CLIENT],
+    ['client/client', `#!/usr/bin/env python3\n${PYTHON_CLIENT}`],
+  ])('may have a client in another language beside its folder: %s', (path, text) => {
+    const node = { 'hw/node/main.go': goFile('main', ['flag'], GO_NODE), 'hw/node/go.mod': 'module x\n\ngo 1.21\n' };
+    const recipe = recipeFor({ ...node, [`hw/${path}`]: text });
+    expect(recipe).toMatchObject({
+      folder: 'hw',
+      files: { '.peerster/start': expect.stringMatching(/^cd node .*^exec "\$@"$/ms) },
+      build: ['cd node && go build -o Peerster .'],
+      node: `sh .peerster/start ./Peerster ${NODE_FLAGS}`,
+      client: `python3 ${path} ${twoDashes(CLIENT_FLAGS)}`,
+    });
+    // A command that is given is one for the whole, where its file lies.
+    expect(recipeFor({ ...node, 'say.py': text }, { client: './say.py' })).toMatchObject({
+      folder: '',
+      build: ['cd hw/node && go build -o Peerster .'],
+    });
+    expect(recipeFor({ ...node, 'say.py': text }, { client: './say' })).toMatchObject({ folder: 'hw/node' });
+  });
+
+  test('gets two dashes where its package takes one only for flags of one letter', () => {
+    expect(recipeFor({ 'main.go': goFile('main', ['github.com/spf13/pflag'], GO_NODE) }).node).toBe(
+      `./Peerster ${twoDashes(NODE_FLAGS)}`,
+    );
+  });
+
+  test('may have a client with packages of its own, which are installed as for a node in Python', () => {
+    const node = { 'main.go': goFile('main', ['flag'], GO_NODE) };
+    const client = { 'client/client.py': PYTHON_CLIENT, 'client/requirements.txt': 'click\n' };
+    const recipe = recipeFor({ ...node, ...client });
+    const nodeInPython = recipeFor({ 'main.py': PYTHON_NODE, 'requirements.txt': 'six\n', ...client });
+    expect(recipe.fetch).toEqual(nodeInPython.fetch.map((command) => command.replace('six click', 'click')));
+    expect([recipe.bin, nodeInPython.bin]).toEqual(['.peerster/python/bin', '.peerster/python/bin']);
+    expect(recipe.client).toBe(`.peerster/python/bin/python client/client.py ${twoDashes(CLIENT_FLAGS)}`);
+  });
+
+  test.each([
+    ['Makefile', 'all:\n\tgo build -o Peerster .\n\t$(CC) -o client/client client/client.c\n', './'],
+    ['Makefile', 'client:\n\tcd client && cc -o client client.c\n', './'],
+    ['client/Makefile', 'client: client.c\n\tcc -o $@ $^\n', './client'],
+  ])('may have a client in C, which its %s builds: %j', (path, makefile, folder) => {
+    const { build, client } = recipeFor({
+      ...{ 'main.go': goFile('main', ['flag'], GO_NODE), [path]: makefile },
+      'client/client.c': 'flag("-UIPort="); flag("-msg=");',
+    });
+    expect(build).toEqual([
+      `sed -i 's/\\r$//' ${path}; make -i -C ${folder}; test -x ./client/client`,
+      'go build -o Peerster .',
+    ]);
+    expect(client).toBe(`./client/client ${CLIENT_FLAGS}`);
+  });
+
+  test('may read its flags in another package than its main one', () => {
+    const { node } = recipeFor({
+      'main.go': goFile('main', ['x/config'], 'func main() { config.Read() }'),
+      'config/config.go': goFile('config', ['flag'], 'func Read() { flag.String("gossipAddr", "", "") }'),
+    });
+    expect(node).toBe('./Peerster -gossipAddr={gossip} -name={name} -peers={peers}');
+  });
+
+  test('may share flags with its client, and each keeps its own', () => {
+    const flags = 'flag.String("gossipAddr", "", ""); logs.Debug("antiEntropy", 1, "s"); slog.String("msg", text)';
+    const { node, client } = recipeFor({
+      'main.go': goFile('main', ['x/config'], `func main() { ${flags} }`),
+      'client/main.go': goFile('main', ['x/config'], 'func main() { flag.String("msg", "", "") }'),
+      'config/config.go': goFile(
+        'config',
+        ['flag'],
+        'var Port = flag.Int("UIPort", 0, "")\nvar Timer = flag.Int("rtimer", f(0), "")',
+      ),
+      'logs/logs.go': goFile(
+        'logs',
+        ['log/slog'],
+        'func Log() { slog.Info("x", slog.Duration("antiEntropy", f(1)), slog.Int("b", 2)) }',
+      ),
+      'old/main.go': goFile(
+        'main',
+        ['flag'],
+        'func main() { flag.String("gossipAddr", "", ""); flag.Bool("simple", false, "") }',
+      ),
+    });
+    expect([node, client]).toEqual([`./Peerster ${NODE_FLAGS} -rtimer={rtimer}`, `./client/client ${CLIENT_FLAGS}`]);
+  });
+
+  test('gets no flag that only its client has, and may log by the names of flags', () => {
+    const main = 'func main() { options.Read(); slog.Info("got", slog.String("msg", text)) }';
+    const { node } = recipeFor({
+      'main.go': goFile('main', ['x/options'], main),
+      'options/options.go': goFile(
+        'options',
+        ['flag'],
+        'func Read() { flag.String("gossipAddr", "", ""); flag.Int("uiPort", 0, "") }',
+      ),
+      ...CLIENT,
+    });
+    expect(node).toBe('./Peerster -gossipAddr={gossip} -name={name} -peers={peers}');
+  });
+
+  test('is told from what starts nodes, and its client by the flags that it reads elsewhere', () => {
+    const launch = 'func main() { exec.Command("./Peerster", "-gossipAddr", "127.0.0.1:5000").Run() }';
+    const { build, client } = recipeFor({
+      'cmd/peerster/main.go': goFile('main', ['flag'], GO_NODE),
+      'demo/main.go': goFile('main', ['os/exec'], launch),
+      'client/main.go': goFile(
+        'main',
+        ['x/client/options'],
+        'type page struct {\n\tAddr string `json:"gossipAddr"`\n}\nfunc main() { options.Read() }',
+      ),
+      'client/options/options.go': goFile('options', ['flag'], GO_CLIENT.replace('main', 'Read')),
+    });
+    expect(build).toEqual([
+      expect.stringMatching(/ \.\/cmd\/peerster$/),
+      expect.stringMatching(/ \.\/client$/),
+      SCRIPT,
+    ]);
+    expect(client).toBe(`./client/client ${CLIENT_FLAGS}`);
+  });
+
+  test('gets the periods of the network where it has flags for them', () => {
+    const flags = 'flag.Int("rtimer", 0, ""); flag.IntVar(&antiEntropy, "antiEntropy", 10, ""); println("simple")';
+    const { node } = recipeFor({ 'main.go': goFile('main', ['flag'], `${GO_NODE}\nfunc f() { ${flags} }`) });
+    expect(node).toBe(`./Peerster ${NODE_FLAGS} -rtimer={rtimer} -antiEntropy={antientropy}`);
+  });
+
+  test('with its dependencies in vendor needs no network', () => {
+    const { fetch, build } = recipeFor({
+      'go.mod': 'module a\n\ngo 1.12\n\nrequire github.com/gorilla/mux v1.8.0\n',
+      'main.go': goFile('main', ['flag', 'github.com/gorilla/mux'], GO_NODE),
+      'vendor/modules.txt': '# github.com/gorilla/mux v1.8.0\n',
+    });
+    expect([fetch, build]).toEqual([[], ['go build -mod=vendor -o Peerster .']]);
+  });
+
+  test('from before modules has its dependencies in vendor, with a list of another form or none', () => {
+    const main = { 'main.go': goFile('main', ['flag', 'github.com/gorilla/mux'], GO_NODE) };
+    const old = {
+      'go.mod': 'module a\n\nrequire github.com/gorilla/mux v1.8.0\n',
+      'vendor/modules.txt': '# github.com/gorilla/mux v1.8.0\n',
+    };
+    expect(recipeFor({ ...main, ...old })).toMatchObject({ files: {}, fetch: [] });
+    const vendored = {
+      ...main,
+      'vendor/github.com/gorilla/mux/mux.go': goFile('mux', ['net/http', 'github.com/gorilla/context']),
+    };
+    const { files, fetch, build } = recipeFor({
+      ...vendored,
+      'vendor/github.com/gorilla/context/context.go': 'package context\n',
+    });
+    expect([files['go.mod'], fetch, build]).toEqual([
+      'module Peerster\n\ngo 1.21\n',
+      [],
+      ['go build -mod=vendor -o Peerster .'],
+    ]);
+    expect(recipeFor(vendored).fetch).toHaveLength(1);
+  });
+
+  test('is refused where nobody can know which node is meant, with the folders', () => {
+    const two = { 'hw1/main.go': goFile('main', ['flag'], GO_NODE), 'hw2/main.go': goFile('main', ['flag'], GO_NODE) };
+    expect(() => recipeFor(two)).toThrow(
+      /^there is more than one main package with -gossipAddr: hw1, hw2; .*--build, --node/,
+    );
+    expect(() => recipeFor(CLIENT)).toThrow(
+      /^no main package with -gossipAddr found; say how it is built and started: --build/,
+    );
+  });
+});
+
+const PYTHON_NODE =
+  "import argparse\nparser.add_argument('--UIPort')\nparser.add_argument('--gossipAddr')\nif __name__ == '__main__': pass\n";
+const PYTHON_CLIENT = "parser.add_argument('--UIPort')\nparser.add_argument('--msg')\n";
+const twoDashes = (flags: string): string => flags.replaceAll(/(^| )-/g, '$1--');
+
+describe('a hand-in in Python', () => {
+  test('is started as it is, with the dashes that it reads', () => {
+    expect(
+      recipeFor({ 'main.py': PYTHON_NODE, 'client.py': PYTHON_CLIENT, 'test_main.py': PYTHON_NODE }),
+    ).toMatchObject({
+      fetch: [],
+      build: [],
+      node: `python3 main.py ${twoDashes(NODE_FLAGS)}`,
+      client: `python3 client.py ${twoDashes(CLIENT_FLAGS)}`,
+    });
+  });
+
+  test.each([
+    ['"-" + name', CLIENT_FLAGS],
+    ['f"-{name}"', CLIENT_FLAGS],
+    ['f"--{name}"', twoDashes(CLIENT_FLAGS)],
+  ])('has the dashes that stand before a list of names: %s', (argument, flags) => {
+    const client = `for name in ("UIPort", "msg"):\n    parser.add_argument(${argument})\nprint("-" + name)\n`;
+    expect(recipeFor({ 'main.py': PYTHON_NODE, 'client.py': client }).client).toBe(`python3 client.py ${flags}`);
+  });
+
+  test('has its requirements installed from wheels, and is started with them', () => {
+    const requirements =
+      '# for the wire\nprotobuf>=4,<6 ; python_version >= "3.8"\nuvicorn[standard]==0.1 --hash=sha256:aa\n';
+    const { node, fetch, bin } = recipeFor({ 'ann/main.py': PYTHON_NODE, 'ann/requirements.txt': requirements });
+    expect(fetch.at(-1)).toMatch(
+      /^python3 -I -m pip .* --only-binary :all: 'protobuf>=4,<6 ; python_version >= "3.8"' 'uvicorn\[standard\]==0.1' 2> \S+ \|\| \{ echo .*; exit 127; \}$/,
+    );
+    expect(fetch[0]).toContain('venv --clear'); // a Python that was handed in there would run with a network
+    expect([node, bin]).toEqual([
+      expect.stringMatching(/^\.peerster\/python\/bin\/python main\.py /),
+      '.peerster/python/bin',
+    ]);
+  });
+
+  test('has those of pyproject.toml, too', () => {
+    const project =
+      '[project]\nname = "x"\ndependencies = [\n  "protobuf",  # the codec\n  \'a[b]>1\',\n]\n[tool.x]\ndependencies = ["no"]\n';
+    expect(recipeFor({ 'main.py': PYTHON_NODE, 'pyproject.toml': project }).fetch.at(-1)).toContain(
+      ":all: protobuf 'a[b]>1' 2>",
+    );
+    const unclosed = `[project]\ndependencies = [\n${'#'.repeat(79)}\n`;
+    expect(recipeFor({ 'main.py': PYTHON_NODE, 'pyproject.toml': unclosed }).fetch).toEqual([]);
+  });
+
+  test.each([
+    '-e .',
+    './lib',
+    'x @ https://example.org/x.tar.gz',
+    'git+https://example.org/x',
+    '--no-binary :all:',
+    '-r more.txt',
+  ])('is refused a grade, and otherwise left without, where a requirement would run code: %s', (line) => {
+    expect(() => recipeFor({ 'main.py': PYTHON_NODE, 'requirements.txt': `six\n${line}\n` })).toThrow(
+      /requirements.txt asks for .*; say how/,
+    );
+    const client = {
+      'main.go': goFile('main', ['flag'], GO_NODE),
+      'say/say.py': PYTHON_CLIENT,
+      'say/requirements.txt': `six\n${line}\n`,
+    };
+    expect(() => recipeFor(client)).toThrow('say/requirements.txt asks for');
+    const { fetch, steps } = recipeFor(client, { mayLackPackages: true });
+    expect([fetch.at(-1), steps.at(-1)]).toEqual([
+      expect.stringContaining(':all: six 2>'),
+      expect.stringContaining(`asks for ${line}, `),
+    ]);
+  });
+
+  test.each(["parser.add_argument('-UIPort')", "parser.add_argument('-UIPort')\nparser.add_argument('-gossipAddr')"])(
+    'may have flags in a file that node and client import: %j',
+    (options) => {
+      const { node, client } = recipeFor({
+        'options.py': options,
+        'server.py': `import http.server\nfrom options import parser\n${options.includes('gossip') ? '' : "parser.add_argument('-gossipAddr')"}`,
+        'client.py': "from options import parser\nparser.add_argument('-msg')\n",
+      });
+      expect([node, client]).toEqual([`python3 server.py ${NODE_FLAGS}`, `python3 client.py ${CLIENT_FLAGS}`]);
+    },
+  );
+
+  test('that is a package is started as a module', () => {
+    const { folder, node } = recipeFor({ 'hw/peerster/__init__.py': '', 'hw/peerster/__main__.py': PYTHON_NODE });
+    expect([folder, node]).toEqual(['hw', `python3 -m peerster ${twoDashes(NODE_FLAGS)}`]);
+  });
+
+  test.each([
+    ['from gossip import wire', '-m gossip'],
+    ['from gossip import Node', '-m gossip'],
+    ['import queue, time as wire  # of rumors, wire\nfrom . import rumors', '-m gossip'],
+    ['import wire', '__main__.py'],
+    ['import wire\nimport threading as t', '__main__.py'],
+    ['import wire  # over UDP', '__main__.py'],
+  ])('that is a package may have modules with its own name, and of Python: %s', (line, command) => {
+    const names = ['__init__', 'gossip', 'queue', 'rumors', 'wire'];
+    const files = {
+      ...Object.fromEntries(names.map((name) => [`gossip/${name}.py`, ''])),
+      'gossip/__main__.py': `${line}\n${PYTHON_NODE}`,
+    };
+    expect(recipeFor(files).node).toBe(`python3 ${command} ${twoDashes(NODE_FLAGS)}`);
+  });
+
+  test('is not started by a file that only speaks of it', () => {
+    const node = PYTHON_NODE.replace(/if .*/, '');
+    expect(recipeFor({ 'node.py': node, 'gossiper.py': 'import threading  # one per node' }).node).toMatch(
+      /^python3 node\.py /,
+    );
+  });
+
+  test.each([
+    ['from gossip import wire', 'env PYTHONPATH=src python3 -m gossip.node'],
+    ['from src.gossip.wire import send', 'python3 -m src.gossip.node'],
+    ['import json, wire', 'python3 src/gossip/node.py'],
+  ])('is started where its imports lead to its files: %s', (line, command) => {
+    const files = { 'pyproject.toml': '', 'src/gossip/wire.py': '', 'src/gossip/node.py': `${line}\n${PYTHON_NODE}` };
+    expect(recipeFor(files).node).toBe(`${command} ${twoDashes(NODE_FLAGS)}`);
+    const inside = {
+      'gossip/requirements.txt': 'six',
+      'gossip/wire.py': '',
+      'gossip/node.py': `from gossip import wire\n${PYTHON_NODE}`,
+    };
+    expect(recipeFor(inside).node).toMatch(/^\.peerster\/python\/bin\/python -m gossip\.node /);
+  });
+});
+
+describe('a hand-in that uses gossipnode', () => {
+  const LIBRARY = 'add("UIPort"); add("gossipAddr"); add("msg")';
+  const ALL_NODE_FLAGS = `${NODE_FLAGS} -rtimer={rtimer} -antiEntropy={antientropy} {simple}`;
+
+  test('is its own client, in Python', () => {
+    const files = {
+      'node.py': 'from gossipnode import Node, run\nrun(Node)\n',
+      'gossipnode/_run.py': LIBRARY,
+      'gossipnode/_client.py': LIBRARY,
+    };
+    const { node, client } = recipeFor(files);
+    expect([node, client]).toEqual([
+      `python3 node.py ${twoDashes(ALL_NODE_FLAGS)}`,
+      `python3 node.py ${twoDashes(CLIENT_FLAGS)}`,
+    ]);
+    const chapters = { ...files, 'last.py': `from node import Node\n${files['node.py']}` };
+    expect(recipeFor(chapters).node).toMatch(/^python3 last\.py /);
+  });
+
+  test('is its own client, in Go', () => {
+    const library = {
+      'gossipnode/go.mod': 'module example.org/gossipnode\n',
+      'gossipnode/run.go': goFile('gossipnode', ['flag'], LIBRARY),
+    };
+    const { node, client } = recipeFor({ 'main.go': goFile('main', ['example.org/gossipnode']), ...library });
+    expect([node, client]).toEqual([`./Peerster ${ALL_NODE_FLAGS}`, `./client ${CLIENT_FLAGS}`]);
+  });
+});
+
+describe('a hand-in in JavaScript or TypeScript', () => {
+  const SOURCE = 'const { values } = parseArgs({ options: { UIPort: {}, gossipAddr: {} } });';
+
+  test('is started as it is', () => {
+    const { node, fetch } = recipeFor({ 'main.js': SOURCE, 'package.json': '{}' });
+    expect([node, fetch]).toEqual([`node main.js ${twoDashes(NODE_FLAGS)}`, []]);
+  });
+
+  test('is not started by its tests', () => {
+    const files = { 'lib/main.js': SOURCE, 'test/run.js': SOURCE, 'package.json': '{}' };
+    expect(recipeFor(files)).toMatchObject({ node: `node lib/main.js ${twoDashes(NODE_FLAGS)}` });
+  });
+
+  test('has its packages installed without their scripts, is compiled, and started from where the compiler puts it', () => {
+    const manifest = '{ "devDependencies": { "typescript": "5.0.0" } }';
+    const config = '{ "compilerOptions": { /* all */ "outDir": "./dist/", "rootDir": "./src" } }';
+    const files = {
+      'src/main.ts': SOURCE,
+      'package.json': manifest,
+      'tsconfig.json': config,
+      'package-lock.json': '{}',
+    };
+    expect(recipeFor(files)).toMatchObject({
+      fetch: ['rm -f .npmrc && npm ci --ignore-scripts --no-audit --no-fund'],
+      build: ['node_modules/.bin/tsc'],
+      node: `node dist/main.js ${twoDashes(NODE_FLAGS)}`,
+    });
+  });
+});
+
+describe('a hand-in in Rust', () => {
+  const FILES = {
+    'Cargo.toml': '[package]\nname = "peerster"\n\n[dependencies]\n',
+    'src/main.rs': '#[arg(long = "gossipAddr")] #[arg(long = "UIPort")]',
+    'src/bin/client.rs': '#[arg(long = "UIPort")] #[arg(long = "msg")]',
+  };
+
+  test('is built with cargo, and what it leaves is small', () => {
+    expect(recipeFor(FILES)).toMatchObject({
+      fetch: [],
+      build: [
+        'cargo build --release --offline --target-dir .peerster/target --bin peerster --bin client',
+        'mv .peerster/target/release/peerster .peerster/target/release/client .peerster && rm -r .peerster/target',
+      ],
+      node: `.peerster/peerster ${twoDashes(NODE_FLAGS)}`,
+      client: `.peerster/client ${twoDashes(CLIENT_FLAGS)}`,
+    });
+  });
+
+  test('has its crates fetched, without what the project tells cargo to run', () => {
+    const { fetch } = recipeFor({ ...FILES, 'Cargo.toml': `${FILES['Cargo.toml']}prost = "0.13"\n` });
+    expect(fetch).toEqual([
+      'rm -rf .cargo rust-toolchain rust-toolchain.toml && mkdir .cargo && cargo vendor .peerster/crates > .cargo/config.toml',
+    ]);
+  });
+});
+
+test('whether any dependency can be had is tried without those that a program names', () => {
+  const trials = [
+    { 'main.py': PYTHON_NODE, 'requirements.txt': 'misspelt\n' },
+    { 'main.js': 'argv.gossipAddr', 'package.json': '{ "dependencies": { "misspelt": "1" } }' },
+    { 'Cargo.toml': '[package]\nname = "a"\n[dependencies]\nmisspelt = "1"\n', 'src/main.rs': '"gossipAddr"' },
+  ].map((files) => recipeFor(files).fetchTrial?.join());
+  expect(trials).toEqual([
+    expect.stringContaining('pip'),
+    expect.stringContaining('npm'),
+    expect.stringContaining('cargo'),
+  ]);
+  expect(trials.join()).not.toContain('misspelt');
+});
+
+describe('a hand-in in Java', () => {
+  const NODE =
+    'package org.ann;\nimport java.net.*;\nclass Main { public static void main(String[] a) { read("-gossipAddr="); read("-UIPort="); } }';
+
+  test('is compiled from its sources, whatever its build file', () => {
+    const { folder, files, build, node } = recipeFor({
+      'hw/pom.xml': '<project/>',
+      'hw/src/main/java/org/ann/Main.java': NODE,
+    });
+    expect(folder).toBe('hw');
+    expect(files).toEqual({ '.peerster/sources.txt': '"src/main/java/org/ann/Main.java"\n' });
+    expect(build[0]).toBe('javac -encoding UTF-8 -d .peerster/classes @.peerster/sources.txt');
+    expect(node).toBe(`java -cp .peerster/classes org.ann.Main ${NODE_FLAGS}`);
+  });
+
+  test('may read its flags in another class', () => {
+    const main = 'class Main { public static void main(String[] a) { Options.read(a); } }';
+    const { node } = recipeFor({
+      'Main.java': main,
+      'Options.java': 'class Options { String[] names = { "-gossipAddr", "-UIPort" }; }',
+    });
+    expect(node).toBe(`java -cp .peerster/classes Main ${NODE_FLAGS}`);
+  });
+
+  test('takes the libraries that were handed in, and is refused without them', () => {
+    const source = NODE.replace(';', ';\nimport com.google.protobuf.Message;');
+    const files = { 'org/ann/Main.java': source };
+    expect(() => recipeFor(files)).toThrow(/import com\.google\.protobuf\.Message.* put the jars into lib/);
+    const { node } = recipeFor({ ...files, 'lib/protobuf.jar': '' });
+    expect(node).toContain('java -cp .peerster/classes:lib/protobuf.jar org.ann.Main ');
+  });
+});
+
+describe('other hand-ins', () => {
+  test('with a Makefile are built with make', () => {
+    const makefile =
+      'NAME = peerster\nall: $(NAME) client\n$(NAME): main.c\n\tcc -o $@ main.c\nclient: client.c\n\tcc -o client client.c\nclean:\n\trm -f *.o\n';
+    const { build, node, client } = recipeFor({
+      Makefile: makefile,
+      'main.c': '"-gossipAddr" "-UIPort"',
+      'client.c': '',
+    });
+    const named = 'test -x client || make client; test -x peerster || make peerster';
+    expect(build).toEqual(["sed -i 's/\\r$//' Makefile", 'make', named]);
+    expect([node, client]).toEqual([`./peerster ${NODE_FLAGS}`, `./client ${CLIENT_FLAGS}`]);
+  });
+
+  test('may have a Makefile that names its programs only in what its first target needs', () => {
+    const makefile =
+      'OUT = build\nALL = $(OUT)/gossiper \\\n  $(OUT)/uiclient\nall: $(ALL) # both\n$(OUT)/%: src/%.c | $(OUT)\n\tcc -o $@ $<\n';
+    const options =
+      '{"UIPort", 1, 0, 1}, {"gossipAddr", 1, 0, 2}, {"rtimer", 1, 0, 3}}; getopt_long(argc, argv, "", options, 0);';
+    const { steps, node } = recipeFor({ Makefile: makefile, 'src/gossiper.c': options });
+    expect(steps).toEqual(['built build/gossiper and build/uiclient with make, as Makefile says']);
+    expect(node).toBe(`./build/gossiper ${twoDashes(`${NODE_FLAGS} -rtimer={rtimer}`)}`);
+  });
+
+  test.each([
+    ['CMakeLists.txt', 'add_executable(gossiper src/gossiper.c)\nadd_executable( uiclient src/uiclient.c)\n', 'cmake'],
+    [
+      'CMakeLists.txt',
+      'project(gossiper C)\nadd_executable(${PROJECT_NAME} main.c)\nadd_executable("uiclient" ui.c)\n',
+      'cmake',
+    ],
+    ['build.sh', 'gcc -o $OUT/gossiper src/gossiper.c\ngcc -obin/uiclient src/uiclient.c\n', 'bash'],
+    [
+      'build.sh',
+      'set -e -o pipefail; gcc -c node.c -o node.o; gcc node.o -o "gossiper"\ngcc ui.c -o uiclient\n',
+      'bash',
+    ],
+  ])('may be built by a %s, wherever that puts them: %j', (script, text, tool) => {
+    const source = { 'src/gossiper.c': '"-gossipAddr" "-UIPort"' };
+    const { steps, build, node, client } = recipeFor({ [script]: text, ...source });
+    expect(steps).toEqual([`built built/gossiper and built/uiclient with ${tool}, as ${script} says`]);
+    expect(build[1]).toMatch(new RegExp(`^${tool} .* && mkdir -p built && find `));
+    expect([node, client]).toEqual([`./built/gossiper ${NODE_FLAGS}`, `./built/uiclient ${CLIENT_FLAGS}`]);
+    const long = 'echo\n'.repeat(20_000) + '\n'.repeat(100_000); // is read at once, too
+    expect(() => recipeFor({ [script]: long, ...source })).toThrow(
+      /^nothing shows how its node is built, src\/gossiper\.c;/,
+    );
+  });
+
+  test('may be built by a CMakeLists.txt in a folder, with the variables of the outermost', () => {
+    const files = {
+      'CMakeLists.txt': 'project(main)\nadd_subdirectory(src)',
+      'src/CMakeLists.txt': 'add_executable(${PROJECT_NAME} a.c)',
+    };
+    expect(recipeFor({ ...files, 'src/a.c': '"-gossipAddr" "-UIPort"' })).toMatchObject({
+      folder: '',
+      node: `./built/main ${NODE_FLAGS}`,
+    });
+  });
+
+  test('are started as they are where they are built or scripts', () => {
+    const { steps, build, node } = recipeFor({ 'ann/Peerster': '\u007fELF', 'ann/client/client': '#!/bin/sh\n' });
+    expect(build).toEqual(["sed -i 's/\\r$//' client/client", 'chmod +x Peerster client/client']);
+    expect(node).toBe(`./Peerster ${NODE_FLAGS}`);
+    expect(steps).toEqual(['took Peerster and client/client as handed in: there are no sources of a node']);
+    expect(() => recipeFor({ Peerster: '\u00cf\u00fa\u00ed\u00fe' })).toThrow(
+      /^Peerster was built for macOS, and there are no sources of a node$/,
+    );
+  });
+
+  test('are refused with what to do', () => {
+    expect(() => recipeFor({ 'report.pdf': '%PDF' })).toThrow(
+      /^no program with -gossipAddr found; say how it is built and started/,
+    );
+    expect(() => recipeFor({})).toThrow(/^there is no file$/);
+  });
+});

@@ -1,0 +1,65 @@
+import { expect, test } from 'vitest';
+import { PrintedTexts, TextTable } from '../../../../src/testbed/external/inference/held-texts.js';
+import { UNKNOWN_NODE } from '../../../../src/testbed/external/inference/inferred-node.js';
+
+/** Nodes of one network, which print `HAVE text`. `accepted`: what they report. */
+function nodes(...names: readonly string[]) {
+  const [table, accepted] = [new TextTable(), [] as string[]];
+  const start = (name: string, node: number) => {
+    const onAccepted = (
+      { origin, id, text }: { origin: string; id: number; text: string },
+      { at, from }: { at: number; from: number },
+    ) =>
+      void accepted.push(
+        `${name}: ${id} of ${origin} "${text}" at ${at} from ${from === UNKNOWN_NODE ? 'unknown' : (names[from] ?? 'itself')}`,
+      );
+    return new PrintedTexts({ table, node, name, onAccepted }, /^HAVE (.*)/);
+  };
+  return { all: names.map(start) as [PrintedTexts, PrintedTexts, PrintedTexts], accepted, start };
+}
+
+const DATAGRAM = new Uint8Array(1);
+
+test('a text belongs to the node that a user gave it to, whoever says first that it has it, and equal texts are told apart', async () => {
+  const { all, accepted } = nodes('ann', 'bob');
+  const [ann, bob] = all;
+  const [first, second] = [ann.give('hello', 10), bob.give('hello', 20)];
+  const published = ann.waitForPublished(first, new AbortController().signal);
+  bob.addDatagram(DATAGRAM, 0, 30);
+  bob.addLine(`HAVE ${first}`, 31);
+  ann.addLine(`HAVE ${first}`, 32);
+  ann.addLine(`HAVE ${first}`, 33);
+  bob.addLine(`HAVE ${second}`, 34);
+  expect(accepted).toEqual([
+    'bob: 1 of ann "hello" at 31 from ann',
+    'ann: 1 of ann "hello" at 10 from itself',
+    'bob: 1 of bob "hello #2" at 20 from itself',
+  ]);
+  expect([await published, ann.nextId('ann'), ann.nextId('bob')]).toEqual([1, 2, 1]);
+});
+
+test('what no user has published is of the node that says it first, and comes from a neighbour that holds it, if one has sent anything', () => {
+  const { all, accepted } = nodes('ann', 'bob', 'cat');
+  const [ann, bob, cat] = all;
+  ann.addLine('2026 HAVE nothing', 1);
+  ann.addLine('HAVE dan is down', 2);
+  cat.addDatagram(DATAGRAM, 0, 3);
+  cat.addDatagram(DATAGRAM, 1, 4);
+  cat.addLine('HAVE dan is down', 5);
+  bob.addLine('HAVE dan is down', 6);
+  expect(accepted).toEqual([
+    'ann: 1 of ann "dan is down" at 2 from itself',
+    'cat: 1 of ann "dan is down" at 5 from ann',
+    'bob: 1 of ann "dan is down" at 6 from unknown',
+  ]);
+});
+
+test('a restarted node gets its own old text back from a neighbour, and does not publish it anew', () => {
+  const { all, accepted, start } = nodes('ann', 'bob');
+  all[0].addLine('HAVE dan is down', 1);
+  all[1].addLine('HAVE dan is down', 2);
+  const restarted = start('ann', 0);
+  restarted.addDatagram(DATAGRAM, 1, 8);
+  restarted.addLine('HAVE dan is down', 9);
+  expect(accepted.at(-1)).toBe('ann: 1 of ann "dan is down" at 9 from bob');
+});

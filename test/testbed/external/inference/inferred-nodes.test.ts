@@ -1,0 +1,361 @@
+import { describe, expect, test } from 'vitest';
+import type { EventKind, NodeEvent } from '../../../../src/core/protocol/events.js';
+import {
+  ALL_ORIGINS,
+  type Dialect,
+  type Packet,
+  privateMessage,
+  rumor,
+  searchReply,
+  searchResult,
+  simple,
+  status,
+  want,
+} from '../../../../src/core/protocol/packet.js';
+import { ExternalNodeRecord } from '../../../../src/testbed/engines/external-node.js';
+import { type DatagramObserver, NetworkObservers } from '../../../../src/testbed/engines/network-observer.js';
+import type { ExternalState } from '../../../../src/testbed/external/inference/inferred-node.js';
+import { TrafficInference } from '../../../../src/testbed/external/inference/traffic-inference.js';
+import { encode } from '../../../../src/wire/codec.js';
+
+const NAMES = ['ann', 'bob', 'cat'];
+const [ANN, BOB, CAT] = [0, 1, 2];
+const findNode = (name: string) => (NAMES.includes(name) ? NAMES.indexOf(name) : undefined);
+
+/** Three nodes of which nothing is known but what passes here; at ms 1, 2, … */
+class Wire {
+  readonly accepted: string[] = [];
+  readonly events: NodeEvent[] = [];
+  private readonly inference: TrafficInference;
+  private readonly datagramObservers: DatagramObserver[] = [];
+  private now = 0;
+
+  constructor(kinds: readonly EventKind[] = []) {
+    const observers = new NetworkObservers();
+    observers.add({
+      onAccepted: (at, node, origin, id, from) =>
+        this.accepted.push(`${at}: ${NAMES[node]} has ${origin} ${id} from ${NAMES[from] ?? '-'}`),
+      wants: (kind) => kinds.includes(kind),
+      onEvent: (_at, _node, event) => this.events.push(event),
+    });
+    const links = {
+      addressOf: (of: number, seenBy: number) => ({ host: 'proxy', port: 10 * seenBy + of }),
+      observe: (observer: DatagramObserver) => void this.datagramObservers.push(observer),
+    };
+    this.inference = new TrafficInference({ names: NAMES, find: findNode }, links, observers);
+  }
+
+  /** An instance of a node begins. */
+  add(node: number): ExternalState {
+    return this.inference.inferState(node, new ExternalNodeRecord(false, []));
+  }
+
+  /** Leaves, and arrives in the same ms unless it is lost. */
+  pass(from: number, to: number, packet: Packet, isLost = false, dialect: Dialect = 'course'): void {
+    const bytes = encode(packet, dialect);
+    this.now++;
+    for (const observer of this.datagramObservers) observer.sent?.(this.now, from, to, bytes);
+    for (const observer of isLost ? [] : this.datagramObservers)
+      observer.arrived?.(this.now, from, to, bytes, bytes, false);
+  }
+
+  wait(ms: number): void {
+    this.now += ms;
+  }
+
+  /** Status of a node towards another one. */
+  says(from: number, to: number, wants: Readonly<Record<string, number>>, route?: string): void {
+    const list = Object.entries(wants).map(([origin, nextId]) => want(origin, nextId));
+    this.pass(from, to, status(list, ALL_ORIGINS, 0, route));
+  }
+}
+
+describe('what traffic tells of nodes', () => {
+  test('a rumor is published when it first leaves its origin, lost or not', () => {
+    const wire = new Wire();
+    wire.add(ANN);
+    wire.pass(ANN, BOB, rumor('ann', 1, 'hello'), true);
+    wire.pass(ANN, CAT, rumor('ann', 1, 'hello'));
+    expect(wire.accepted).toEqual(['1: ann has ann 1 from -']);
+  });
+
+  test('a rumor that came is held once the Status of its receiver says so, since it came', () => {
+    const wire = new Wire();
+    const bob = wire.add(BOB);
+    wire.pass(ANN, BOB, rumor('ann', 1, 'hello'));
+    expect(bob.nextId('ann')).toBe(1);
+    wire.says(BOB, ANN, { ann: 2 });
+    expect(wire.accepted).toEqual(['1: bob has ann 1 from ann']);
+    expect(bob.vector()).toEqual([want('ann', 2)]);
+  });
+
+  test('or once it passes it on', () => {
+    const wire = new Wire();
+    wire.add(BOB);
+    wire.pass(ANN, BOB, rumor('ann', 1, 'hello'));
+    wire.pass(BOB, CAT, rumor('ann', 1, 'hello'), true);
+    expect(wire.accepted).toEqual(['1: bob has ann 1 from ann']);
+  });
+
+  test('one that came too early and was thrown away counts from when it came again', () => {
+    const wire = new Wire();
+    wire.add(BOB);
+    wire.pass(ANN, BOB, rumor('ann', 2, 'two'));
+    wire.pass(ANN, BOB, rumor('ann', 1, 'one'));
+    wire.says(BOB, ANN, { ann: 2 });
+    wire.pass(CAT, BOB, rumor('ann', 2, 'two'));
+    wire.says(BOB, CAT, { ann: 3 });
+    expect(wire.accepted).toEqual(['2: bob has ann 1 from ann', '4: bob has ann 2 from cat']);
+  });
+
+  test('one that came too early and was kept aside counts from when its turn came', () => {
+    const wire = new Wire();
+    wire.add(BOB);
+    wire.pass(CAT, BOB, rumor('ann', 2, 'two'));
+    wire.pass(ANN, BOB, rumor('ann', 1, 'one'));
+    wire.says(BOB, ANN, { ann: 3 });
+    expect(wire.accepted).toEqual(['2: bob has ann 1 from ann', '2: bob has ann 2 from cat']);
+  });
+
+  test('one that a node forwards before its turn is no proof that it holds the earlier ones, which count when they have come', () => {
+    const wire = new Wire();
+    const bob = wire.add(BOB);
+    wire.pass(ANN, BOB, rumor('ann', 3, 'three'));
+    wire.pass(BOB, CAT, rumor('ann', 3, 'three'));
+    expect([bob.nextId('ann'), wire.accepted]).toEqual([1, []]);
+    wire.pass(ANN, BOB, rumor('ann', 1, 'one'));
+    wire.pass(CAT, BOB, rumor('ann', 2, 'two'));
+    wire.says(BOB, ANN, { ann: 4 });
+    expect(wire.accepted).toEqual([
+      '3: bob has ann 1 from ann',
+      '4: bob has ann 2 from cat',
+      '4: bob has ann 3 from ann',
+    ]);
+  });
+
+  test('one that a node claims too early counts once it has come', () => {
+    const wire = new Wire();
+    wire.add(BOB);
+    wire.pass(ANN, BOB, rumor('ann', 2, 'two'));
+    wire.says(BOB, ANN, { ann: 4_294_967_295 });
+    wire.pass(ANN, BOB, rumor('ann', 1, 'one'));
+    wire.says(BOB, ANN, { ann: 4_294_967_295 });
+    expect(wire.accepted).toEqual(['1: bob has ann 2 from ann', '3: bob has ann 1 from ann']);
+  });
+
+  test('own rumors that leave in another order are told in the order of their ids', () => {
+    const wire = new Wire();
+    wire.add(ANN);
+    wire.pass(ANN, BOB, rumor('ann', 2, 'two'));
+    wire.pass(ANN, CAT, rumor('ann', 1, 'one'));
+    expect(wire.accepted).toEqual(['2: ann has ann 1 from -', '2: ann has ann 2 from -']);
+  });
+
+  test('an own rumor that no datagram shows hides the later ones for a second', () => {
+    const wire = new Wire();
+    wire.add(ANN);
+    wire.pass(ANN, BOB, rumor('ann', 2, 'two'));
+    wire.says(ANN, BOB, { ann: 3 });
+    expect(wire.accepted).toEqual([]);
+    wire.wait(1_000);
+    wire.says(ANN, BOB, { ann: 3 });
+    expect(wire.accepted).toEqual(['1: ann has ann 2 from -']);
+  });
+
+  test('an own rumor is published though a later one of an earlier instance came and was not taken', () => {
+    const wire = new Wire();
+    wire.add(ANN);
+    wire.pass(BOB, ANN, rumor('ann', 7, 'earlier'));
+    wire.wait(2_000);
+    wire.says(ANN, BOB, { ann: 1 });
+    wire.pass(ANN, BOB, rumor('ann', 1, 'hello'));
+    expect(wire.accepted).toEqual(['2003: ann has ann 1 from -']);
+  });
+
+  test('route rumors are in the vector, and no observer is told of them', () => {
+    const wire = new Wire();
+    const ann = wire.add(ANN);
+    wire.pass(ANN, BOB, rumor('ann', 1, ''));
+    wire.pass(ANN, BOB, rumor('ann', 2, 'hello'));
+    expect(ann.nextId('ann')).toBe(3);
+    expect(wire.accepted).toEqual(['2: ann has ann 2 from -']);
+  });
+
+  test('a reference node: its route rumors use up no id, and their acknowledgement is no vector', () => {
+    const wire = new Wire();
+    const [ann, bob] = [wire.add(ANN), wire.add(BOB)];
+    wire.says(ANN, BOB, {}, '');
+    wire.pass(ANN, BOB, rumor('ann', 1, ''));
+    wire.says(BOB, ANN, { ann: 9 }, 'ann');
+    expect([ann.nextId('ann'), bob.nextId('ann')]).toEqual([1, 1]);
+    wire.pass(ANN, BOB, rumor('ann', 1, 'hello'));
+    wire.says(BOB, ANN, { ann: 2 }, '');
+    expect(wire.accepted).toEqual(['4: ann has ann 1 from -', '4: bob has ann 1 from ann']);
+  });
+
+  test('private messages are read in the form of either family, also where a node writes the form of its next hop', () => {
+    const wire = new Wire(['private', 'client']);
+    wire.add(ANN);
+    wire.add(BOB);
+    for (const dialect of ['course', 'reference'] as const)
+      wire.pass(ANN, BOB, privateMessage('ann', 0, 'psst', 'bob', 9), false, dialect);
+    const [asked, came] = [
+      wire.events.filter(({ kind }) => kind === 'client'),
+      wire.events.filter(({ kind }) => kind === 'private'),
+    ];
+    expect(asked).toEqual([1, 2].map(() => ({ kind: 'client', text: 'psst', destination: 'bob' })));
+    expect(came.map((event) => event.kind === 'private' && event.message.text)).toEqual(['psst', 'psst']);
+  });
+
+  test('the trace of a node tells what it got and what it sent, with neighbours by the addresses that it knows', () => {
+    const wire = new Wire(['rumor', 'status', 'mongering', 'client', 'found']);
+    wire.add(BOB);
+    wire.pass(ANN, BOB, rumor('ann', 1, 'hello'));
+    wire.pass(ANN, BOB, rumor('ann', 1, 'hello'));
+    wire.says(ANN, BOB, { ann: 2 });
+    wire.pass(BOB, CAT, rumor('bob', 1, 'mine'));
+    wire.pass(CAT, BOB, searchReply('cat', 'bob', 9, [searchResult('a.txt', new Uint8Array(32), [1, 2], 2)]));
+    expect(wire.events.map(({ kind }) => kind)).toEqual(['rumor', 'rumor', 'status', 'client', 'mongering', 'found']);
+    const [first, again, , , mongering, found] = wire.events;
+    expect([first, again].map((event) => event?.kind === 'rumor' && [event.isNew, event.from.port])).toEqual([
+      [true, 10],
+      [false, 10],
+    ]);
+    expect(mongering?.kind === 'mongering' && mongering.to.port).toBe(12);
+    expect(found?.kind === 'found' && found.match).toMatchObject({
+      fileName: 'a.txt',
+      node: 'cat',
+      chunks: [1, 2],
+      chunkCount: 2,
+    });
+  });
+
+  test('a new instance begins with nothing, and gets its old rumors from others', () => {
+    const wire = new Wire();
+    wire.add(ANN);
+    wire.pass(ANN, BOB, rumor('ann', 1, 'hello'));
+    const reborn = wire.add(ANN);
+    expect(reborn.vector()).toEqual([]);
+    wire.pass(BOB, ANN, rumor('ann', 1, 'hello'));
+    wire.says(ANN, BOB, { ann: 2 });
+    wire.pass(ANN, CAT, rumor('ann', 1, 'hello'));
+    wire.pass(ANN, CAT, rumor('ann', 2, 'again'));
+    expect(wire.accepted.slice(1)).toEqual(['2: ann has ann 1 from bob', '5: ann has ann 2 from -']);
+  });
+
+  test('whoever made a node publish a text learns its id', async () => {
+    const wire = new Wire();
+    const ann = wire.add(ANN);
+    const id = ann.waitForPublished('second', new AbortController().signal);
+    wire.pass(ANN, BOB, rumor('ann', 1, 'first'));
+    wire.pass(ANN, BOB, rumor('ann', 2, 'second'));
+    expect(await id).toBe(2);
+    const given = new AbortController();
+    const never = ann.waitForPublished('third', given.signal);
+    given.abort(new Error('no longer'));
+    await expect(never).rejects.toThrow('no longer');
+  });
+});
+
+const TO_ANN = { host: '127.0.0.1', port: 1_000 };
+const TO_BOB = { host: '127.0.0.1', port: 1_001 };
+
+/** ann and bob, of whom bob is written about. */
+function setUp(isSimple = false): { packets: TrafficInference; bob: ExternalNodeRecord } {
+  const addressOf = (of: number) => (of === ANN ? TO_ANN : TO_BOB);
+  const packets = new TrafficInference({ names: NAMES, find: findNode }, { addressOf }, new NetworkObservers());
+  const bob = new ExternalNodeRecord(isSimple, [TO_ANN]);
+  packets.inferState(BOB, bob);
+  return { packets, bob };
+}
+
+const toBob = { at: 5, from: ANN, to: BOB, bytes: new Uint8Array(9) };
+const fromBob = { at: 7, from: BOB, to: ANN, bytes: new Uint8Array(4) };
+
+describe('what is written down of a node that tells nothing of itself', () => {
+  test('a rumor is in its log with text and neighbour once it is known to be accepted, and shows the way', () => {
+    const { packets, bob } = setUp();
+    packets.arrived(rumor('ann', 1, 'hello'), toBob);
+    expect(bob.log.end).toBe(0);
+    packets.sent(status([want('ann', 2)]), fromBob);
+    expect(bob.log.at(0)).toMatchObject({
+      kind: 'rumor',
+      origin: 'ann',
+      id: 1,
+      text: 'hello',
+      receivedFrom: TO_ANN,
+      at: 5,
+    });
+    expect(bob.routeList()).toEqual([{ destination: 'ann', nextHop: TO_ANN, id: 1 }]);
+  });
+
+  test('a rumor of its own has no neighbour', () => {
+    const { packets, bob } = setUp();
+    packets.sent(rumor('bob', 1, 'mine'), fromBob);
+    expect(bob.log.at(0)).toMatchObject({ text: 'mine', receivedFrom: undefined });
+    expect(bob.routeList()).toEqual([]);
+  });
+
+  test('once it has lost its memory, it may publish other texts by the same ids', () => {
+    const { packets } = setUp();
+    packets.sent(rumor('bob', 1, 'before'), fromBob);
+    const reborn = new ExternalNodeRecord(false, [TO_ANN]);
+    packets.inferState(BOB, reborn);
+    packets.sent(rumor('bob', 1, 'after'), fromBob);
+    expect(reborn.log.at(0).text).toBe('after');
+  });
+
+  test('private messages for it and by it are in its log, and none that passes', () => {
+    const { packets, bob } = setUp();
+    packets.arrived(privateMessage('ann', 0, 'psst', 'bob', 9), toBob);
+    packets.arrived(privateMessage('ann', 0, 'not for bob', 'eve', 9), toBob);
+    packets.sent(privateMessage('bob', 0, 'well?', 'ann', 9), fromBob);
+    expect([0, 1].map((at) => bob.log.at(at).text)).toEqual(['psst', 'well?']);
+    expect(bob.log.end).toBe(2);
+  });
+
+  test('a SimpleMessage counts in simple mode, unless it is its own that comes back', () => {
+    for (const isSimple of [true, false]) {
+      const { packets, bob } = setUp(isSimple);
+      packets.arrived(simple('ann', '', 'hello'), toBob);
+      packets.arrived(simple('bob', '', 'again'), toBob);
+      expect(bob.log.end).toBe(isSimple ? 1 : 0);
+    }
+  });
+
+  test('its peers are those that it began with and has heard, until it prints them itself', () => {
+    const { packets, bob } = setUp();
+    expect(bob.peers()).toEqual([{ peer: TO_ANN, configured: true, heardAt: undefined }]);
+    packets.arrived(status([]), toBob);
+    expect(bob.peers()).toEqual([{ peer: TO_ANN, configured: true, heardAt: 5 }]);
+    const eve = { host: '127.0.0.1', port: 9 };
+    bob.addPrinted({ kind: 'peers', peers: ['127.0.0.1:1000', '127.0.0.1:9'] });
+    expect(bob.peers()).toEqual([
+      { peer: TO_ANN, configured: true, heardAt: 5 },
+      { peer: eve, configured: false, heardAt: undefined },
+    ]);
+  });
+
+  test('how many chunks a file has is known by the answers to its searches', () => {
+    const { packets, bob } = setUp();
+    const hash = new Uint8Array(32).fill(0xab);
+    packets.arrived(searchReply('ann', 'bob', 9, [searchResult('a.txt', hash, [1], 3)]), toBob);
+    packets.arrived(searchReply('ann', 'eve', 9, [searchResult('b.txt', new Uint8Array(32), [1], 5)]), toBob);
+    expect([bob.chunkCount('ab'.repeat(32)), bob.chunkCount('00'.repeat(32))]).toEqual([3, 0]);
+  });
+
+  test('what it sends and gets is counted, and whoever waits is woken', () => {
+    const { packets, bob } = setUp();
+    let woken = 0;
+    const stop = bob.onChange(() => woken++);
+    packets.arrived(status([]), toBob);
+    packets.sent(status([]), fromBob);
+    packets.unreadableArrived('malformed', toBob);
+    expect(bob.counters.byKind.status).toEqual({ packetsIn: 1, bytesIn: 9, packetsOut: 1, bytesOut: 4 });
+    expect(bob.counters.drops.malformed).toBe(1);
+    expect(woken).toBe(2);
+    stop();
+    packets.sent(status([]), fromBob);
+    expect(woken).toBe(2);
+  });
+});

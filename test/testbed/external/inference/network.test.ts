@@ -1,0 +1,73 @@
+import { expect, test } from 'vitest';
+import { Random } from '../../../../src/core/protocol/random.js';
+import type { Engine } from '../../../../src/testbed/engines/engine.js';
+import { ExternalNodeRecord } from '../../../../src/testbed/engines/external-node.js';
+import { LocalNetwork } from '../../../../src/testbed/engines/local/local-network.js';
+import { NetworkObservers } from '../../../../src/testbed/engines/network-observer.js';
+import type { EngineOptions } from '../../../../src/testbed/engines/options.js';
+import type { RealNetwork } from '../../../../src/testbed/engines/sockets/real-network.js';
+import type { ExternalState } from '../../../../src/testbed/external/inference/inferred-node.js';
+import { TrafficInference } from '../../../../src/testbed/external/inference/traffic-inference.js';
+import { ActiveFaults } from '../../../../src/testbed/scenario/faults/active-faults.js';
+import { openTestEngine, TIMEOUT, withShortPeriods } from '../../engines/test-engine.js';
+
+/** A rumor that a node came to hold. */
+interface Acceptance {
+  readonly node: number;
+  readonly origin: string;
+  readonly id: number;
+}
+
+/** What a network's nodes tell of themselves, beside what its proxy sees of them. */
+interface AcceptanceReports {
+  readonly reported: Acceptance[];
+  readonly inferred: Acceptance[];
+  readonly states: readonly ExternalState[];
+}
+
+/** From now on, of all nodes that are there: to be called before anything is published. */
+function observeAcceptance(engine: Engine): AcceptanceReports {
+  const network = engine as RealNetwork;
+  const reported: Acceptance[] = [];
+  const inferred: Acceptance[] = [];
+  network.observe({ onAccepted: (_at, node, origin, id) => reported.push({ node, origin, id }) });
+  const observers = new NetworkObservers();
+  observers.add({ onAccepted: (_at, node, origin, id) => inferred.push({ node, origin, id }) });
+  const inference = new TrafficInference(network, { addressOf: () => undefined }, observers);
+  network.traffic.observePackets(inference);
+  return {
+    reported,
+    inferred,
+    states: network.names.map((_, node) => inference.inferState(node, new ExternalNodeRecord(false, []))),
+  };
+}
+
+/** By node and origin: the ids, in the order in which they were told. */
+function idsByOrigin(all: readonly Acceptance[]): ReadonlyMap<string, readonly number[]> {
+  const found = new Map<string, number[]>();
+  for (const { node, origin, id } of all) {
+    const key = `${node} ${origin}`;
+    found.set(key, [...(found.get(key) ?? []), id]);
+  }
+  return found;
+}
+
+test('what the proxy sees is what the nodes tell, also where links lose, double and delay: the same deliveries in the same order', async () => {
+  const names = ['n0', 'n1', 'n2', 'n3', 'n4'];
+  const faults = new ActiveFaults(new Random(7).fork('faults'), names, [
+    { on: { links: 'all' }, fault: { kind: 'loss', probability: 0.2 } },
+    { on: { links: 'all' }, fault: { kind: 'duplication', probability: 0.1 } },
+    { on: { links: 'all' }, fault: { kind: 'delay', distribution: 'uniform', min: 0, max: 20 } },
+  ]);
+  const network = await openTestEngine((options: EngineOptions) => LocalNetwork.open(withShortPeriods(options)), {
+    nodes: 5,
+    behaviour: faults,
+  });
+  const { reported, inferred, states } = observeAcceptance(network);
+  for (let round = 0; round < 5; round++)
+    for (const [node, name] of names.entries()) await network.publish(node, `${round} of ${name}`);
+  expect(await network.time.until(() => Math.min(reported.length, inferred.length) >= 5 * 5 * 5, TIMEOUT)).toBe(true);
+  expect(idsByOrigin(inferred)).toEqual(idsByOrigin(reported));
+  for (const [node, seenOf] of states.entries())
+    for (const name of names) expect(seenOf.nextId(name)).toBe(network.nextId(node, name));
+});

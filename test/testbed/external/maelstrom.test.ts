@@ -1,0 +1,192 @@
+import { afterEach, describe, expect, test } from 'vitest';
+import type { Peer } from '../../../src/core/protocol/peer.js';
+import { ExternalNodeRecord } from '../../../src/testbed/engines/external-node.js';
+import type { NodeInit } from '../../../src/testbed/engines/sockets/node-instance.js';
+import { type TextHolder, TextTable } from '../../../src/testbed/external/inference/held-texts.js';
+import { BroadcastSet, MaelstromInstance } from '../../../src/testbed/external/maelstrom.js';
+
+const NAMES = ['n1', 'n2', 'n3'];
+const open: MaelstromInstance[] = [];
+
+let isCut = false;
+
+afterEach(() => {
+  open.splice(0).forEach(({ socket }) => socket.close());
+  isCut = false;
+});
+
+/** One of a line of three nodes. `written`: the lines that its program got. */
+async function instanceOf(name: string) {
+  const written: string[] = [];
+  const accepted: string[] = [];
+  const network = {
+    names: NAMES,
+    find: (wanted: string) => (NAMES.includes(wanted) ? NAMES.indexOf(wanted) : undefined),
+    neighbours: (node: number) => new Set([[1], [0, 2], [1]][node]),
+    nodeOf: ({ port }: Peer) => open.findIndex(({ socket }) => socket.address.port === port),
+  };
+  const links = { addressOf: (node: number) => (isCut ? undefined : open[node]?.socket.address) };
+  const init = { name, node: NAMES.indexOf(name), peers: [], network, links, time: { now: 0 } } as unknown as NodeInit;
+  const texts = new BroadcastSet({
+    table: new TextTable(),
+    node: 1,
+    name,
+    onAccepted: ({ origin, id, text }) => accepted.push(`${id} of ${origin}: ${text}`),
+  });
+  const place = { folder: '', clientTimeout: 1_000, record: new ExternalNodeRecord(false, []) };
+  const instance = new MaelstromInstance(init, place, (line) => written.push(line), texts);
+  open.push(instance);
+  return { instance, written, accepted };
+}
+
+/** n1 and n2, which are neighbours. */
+async function pair() {
+  return { n1: await instanceOf('n1'), n2: await instanceOf('n2') };
+}
+
+const answer = (body: object) => JSON.stringify({ src: 'n1', dest: 'c1', body });
+
+describe('a node by Maelstrom’s protocol', () => {
+  test('is told its name, the nodes and the topology, and asked what it holds', async () => {
+    const { instance, written } = await instanceOf('n1');
+    const started = instance.begin();
+    const bodies = [
+      { type: 'init', msg_id: 1, node_id: 'n1', node_ids: NAMES },
+      { type: 'topology', msg_id: 2, topology: { n1: ['n2'], n2: ['n1', 'n3'], n3: ['n2'] } },
+      { type: 'read', msg_id: 3 },
+    ];
+    for (const body of bodies) {
+      await expect.poll(() => JSON.parse(written.at(-1) ?? '{}')).toEqual({ src: 'c1', dest: 'n1', body });
+      expect(instance.unanswered).toBe(`"${body.type}"`);
+      instance.receive(answer({ type: `${body.type}_ok`, in_reply_to: body.msg_id, messages: null })); // as Go writes an empty list
+    }
+    await started;
+  });
+
+  test('gets a number for each text', async () => {
+    const { instance, written, accepted } = await instanceOf('n1');
+    const published = instance.publish('hello');
+    const { body } = JSON.parse(written[0] as string) as { body: { message: unknown } };
+    expect(body).toEqual({ type: 'broadcast', msg_id: 1, message: expect.any(Number) as number });
+    instance.receive(answer({ type: 'broadcast_ok', in_reply_to: 1 }));
+    expect(await published).toBe(1);
+    expect(accepted).toEqual(['1 of n1: hello']);
+  });
+
+  test('reaches its neighbours and itself, with the bytes that it wrote', async () => {
+    const { n1, n2 } = await pair();
+    const message = (dest: string) => `{"src": "n1",  "dest": "${dest}", "body": {"text": "é\\u2028"}}`;
+    n1.instance.receive(message('n2'));
+    n1.instance.receive(message('n1'));
+    await expect.poll(() => n2.written).toEqual([message('n2')]);
+    expect(n1.written).toEqual([message('n1')]);
+  });
+
+  test('loses what it sends to a former neighbour', async () => {
+    const { n1 } = await pair();
+    isCut = true;
+    expect(() => n1.instance.receive('{"src":"n1","dest":"n2","body":{}}')).not.toThrow();
+  });
+});
+
+test.each([
+  ['hello', 'a line that is no JSON; whatever is no message belongs on standard error'],
+  ['[1]', 'a line that is no JSON object'],
+  ['{"dest":"n2","body":{}}', 'a message without the names "src" and "dest"'],
+  ['{"src":"n1","dest":"n2","body":1}', 'a message whose "body" is no object'],
+  ['{"src":"n1","dest":"n9","body":{}}', 'a message to "n9", and there is no such node'],
+  ['{"src":"n1","dest":"seq-kv","body":{}}', 'a message to "seq-kv", and there is no such node'],
+  ['{"src":"n1","dest":"n3","body":{}}', 'a message to "n3", which is no neighbour of it'],
+  [
+    `{"src":"n1","dest":"n2","body":{"long":"${'x'.repeat(65_507)}"}}`,
+    'a message of 65551 bytes to "n2": a datagram takes 65507',
+  ],
+  [answer({ type: 'read_ok', in_reply_to: 7 }), 'an answer to no request'],
+  [answer({ type: 'error', in_reply_to: 1, code: 10 }), 'an error in answer to "read"'],
+  [answer({ type: 'ok', in_reply_to: 1 }), 'an answer to "read" that is not of the type "read_ok"'],
+  [answer({ type: 'read_ok', in_reply_to: 1, messages: 'all' }), 'an answer to "read" whose "messages" are no list'],
+])('a wrong line is explained: %.60s', async (line, explanation) => {
+  const { n1 } = await pair();
+  void n1.instance.read();
+  expect(() => n1.instance.receive(line)).toThrow(explanation);
+});
+
+const [N2, N3] = [2, 3];
+
+/** The set of n1 in a network that has published these texts, those of n1 at 10 ms, and what it reports: `id of origin at time from node`. */
+function setOf(...texts: readonly (readonly [string, string])[]) {
+  const accepted: string[] = [];
+  const holder: TextHolder = {
+    table: new TextTable(),
+    node: 1,
+    name: 'n1',
+    onAccepted: ({ id, origin, text }, { at, from }) =>
+      accepted.push(`${id} of ${origin} "${text}" at ${at} from ${from < 0 ? 'itself' : from}`),
+  };
+  const set = new BroadcastSet(holder);
+  const numbers = texts.map(
+    ([name, text]) => (name === 'n1' ? set : new BroadcastSet({ ...holder, name })).publish(text, 10).number,
+  );
+  return { set, numbers, accepted };
+}
+
+describe('what a Maelstrom node holds', () => {
+  test('is proved by its answers, and dated by the first message that brought the number', () => {
+    const { set, numbers, accepted } = setOf(['n2', 'a'], ['n3', 'b']);
+    set.addDatagram(Buffer.from(`{"body":{"seen":{"${numbers[1]}":true}}}`), N3, 100);
+    set.addDatagram(Buffer.from(`{"body":{"messages":[${numbers.join(',')}]}}`), N2, 200);
+    expect(accepted).toEqual([]);
+    set.addAnswer([numbers[1]], 250, 260);
+    set.addAnswer(numbers, 350, 360);
+    expect(accepted).toEqual(['1 of n3 "b" at 100 from 3', '1 of n2 "a" at 200 from 2']);
+  });
+
+  test('came with the last message, if none has shown its number', () => {
+    const { set, numbers, accepted } = setOf(['n2', 'a']);
+    set.addDatagram(Buffer.from('{"body":{"compressed":"eJwz"}}'), N2, 100);
+    set.addAnswer(numbers, 150, 160);
+    expect(accepted).toEqual(['1 of n2 "a" at 160 from 2']);
+  });
+
+  test('is its own from the moment in which it was given it, whatever shows it first', () => {
+    const { set, numbers, accepted } = setOf(['n1', 'a'], ['n1', 'b']);
+    const [a, b] = numbers as [number, number];
+    set.addDatagram(Buffer.from(`{"body":{"message":${a}}}`), N2, 20);
+    set.addAnswer([a], 30, 40);
+    set.addAcknowledged(a, 50);
+    set.addAcknowledged(b, 70);
+    expect(accepted).toEqual(['1 of n1 "a" at 10 from itself', '2 of n1 "b" at 10 from itself']);
+  });
+
+  test('may have gaps: the next id of an origin is the first that it lacks', () => {
+    const { set, numbers } = setOf(['n2', 'a'], ['n2', 'b'], ['n2', 'c']);
+    set.addAnswer([numbers[0], numbers[2]], 0, 0);
+    expect([set.nextId('n2'), set.nextId('n3')]).toEqual([2, 1]);
+    set.addAnswer(numbers, 0, 0);
+    expect(set.vector()).toMatchObject([{ identifier: 'n2', nextId: 4 }]);
+  });
+});
+
+describe('an answer to read is wrong', () => {
+  test('if it lacks what an earlier one had', () => {
+    const { set, numbers } = setOf(['n2', 'a']);
+    set.addAnswer(numbers, 0, 10);
+    expect(() => set.addAnswer([], 5, 20)).not.toThrow(); // it was asked before
+    expect(() => set.addAnswer([], 20, 30)).toThrow(`an answer to "read" without ${numbers[0]}, which it had before`);
+  });
+
+  test('if it lacks what the node has acknowledged a second ago', () => {
+    const { set, numbers } = setOf(['n1', 'a']);
+    set.addAcknowledged(numbers[0] as number, 100);
+    expect(() => set.addAnswer([], 1_099, 1_100)).not.toThrow();
+    expect(() => set.addAnswer([], 1_100, 1_101)).toThrow('which it has acknowledged');
+  });
+
+  test('if it has something twice, or that nobody has broadcast', () => {
+    const { set, numbers } = setOf(['n2', 'a']);
+    const [number] = numbers as [number];
+    expect(() => set.addAnswer([number, number], 0, 0)).toThrow('that has a message twice');
+    expect(() => set.addAnswer([number + 1], 0, 0)).toThrow(`with ${number + 1}, which nobody has broadcast`);
+    expect(() => set.addAnswer([String(number)], 0, 0)).toThrow(`with "${number}", which nobody has broadcast`);
+  });
+});

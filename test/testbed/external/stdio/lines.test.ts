@@ -1,0 +1,179 @@
+import { afterEach, beforeEach, describe, expect, test, vi } from 'vitest';
+import { LineProcess, readAction } from '../../../../src/testbed/external/stdio/line-process.js';
+import { NamedTimers } from '../../../../src/testbed/external/stdio/program-node.js';
+import { ProgramInstance } from '../../../../src/testbed/external/stdio/program-nodes.js';
+import { TurnLog } from '../../../../src/testbed/external/stdio/turn-log.js';
+import { SHARED, TurnWatcher } from '../../../../src/testbed/external/stdio/turn-watcher.js';
+import { DEFAULT_PROGRAM_LIMITS } from '../../../../src/testbed/scenario/programs/external-program.js';
+
+const EVENT = { event: 'timer', now: 1_000, timer: 'coin' } as const;
+
+/** A program that writes these lines in answer to an event. `lateAfter`: lines that are read before it has taken too long. */
+function programThatWrites(lines: readonly string[], lateAfter = Number.POSITIVE_INFINITY): LineProcess {
+  let read = 0;
+  const pipes = { write: () => {}, hasMore: () => true, readLine: () => lines[read++], unread: '' };
+  const watchdog = {
+    get isLate() {
+      return read >= lateAfter;
+    },
+    begin: () => {},
+    watch: <T>(_process: number, _limit: number, turn: () => T) => turn(),
+  };
+  return new LineProcess(pipes, watchdog, 0, DEFAULT_PROGRAM_LIMITS, () => {});
+}
+
+test('empty lines are left out, however many there are', () => {
+  const program = programThatWrites([
+    ...Array.from({ length: 100_000 }, () => ''),
+    '{"print":"x"}',
+    '',
+    '{"done":true}',
+  ]);
+  expect(program.answer(EVENT).actions).toEqual([{ kind: 'print', text: 'x' }]);
+});
+
+test('the empty line by which the watchdog ends the wait ends the turn', () => {
+  expect(() => programThatWrites(['', '', ''], 1).answer(EVENT)).toThrow(/did not end its turn within 10 s/);
+});
+
+test('an answer that differs from the first run is shown by its first other line, however long the answer is', () => {
+  const first = new TurnLog();
+  const same = `{"print":"${'a'.repeat(1_000)}"}`;
+  first.add('n1', EVENT, [same, '{"print":"heads"}', '{"done":true}']);
+  const again = new TurnLog(first);
+  expect(() => again.add('n1', EVENT, [same, '{"print":"tails"}', '{"done":true}'])).toThrow(
+    /^n1 answered .*\n {2}event {2}\{.*"coin".*\n {2}first {2}\{"print":"heads"\}\n {2}now {4}\{"print":"tails"\}$/,
+  );
+});
+
+test('the same answers are no difference', () => {
+  const first = new TurnLog();
+  first.add('n1', EVENT, ['{"done":true}']);
+  expect(() => new TurnLog(first).add('n1', EVENT, ['{"done":true}'])).not.toThrow();
+});
+
+test('a text that a program refuses is not published', async () => {
+  const published: string[] = [];
+  const node = { send: () => 'I am full' };
+  const network = { act: (_: number, command: () => unknown) => command(), time: { now: 0 } };
+  const record = { simple: true, publishSimple: (_origin: string, text: string) => void published.push(text) };
+  const inferredState = { waitForPublished: async () => 0 };
+  const instance = new ProgramInstance(
+    node as never,
+    0,
+    network as never,
+    { name: 'n1', record, inferredState } as never,
+  );
+  await expect(instance.publish('hello')).rejects.toThrow('n1 refuses the text: I am full');
+  expect(published).toEqual([]);
+});
+
+describe('a line of a program', () => {
+  test.each([
+    ['{"done": true}', 'done'],
+    ['{"send":"AQI=","to":"10.0.0.2:5000"}', { kind: 'send', data: Buffer.of(1, 2), to: '10.0.0.2:5000' }],
+    ['{"timer":"coin","after":100,"new":1}', { kind: 'timer', timer: 'coin', after: 100 }],
+    ['{"timer":"coin","after":null}', { kind: 'timer', timer: 'coin', after: undefined }],
+    ['{"print":"text"}', { kind: 'print', text: 'text' }],
+    ['{"error":"no"}', { kind: 'error', reason: 'no' }],
+  ])('%s is an action', (line, action) => {
+    expect(readAction(line)).toEqual(action);
+  });
+
+  test.each([
+    ['hello', /is no JSON object: .*standard error/],
+    ['7', /is no JSON object/],
+    ['{"sent":"AQI=","to":"10.0.0.2:5000"}', /is no action that there is: use send, timer/],
+    ['{"send":"AQI="}', /is not complete.*\{"send":"BASE64","to":/],
+    ['{"send":"not base64!","to":"10.0.0.2:5000"}', /write it as \{"send":"BASE64"/],
+    ['{"timer":"coin","after":0.5}', /write it as \{"timer":/],
+    ['{"done":false}', /write it as \{"done":true\}/],
+  ])('%s is refused with what to write instead', (line, reason) => {
+    expect(() => readAction(line)).toThrow(reason);
+  });
+});
+
+function due(timers: NamedTimers, now: number): string[] {
+  const names: string[] = [];
+  for (let name = timers.take(now); name !== undefined; name = timers.take(now)) names.push(name);
+  return names;
+}
+
+test('timers are due by their time, and of one ms in the order in which they were set', () => {
+  const timers = new NamedTimers();
+  timers.set('late', 30);
+  timers.set('b', 20);
+  timers.set('a', 20);
+  timers.set('first', 10);
+  expect(timers.next).toBe(10);
+  expect(due(timers, 20)).toEqual(['first', 'b', 'a']);
+  expect(timers.next).toBe(30);
+});
+
+test('a timer that is set anew or cancelled is no longer due at its old time', () => {
+  const timers = new NamedTimers();
+  timers.set('moved', 10);
+  timers.set('cancelled', 11);
+  timers.set('moved', 40);
+  timers.set('cancelled', undefined);
+  expect(due(timers, 39)).toEqual([]);
+  expect(due(timers, 40)).toEqual(['moved']);
+  expect(timers.next).toBe(Number.POSITIVE_INFINITY);
+});
+
+beforeEach(() => void vi.useFakeTimers());
+afterEach(() => void vi.useRealTimers());
+
+/** The shares of the time for which a process has a processor, and for which it waits for one. */
+type Load = readonly [runs: number, waits: number];
+
+/** The tenths of a second after which a turn with a limit of 1 s is late, if a program has these processes; undefined: not within 20 s. */
+function lateAfter(...loads: readonly Load[]): number | undefined {
+  const shared = new Int32Array(Object.keys(SHARED).length);
+  const files = (path: string): string => {
+    const [, pid = '', name = ''] = /^\/proc\/(\d+)\/(?:task\/\d+\/)?(\w+)$/.exec(path) ?? [];
+    if (name === 'schedstat')
+      return (loads[Number(pid) - 1] ?? []).map((share) => share * performance.now() * 1e6).join(' ');
+    if (name === 'children')
+      return pid === '1'
+        ? loads
+            .map((_, at) => at + 1)
+            .slice(1)
+            .join(' ')
+        : '';
+    return path === 'pipes/7.pid' ? '1' : '';
+  };
+  const fs = {
+    readFileSync: files,
+    openSync: () => 0,
+    writeSync: () => 0,
+    readSync: () => 0,
+    closeSync: () => {},
+    constants: {},
+  };
+  const modules: Record<string, unknown> = {
+    'node:fs': fs,
+    'node:worker_threads': { workerData: { shared, folder: 'pipes' } },
+  };
+  void new TurnWatcher(((name: string) => modules[name]) as NodeJS.Require);
+  shared.set([1, 1_000, 7, 0]);
+  for (let tenths = 1; tenths <= 200; tenths++) {
+    vi.advanceTimersByTime(100);
+    if (shared[SHARED.lateTurn] === 1) return tenths;
+  }
+  return undefined;
+}
+
+test('a program is late once it has had its time, however long others kept the processor from it', () => {
+  expect(lateAfter([0.1, 0])).toBe(11);
+  expect(lateAfter([0.1, 0.9])).toBeGreaterThan(90);
+  expect(lateAfter([0, 0], [0.1, 0.4], [0.1, 0.1])).toBe(17);
+});
+
+test('a program is late all the same if only its own processes kept the processor from one another', () => {
+  expect(lateAfter([0.25, 0.75], [0.25, 0.75], [0.25, 0.75], [0.25, 0.75])).toBe(11);
+});
+
+test('a program of which the system says nothing is late after the limit', () => {
+  expect(lateAfter()).toBe(11);
+});

@@ -1,0 +1,68 @@
+import { expect, test } from 'vitest';
+import type { Time } from '../../../src/testbed/engines/time.js';
+import { RecordedMeasures } from '../../../src/testbed/recording/measures.js';
+
+/** Measures with a clock that a test sets. */
+function begin(): { readonly measures: RecordedMeasures; readonly clock: { now: number } } {
+  const [measures, clock] = [new RecordedMeasures(), { now: 0 }];
+  measures.restart(clock as Time);
+  return { measures, clock };
+}
+
+test('a value holds until the next one, and counts from the time on at which it was recorded', () => {
+  const { measures, clock } = begin();
+  measures.record('n1', 'size', 4);
+  clock.now = 10;
+  measures.record('n1', 'size', 6);
+  measures.record('n2', 'size', 8);
+  clock.now = 12;
+  const { values, curve } = measures.report()['size'] ?? { values: [], curve: [] };
+  expect(values).toEqual([6, 8]);
+  expect(curve.map(({ mean }) => mean)).toEqual([...new Array<number>(10).fill(4), 7, 7, 7]);
+  expect(curve.at(-1)).toMatchObject({ ms: 12, variance: 2 });
+});
+
+test('however often a rule records, and however long, between 40 and 201 samples are kept, at round steps', () => {
+  const { measures, clock } = begin();
+  const counts = new Set<number>();
+  for (; clock.now < 5_000; clock.now++) {
+    measures.record('n1', 'size', clock.now);
+    if (clock.now > 200) counts.add(measures.samples(0).length);
+  }
+  expect([Math.min(...counts), Math.max(...counts)]).toEqual([41, 201]);
+  expect(measures.samples().map(({ ms }) => ms)).toEqual(Array.from({ length: 51 }, (_, at) => at * 100));
+  expect(measures.samples()[3]?.values.get('n1')).toEqual({ size: 300 });
+});
+
+test('after the warm-up samples begin anew, with the values that nodes have', () => {
+  const { measures, clock } = begin();
+  measures.record('n1', 'size', 4);
+  clock.now = 1_000;
+  measures.restart(clock as Time);
+  clock.now = 1_001;
+  expect(measures.report()['size']?.curve).toEqual([0, 1].map((ms) => expect.objectContaining({ ms, mean: 4 })));
+});
+
+test('a node that is down has no value, and that of before where it comes back with its memory', () => {
+  const { measures, clock } = begin();
+  measures.record('n1', 'size', 4);
+  measures.record('n2', 'size', 6);
+  clock.now = 5;
+  measures.onNodeChange('n1', 'crashed');
+  clock.now = 6;
+  expect(measures.report()['size']).toMatchObject({
+    values: [6],
+    curve: expect.arrayContaining([expect.objectContaining({ ms: 6, mean: 6 })]),
+  });
+  measures.onNodeChange('n1', 'restarted');
+  expect(measures.report()['size']?.values).toEqual([6, 4]);
+  for (const change of ['crashed', 'reborn'] as const) measures.onNodeChange('n1', change);
+  expect(measures.report()['size']?.values).toEqual([6]);
+});
+
+test('names without end are refused', () => {
+  const { measures } = begin();
+  for (let at = 0; at < 32; at++) measures.record('n1', `x${at}`, 0);
+  measures.record('n2', 'x31', 1);
+  expect(() => measures.record('n1', 'x32', 0)).toThrow('"x32" cannot be a column: take up to 32 names');
+});

@@ -1,0 +1,322 @@
+import { describe, expect, test } from 'vitest';
+import { LinkHistory } from '../../../src/testbed/recording/link-history.js';
+import {
+  coverageOver,
+  deliveryTimes,
+  type ReportContext,
+  reportOf,
+  timeToShare,
+} from '../../../src/testbed/recording/network-report.js';
+import { NO_NODE, Recorder } from '../../../src/testbed/recording/recorder.js';
+import { distribution, mean, percentile } from '../../../src/testbed/recording/statistics.js';
+import { DROP } from '../../../src/testbed/scenario/links/link-rule.js';
+import { CompleteGraph } from '../../../src/testbed/scenario/topology/links.js';
+import { measure } from '../../../src/testbed/scenario/topology/measures.js';
+import { linksBetween } from '../../support/graphs.js';
+
+const LINKS = linksBetween(4, [0, 1, 1, 2, 2, 3]);
+const GRAPH = measure(LINKS);
+
+function setting(living: readonly number[], more: Partial<ReportContext> = {}): ReportContext {
+  return {
+    engine: 'emulated',
+    seed: 1,
+    ms: 1_000,
+    upNodes: living,
+    linkHistory: new LinkHistory(LINKS),
+    leastDelay: 20,
+    graph: GRAPH,
+    ...more,
+  };
+}
+
+/** a publishes at 100, b has it from a at 120, c from b at 150; d never. */
+function line(): Recorder {
+  const recorder = new Recorder(4);
+  recorder.onAccepted(100, 0, 'a', 1, NO_NODE);
+  recorder.onAccepted(120, 1, 'a', 1, 0);
+  recorder.onAccepted(150, 2, 'a', 1, 1);
+  return recorder;
+}
+
+describe('what a recorder tells of a run', () => {
+  test('coverage counts from publication, and a share that was never reached has no time', () => {
+    const { coverage, residue, deliveries, rumors } = reportOf(line(), setting([0, 1, 2, 3]));
+    expect(coverage).toContainEqual({ share: 0.5, ms: 20 });
+    expect(coverage).toContainEqual({ share: 1, ms: undefined });
+    expect({ residue, deliveries, rumors }).toEqual({ residue: 0.25, deliveries: 2, rumors: 1 });
+  });
+
+  test('a node that does not live at the end counts for nothing', () => {
+    const { coverage, residue } = reportOf(line(), setting([0, 1, 2]));
+    expect(coverage.at(-1)).toEqual({ share: 1, ms: 50 });
+    expect(residue).toBe(0);
+  });
+
+  test('completion is the time from the first publication to the last delivery, where nothing is missing; that and the mean delay are known also where something is', () => {
+    const recorder = line();
+    recorder.onAccepted(400, 0, 'a', 2, NO_NODE);
+    for (const node of [1, 2]) recorder.onAccepted(480, node, 'a', 2, 0);
+    expect(reportOf(recorder, setting([0, 1, 2])).completion).toBe(380);
+    const { completion, lastDelivery, meanDelay } = reportOf(recorder, setting([0, 1, 2, 3]));
+    expect([completion, lastDelivery, meanDelay]).toEqual([undefined, 380, (20 + 50 + 80 + 80) / 4]);
+  });
+
+  test('the last delivery hop is the length of the longest way', () => {
+    expect(reportOf(line(), setting([0, 1, 2, 3])).lastHop).toBe(2);
+  });
+
+  test('the curve begins low and ends at what was reached', () => {
+    const { curve } = reportOf(line(), setting([0, 1, 2, 3]));
+    expect(curve.shares.at(-1)).toBe(0.75);
+    expect(curve.step * curve.shares.length).toBeCloseTo(50);
+  });
+
+  test('beside it stand the lower bounds: n−1 payloads of each rumor, and the hops to the farthest node at the least delay', () => {
+    const recorder = line();
+    expect(reportOf(recorder, setting([0, 1, 2, 3])).lowerBounds).toEqual({ payloads: 3, hops: 3, ms: 60 });
+    expect(reportOf(recorder, setting([0, 1, 2])).lowerBounds).toMatchObject({ payloads: 2, hops: 2, ms: 40 });
+  });
+
+  test('packets and bytes count by kind, per delivery and with 28 bytes of headers', () => {
+    const recorder = line();
+    for (const bytes of [60, 80]) recorder.onPacket(100, 0, 1, 'rumor', bytes, 20, 1);
+    recorder.onPacket(110, 1, 0, 'status', 20, 20, 0);
+    const { traffic, perDelivery } = reportOf(recorder, setting([0, 1, 2, 3]));
+    expect(traffic).toEqual([
+      { kind: 'rumor', packets: 2, bytes: 140 },
+      { kind: 'status', packets: 1, bytes: 20 },
+    ]);
+    const rule = { packets: 1, bytes: 70, bytesWithHeaders: 98 };
+    expect(perDelivery).toEqual({ rumors: 1, packets: 1.5, bytes: 80, bytesWithHeaders: 80 + 1.5 * 28, rule });
+  });
+
+  test('redundant is what arrived with rumors and brought nothing new; what was lost is not', () => {
+    const recorder = line();
+    for (const delay of [20, 20, 20, DROP]) recorder.onPacket(100, 0, 1, 'rumor', 60, delay, 1);
+    const { redundancy, lost } = reportOf(recorder, setting([0, 1, 2, 3]));
+    expect({ redundancy, lost }).toEqual({ redundancy: 0.5, lost: 1 });
+  });
+
+  test('rumors that came in one datagram are one useful datagram, and the same once more is none', () => {
+    const recorder = new Recorder(2);
+    for (const id of [1, 2]) recorder.onAccepted(0, 0, 'a', id, NO_NODE);
+    recorder.onPacket(0, 0, 1, 'bundle', 100, 20, 2);
+    for (const id of [1, 2]) recorder.onAccepted(20, 1, 'a', id, 0);
+    recorder.onPacket(30, 0, 1, 'bundle', 100, 20, 2);
+    expect(reportOf(recorder, setting([0, 1]))).toMatchObject({
+      redundancy: 0.5,
+      perDelivery: { rumors: 2, packets: 1 },
+    });
+  });
+
+  test('the load is told per node, with headers', () => {
+    const recorder = line();
+    for (let at = 0; at < 3; at++) recorder.onPacket(at, 0, 1, 'rumor', 72, 20, 1);
+    const { load } = reportOf(recorder, setting([0, 1, 2, 3]));
+    expect(load.packets).toMatchObject({ mean: 0.75, least: 0, most: 3 });
+    expect(load.bytes).toMatchObject({ most: 300 });
+  });
+
+  test('a rumor that is seen before its publication is still counted from it', () => {
+    const recorder = new Recorder(2);
+    recorder.onAccepted(130, 1, 'a', 1, 0);
+    recorder.onAccepted(100, 0, 'a', 1, NO_NODE);
+    expect([...deliveryTimes(recorder, [0, 1]).ages]).toEqual([0, 30]);
+  });
+
+  test('a node that comes back without its memory has to get everything again, counted from its return', () => {
+    const recorder = line();
+    recorder.onNodeChange(500, 2, 'crashed');
+    recorder.onNodeChange(700, 2, 'reborn');
+    expect(reportOf(recorder, setting([0, 1, 2])).residue).toBeCloseTo(1 / 3);
+    recorder.onAccepted(760, 2, 'a', 1, 1);
+    expect([...deliveryTimes(recorder, [2]).ages]).toEqual([60]);
+    expect(reportOf(recorder, setting([2])).spread.at(-1)).toEqual({ share: 1, ms: 60 });
+  });
+
+  test('what a publisher gets back from others, after it has lost its memory, is a delivery', () => {
+    const recorder = line();
+    recorder.onNodeChange(700, 0, 'reborn');
+    recorder.onAccepted(760, 0, 'a', 1, 1);
+    expect(deliveryTimes(recorder, [0, 1, 2]).meanDelay).toBeCloseTo((60 + 20 + 50) / 3);
+  });
+
+  test('a node that comes back with its memory is not given everything anew', () => {
+    const recorder = line();
+    recorder.onNodeChange(700, 2, 'restarted');
+    expect(reportOf(recorder, setting([0, 1, 2])).residue).toBe(0);
+  });
+
+  test('a node that joins later is counted from when it joined', () => {
+    const recorder = line();
+    recorder.onNodeChange(1_000, 9, 'added');
+    recorder.onAccepted(1_040, 9, 'a', 1, 1);
+    expect([...deliveryTimes(recorder, [9]).ages]).toEqual([40]);
+  });
+
+  test('what comes out of order or twice is told, with an example', () => {
+    const recorder = new Recorder(2);
+    recorder.onAccepted(0, 0, 'a', 1, NO_NODE);
+    recorder.onAccepted(5, 0, 'a', 2, NO_NODE);
+    recorder.onAccepted(10, 1, 'a', 2, 0);
+    recorder.onAccepted(11, 1, 'a', 2, 0);
+    const { disorder } = reportOf(recorder, setting([0, 1]));
+    expect(disorder.count).toBe(2);
+    expect(disorder.examples[0]).toEqual({ at: 10, node: 1, origin: 'a', id: 2, expected: 1 });
+  });
+
+  test('an id that was left out is no disorder where it is a route rumor’s, and is one once it turns out to be a text’s', () => {
+    const recorder = new Recorder(2);
+    recorder.onAccepted(0, 0, 'a', 2, NO_NODE);
+    recorder.onAccepted(9, 1, 'a', 2, 0);
+    expect(reportOf(recorder, setting([0, 1])).disorder.count).toBe(0);
+    recorder.onAccepted(20, 1, 'a', 5, 0);
+    expect(reportOf(recorder, setting([0, 1])).disorder.count).toBe(0);
+    recorder.onAccepted(21, 0, 'a', 4, NO_NODE);
+    expect(reportOf(recorder, setting([0, 1])).disorder).toEqual({
+      count: 1,
+      examples: [{ at: 20, node: 1, origin: 'a', id: 5, expected: 3 }],
+    });
+  });
+
+  test('of a network without rumors nothing is missing', () => {
+    expect(reportOf(new Recorder(3), setting([0, 1, 2]))).toMatchObject({ rumors: 0, residue: 0 });
+  });
+
+  test('a run that delivers nothing is not a cheap one: what it costs per delivery is infinite', () => {
+    const recorder = new Recorder(2);
+    recorder.onAccepted(0, 0, 'a', 1, NO_NODE);
+    for (const delay of [20, DROP]) recorder.onPacket(0, 0, 1, 'rumor', 60, delay, 1);
+    const costs = { packets: Infinity, bytes: Infinity, bytesWithHeaders: Infinity };
+    const { redundancy, perDelivery } = reportOf(recorder, setting([0, 1]));
+    expect({ redundancy, perDelivery }).toEqual({
+      redundancy: Infinity,
+      perDelivery: { rumors: Infinity, ...costs, rule: costs },
+    });
+  });
+});
+
+describe('the table of who holds what', () => {
+  test('a node that came back from its own descendant is one hop farther, and its descendants stay where they were', () => {
+    const recorder = line();
+    recorder.onNodeChange(500, 0, 'reborn');
+    recorder.onAccepted(600, 0, 'a', 1, 2);
+    expect([...recorder.deliveryTable.get('a', 1).hops()]).toEqual([3, 1, 2, 0]);
+  });
+
+  test('what is told before the acceptance of its deliverer gets its hops once that is told', () => {
+    const recorder = new Recorder(3);
+    recorder.onAccepted(150, 2, 'a', 1, 1);
+    recorder.onAccepted(120, 1, 'a', 1, 0);
+    recorder.onAccepted(100, 0, 'a', 1, NO_NODE);
+    expect([...recorder.deliveryTable.get('a', 1).hops()]).toEqual([0, 1, 2]);
+  });
+
+  test('hops are not known where the deliverer never reports the rumor, and go on from one that has lost its memory', () => {
+    const recorder = line();
+    recorder.onAccepted(150, 3, 'a', 1, 4);
+    expect(recorder.deliveryTable.get('a', 1).hops()[3]).toBeNaN();
+    expect(reportOf(recorder, setting([0, 1, 2, 3])).lastHop).toBeNaN();
+    const restarted = line();
+    restarted.onNodeChange(500, 2, 'reborn');
+    restarted.onAccepted(600, 3, 'a', 1, 2);
+    restarted.onAccepted(700, 2, 'a', 1, 3);
+    expect([...restarted.deliveryTable.get('a', 1).hops()]).toEqual([0, 1, 4, 3]);
+  });
+
+  test('nodes are equal where each holds what any of them holds', () => {
+    const { deliveryTable } = line();
+    expect([deliveryTable.isEqualAt([0, 1, 2]), deliveryTable.isEqualAt([3]), deliveryTable.isEqualAt([2, 3])]).toEqual(
+      [true, true, false],
+    );
+  });
+
+  test('it grows with the nodes', () => {
+    const recorder = new Recorder(1);
+    recorder.onAccepted(0, 0, 'a', 1, NO_NODE);
+    recorder.onAccepted(10, 4_000, 'a', 1, 0);
+    expect(recorder.deliveryTable.get('a', 1).acceptedAt(4_000)).toBe(10);
+  });
+
+  test('who held a rumor before losing its memory is kept only where that is asked for', () => {
+    const heldSince = (keepsFormerHolders?: boolean): number | undefined => {
+      const recorder = new Recorder(1, undefined, undefined, keepsFormerHolders);
+      recorder.onAccepted(10, 0, 'a', 1, NO_NODE);
+      recorder.onNodeChange(30, 0, 'reborn');
+      return recorder.deliveryTable.get('a', 1).heldSince(0, 20);
+    };
+    expect([heldSince(true), heldSince()]).toEqual([10, Number.POSITIVE_INFINITY]);
+  });
+
+  test('what does not fit is not kept', () => {
+    const recorder = new Recorder(10_000_000);
+    recorder.onAccepted(0, 0, 'a', 1, NO_NODE);
+    recorder.onAccepted(0, 0, 'a', 2, NO_NODE);
+    expect(recorder.deliveryTable.published).toHaveLength(1);
+  });
+
+  test('nor what does not fit since nodes have joined', () => {
+    const recorder = new Recorder(1);
+    recorder.onAccepted(0, 0, 'a', 1, NO_NODE);
+    recorder.onAccepted(0, 9_999_999, 'a', 1, 0);
+    recorder.onAccepted(0, 0, 'a', 2, NO_NODE);
+    expect(recorder.deliveryTable.published).toHaveLength(1);
+  });
+});
+
+test('over links that stay, hops and times are those of the shortest path', () => {
+  const history = new LinkHistory(linksBetween(5, [0, 1, 1, 2, 2, 3]));
+  expect([...history.hopsFrom(0)]).toEqual([0, 1, 2, 3, Number.POSITIVE_INFINITY]);
+  expect([...history.arrivalsFrom(0, 100, 20)]).toEqual([100, 120, 140, 160, Number.POSITIVE_INFINITY]);
+});
+
+test('a rumor waits for a link that comes later, and takes none that has gone', () => {
+  const history = new LinkHistory(linksBetween(3, [0, 1]));
+  history.onLinkChange(500, 1, 2, true);
+  history.onLinkChange(600, 1, 2, false);
+  history.onLinkChange(900, 2, 1, true);
+  history.onLinkChange(950, 0, 1, false);
+  expect([...history.arrivalsFrom(0, 100, 20)]).toEqual([100, 120, 520]);
+  expect([...history.arrivalsFrom(0, 650, 20)]).toEqual([650, 670, 920]);
+  expect([...history.arrivalsFrom(0, 960, 20)]).toEqual([960, Number.POSITIVE_INFINITY, Number.POSITIVE_INFINITY]);
+  expect([...history.hopsFrom(0)]).toEqual([0, 1, 2]);
+});
+
+test('a longer path that is there earlier counts, and so does a node that joined', () => {
+  const history = new LinkHistory(linksBetween(3, [0, 1, 1, 2]));
+  history.onLinkChange(300, 0, 2, true);
+  history.onLinkChange(400, 2, 3, true);
+  expect([...history.arrivalsFrom(0, 0, 10)]).toEqual([0, 10, 20, 410]);
+  expect([...history.hopsFrom(0)]).toEqual([0, 1, 1, 2]);
+});
+
+test('in a complete graph every node is one hop away, however many there are', () => {
+  const history = new LinkHistory(new CompleteGraph(100_000));
+  expect(history.size).toBe(100_000);
+  expect(Math.max(...history.hopsFrom(7).slice(0, 1_000))).toBe(1);
+});
+
+test('a percentile is a value that was measured', () => {
+  expect([0, 0.5, 0.9, 1].map((share) => percentile([1, 2, 3, 4], share))).toEqual([1, 2, 4, 4]);
+});
+
+test('of nothing there is no mean, no percentile and no distribution', () => {
+  expect([mean([]), percentile([], 0.5)]).toEqual([Number.NaN, Number.NaN]);
+  expect(distribution([])).toBeUndefined();
+});
+
+test('a distribution does not depend on the order of the values', () => {
+  expect(distribution([3, 1, 2])).toEqual(distribution([1, 2, 3]));
+  expect(distribution([3, 1, 2])).toMatchObject({ mean: 2, least: 1, median: 2, most: 3 });
+});
+
+test('coverage tells when a share was there, and how it grew', () => {
+  const ages = [0, 30, 30, 30, 30];
+  expect([0.1, 0.5, 0.51].map((share) => timeToShare(ages, share, 10))).toEqual([0, 30, undefined]);
+  expect(coverageOver([...ages, 60, 60, 60, 60, 60], 10).shares).toEqual([
+    ...new Array<number>(29).fill(0.1),
+    ...new Array<number>(30).fill(0.5),
+    1,
+  ]);
+});

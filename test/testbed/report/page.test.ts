@@ -1,0 +1,215 @@
+import { expect, test } from 'vitest';
+import { mean } from '../../../src/testbed/recording/statistics.js';
+import { type ChartData, collectChartData } from '../../../src/testbed/report/chart-data.js';
+import { compareRules, type RuleRuns } from '../../../src/testbed/report/comparison.js';
+import { comparisonToJson, csvRowsOf } from '../../../src/testbed/report/exports.js';
+import { comparisonPage } from '../../../src/testbed/report/html/comparison-page.js';
+import { reportPage } from '../../../src/testbed/report/html/sections.js';
+import { provenanceOf } from '../../../src/testbed/report/provenance.js';
+import type { RecordedNetwork, ScenarioRun } from '../../../src/testbed/report/results.js';
+import { curveOf, numberOf, summarise } from '../../../src/testbed/report/results.js';
+import { runAll } from '../../../src/testbed/runner/run-all.js';
+import { EMPTY_SCENARIO, type Scenario } from '../../../src/testbed/scenario/scenario.js';
+import type { Workload } from '../../../src/testbed/scenario/workload.js';
+import { openScenario } from '../../support/scenarios.js';
+
+/** So many messages of n1, one after another. */
+function messagesOf(messages: number, text?: string): Workload {
+  return {
+    from: ['n1'],
+    process: { kind: 'constant', every: 100 },
+    start: 0,
+    end: undefined,
+    messages,
+    size: undefined,
+    text,
+  };
+}
+
+const SCENARIO: Scenario = {
+  ...EMPTY_SCENARIO,
+  name: 'twelve in a ring',
+  engine: 'emulated',
+  seed: 7,
+  nodes: Array.from({ length: 12 }, (_, node) => ({ name: `n${node + 1}` })),
+  topology: 'ring',
+  links: [{ on: { links: 'all' }, fault: { kind: 'delay', distribution: 'constant', ms: 20 } }],
+  warmUp: 1_000,
+  workload: [messagesOf(1, '<fire> & smoke')],
+  notes: ['left out: <nothing>'],
+  end: { kind: 'converged', within: 60_000 },
+  assertions: [{ kind: 'noneLost' }],
+};
+const COMPARED: Scenario = {
+  ...SCENARIO,
+  name: 'twelve <nodes>',
+  topology: 'regular:4',
+  workload: [messagesOf(20)],
+  assertions: [],
+};
+/** Nothing arrives. */
+const SILENT: Partial<Scenario> = {
+  links: [{ on: { links: 'all' }, fault: { kind: 'cut' } }],
+  end: { kind: 'at', ms: 3_000 },
+};
+
+async function playRule(spreading: string, changes: Partial<Scenario> = {}, seed = 1, runs = 2): Promise<RuleRuns> {
+  const scenario = { ...COMPARED, spreading, ...changes };
+  const gathered: ChartData[] = [];
+  const onRunEnd = (network: RecordedNetwork) => void gathered.push(collectChartData(network));
+  const played = await runAll(scenario, { engine: 'emulated', seed, runs, onRunEnd });
+  return { title: spreading, scenario, ...played, chartData: gathered[0], samples: [] };
+}
+
+const play = (scenario: Scenario, runs = 1): Promise<RuleRuns> => playRule('tree', scenario, 7, runs);
+
+const pageOf = (rule: RuleRuns): string =>
+  reportPage(rule, provenanceOf('', rule.scenario, [['ring <7>.yaml', Buffer.from('topology: ring # <all>')]]));
+
+/** What most tests look at. */
+const [RING, TREE, MONGERING] = [await play(SCENARIO), await playRule('tree'), await playRule('mongering')];
+
+const pictures = (html: string): string[] =>
+  [...html.matchAll(/<svg [^>]*aria-label="([^"]*)"/g)].map(([, label]) => label as string);
+
+test('a page shows the outcome, coverage, traffic, load, hops, the infection tree, the network and its graph, and needs no other file', () => {
+  const html = pageOf(RING);
+  expect(pictures(html)).toEqual([
+    'Share of the deliveries over time',
+    'Datagrams per delivery',
+    'How many nodes sent how many datagrams',
+    'How many deliveries were so many links from the source',
+    'The tree along which the rumor spread',
+    'The network, each node by when it was reached',
+  ]);
+  expect(html).toContain('PASS: kept in 1 run.');
+  expect(html).not.toMatch(/(src|href)=|url\(|@import/);
+});
+
+test('the lower bounds stand beside what was measured: six hops of 20 ms, one rumor for each delivery', () => {
+  const html = pageOf(RING);
+  expect(html).toContain('lower bound 120 ms');
+  expect(html).toContain('less than one rumor sent per delivery; here it was 1.');
+});
+
+test('several runs are told by their mean, their band and each by its seed', async () => {
+  const html = pageOf(await play(SCENARIO, 3));
+  expect(html).toContain('Mean of 3 runs');
+  expect(html).toContain('class="band"');
+  for (const seed of [7, 8, 9]) expect(html).toContain(`<tr><td>${seed}</td><td>PASS</td>`);
+});
+
+test('what names and texts contain does not become markup', async () => {
+  const scenario = { ...SCENARIO, name: '<script>', nodes: SCENARIO.nodes.map(({ name }) => ({ name: `<b>${name}` })) };
+  const html = pageOf(
+    await play({ ...scenario, workload: [{ ...SCENARIO.workload[0], from: ['<b>n1'] }] } as Scenario),
+  );
+  expect(html).not.toMatch(/<script|<b>|<7>/);
+});
+
+test('a run in which nothing was published has a page too', async () => {
+  const html = pageOf(await play({ ...SCENARIO, workload: [], end: { kind: 'at', ms: 2_000 } }));
+  expect(html).toContain('FAIL: broken in 1 of 1 run.');
+  expect(html).not.toMatch(/NaN|Infinity|undefined/);
+});
+
+test('the better value is the smaller one, and of equal ones none', () => {
+  const best = (rules: Parameters<typeof compareRules>[0]) =>
+    compareRules(rules).map(({ values }) => values.map(({ isBest }) => isBest));
+  const byName = new Map(
+    compareRules([TREE, MONGERING]).map((row) => [row.measure.name, row.values.map(({ isBest }) => isBest)]),
+  );
+  expect(byName.get('rumors per delivery')).toEqual([true, false]);
+  expect(best([TREE, TREE]).flat()).not.toContain(true);
+});
+
+test('a rule by which some never have everything is worse than any that takes long', async () => {
+  const rows = compareRules([await playRule('tree', SILENT), MONGERING]);
+  expect(rows.find(({ measure }) => measure.name === 'time to 100 %')?.values).toMatchObject([
+    { text: 'never', isBest: false },
+    { isBest: true },
+  ]);
+});
+
+test('a median says how many runs never have everything', async () => {
+  const silent = await playRule('tree', SILENT);
+  const row = compareRules([{ ...TREE, runs: [...TREE.runs, silent.runs[0]] }]).find(
+    ({ measure }) => measure.name === 'time to 100 %',
+  );
+  expect(row?.values[0]?.text).toMatch(/^[\d,]+ ms \(1 never\)$/);
+  const { timeTo100 } = summarise([TREE.runs[0], silent.runs[0], silent.runs[0]]).numbers;
+  expect(timeTo100).toMatchObject({ median: Number.POSITIVE_INFINITY, runs: 1 });
+});
+
+test('the page has a curve and an infection tree of each rule, and needs no other file', () => {
+  const html = comparisonPage([TREE, { ...MONGERING, title: './<own>.ts' }], provenanceOf('', COMPARED, []));
+  expect(html.match(/<g class="rule[01]">/g)).toHaveLength(2);
+  expect(html.match(/aria-label="The tree along which the rumor spread"/g)).toHaveLength(2);
+  expect(html).toContain('lower bound');
+  expect(html).not.toMatch(/(src|href)=|url\(|@import|<own>|<nodes>|NaN|Infinity|undefined/);
+});
+
+test('a node that lacks something is marked on the map, and a row of CSV has the way and the times of a delivery', async () => {
+  const { chartData } = await play({ ...SCENARIO, ...SILENT });
+  expect(chartData?.map?.nodes.map(({ reached }) => reached)).toEqual([0, ...new Array<undefined>(11).fill(undefined)]);
+  const network = await openScenario(SCENARIO, { seed: 7 });
+  await network.run();
+  const rows = [...csvRowsOf(network, { seed: 7 } as ScenarioRun, true)];
+  expect(rows).toHaveLength(1 + 12);
+  expect(rows[0]).toMatch(
+    /^# peerster .*\nseed,engine,spreading,origin,id,node,from,published_ms,accepted_ms,age_ms,hops\n$/,
+  );
+  expect(rows.slice(1, 4)).toEqual([
+    '7,emulated,tree,n1,1,n1,,1000,1000,0,0\n',
+    '7,emulated,tree,n1,1,n2,n1,1000,1020,20,1\n',
+    '7,emulated,tree,n1,1,n3,n2,1000,1040,40,2\n',
+  ]);
+});
+
+test('rows of CSV have the ages of which the report has the mean, also of a node that lost its memory; one that is down has none', async () => {
+  const timeline: Scenario['timeline'] = [
+    { at: 1_000, action: { do: 'crash', nodes: ['n2', 'n3'] } },
+    { at: 2_000, action: { do: 'restart', nodes: ['n2'], memory: 'lost' } },
+  ];
+  const network = await openScenario({ ...SCENARIO, timeline, end: { kind: 'at', ms: 4_000 } }, { seed: 7 });
+  const { report } = await network.run();
+  const rows = [...csvRowsOf(network, { seed: 7 } as ScenarioRun, false)].map((row) => row.split(','));
+  const ages = rows.flatMap(([, , , , , , from, , , age]) => (from === '' || age === '' ? [] : [Number(age)]));
+  expect([rows.length, ages.length]).toEqual([12, 10]);
+  expect(mean(ages)).toBeCloseTo(report.meanDelay as number);
+});
+
+test('the numbers of a run have its times, and a run that is over early keeps what it delivered', async () => {
+  const [{ report }] = (
+    await play({ ...SCENARIO, nodes: Array.from({ length: 50 }, (_, node) => ({ name: `n${node + 1}` })) })
+  ).runs;
+  const times = report.coverage.map(({ share, ms }) => [share, ms]);
+  expect(times).toEqual(expect.arrayContaining([0.5, 0.95, 0.99, 1].map((share) => [share, expect.any(Number)])));
+  for (const [name, share] of [
+    ['timeTo50', 0.5],
+    ['timeTo95', 0.95],
+    ['timeTo99', 0.99],
+    ['timeTo100', 1],
+  ] as const)
+    expect([share, numberOf(report, name)]).toEqual(times.find(([each]) => each === share));
+  expect(numberOf(report, 'timeTo95')).toBeLessThan(numberOf(report, 'timeTo99'));
+  const slow = { ...report, curve: { step: 2 * report.curve.step, shares: report.curve.shares } };
+  expect(curveOf([{ report }, { report: slow }]).mean.at(-1)).toBe(1);
+  const immediate = { ...report, curve: { step: 0, shares: [1] } };
+  expect(curveOf([{ report }, { report: immediate }]).mean[0]).toBeGreaterThanOrEqual(0.5);
+});
+
+test('a comparison fails if one of its rules does', async () => {
+  const assertions: Scenario['assertions'] = [{ kind: 'noneLost' }];
+  const rules = [
+    await playRule('tree', { assertions }),
+    await playRule('mongering', { ...SILENT, assertions }),
+  ] as const;
+  expect(JSON.parse(comparisonToJson(rules, provenanceOf('peerster', SCENARIO, [])))).toMatchObject({
+    outcome: 'FAIL',
+    rules: [
+      { spreading: { rule: 'tree' }, outcome: 'PASS' },
+      { spreading: { rule: 'mongering' }, outcome: 'FAIL' },
+    ],
+  });
+});

@@ -1,0 +1,119 @@
+import { expect, test } from 'vitest';
+import { formatResults } from '../../../src/cli/network/run/reports.js';
+import type { Result, Violation } from '../../../src/testbed/checker/result.js';
+import type { NetworkReport } from '../../../src/testbed/recording/network-report.js';
+import type { RuleRuns } from '../../../src/testbed/report/comparison.js';
+import { runsToJunit } from '../../../src/testbed/report/exports.js';
+import { requirementsSection } from '../../../src/testbed/report/html/sections.js';
+import { outcomeOf, passRateOf, type ScenarioRun, trafficPerDelivery } from '../../../src/testbed/report/results.js';
+import { EMPTY_SCENARIO } from '../../../src/testbed/scenario/scenario.js';
+import { PEERSTER_AS_EXTERNAL } from '../../support/external-program.js';
+
+function broken(node: string): Violation {
+  const evidence = [{ at: 1_400, from: 'n1', to: node, summary: 'rumor {}', bytes: '1200' }];
+  const printed = [{ at: 1_401, text: `RUMOR, says ${node}` }];
+  return {
+    requirement: 'G5',
+    statement: 'a rumor is answered',
+    node,
+    at: 1_500,
+    description: 'answered nothing',
+    count: 2,
+    evidence,
+    printed,
+  };
+}
+
+const result: Result = {
+  outcome: 'FAIL',
+  reasons: ['n4 has ended:\n  panic', 'G5: n2 answered nothing', 'G5: n3 answered nothing'],
+  failures: ['n4 has ended:\n  panic'],
+  violations: [broken('n2'), broken('n3')],
+  checked: { G5: 7 },
+  machine: undefined,
+};
+const run = { seed: 1, seconds: 1, assertionResults: [], result } as unknown as ScenarioRun;
+const rule = {
+  scenario: EMPTY_SCENARIO,
+  engine: 'processes',
+  runs: [run],
+  rate: passRateOf(['FAIL']),
+} as unknown as RuleRuns;
+
+test('a failure is shown in whatever words', () => {
+  const failures = ['G5: n2 has failed in its own words'];
+  const reasons = [...failures, ...result.reasons.slice(1)];
+  const failed: RuleRuns = { ...rule, runs: [{ ...run, result: { ...result, failures, reasons } }] };
+  expect(formatResults(failed)).toContain(`  ${failures[0]}`);
+});
+
+test('the table shows of the first node that broke a requirement what it got and printed', () => {
+  expect(formatResults(rule)).toEqual([
+    'outcome  FAIL',
+    '  requirements kept, by times seen: G5 7',
+    '  n4 has ended:\n      panic',
+    '  G5  n2 answered nothing (1.500 s, seen 2 times)',
+    '      docs/protocol.md G5: a rumor is answered',
+    '      1.400 s  n1 -> n2  rumor {}',
+    '      1.401 s  n2 printed  RUMOR, says n2',
+    '  G5  n3 answered nothing (1.500 s, seen 2 times)',
+    '',
+  ]);
+});
+
+test('JUnit XML has a case for programs that run to the end', () => {
+  const scenario = { ...EMPTY_SCENARIO, programs: [{ nodes: ['*'], program: PEERSTER_AS_EXTERNAL }] };
+  expect(runsToJunit({ ...rule, scenario })).toMatch(
+    /name="the programs run to the end"[^>]*>\s*<failure message="n4 has ended:">n4 has ended:\n {2}panic<\/failure>/,
+  );
+  expect(runsToJunit({ ...rule, runs: [{ ...run, result: { ...result, failures: [] } }] })).not.toContain('to the end');
+});
+
+test('JUnit XML and the page show it of all', () => {
+  const shown = [runsToJunit(rule), requirementsSection(rule)?.content];
+  for (const text of shown)
+    for (const node of ['n2', 'n3'])
+      expect(text).toMatch(new RegExp(`1\\.401 s.*${node} printed.*RUMOR, says ${node}`));
+});
+
+test('JUnit XML has an error and no failure where the machine was not fit to decide', () => {
+  const invalid = { ...run, result: { ...result, outcome: 'INVALID' as const } };
+  expect(runsToJunit({ ...rule, runs: [invalid] })).toContain('tests="1" failures="0" errors="1"');
+});
+
+test('a rate has the interval of Wilson, which also few runs and all or none have', () => {
+  const runs = (passed: number, failed: number, invalid = 0) => [
+    ...Array.from({ length: passed }, () => 'PASS' as const),
+    ...Array.from({ length: failed }, () => 'FAIL' as const),
+    ...Array.from({ length: invalid }, () => 'INVALID' as const),
+  ];
+  // Values of Brown, Cai and DasGupta's formula (2001), by hand.
+  expect(passRateOf(runs(45, 5))).toMatchObject({ passed: 45, failed: 5, share: 0.9 });
+  expect(passRateOf(runs(45, 5)).low).toBeCloseTo(0.7864, 3);
+  expect(passRateOf(runs(45, 5)).high).toBeCloseTo(0.9565, 3);
+  expect(passRateOf(runs(10, 0)).low).toBeCloseTo(0.7225, 3);
+  expect(passRateOf(runs(10, 0)).high).toBe(1);
+  expect(passRateOf(runs(3, 0, 2))).toMatchObject({ passed: 3, invalid: 2, share: 1 });
+  expect(passRateOf(runs(0, 0, 2)).share).toBeUndefined();
+  expect([runs(3, 0), runs(3, 0, 1), runs(3, 1, 1)].map((all) => outcomeOf(passRateOf(all)))).toEqual([
+    'PASS',
+    'INVALID',
+    'FAIL',
+  ]);
+});
+
+test('what the spreading rule costs stands apart from what nodes send by themselves; each datagram has 28 bytes of headers', () => {
+  const traffic = ['rumor', 'rule_message', 'status'].map((kind) => ({ kind, packets: 6, bytes: 600 }));
+  const report = { traffic, deliveries: 2 } as unknown as NetworkReport;
+  expect(trafficPerDelivery([{ report }]).slice(-3)).toEqual([
+    { kind: 'of the rule', packets: 6, bytes: 600, bytesWithHeaders: 768 },
+    { kind: 'of the node', packets: 3, bytes: 300, bytesWithHeaders: 384 },
+    { kind: 'all', packets: 9, bytes: 900, bytesWithHeaders: 1_152 },
+  ]);
+  const costOf = (...deliveries: number[]) =>
+    trafficPerDelivery(
+      deliveries.map((each) => ({ report: { traffic, deliveries: each } as unknown as NetworkReport })),
+    ).at(-1)?.packets;
+  expect(costOf(2, 0), 'what a run without deliveries sent is paid for by those of the others').toBe(18);
+  expect(costOf(0), 'without any it is what was sent').toBe(18);
+});

@@ -1,0 +1,221 @@
+import { describe, expect, test } from 'vitest';
+import { Random } from '../../../src/core/protocol/random.js';
+import {
+  estimateMedian,
+  isPreciseEnough,
+  LEAST_RUNS,
+  mediansOf,
+  SWEEP_MEASURES,
+  type SweepCombination,
+  type SweepParameter,
+  type SweepResults,
+  type SweepRun,
+} from '../../../src/testbed/report/sweep/measures.js';
+import { layOutCharts, mediansCsv, placeValues, sweepPage } from '../../../src/testbed/report/sweep/page.js';
+import { cellsOf } from '../../../src/testbed/runner/sweep/sweep-folder.js';
+
+/** A run in which every measure has the same value. */
+function runOf(value: number, outcome: SweepRun['outcome'] = 'PASS'): SweepRun {
+  return {
+    seed: 1,
+    outcome,
+    broken: [],
+    measures: Object.fromEntries(SWEEP_MEASURES.map(({ column }) => [column, value])) as SweepRun['measures'],
+  };
+}
+
+/** A sweep over all combinations of these parameters, with `runs` made by `play`. */
+function sweepOf(
+  parameters: Readonly<Record<string, readonly string[]>>,
+  play: (values: readonly string[], run: number) => SweepRun,
+  runs = 10,
+): SweepResults {
+  const named: readonly SweepParameter[] = Object.entries(parameters).map(([name, values]) => ({
+    name,
+    column: name,
+    values,
+    cells: cellsOf(values).cells,
+  }));
+  const combinations = named.reduce<readonly (readonly string[])[]>(
+    (before, { values }) => before.flatMap((each) => values.map((value) => [...each, value])),
+    [[]],
+  );
+  const played: readonly SweepCombination[] = combinations.map((values) => ({
+    values,
+    runs: Array.from({ length: runs }, (_, run) => play(values, run)),
+  }));
+  return { title: 'a <sweep>', provenance: 'peerster 0.0.0', parameters: named, combinations: played };
+}
+
+const upTo = (count: number): readonly number[] => Array.from({ length: count }, (_, at) => at + 1);
+
+/** The probability that a coin shows heads exactly `heads` times. */
+function binomial(flips: number, heads: number): number {
+  return upTo(heads).reduce((product, at) => (product * (flips - heads + at)) / at, 0.5 ** flips);
+}
+
+describe('the interval of a median', () => {
+  test('is the narrowest that misses the true median at most once in twenty times', () => {
+    for (let count = 6; count <= 60; count++) {
+      const { interval } = estimateMedian(upTo(count));
+      const missed = (beyond: number) => 2 * upTo(beyond).reduce((sum, heads) => sum + binomial(count, heads - 1), 0);
+      expect(missed(interval?.low ?? 0)).toBeLessThanOrEqual(0.05);
+      expect(missed((interval?.low ?? 0) + 1)).toBeGreaterThan(0.05);
+    }
+  });
+
+  test('needs six values', () => {
+    expect(estimateMedian([3, 1, 2, 5, 4])).toEqual({ value: 3, mean: 3, interval: undefined });
+  });
+
+  test('takes a run that never got there for the slowest', () => {
+    const { value, interval } = estimateMedian([...upTo(20), ...new Array<number>(10).fill(Number.POSITIVE_INFINITY)]);
+    expect([value, interval]).toEqual([15, { low: 10, high: Number.POSITIVE_INFINITY }]);
+  });
+
+  test('exists for as many runs as one likes', () => {
+    const { interval } = estimateMedian(upTo(100_000));
+    expect([interval?.low, interval?.high]).toEqual([49_690, 50_311]);
+  });
+});
+
+/** Runs until they are enough, of at most 1,000. */
+function playUntilPrecise(draw: () => number, share: number): readonly SweepRun[] {
+  const runs: SweepRun[] = [];
+  while (runs.length < 1_000 && !isPreciseEnough(runs, share)) runs.push(runOf(draw()));
+  return runs;
+}
+
+const valuesOf = (runs: readonly SweepRun[]): readonly number[] => runs.map(({ measures }) => measures.time_to_100_ms);
+
+test('ends with an interval as narrow as was asked for', () => {
+  const random = new Random(1);
+  const runs = playUntilPrecise(() => 100 + 100 * random.fraction(), 0.05);
+  const { value, interval } = estimateMedian(valuesOf(runs));
+  expect(runs.length).toBeLessThan(1_000);
+  expect(((interval?.high ?? 0) - (interval?.low ?? 0)) / 2).toBeLessThanOrEqual(0.05 * value);
+});
+
+test('does not end early because the first runs are alike', () => {
+  expect(playUntilPrecise(() => 100, 0.05)).toHaveLength(LEAST_RUNS);
+});
+
+test('takes for settled what no run ever reaches', () => {
+  expect(playUntilPrecise(() => Number.POSITIVE_INFINITY, 0.05)).toHaveLength(LEAST_RUNS);
+});
+
+// A sweep that ends when its interval happens to be narrow has it in the wrong place more often than one in twenty times. Not much more often here.
+test.each([
+  ['even', (share: number) => 100 + 100 * share, 150],
+  ['long-tailed', (share: number) => 100 - 50 * Math.log(1 - share), 100 + 50 * Math.LN2],
+])('nine of ten intervals hold the true median where times are %s', (_, draw, median) => {
+  const random = new Random(7);
+  const sweeps = Array.from(
+    { length: 100 },
+    () => estimateMedian(valuesOf(playUntilPrecise(() => draw(random.fraction()), 0.05))).interval,
+  );
+  const right = sweeps.filter(
+    (interval) => interval !== undefined && interval.low <= median && median <= interval.high,
+  );
+  expect(right.length).toBeGreaterThan(90);
+});
+
+const PARAMETERS = { loss: ['0', '5%', '20%'], spreading: ['tree', 'mongering'], topology: ['ring', 'line'] };
+const pageOf = (...sweep: Parameters<typeof sweepOf>): string => sweepPage(mediansOf(sweepOf(...sweep)));
+const count = (text: string, part: RegExp): number => text.match(part)?.length ?? 0;
+
+test('a measure has a picture for each value of a third parameter, with a line for each of a second and a mark for each of the first', () => {
+  const page = pageOf(PARAMETERS, (_, run) => runOf(100 + run));
+  const pictures = SWEEP_MEASURES.length * 2;
+  expect(count(page, /<figure>/g)).toBe(pictures);
+  expect(count(page, /class="trend"/g)).toBe(pictures * 2);
+  expect(count(page, /class="whisker"/g)).toBe(pictures * 2 * 3);
+});
+
+test('a page needs no other file, and shows names as they are', () => {
+  const page = pageOf({ spreading: ['tree', './<own>.ts'] }, (_, run) => runOf(run));
+  expect(
+    page.replace(/<script>.*<\/script>/s, '').match(/(src|href)=|url\(|@import|<own>|<sweep>|NaN|Infinity|undefined/),
+  ).toBeNull();
+});
+
+test('where half of the runs never get there the mark is hollow, and the line has a gap', () => {
+  const page = pageOf({ loss: ['0', '50%', '90%'] }, ([loss], run) =>
+    runOf(loss === '90%' ? Number.POSITIVE_INFINITY : 100 + run),
+  );
+  expect(count(page, /class="never"/g)).toBe(SWEEP_MEASURES.length);
+  expect(page).toContain('never');
+  expect(page.match(/NaN|Infinity/)).toBeNull();
+});
+
+test('where no run ever gets there the marks stand at the upper edge, as the page says', () => {
+  const heightsOf = (value: number) =>
+    [
+      ...pageOf({ loss: ['0', '5%'] }, () => runOf(value)).matchAll(
+        /class="(?:dot|never)" transform="translate\(\S+ (\S+)\)"/g,
+      ),
+    ].map(([, y]) => y);
+  expect(new Set(heightsOf(Number.POSITIVE_INFINITY))).toEqual(new Set(heightsOf(100)));
+});
+
+test('the share of runs that passed is shown where some did not', () => {
+  const play = (outcome: 'PASS' | 'FAIL') =>
+    pageOf({ loss: ['0', '5%'] }, (_, run) => runOf(run, run === 0 ? outcome : 'PASS'));
+  expect(play('PASS')).not.toContain('Runs that passed');
+  expect(play('FAIL')).toContain('Runs that passed');
+  expect(play('FAIL')).toContain('2 runs failed');
+});
+
+test('the medians are a table with the columns of the runs, and the bounds of each interval', () => {
+  const [heads, first, ...others] = mediansCsv(mediansOf(sweepOf(PARAMETERS, (_, run) => runOf(run), 20)))
+    .trim()
+    .split('\n')
+    .map((line) => line.split(','));
+  const row = Object.fromEntries((heads ?? []).map((head, at) => [head, first?.[at]]));
+  expect(others).toHaveLength(3 * 2 * 2 - 1);
+  expect(row).toMatchObject({
+    loss: '0',
+    spreading: 'tree',
+    topology: 'ring',
+    runs: '20',
+    passed: '20',
+    passed_share: '1',
+  });
+  expect([first, ...others].map((cells) => cells?.[0])).toEqual(
+    ['0', '0.05', '0.2'].flatMap((loss) => new Array<string>(4).fill(loss)),
+  );
+  expect(['', '_low', '_high', '_mean'].map((end) => row[`time_to_100_ms${end}`])).toEqual(['9', '5', '14', '9.5']);
+});
+
+const parameters = (...all: readonly (readonly string[])[]) =>
+  all.map((values, place) => ({ name: `p${place}`, column: `p${place}`, values, cells: cellsOf(values).cells }));
+
+test('the parameter with most values goes across, the next one is the lines', () => {
+  expect(layOutCharts(parameters(['a', 'b'], ['1', '2', '3'], ['x', 'y', 'z', 'w']))).toEqual({
+    across: 2,
+    lines: 1,
+    panels: [0],
+  });
+});
+
+test('of two with as many values the one with numbers goes across', () => {
+  expect(layOutCharts(parameters(['a', 'b'], ['5 ms', '10 ms']))).toEqual({ across: 1, lines: 0, panels: [] });
+});
+
+test('a parameter with more values than there are colours becomes pictures', () => {
+  const many = Array.from({ length: 8 }, (_, at) => String(at));
+  expect(layOutCharts(parameters(many, many, ['a', 'b']))).toEqual({ across: 0, lines: 2, panels: [1] });
+});
+
+test('nothing is drawn where nothing is varied', () => {
+  expect(layOutCharts(parameters(['a']))).toBeUndefined();
+});
+
+test('numbers stand to scale unless that puts them onto one another', () => {
+  const [low, middle, high] = placeValues(cellsOf(['0', '5%', '0.2']).cells) as [number, number, number];
+  expect((middle - low) / (high - low)).toBeCloseTo(0.25);
+  const [long, short, medium] = placeValues(cellsOf(['1 s', '500 ms', '750 ms']).cells) as [number, number, number];
+  expect((medium - short) / (long - short)).toBeCloseTo(0.5);
+  const [first, second, third] = placeValues(['10', '100', '10000']) as [number, number, number];
+  expect(second - first).toBeCloseTo(third - second);
+});

@@ -1,0 +1,278 @@
+import * as fc from 'fast-check';
+import { describe, expect, it, onTestFinished, vi } from 'vitest';
+import {
+  Board,
+  type BoardCaptions,
+  drawBoard,
+  type Frame,
+  fit,
+  type Line,
+  plainText,
+  type Style,
+  span,
+  wrap,
+} from '../../../src/testbed/report/terminal/board.js';
+import { ENTER, LEAVE, liveDisplay, repaint, terminalScreen } from '../../../src/testbed/report/terminal/display.js';
+import { framesToSvg, timedTexts } from '../../../src/testbed/report/terminal/recording.js';
+
+const styles: Style[] = ['plain', 'dim', 'held', 'cut'];
+const spans = fc.record({ text: fc.constantFrom('a', 'bc', '●', ' ', '  d', 'e '), style: fc.constantFrom(...styles) });
+const frames = fc.array(fc.array(fc.array(spans, { maxLength: 6 }), { maxLength: 5 }), { minLength: 1, maxLength: 8 });
+const plain = (text: string): Line => [span(text)];
+
+/** What a terminal shows after these bytes: enough of one for what is written here. */
+class Emulator {
+  private rows: string[] = [];
+  private row = 0;
+
+  write(text: string): void {
+    const visible = text.replaceAll('\u001b', '¤');
+    for (const [, move, erase, style, rest] of visible.matchAll(/¤\[(\d+);1H|¤\[(K|2J)|¤\[([\d;?]*[mhl])|([^¤]+)/g)) {
+      if (move !== undefined) this.rows[(this.row = Number(move) - 1)] = '';
+      else if (erase === '2J') this.rows = [];
+      else if (style === undefined && rest !== undefined) this.rows[this.row] += rest;
+    }
+  }
+
+  get shown(): string[] {
+    return Array.from(this.rows, (row) => (row ?? '').trimEnd());
+  }
+}
+
+const trimmed = (frame: Frame) => frame.map((line) => plainText(line).trimEnd());
+const withoutEmptyEnd = (lines: readonly string[]) => lines.slice(0, lines.findLastIndex((line) => line !== '') + 1);
+
+describe('terminal', () => {
+  it('repainting only what differs shows the same as painting everything', () => {
+    fc.assert(
+      fc.property(frames, (film) => {
+        const terminal = new Emulator();
+        let before: Frame = [];
+        for (const frame of film) {
+          terminal.write(repaint(before, frame));
+          before = frame;
+          expect(withoutEmptyEnd(terminal.shown)).toEqual(withoutEmptyEnd(trimmed(frame)));
+        }
+      }),
+    );
+  });
+
+  it('a picture that has not changed costs not a byte', () => {
+    expect(repaint([plain('a'), plain('b')], [plain('a'), plain('b')])).toBe('');
+    expect(repaint([plain('a'), plain('b')], [plain('a'), plain('c')])).toBe('\u001b[2;1Hc\u001b[K');
+  });
+
+  it('a screen takes the terminal over, gives it back, and leaves the last picture', () => {
+    const written: string[] = [];
+    const screen = terminalScreen({ columns: 80, rows: 24, write: (text) => written.push(text) });
+    screen.show([plain('first')], 0);
+    screen.show([plain('last')], 0);
+    screen.close();
+    expect(written[0]).toBe(ENTER);
+    expect(written.at(-1)).toBe(`${LEAVE}last\n`);
+  });
+
+  it('after a change of size everything is painted again', () => {
+    const written: string[] = [];
+    const terminal = { columns: 80, rows: 24, write: (text: string) => written.push(text) };
+    const screen = terminalScreen(terminal);
+    screen.show([plain('same')], 0);
+    terminal.columns = 100;
+    screen.show([plain('same')], 0);
+    expect(written.at(-1)).toBe('\u001b[2J\u001b[1;1Hsame\u001b[K');
+  });
+});
+
+it('a live display paints ten times a second until it is closed, and then gives the screen back', () => {
+  vi.useFakeTimers();
+  onTestFinished(() => void vi.useRealTimers());
+  const painted: string[] = [];
+  const screen = { size: () => SIZE, show: () => void painted.push('frame'), close: () => void painted.push('closed') };
+  const display = liveDisplay(new Board(names(2)), () => 0, screen, 'a test');
+  vi.advanceTimersByTime(200);
+  display.close();
+  vi.advanceTimersByTime(1_000);
+  expect(painted).toEqual(['frame', 'frame', 'frame', 'closed']);
+});
+
+describe('recording', () => {
+  it('the pieces that are there at a time make up the picture of that time', () => {
+    fc.assert(
+      fc.property(frames, (film) => {
+        const found = timedTexts(
+          film.map((frame, at) => ({ at, frame })),
+          film.length,
+        );
+        for (const [at, frame] of film.entries()) {
+          const rows = frame.map((line) => Array.from(plainText(line), () => ' '));
+          for (const piece of found.filter(({ from, until }) => from <= at && at < until)) {
+            Array.from(piece.text).forEach(
+              (character, index) => ((rows[piece.row] as string[])[piece.column + index] = character),
+            );
+          }
+          expect(rows.map((row) => row.join('').trimEnd())).toEqual(trimmed(frame));
+        }
+      }),
+    );
+  });
+
+  it('what stays is there once, however long the film', () => {
+    const film = Array.from({ length: 50 }, (_, at) => ({ at, frame: [plain('stays')] }));
+    expect(timedTexts(film, 60)).toEqual([{ row: 0, column: 0, text: 'stays', style: 'plain', from: 0, until: 60 }]);
+  });
+
+  it('the film is one SVG whose last picture needs no animation', () => {
+    const shots = [
+      { at: 0, frame: [plain('<first> & "quoted"')] },
+      { at: 1_000, frame: [plain('last')] },
+    ];
+    const svg = framesToSvg(shots, { columns: 80, rows: 24 }, 'a <film>');
+    expect(svg).toMatch(/^<svg xmlns=.* aria-label="a &lt;film&gt;">/);
+    expect(svg).toContain(
+      'class="k0 h"><text x="14.0" y="28" textLength="151.2" class="plain">&lt;first&gt; &amp; &quot;quoted&quot;</text>',
+    );
+    expect(svg).toContain('class="k1"><text');
+    expect(svg).toContain('@keyframes k1{0%{opacity:0}16.667%{opacity:1}}');
+  });
+});
+
+const SIZE = { columns: 80, rows: 24 };
+const SCENE: BoardCaptions = {
+  title: 'Peerster: a test',
+  explanation: 'Something happens.',
+  sides: undefined,
+  footer: [],
+};
+const names = (count: number) => Array.from({ length: count }, (_, node) => `n${node + 1}`);
+const rumor = (origin: string, id: number, text = 'hello') => ({ origin, id, text });
+const lines = (frame: Frame) => frame.map((line) => plainText(line).trimEnd());
+const styleAt = (frame: Frame, row: number, mark: string) =>
+  frame[row]?.find(({ text }) => text.startsWith(mark))?.style;
+
+describe('board', () => {
+  it('a node that is seen to hold the same rumor again changes nothing', () => {
+    const board = new Board(names(2));
+    board.note(0, rumor('n1', 1), 1);
+    expect(board.note(0, rumor('n1', 1), 2)).toBeUndefined();
+    expect([board.countOf(0), board.countOf(1), board.rows[0]?.heldAt[0]]).toEqual([1, 0, 1]);
+  });
+});
+
+describe('picture', () => {
+  it('shows who has what, how far each rumor has got and how long that took', () => {
+    const board = new Board(names(4));
+    for (const [node, at] of [
+      [1, 0],
+      [0, 120],
+      [2, 130],
+      [3, 1_240],
+    ] as const)
+      board.note(node, rumor('n2', 1, 'a'), at);
+    for (const [node, at] of [
+      [3, 2_000],
+      [0, 2_100],
+    ] as const)
+      board.note(node, rumor('n4', 1, 'b'), at);
+    expect(lines(drawBoard(board, SCENE, 3_400, { columns: 50, rows: 9 }))).toEqual([
+      ' Peerster: a test                             3 s',
+      ' Something happens.',
+      '',
+      '',
+      ' rumor              n1 n2 n3 n4    reach   to all',
+      ' n2:1 a             ●  ◆  ●  ●       4/4   1.24 s',
+      ' n4:1 b             ●  ·  ·  ◆       2/4',
+      ' each node has      2  1  1  2',
+    ]);
+  });
+
+  it('a cut stands between the nodes that it parts, in every row', () => {
+    const board = new Board(names(4));
+    board.note(0, rumor('n1', 1), 0);
+    const frame = lines(drawBoard(board, { ...SCENE, sides: [0, 0, 1, 1] }, 10, SIZE));
+    expect(frame[4]).toContain('n1 n2┃n3 n4');
+    expect(frame[5]).toContain('◆  · ┃·  ·');
+    expect(frame[6]).toContain('1  0 ┃0  0');
+  });
+
+  it('keeps the marks near their texts on a wide screen', () => {
+    const columnOf = (columns: number) =>
+      (lines(drawBoard(new Board(names(4)), SCENE, 0, { columns, rows: 24 }))[4] ?? '').indexOf('n1');
+    expect(columnOf(120)).toBeGreaterThan(columnOf(60));
+    expect(columnOf(200)).toBe(columnOf(120));
+  });
+
+  it('names that touch look different in turn', () => {
+    const line = drawBoard(new Board(names(12)), SCENE, 0, SIZE)[4] ?? [];
+    const styleOf = (name: string) => line.find(({ text }) => text === name)?.style;
+    expect(plainText(line)).toContain('n10n11n12');
+    expect([styleOf('n10'), styleOf('n11'), styleOf('n12')]).toEqual(['dim', 'bold', 'dim']);
+    const apart = drawBoard(new Board(names(10)), SCENE, 0, SIZE)[4] ?? [];
+    expect(apart.find(({ text }) => text === 'n10')?.style).toBe('bold');
+  });
+
+  it('what has just come is bright, and is not for long', () => {
+    const board = new Board(names(2));
+    board.note(0, rumor('n1', 1), 0);
+    board.note(1, rumor('n1', 1), 1_000);
+    expect(styleAt(drawBoard(board, SCENE, 1_100, SIZE), 5, '●')).toBe('fresh');
+    expect(styleAt(drawBoard(board, SCENE, 5_000, SIZE), 5, '●')).toBe('held');
+  });
+
+  it('where there are more rumors than rows the newest are shown', () => {
+    const board = new Board(names(3));
+    for (let id = 1; id <= 40; id++) board.note(0, rumor('n1', id), id);
+    const frame = lines(drawBoard(board, { ...SCENE, footer: ['the end'] }, 50, { columns: 80, rows: 12 }));
+    expect(frame.filter((line) => line.includes('n1:')).map((line) => line.slice(1, 6))).toEqual([
+      'n1:37',
+      'n1:38',
+      'n1:39',
+      'n1:40',
+    ]);
+    expect(frame).toHaveLength(12);
+    expect(frame.at(-1)).toBe('the end');
+  });
+
+  it.each([2, 10, 13, 60, 300])('fits any screen with %i nodes, each character one column', (nodes) => {
+    const board = new Board(names(nodes));
+    for (let node = 0; node < nodes; node += 2) board.note(node, rumor('n1', 1, 'x'.repeat(500)), node);
+    for (const [columns, rows] of [
+      [80, 24],
+      [40, 10],
+      [200, 60],
+      [20, 5],
+      [1, 1],
+    ] as const) {
+      const frame = drawBoard(board, { ...SCENE, explanation: 'word '.repeat(100), footer: ['y'.repeat(300)] }, 1e6, {
+        columns,
+        rows,
+      });
+      expect(frame.length).toBeLessThanOrEqual(rows);
+      expect(Math.max(...frame.map((line) => Array.from(plainText(line)).length))).toBeLessThanOrEqual(columns);
+    }
+  });
+
+  it('with too many nodes for columns a bar shows how far each rumor has got', () => {
+    const board = new Board(names(100));
+    for (let node = 0; node < 50; node++) board.note(node, rumor('n1', 1), 0);
+    const frame = lines(drawBoard(board, SCENE, 10, SIZE));
+    expect(frame[5]).toMatch(/█{22}·{22}\s+50\/100$/);
+    expect(frame[6]).toContain('0 to 1 rumors');
+  });
+
+  it('a text from the network cannot move the cursor or break the table', () => {
+    const board = new Board(names(2));
+    board.note(0, rumor('n\u001b[2J', 1, 'a\nb\tc\u0007d\u202e\u200be漢\u0301😀'), 0);
+    const row = lines(drawBoard(board, SCENE, 10, SIZE))[5] ?? '';
+    expect(row).toContain('n·[2J:1 a·b·c·d··e···');
+  });
+});
+
+describe('text in columns', () => {
+  it('is filled up or ends with an ellipsis', () => {
+    expect([fit('abc', 5), fit('abcdef', 5), fit('abc', 3), fit('abc', 0)]).toEqual(['abc  ', 'abcd…', 'abc', '']);
+  });
+
+  it('is wrapped between words', () => {
+    expect(wrap('one two three four', 9)).toEqual(['one two', 'three', 'four']);
+  });
+});

@@ -1,0 +1,287 @@
+import { describe, expect, test } from 'vitest';
+import { PeersterError } from '../../../src/core/protocol/errors.js';
+import { Random } from '../../../src/core/protocol/random.js';
+import type { ProgramAnswer, ProgramEvent } from '../../../src/testbed/external/stdio/program-node.js';
+import { openNetwork } from '../../../src/testbed/runner/open-network.js';
+import { NodeDraw } from '../../../src/testbed/runner/timeline-player.js';
+import type { EngineKind } from '../../../src/testbed/scenario/scenario-node.js';
+import { fakePrograms } from '../../support/fake-programs.js';
+import { refusal } from '../../support/refusal.js';
+import { openScenario, playOnce } from '../../support/scenarios.js';
+import { read } from '../scenario/yaml/files.js';
+
+const run = (text: string, engine: EngineKind = 'emulated') => playOnce(read(text), { engine, seed: 1 });
+
+const RING = `
+nodes: 6
+topology: ring
+links: {delay: 20 ms}
+settings: {antiEntropy: 200 ms}
+warmUp: 300 ms
+workload: {from: [n1, n4], once: 0}
+assert: [inOrder, noneLost]
+`;
+
+describe('a run of a network', () => {
+  test.each(['emulated', 'local'] as const)('tells the same kind of things on the engine %s', async (engine) => {
+    const { report, assertionResults } = await run(RING, engine);
+    expect(report).toMatchObject({
+      engine,
+      nodes: 6,
+      rumors: 2,
+      deliveries: 10,
+      residue: 0,
+      lowerBounds: { payloads: 10, hops: 3, ms: 60 },
+    });
+    expect(assertionResults.map(({ isKept }) => isKept)).toEqual([true, true]);
+    expect(report.completion).toBeGreaterThanOrEqual(60);
+    expect(report.perDelivery.packets).toBeGreaterThanOrEqual(1);
+  });
+
+  test('is over as soon as everything planned has happened and everything is everywhere', async () => {
+    const { report } = await run(`${RING}timeline: [{at: 4 s, say: {from: n2, text: last}}]`);
+    expect(report.rumors).toBe(3);
+    expect(report.ms).toBeGreaterThanOrEqual(4_060);
+    expect(report.ms).toBeLessThan(8_000);
+  });
+
+  test('does what its timeline says, and tells of it', async () => {
+    const { report } = await run(`${RING}end: 6 s
+timeline:
+  - {at: 1 s, partition: [[n1, n2, n3], "*"], id: wall}
+  - {at: 1.5 s, say: {from: n1, text: nobody over there hears this}}
+  - {at: 2 s, crash: n5}
+  - {at: 3 s, restart: n5, memory: lost}
+  - {at: 3 s, add: {name: late, neighbours: [n1]}}
+  - {at: 4 s, heal: wall}`);
+    expect(report.actions.map(({ at, what }) => `${at}: ${what}`)).toEqual([
+      '1000: the cut began (wall)',
+      '1500: n1 published "nobody over there hears this"',
+      '2000: n5 crashed',
+      '3000: n5 came back without memory',
+      '3000: late joined',
+      '4000: wall ended',
+    ]);
+    expect(report).toMatchObject({ nodes: 7, rumors: 3, residue: 0 });
+  });
+
+  test.each(['pause', 'crash'])(
+    'does not wait for a node that it is to %s, and does not fail by it',
+    async (action) => {
+      const { report, result } = await run(`${RING}timeline: [{at: 0, ${action}: n3}]`);
+      expect(result).toMatchObject({ outcome: 'PASS', reasons: [] });
+      expect(report.ms).toBeLessThan(8_000);
+    },
+  );
+
+  test('counts as missing what a program that ended by itself did not get, and not what a crash of the timeline kept from a node', async () => {
+    let texts = 0;
+    const answer = (event: ProgramEvent): ProgramAnswer => {
+      if (event.event !== 'send') return { actions: [], lines: [] };
+      if (++texts === 2) throw new PeersterError('PROGRAM_FAILED', 'n1 has ended: killed');
+      return { actions: [{ kind: 'print', text: `HAVE ${event.text}` }], lines: [] };
+    };
+    const scenario = read(`
+nodes: 3
+topology: line
+programs: { node: cat, interface: lines, holds: ^HAVE (.*) }
+workload: { from: n1, every: 100 ms, messages: 4 }
+timeline: { at: 0, crash: n3 }
+end: 3 s`);
+    const network = await openScenario(scenario, { engine: 'emulated', seed: 1, programStarter: fakePrograms(answer) });
+    await network.run();
+    expect(network.arrivedShare).toBe(1 / (4 * 2)); // the first of four texts, at its sender alone
+  });
+
+  test('goes on though a node crashes before it could publish its message', async () => {
+    const { report, result } = await run(
+      `${RING}timeline: [{at: 10 ms, crash: n1}]`.replace('warmUp: 300 ms', 'warmUp: 0 ms'),
+    );
+    expect([report.rumors, result.outcome]).toEqual([1, 'PASS']);
+  });
+
+  test('goes on though disks are full for a while, and everything published comes to everybody', async () => {
+    const { report, result } = await run(`
+nodes: 3
+topology: line
+data: {space: 4 KiB}
+workload: {every: 50 ms, messages: 200, size: 100}
+timeline: [{at: 5 s, say: {from: n1, text: also this one}}]
+assert: [noneLost]`);
+    expect(result).toMatchObject({ outcome: 'PASS', reasons: [] });
+    expect(report.rumors).toBeGreaterThan(10);
+    expect(report.rumors).toBeLessThan(200);
+  });
+
+  test.each([1, 2, 3, 4])(
+    'goes on without the nodes that a failing disk stops, whatever is planned for them: seed %s',
+    async (seed) => {
+      const scenario = read(`
+nodes: 4
+topology: complete
+data: {syncErrors: 20%}
+warmUp: 1 s
+workload: {every: 100 ms, messages: 20}
+timeline: [{at: 1 s, crash: [n1, n2]}, {at: 1 s, say: {from: n3, text: here}}, {at: 2 s, restart: [n1, n2]}]
+assert: [inOrder]`);
+      const { report, result } = await playOnce(scenario, { seed });
+      expect(result).toMatchObject({ outcome: 'PASS', reasons: [] });
+      expect(report.actions.at(-1)).toMatchObject({ at: 2_000 });
+    },
+  );
+
+  test.each([2, 3])('goes on where the disk fails under a text that was just published: seed %s', async (seed) => {
+    const scenario = read(`
+nodes: 4
+topology: complete
+data: {syncErrors: 20%}
+warmUp: 1 s
+timeline: [{at: 1 s, say: {from: n3, text: here}}]
+assert: [inOrder]`);
+    const { result } = await playOnce(scenario, { seed });
+    expect(result.failures).toEqual([]);
+  });
+
+  test('says what broke, with what was measured', async () => {
+    const { assertionResults } = await run(`
+nodes: 6
+topology: ring
+links: {delay: 20 ms}
+workload: {from: n1, once: 1 s}
+timeline: [{at: 0, partition: [[n1, n2, n3], "*"]}]
+end: 5 s
+assert: [noneLost, {delivered: {to: n3, within: 5 s}}, {delivered: {to: n3, by: 4 s}}, {coverage: {at: 5 s, atMost: 50%}}, {residue: {atMost: 10%}}]
+`);
+    expect(
+      assertionResults.map(
+        ({ assertion, isKept, measured }) => `${isKept ? 'kept' : 'broken'}: ${assertion} (${measured})`,
+      ),
+    ).toEqual([
+      'broken: none lost (50 %, 3 of 6 deliveries missing: message 1 of n1 never reached n4, n5, n6)',
+      expect.stringMatching(/^kept: delivered to n3 within 5000 ms \(100 %, the last after \d{2,3} ms\)$/),
+      expect.stringMatching(/^kept: delivered to n3 by 4000 ms \(100 %, the last at 1\d{3} ms\)$/),
+      'kept: coverage of all at 5000 ms at most 50 % (50 %)',
+      'broken: residue at most 10 % (50 %)',
+    ]);
+  });
+
+  test('a message due at a node that is down is left out, and the run goes on', async () => {
+    const { report } = await run(`
+nodes: 4
+topology: ring
+workload: {from: n1, every: 1 s, messages: 3}
+timeline: [{at: 500 ms, crash: n1}, {at: 1.5 s, restart: n1}]
+`);
+    expect(report.rumors).toBe(2);
+  });
+});
+
+const scenarioOf = (topology: string, spreading = 'simple') =>
+  read(
+    `nodes: [a, b, c, d, e]\ntopology: ${topology}\nspreading: ${spreading}\nworkload: {from: a, once: 0}\nend: 1 s\n`,
+  );
+
+test.each(['line', 'star', 'ring', 'tree', '[[a, b], [b, c], [c, a], [d, e]]'])(
+  'texts of simple mode come to rest in a network: %s',
+  async (topology) => {
+    const { report } = await playOnce(scenarioOf(topology));
+    expect(report.traffic.find(({ kind }) => kind === 'simple')?.packets).toBeGreaterThan(0);
+  },
+);
+
+test.each([
+  'regular:4',
+  'complete',
+  '[[a, b], [b, c], [c, a], [c, d], [d, e]]',
+  '[[d, e], [a, b], [b, c], [c, a], [a, d]]',
+])('links among which they would not are refused: %s', async (topology) => {
+  expect((await refusal(openNetwork(scenarioOf(topology)))).message).toMatch(
+    /^in simple mode a text would go round these links for ever/,
+  );
+  await (await openNetwork(scenarioOf(topology, 'mongering'))).close();
+});
+
+/** Two networks that never meet, in one file. */
+const FILE = `
+nodes: [a1, a2, a3, b1, b2, b3, b4]
+topology: [[a1, a2], [a2, a3], [b1, b2], [b2, b3], [b3, b4], [b4, b1]]
+spreading: mongering
+links:
+  - { loss: 30%, on: [a2] }
+  - { loss: 10%, duplication: 5%, corruption: 2% }
+  - { delay: 5-80 ms }
+churn:
+  - { crashes: { every: 1 s, absence: 200 ms }, nodes: [a3], until: 5 s }
+  - { sessions: { session: { exponential: 2 s }, absence: 300 ms }, nodes: [b4], until: 5 s }
+workload:
+  - { from: [a1], poisson: 300 ms }
+  - { from: ["b*"], poisson: 400 ms, size: 10-900 }
+timeline:
+  - { at: 1 s, loss: 50%, for: 1 s, on: [a1] }
+  - { at: 1.5 s, loss: 50%, for: 1 s, on: [b1] }
+  - { at: 2 s, say: { from: a2, text: hello } }
+end: 6 s
+`;
+
+/** Each datagram between two of the nodes b1 to b4: when, what and how long it takes. */
+async function datagramsAmongB(file: string): Promise<string[]> {
+  const network = await openNetwork(read(file), { seed: 5 });
+  const { names } = network.engine;
+  const lines: string[] = [];
+  network.engine.observe({
+    onPacket: (at, from, to, ...facts) =>
+      void (names[from]?.startsWith('b') && lines.push(`${at} ${names[from]} ${names[to]} ${facts.join(' ')}`)),
+  });
+  await network.run();
+  await network.close();
+  return lines;
+}
+
+describe('the random draws of a run', async () => {
+  const datagrams = await datagramsAmongB(FILE);
+
+  test.each<[string, string | RegExp, string]>([
+    ['a fault', '  - { loss: 30%, on: [a2] }\n', ''],
+    ['a fault of the timeline', '  - { at: 1 s, loss: 50%, for: 1 s, on: [a1] }\n', ''],
+    ['a message', '  - { at: 2 s, say: { from: a2, text: hello } }\n', ''],
+    ['a workload', '  - { from: [a1], poisson: 300 ms }\n', ''],
+    ['churn', '  - { crashes: { every: 1 s, absence: 200 ms }, nodes: [a3], until: 5 s }\n', ''],
+    ['a link', '[a2, a3], ', ''],
+  ])('stay the same for all others when %s is taken away', async (_name, part, instead) => {
+    expect(FILE).toContain(part);
+    expect(datagrams.length).toBeGreaterThan(500);
+    expect(await datagramsAmongB(FILE.replace(part, instead))).toEqual(datagrams);
+  });
+
+  test('stay the same for all others when the first node is taken away, though all numbers of nodes change', async () => {
+    const few = FILE.replace('[a1, a2, a3, b1', '[a2, a3, b1')
+      .replace('[a1, a2], ', '')
+      .replaceAll(/.*\[a1\].*\n/g, '');
+    expect(few).not.toContain('a1');
+    expect(await datagramsAmongB(few)).toEqual(datagrams);
+  });
+});
+
+describe('a random sender', () => {
+  const draws = (names: readonly string[], down: readonly string[] = []) => {
+    const nodes = new NodeDraw({ names, state: (node) => (down.includes(names[node] as string) ? 'down' : 'up') });
+    return Array.from({ length: 6_000 }, (_, at) => names[nodes.draw(new Random(at)) as number]);
+  };
+  const NAMES = ['n1', 'n2', 'n3', 'n4', 'n5', 'n6'];
+
+  test('is each node as often as any other', () => {
+    const drawn = draws(NAMES);
+    for (const name of NAMES)
+      expect(Math.abs(drawn.filter((each) => each === name).length - 1_000)).toBeLessThan(4.5 * Math.sqrt(833));
+  });
+
+  test('changes only where it was a node that is down or missing', () => {
+    const drawn = draws(NAMES);
+    const others = drawn.filter((each) => each !== 'n2');
+    for (const fewer of [draws(NAMES, ['n2']), draws(NAMES.toSpliced(1, 1))]) {
+      expect(fewer).not.toContain('n2');
+      expect(fewer.filter((_, at) => drawn[at] !== 'n2')).toEqual(others);
+    }
+    expect(draws(NAMES, NAMES)).toEqual(drawn.map(() => undefined));
+  });
+});

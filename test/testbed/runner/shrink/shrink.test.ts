@@ -1,0 +1,406 @@
+import { describe, expect, test } from 'vitest';
+import { PeersterError } from '../../../../src/core/protocol/errors.js';
+import { Digest } from '../../../../src/testbed/engines/digest.js';
+import type { ProgramAnswer, ProgramEvent } from '../../../../src/testbed/external/stdio/program-node.js';
+import { type Failure, playScenario } from '../../../../src/testbed/runner/shrink/play.js';
+import {
+  bridgeLinks,
+  ShrinkSearch,
+  shrinkList,
+  withoutNodes,
+  withPlayableTimeline,
+} from '../../../../src/testbed/runner/shrink/search.js';
+import {
+  findLostMoment,
+  makeExplicit,
+  type ShrinkResult,
+  shrink,
+  sizeOf,
+} from '../../../../src/testbed/runner/shrink/shrink.js';
+import type { Scenario } from '../../../../src/testbed/scenario/scenario.js';
+import { formatNetworkFile } from '../../../../src/testbed/scenario/yaml/write/network-file.js';
+import { fakePrograms } from '../../../support/fake-programs.js';
+import { playOnce } from '../../../support/scenarios.js';
+import { sampleOf } from '../../../support/thorough.js';
+import { read } from '../../scenario/yaml/files.js';
+
+const NETWORK = `
+nodes: 12
+topology: regular:3
+spreading: mongering
+links: { delay: 10-40 ms }
+workload: { every: 200 ms, messages: 15 }
+`;
+
+const SEED = 3;
+const OPTIONS = {
+  seed: SEED,
+  invariants: false,
+  within: 60_000,
+  signal: new AbortController().signal,
+  onPlayed: () => {},
+};
+
+const shrinkAll = (text: string): Promise<ShrinkResult | undefined> => shrink(read(`${NETWORK}${text}`), OPTIONS);
+
+async function smallestOf(text: string): Promise<Scenario> {
+  return ((await shrinkAll(text)) as ShrinkResult).smallest.scenario;
+}
+
+/** A program that says that it has the texts of its user, and sends them to nobody. */
+const keepsTexts = (event: ProgramEvent): ProgramAnswer => ({
+  actions: event.event === 'send' ? [{ kind: 'print', text: `HAVE ${event.text}` }] : [],
+  lines: [],
+});
+
+describe('the smallest case that fails', () => {
+  test('of a cut that lasts too long is two nodes, the cut and a message', async () => {
+    const smallest = await smallestOf(`
+timeline:
+  - {at: 500 ms, crash: n9}
+  - {at: 800 ms, loss: 50%, on: n5, for: 300 ms, id: noise}
+  - {at: 1 s, partition: [[n1, n2, n3], "*"], for: 3 s}
+  - {at: 1.5 s, restart: n9}
+assert: [inOrder, {delivered: {within: 2 s}}]`);
+    expect(sizeOf(smallest)).toEqual({ nodes: 2, links: 1, steps: 1, messages: 1 });
+    expect(smallest.assertions).toMatchObject([{ kind: 'delivered', within: 2_000 }]);
+    expect(formatNetworkFile(smallest)).toMatch(/^ {2}- \{ at: .*, (cut|partition): .* \}$/m);
+  });
+
+  test('of a node that never comes back has that crash, and not just a missing link', async () => {
+    const smallest = await smallestOf(`
+within: 8 s
+timeline: [{at: 1 s, crash: n2}, {at: 1.2 s, partition: [n4, "*"]}]
+assert: noneLost`);
+    expect(smallest.topology).not.toEqual([]);
+    expect(smallest.timeline.map(({ action }) => action.do)).toEqual(['fault']);
+  });
+
+  test.each(['coverage: { at: 4 s, atLeast: 99% }', 'residue: { atMost: 0 }'])(
+    'of a rumor that does not come has links on which it could have come: %s',
+    async (assertion) => {
+      const text = `settings: { antiEntropy: 0, earlyStatus: 0 }\ntimeline: { at: 0, loss: 60% }\nend: 5 s\nassert: { ${assertion} }`;
+      const { nodes, links, messages } = sizeOf(await smallestOf(text));
+      expect([messages, nodes < 12, links >= nodes - 1]).toEqual([1, true, true]);
+    },
+  );
+
+  test.each([
+    ['assert: { coverage: { at: 4 s, atMost: 5% } }', 'breaks this bound all the more'],
+    ['assert: { residue: { atLeast: 50% } }', 'breaks this bound all the more'],
+    ['assert: { packetsPerDelivery: { atLeast: 1000 } }', 'breaks this bound all the more'],
+    ['timeline: { at: 0, crash: "*" }\nassert: noneLost', 'nothing was published'],
+  ])('is refused with the reason where it would show nothing: %s', async (text, reason) => {
+    await expect(shrinkAll(`end: 5 s\n${text}`)).rejects.toThrow(new RegExp(`cannot be shrunk: .*${reason}`));
+  });
+
+  test('of two failures is that of the one that has a smallest case', async () => {
+    const smallest = await smallestOf('end: 5 s\nassert: [{ lost: { atLeast: 9 } }, { lastHop: { atMost: 1 } }]');
+    expect(smallest.assertions).toMatchObject([{ kind: 'lastHop' }]);
+  });
+
+  test('of a network without links was lost with its message, not before', async () => {
+    const scenario = read(
+      'nodes: [ann, bob]\ntopology: [[ann, bob]]\nworkload: {from: ann, once: 500 ms}\nend: 2 s\nassert: {delivered: {within: 1 s}}',
+    );
+    const result = await shrink({ ...scenario, topology: [] }, OPTIONS);
+    expect(result?.moment?.reason).toMatch(/^ann published a message/);
+  });
+
+  test('of a message that went with the memory of its node has a link on which it could have gone before', async () => {
+    const scenario = read(`
+nodes: 4
+topology: ring
+workload: { from: n1, once: 1 s }
+timeline:
+  - { at: 900 ms, partition: [n1, '*'], for: 130 ms }
+  - { at: 1050 ms, crash: n1 }
+  - { at: 2 s, restart: n1, memory: lost }
+end: 5 s
+assert: noneLost`);
+    const { smallest } = (await shrink(scenario, OPTIONS)) as ShrinkResult;
+    expect(smallest.failure.openTime).toBeGreaterThan(0);
+    expect(smallest.scenario.topology).not.toEqual([]);
+  });
+
+  test('of a message that went with the memory of its node while the other one was down is late because of that', async () => {
+    const scenario = read(`
+nodes: 2
+topology: line
+workload: { from: n1, once: 1 s }
+timeline:
+  - { at: 900 ms, crash: n2 }
+  - { at: 2 s, crash: n1 }
+  - { at: 3 s, restart: n1, memory: lost }
+  - { at: 4 s, restart: n2 }
+end: 5 s
+assert: noneLost`);
+    expect((await playScenario(scenario, { seed: 3, invariants: false }))?.manner).toBe('late because of downtime');
+  });
+
+  test('of programs is none in which nodes of this one would fail, too', async () => {
+    const scenario = read(`
+nodes: 2
+topology: line
+programs: { node: cat, interface: lines, holds: ^HAVE (.*) }
+workload: { from: n1, once: 0 }
+end: 3 s
+assert: noneLost`);
+    const options = { ...OPTIONS, programStarter: fakePrograms(keepsTexts) };
+    const search = new ShrinkSearch({ scenario, failure: (await playScenario(scenario, options)) as Failure }, options);
+    const withLoss = (probability: number): Scenario => ({
+      ...scenario,
+      links: [{ on: { links: 'all' }, fault: { kind: 'loss', probability } }],
+    });
+    expect([await search.accepts(withLoss(0.01)), await search.accepts(withLoss(0.999))]).toEqual([true, false]);
+  });
+
+  test('has the text in answer to which a program ended', async () => {
+    const answer = ({ event }: ProgramEvent): ProgramAnswer => {
+      if (event === 'send') throw new PeersterError('PROGRAM_FAILED', 'n1 has ended: killed');
+      return { actions: [], lines: [] };
+    };
+    const scenario = read(
+      'nodes: 2\ntopology: line\nprograms: { node: cat, interface: lines }\nworkload: { from: n1, once: 0 }\nend: 3 s\nassert: noneLost',
+    );
+    expect((await makeExplicit(scenario, { ...OPTIONS, programStarter: fakePrograms(answer) })).workload).toHaveLength(
+      1,
+    );
+  });
+
+  test('of programs is none that was not compared with nodes of this one, because the search was ended', async () => {
+    const stop = new AbortController();
+    let isSearching = false;
+    const programStarter = fakePrograms(keepsTexts, () => isSearching && stop.abort());
+    const scenario = read(`
+nodes: 3
+topology: line
+programs: { node: cat, interface: lines, holds: ^HAVE (.*) }
+workload: { from: n1, once: 0 }
+end: 3 s
+assert: noneLost`);
+    const options = { ...OPTIONS, signal: stop.signal, programStarter };
+    const search = new ShrinkSearch({ scenario, failure: (await playScenario(scenario, options)) as Failure }, options);
+    isSearching = true;
+    expect([await search.accepts({ ...scenario, end: { kind: 'at', ms: 2_900 } }), search.best]).toEqual([
+      false,
+      scenario,
+    ]);
+  });
+
+  test('is none where nothing fails', async () => {
+    expect(await shrinkAll('assert: noneLost')).toBeUndefined();
+  });
+
+  test('is the best so far where the search is ended', async () => {
+    const stop = new AbortController();
+    const options = { ...OPTIONS, signal: stop.signal, onPlayed: () => stop.abort() };
+    const scenario = read(
+      `${NETWORK}timeline: [{at: 1 s, partition: [n4, "*"], for: 4 s}]\nassert: {delivered: {within: 1 s}}`,
+    );
+    const result = (await shrink(scenario, options)) as ShrinkResult;
+    expect([result.isDone, result.played]).toEqual([false, 1]);
+  });
+
+  test('is not lost where the user ends the search for the moment that decided it', async () => {
+    const scenario = read(
+      `${NETWORK}timeline: [{at: 1 s, partition: [n4, "*"], for: 4 s}]\nassert: {delivered: {within: 1 s}}`,
+    );
+    const shrinkUntil = async (last: number): Promise<ShrinkResult> => {
+      const stop = new AbortController();
+      const onPlayed = ({ played }: { readonly played: number }): void =>
+        void (played === last && setImmediate(() => stop.abort()));
+      return (await shrink(scenario, { ...OPTIONS, signal: stop.signal, onPlayed })) as ShrinkResult;
+    };
+    const whole = await shrinkUntil(Number.POSITIVE_INFINITY);
+    const ended = await shrinkUntil(whole.played);
+    expect(whole.moment).toBeDefined();
+    expect([ended.moment, ended.smallest.scenario]).toEqual([undefined, whole.smallest.scenario]);
+  });
+});
+
+async function fails(scenario: Scenario): Promise<boolean> {
+  const { assertionResults } = await playOnce(scenario, { seed: SEED });
+  return assertionResults.some(({ isKept }) => !isKept);
+}
+
+const momentOf = (text: string) => findLostMoment(read(text), { seed: SEED, invariants: false }, fails);
+
+const SQUARE = `
+nodes: 4
+topology: ring
+links: { delay: 20 ms }
+spreading: mongering
+end: 20 s
+assert: { delivered: { to: n3, by: 20 s } }
+`;
+
+describe('the moment from which on a run was lost', () => {
+  test('is the step that takes away the only copy of a message', async () => {
+    const moment = await momentOf(`${SQUARE}
+workload: { from: n1, once: 2 s }
+timeline:
+  - { at: 1 s, partition: [[n1], "*"], id: wall }
+  - { at: 3 s, crash: n4 }
+  - { at: 4 s, remove: n1 }
+  - { at: 5 s, heal: wall }
+`);
+    expect(moment).toEqual({ at: 4_000, reason: 'n1 left before it had told anybody' });
+  });
+
+  test('is not the crash of a node that could have come back with its memory, but its return without', async () => {
+    const moment = await momentOf(`${SQUARE}
+workload: { from: n1, once: 2 s }
+timeline:
+  - { at: 1 s, partition: [[n1], "*"], for: 10 s }
+  - { at: 3 s, crash: n1 }
+  - { at: 6 s, restart: n1, memory: lost }
+`);
+    expect(moment).toEqual({ at: 6_000, reason: 'n1 came back without memory before it had told anybody' });
+  });
+
+  test('is found where links come and go afterwards, as between nodes that move', async () => {
+    const moment = await momentOf(`${SQUARE}
+workload: { from: n1, once: 2 s }
+timeline:
+  - { at: 1 s, partition: [[n1], "*"], id: wall }
+  - { at: 4 s, remove: n1 }
+  - { at: 5 s, unlink: [n2, n3] }
+  - { at: 6 s, link: [n2, n3] }
+`);
+    expect(moment?.at).toBe(4_000);
+  });
+
+  test('is the last one at which a partition could have been healed in time', async () => {
+    const moment = await momentOf(`${SQUARE.replace('by: 20 s', 'by: 10 s')}
+workload: { from: n1, once: 2 s }
+timeline: { at: 1 s, partition: [[n1], "*"] }
+`);
+    expect(moment?.at).toBeGreaterThan(8_000);
+    expect(moment?.at).toBeLessThan(10_000);
+    expect(moment?.reason).toMatch(/s after n1 published a message, before it had told anybody$/);
+  });
+
+  test('is a message where nothing bad happened', async () => {
+    const moment =
+      await momentOf(`${SQUARE.replace('{ delivered: { to: n3, by: 20 s } }', '{ lastHop: { atMost: 0 } }')}
+settings: { antiEntropy: 0 }
+workload: [{ from: n1, once: 2 s }, { from: n1, once: 2 s }, { from: n2, once: 4 s }]
+`);
+    expect(moment).toMatchObject({ at: 2_000, reason: 'n1 published a message' });
+  });
+
+  test('is none of a run that keeps everything', async () => {
+    expect(await momentOf(`${SQUARE}workload: { from: n1, once: 2 s }`)).toBeUndefined();
+  });
+});
+
+async function digestOf(scenario: Scenario, seed: number): Promise<string> {
+  const digest = new Digest();
+  await playOnce(scenario, { seed, audit: { invariants: false, digest } });
+  return digest.hex();
+}
+
+const SHARED = `
+links: { delay: 5-40 ms, loss: 5% }
+workload: [{ poisson: 100 ms, messages: 20 }, { from: n2, burst: { messages: 2, every: 300 ms }, until: 1 s, size: 10-90 }]
+end: 4 s
+`;
+
+describe('an explicit scenario', () => {
+  test.each([
+    ...sampleOf(['line', 'regular:9', 'erdos'], (topology) => topology === 'erdos').map(
+      (topology) => `nodes: 12\ntopology: ${topology}`,
+    ),
+    'nodes: 9\ntopology: ring\ntimeline: [{at: 1 s, partition: [[n1, n2], "*"], id: a}, {at: 2 s, heal: a}, {at: 1 s, say: {from: n1, text: hi}}]',
+    'nodes: 9\ntopology: ring\ntimeline: [{at: 500 ms, crash: [n3, n4]}, {at: 2 s, restart: [n3, n4]}, {at: 1 s, loss: 90%, on: n1, for: 700 ms}]',
+    'nodes: 9\ntopology: ring\nchurn: [{crashes: {every: 300 ms, absence: 400 ms}, until: 3 s, memory: lost}, {joins: {every: 400 ms, session: 1 s}, until: 3 s}]',
+    'nodes: 9\nmobility: {range: 40, until: 3 s, move: {randomWaypoint: {width: 90, height: 90, speed: 50}}}',
+  ])('says everything by name, and goes the same way: %s', async (shape) => {
+    const scenario = read(`${shape}${SHARED}`);
+    const explicit = await makeExplicit(scenario, { seed: 7, invariants: false });
+    expect(explicit).toMatchObject({ seed: 7, churn: [], mobility: undefined });
+    expect(explicit.workload.every(({ from, messages }) => from.length === 1 && messages === 1)).toBe(true);
+    const again = read(formatNetworkFile(explicit));
+    expect(await digestOf(again, 7)).toBe(await digestOf(scenario, 7));
+  });
+});
+
+test('the size of a network counts the links of a named graph, and the messages of each sender', () => {
+  const workload = '[{ every: 500 ms, messages: 12 }, { from: [n1, n2], every: 1 s, until: 3 s }]';
+  const scenario = read(
+    `nodes: 10\ntopology: regular:3\nworkload: ${workload}\ntimeline: { at: 0, say: { from: n1, text: a } }`,
+  );
+  expect(sizeOf(scenario)).toEqual({ nodes: 10, links: 15, steps: 0, messages: 12 + 2 * 4 + 1 });
+});
+
+describe('a list is made smaller', () => {
+  test('down to the items that are needed, in few tests', async () => {
+    let tests = 0;
+    const items = Array.from({ length: 1_000 }, (_, at) => at);
+    const kept = await shrinkList(items, async (some) => {
+      tests++;
+      return some.includes(17) && some.includes(801);
+    });
+    expect(kept).toEqual([17, 801]);
+    expect(tests).toBeLessThan(100);
+  });
+
+  test('and stays whole where all is needed', async () => {
+    expect(await shrinkList([1, 2, 3], async (some) => some.length === 3)).toEqual([1, 2, 3]);
+  });
+});
+
+describe('nodes are taken away', () => {
+  test('and those that were connected only through them are linked', () => {
+    const line = [
+      ['a', 'b'],
+      ['b', 'c'],
+      ['c', 'd'],
+    ] as const;
+    expect(bridgeLinks(line, new Set(['b', 'c']))).toEqual([['a', 'd']]);
+    expect(bridgeLinks([...line, ['a', 'd']], new Set(['b', 'c']))).toEqual([['a', 'd']]);
+  });
+
+  test('with all that belongs to them', () => {
+    const scenario = read(`
+nodes: [ann, bob, eve]
+topology: line
+workload: [{from: bob, once: 0}, {from: [ann, bob], once: 1 s}]
+timeline:
+  - {at: 1 s, crash: bob}
+  - {at: 2 s, restart: bob}
+  - {at: 3 s, partition: [[ann, bob], eve]}
+  - {at: 4 s, partition: [bob, eve]}`);
+    const explicit = { ...scenario, topology: [['ann', 'bob'] as const, ['bob', 'eve'] as const] };
+    const { topology, workload, timeline } = withoutNodes(explicit, new Set(['bob'])) ?? {};
+    expect(topology).toEqual([['ann', 'eve']]);
+    expect(workload?.map(({ from }) => from)).toEqual([['ann']]);
+    expect(timeline?.map(({ at }) => at)).toEqual([3_000]);
+  });
+
+  test('but not where an assertion is about them', () => {
+    const scenario = read(
+      'nodes: [ann, bob]\ntopology: [[ann, bob]]\nworkload: {once: 0}\nassert: {delivered: {to: bob}}',
+    );
+    expect(withoutNodes(scenario, new Set(['bob']))).toBeUndefined();
+  });
+});
+
+test('a step goes with the one that it needs', () => {
+  const scenario = read(`
+nodes: [ann, bob]
+topology: [[ann, bob]]
+timeline: [{at: 1 s, crash: ann}, {at: 2 s, restart: ann}, {at: 3 s, pause: bob}]`);
+  const { timeline } = withPlayableTimeline({ ...scenario, timeline: scenario.timeline.slice(1) });
+  expect(timeline.map(({ at }) => at)).toEqual([3_000]);
+});
+
+test('steps that contradict the network are left out, however many there are', () => {
+  const steps = Array.from({ length: 5_000 }, (_, at) => ({
+    at: at + 1,
+    action: { do: 'link', ends: ['ann', 'bob'] } as const,
+  }));
+  const scenario = { ...read('nodes: [ann, bob]\ntopology: [[ann, bob]]'), timeline: steps };
+  expect(withPlayableTimeline(scenario).timeline).toEqual([]);
+});

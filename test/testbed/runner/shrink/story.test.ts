@@ -1,0 +1,223 @@
+import { expect, test } from 'vitest';
+import { PeersterError } from '../../../../src/core/protocol/errors.js';
+import { rumor, status } from '../../../../src/core/protocol/packet.js';
+import type {
+  ProgramAnswer,
+  ProgramEvent,
+  ProgramProcess,
+} from '../../../../src/testbed/external/stdio/program-node.js';
+import { type Story, tellStory } from '../../../../src/testbed/runner/shrink/story.js';
+import type { Scenario } from '../../../../src/testbed/scenario/scenario.js';
+import { decode, encode } from '../../../../src/wire/codec.js';
+import { fakePrograms, poolOf } from '../../../support/fake-programs.js';
+import { read } from '../../scenario/yaml/files.js';
+
+const TWO_PROGRAMS = 'nodes: 2\ntopology: line\nprograms: { node: cat, interface: lines }';
+const PROGRAM_BESIDE_OURS = 'nodes: 2\ntopology: line\nprograms: { nodes: n1, node: cat, interface: lines }';
+const PROGRAM_BETWEEN_OURS = 'nodes: 3\ntopology: line\nprograms: { nodes: n2, node: cat, interface: lines }';
+
+/** All programs answer in the same way. */
+function tell(scenario: Scenario, answer: ProgramProcess['answer']): Promise<Story | undefined> {
+  return tellStory(scenario, { seed: 1, invariants: false, programStarter: fakePrograms(answer) });
+}
+
+const stepsOf = (story: Story | undefined) =>
+  story?.steps.map(({ kind, from, to = '', text }) => `${kind} ${from} ${to}: ${text}`);
+
+test('time never goes back for a program, also where the instance that is played again was started late', async () => {
+  const times: number[][] = [];
+  const start = (): ProgramProcess => {
+    const ofProcess: number[] = [];
+    times.push(ofProcess);
+    const answer = ({ now }: ProgramEvent) => {
+      ofProcess.push(now);
+      return { actions: [], lines: [] };
+    };
+    return { begin: () => true, answer, end: () => {} };
+  };
+  const scenario = read(`${TWO_PROGRAMS}
+timeline:
+  - { at: 100 ms, crash: n1 }
+  - { at: 500 ms, restart: n1, memory: lost }
+  - { at: 600 ms, say: { from: n1, text: a } }
+end: 1 s
+`);
+  await tellStory(scenario, { seed: 1, invariants: false, programStarter: poolOf(start) });
+  expect(times.length).toBeGreaterThan(3); // the three instances of the run, and those that are played again
+  expect(times).toEqual(times.map((ofProcess) => ofProcess.toSorted((a, b) => a - b)));
+});
+
+test('of a program that ends when it starts, the only step is its start, also where it joins late', async () => {
+  const answer = (event: ProgramEvent): ProgramAnswer => {
+    if (event.event === 'start' && event.name === 'late')
+      throw new PeersterError('PROGRAM_FAILED', 'late has ended: no reason');
+    return { actions: [], lines: [] };
+  };
+  const scenario = read(`${TWO_PROGRAMS}
+timeline: { at: 100 ms, add: { name: late, neighbours: n1 } }
+end: 1 s
+`);
+  const story = await tell(scenario, answer);
+  expect(story).toMatchObject({
+    nodes: ['late'],
+    steps: [
+      { text: expect.stringMatching(/^gets \{"event":"start"/) },
+      { text: 'has ended: no reason', kind: 'wrong' },
+    ],
+  });
+});
+
+test('of a program that ends, the last step is the event that it did not answer', async () => {
+  const answer = ({ event }: ProgramEvent): ProgramAnswer => {
+    if (event === 'timer')
+      throw new PeersterError('PROGRAM_FAILED', 'n1 has ended: it ended with status 3; it wrote last:\n  a line');
+    return { actions: event === 'send' ? [{ kind: 'timer', timer: 'late', after: 500 }] : [], lines: [] };
+  };
+  const scenario = read(`${TWO_PROGRAMS}
+timeline: { at: 100 ms, say: { from: n1, text: a } }
+end: 1 s
+`);
+  const story = await tell(scenario, answer);
+  expect(story?.steps).toEqual([
+    { at: 1_100, from: 'n1', text: 'publishes “a”', kind: 'given' },
+    {
+      at: 1_600,
+      from: 'n1',
+      text: expect.stringMatching(/^gets \{"event":"timer",.*"timer":"late"\}$/),
+      kind: 'given',
+    },
+    { at: 1_600, from: 'n1', text: 'has ended: it ended with status 3', kind: 'wrong' },
+  ]);
+});
+
+test('of a node that does not answer a Status, there are what was lost before and what a correct one sends', async () => {
+  const answer = (event: ProgramEvent): ProgramAnswer => {
+    if (event.event !== 'send') return { actions: [], lines: [] };
+    const data = encode(rumor('n1', 1, event.text), 'course');
+    return {
+      actions: ['10.0.0.2:5000', '10.0.0.1:5000', '10.0.0.9:5000'].map((to) => ({ kind: 'send', data, to })),
+      lines: [],
+    };
+  };
+  const scenario = read(`${PROGRAM_BESIDE_OURS}
+settings: { extensions: 0 }
+workload: { from: n1, once: 1 s, text: a }
+timeline: { at: 0, cut: all, on: { oneWay: [n1, n2] } }
+end: 3 s
+`);
+  const story = await tell(scenario, answer);
+  expect(story?.requirement).toMatch(/^G10: /);
+  expect(stepsOf(story)).toEqual([
+    'given n1 : publishes “a”',
+    'lost n1 n2: rumor n1 1 “a”',
+    'given n2 n1: status: I hold nothing',
+    'wrong n1 : sends no rumor',
+    'correct n1 n2: rumor n1 1 “a”',
+  ]);
+});
+
+test('of a node that changes a text and sends its Statuses later, which it may, there is the changed text', async () => {
+  const answer = (event: ProgramEvent): ProgramAnswer => {
+    const packet = event.event === 'datagram' ? decode(event.data, 'course') : undefined;
+    if (event.event === 'timer')
+      return { actions: [{ kind: 'send', data: encode(status([]), 'course'), to: event.timer }], lines: [] };
+    if (event.event !== 'datagram' || typeof packet !== 'object' || packet.kind !== 'rumor')
+      return { actions: [], lines: [] };
+    const data = encode(rumor(packet.origin, packet.id, packet.text.toUpperCase()), 'course');
+    const actions = [
+      { kind: 'send', data, to: '10.0.0.3:5000' } as const,
+      { kind: 'timer', timer: event.from, after: 300 } as const,
+    ];
+    return { actions, lines: [] };
+  };
+  const scenario = read(`${PROGRAM_BETWEEN_OURS}
+settings: { extensions: 0 }
+timeline: [{ at: 0, say: { from: n1, text: A } }, { at: 1 s, say: { from: n1, text: b } }]
+end: 3 s
+`);
+  const story = await tell(scenario, answer);
+  expect(story?.requirement).toMatch(/^I6: /);
+  expect(stepsOf(story)?.slice(-3)).toEqual([
+    'given n1 n2: rumor n1 2 “b”',
+    'wrong n2 n3: rumor n1 2 “B”',
+    'correct n2 n3: rumor n1 2 “b”',
+  ]);
+});
+
+test('what a correct node answers is true in the network, and follows from what is given', async () => {
+  const answer = (event: ProgramEvent): ProgramAnswer => {
+    if (event.event !== 'send') return { actions: [], lines: [] };
+    return {
+      actions: [{ kind: 'send', data: encode(rumor('n1', 1, event.text), 'course'), to: '10.0.0.2:5000' }],
+      lines: [],
+    };
+  };
+  const scenario = read(`${PROGRAM_BESIDE_OURS}
+settings: { extensions: 0 }
+timeline: [{ at: 0, say: { from: n1, text: a } }, { at: 1 s, say: { from: n2, text: b } }]
+end: 3 s
+assert: { keeps: { requirement: G5 } }
+`);
+  expect(stepsOf(await tell(scenario, answer))).toEqual([
+    'given n1 : publishes “a”',
+    'given n2 n1: rumor n2 1 “b”',
+    'wrong n1 : sends no status',
+    'correct n1 n2: status: n1 2, n2 2 is next',
+  ]);
+});
+
+test('a Status that was damaged on its way is nothing by which a node is judged', async () => {
+  const answer = (event: ProgramEvent): ProgramAnswer => {
+    if (event.event !== 'send') return { actions: [], lines: [] };
+    return {
+      actions: [
+        { kind: 'send', data: encode(rumor('n1', Number(event.text), event.text), 'course'), to: '10.0.0.2:5000' },
+      ],
+      lines: [],
+    };
+  };
+  const scenario = read(`${PROGRAM_BESIDE_OURS}
+links: { corruption: 100%, on: { oneWay: [n2, n1] } }
+settings: { extensions: 0 }
+timeline: [${[1, 2, 3, 4, 5, 6, 7, 8].map((id) => `{ at: ${id} ms, say: { from: n1, text: '${id}' } }`).join(', ')}]
+end: 500 ms
+`);
+  expect(await tell(scenario, answer)).toBeUndefined();
+});
+
+test('a text that follows a route rumor has the next id, whenever a correct node would have sent one', async () => {
+  const answer = (event: ProgramEvent): ProgramAnswer => {
+    if (event.event === 'start') return { actions: [{ kind: 'timer', timer: 'route', after: 1_000 }], lines: [] };
+    if (event.event !== 'send' && event.event !== 'timer') return { actions: [], lines: [] };
+    const sent = event.event === 'send' ? rumor('n1', 2, event.text) : rumor('n1', 1, '');
+    return { actions: [{ kind: 'send', data: encode(sent, 'course'), to: '10.0.0.2:5000' }], lines: [] };
+  };
+  const scenario = read(`${PROGRAM_BESIDE_OURS}
+settings: { extensions: 0, routeRumors: 1 s }
+timeline: { at: 0, say: { from: n1, text: a } }
+end: 3 s
+`);
+  expect(await tell(scenario, answer)).toBeUndefined(); // though it breaks A1
+});
+
+test('a node is not blamed for passing a rumor on a moment later than another one', async () => {
+  const passedOn = encode(rumor('n1', 1, 'a'), 'course');
+  const answer = (event: ProgramEvent): ProgramAnswer => {
+    if (event.event === 'timer') return { actions: [{ kind: 'send', data: passedOn, to: '10.0.0.3:5000' }], lines: [] };
+    const packet = event.event === 'datagram' ? decode(event.data, 'course') : undefined;
+    if (event.event !== 'datagram' || typeof packet !== 'object' || packet.kind !== 'rumor')
+      return { actions: [], lines: [] };
+    const data = encode(status([{ identifier: 'n1', nextId: 2 }]), 'course');
+    const actions = [
+      { kind: 'send', data, to: event.from } as const,
+      { kind: 'timer', timer: 'later', after: 50 } as const,
+    ];
+    return { actions, lines: [] };
+  };
+  const scenario = read(`${PROGRAM_BETWEEN_OURS}
+settings: { extensions: 0 }
+timeline: { at: 0, say: { from: n1, text: a } }
+end: 300 ms
+`);
+  expect(await tell(scenario, answer)).toBeUndefined();
+});

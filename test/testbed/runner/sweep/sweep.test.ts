@@ -1,0 +1,233 @@
+import { spawnSync } from 'node:child_process';
+import { mkdirSync, mkdtempSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import fc from 'fast-check';
+import { beforeEach, expect, test } from 'vitest';
+import { makePartialPath } from '../../../../src/node/storage/partial-files.js';
+import { provenanceOf } from '../../../../src/testbed/report/provenance.js';
+import type { SweepRun } from '../../../../src/testbed/report/sweep/measures.js';
+import { runsCsv } from '../../../../src/testbed/report/sweep/page.js';
+import { RunErrors } from '../../../../src/testbed/runner/sweep/play-jobs.js';
+import {
+  cellsOf,
+  combinationsOf,
+  PartRecorder,
+  type PlannedRun,
+  parseParameter,
+  partOf,
+  resultsOf,
+  runsOf,
+  SweepFolder,
+  type SweepProvenance,
+} from '../../../../src/testbed/runner/sweep/sweep-folder.js';
+import { makeTestFolder } from '../../../support/test-folder.js';
+
+const PARAMETERS = ['fanOut=1,2,3', 'loss=0,5%'].map(parseParameter);
+
+test('every combination is played with the same seeds', () => {
+  const runs = runsOf({ parameters: PARAMETERS, seed: 7, runs: 2 });
+  expect(combinationsOf(PARAMETERS).map((values) => values.join(' '))).toEqual([
+    '1 0',
+    '1 5%',
+    '2 0',
+    '2 5%',
+    '3 0',
+    '3 5%',
+  ]);
+  expect(new Set(runs.map(({ combination, seed }) => `${combination} ${seed}`)).size).toBe(12);
+  expect([...new Set(runs.map(({ seed }) => seed))]).toEqual([7, 8]);
+});
+
+test('more runs leave the numbers of the others as they are', () => {
+  const [few, many] = [2, 5].map((runs) => runsOf({ parameters: PARAMETERS, seed: 1, runs }));
+  expect(many?.slice(0, few?.length)).toEqual(few);
+});
+
+test('parts are equally large, and each has runs of all combinations where there are enough', () => {
+  fc.assert(
+    fc.property(fc.integer({ min: 1, max: 40 }), fc.integer({ min: 1, max: 12 }), (parts, combinations) => {
+      const runs = Array.from({ length: combinations * parts * 12 }, (_, number) => number);
+      const shares = Array.from({ length: parts }, (_, part) =>
+        runs.filter((number) => partOf(number, parts) === part + 1),
+      );
+      expect(shares.map((share) => share.length)).toEqual(shares.map(() => combinations * 12));
+      const seen = shares.map((share) => new Set(share.map((number) => number % combinations)).size);
+      expect(Math.min(...seen)).toBeGreaterThan(combinations / 3);
+    }),
+    { numRuns: 30 },
+  );
+});
+
+test.each([
+  [['20 ms', '1.5 s', '0'], 'ms', ['20', '1500', '0']],
+  [['0', '5%', '0.1'], undefined, ['0', '0.05', '0.1']],
+  [['64 KiB', '1 MiB'], 'bytes', ['65536', '1048576']],
+  [['20 ms', '20-50 ms'], undefined, ['20 ms', '20-50 ms']],
+  [['007', '7', '"1.10"', '1e3'], undefined, ['007', '7', '1.10', '1e3']],
+  [['ring', 'regular:4'], undefined, ['ring', 'regular:4']],
+] as const)('the values %j have one unit in a table', (values, unit, cells) => {
+  expect(cellsOf(values)).toEqual({ unit, cells });
+});
+
+test('the column of a setting has its unit', () => {
+  expect(parseParameter('ackTimeout=500,1 s').column).toBe('ackTimeout_ms');
+  expect(parseParameter('ackTimeout=500,1000').column).toBe('ackTimeout_ms');
+  expect(parseParameter('bundleBytes=500,1000').column).toBe('bundleBytes_bytes');
+  expect(parseParameter('coin=0.2,0.5').column).toBe('coin');
+});
+
+test.each([
+  ['coin', 'write it as NAME=VALUE'],
+  ['coin=', 'write it as NAME=VALUE'],
+  ['coin=0.5,50%', 'coin has the value 50% twice'],
+  ['seed=1,2', 'seed cannot be varied: every run has its own'],
+])('%s is refused', (text, message) => expect(() => parseParameter(text)).toThrow(message));
+
+const { path: all } = makeTestFolder();
+let path: string;
+beforeEach(() => (path = mkdtempSync(join(all, 'folder-'))));
+
+const SWEEP: SweepProvenance = {
+  ...provenanceOf('peerster network sweep lab.yaml --runs 5 --to lab', { settings: {} }, []),
+  title: 'lab',
+  version: '1.2.3',
+  engine: 'emulated',
+  files: [{ path: 'lab.yaml', bytes: 1, sha256: 'ab' }],
+  parameters: [parseParameter('loss=0,5%'), parseParameter('topology=ring,"regular:4"')],
+  seed: 1,
+  runs: 5,
+};
+
+/** What a run would measure: it depends on its number only. */
+function finishedRun(number: number): SweepRun {
+  const value = number % 7 === 0 ? Number.POSITIVE_INFINITY : number / 3;
+  const measures = {
+    time_to_50_ms: value,
+    time_to_95_ms: value,
+    time_to_100_ms: value,
+    mean_delay_ms: value,
+    last_delivery_ms: value,
+    residue: 0,
+    rumors_per_delivery: 1,
+    datagrams_per_delivery: 2,
+    bytes_with_headers_per_delivery: 3,
+    rule_datagrams_per_delivery: 1,
+    rule_bytes_with_headers_per_delivery: 2,
+    busiest_node_datagrams: 4,
+  };
+  return {
+    seed: 1 + Math.floor(number / 4),
+    outcome: number % 5 === 0 ? 'FAIL' : 'PASS',
+    broken: number % 5 === 0 ? ['none lost, ever'] : [],
+    measures,
+  };
+}
+
+function record(folder: SweepFolder, part: number, parts: number, numbers: readonly number[]): void {
+  const recorder = new PartRecorder(folder.pathOf({ part, parts }), folder.header);
+  for (const number of numbers) recorder.add(number, finishedRun(number));
+  recorder.save();
+}
+
+test('the table is the same whatever the parts, their order, and how often they were stopped', () => {
+  const numbers = runsOf(SWEEP).map(({ number }) => number);
+  const tableOf = (visits: readonly (readonly [part: number, parts: number, runs: number])[]): string => {
+    const folder = SweepFolder.begin(mkdtempSync(join(all, 'visits-')), SWEEP);
+    for (const [part, parts, most] of [...visits, [1, 1, numbers.length] as const]) {
+      const known = folder.readRuns();
+      const missing = numbers.filter((number) => partOf(number, parts) === (part % parts) + 1 && !known.has(number));
+      record(folder, (part % parts) + 1, parts, missing.slice(0, most));
+    }
+    return runsCsv(resultsOf(SWEEP, folder.readRuns()));
+  };
+  const whole = tableOf([]);
+  expect(whole.split('\n')).toHaveLength(22);
+  const visit = fc.tuple(fc.nat(9), fc.integer({ min: 1, max: 9 }), fc.nat(6));
+  fc.assert(
+    fc.property(fc.array(visit, { maxLength: 12 }), (visits) => tableOf(visits) === whole),
+    { numRuns: 10 },
+  );
+});
+
+test('the table has a column for each parameter and inf for what was never reached', () => {
+  const folder = SweepFolder.begin(path, SWEEP);
+  record(folder, 1, 1, [0, 1, 4]);
+  const [head, first, second, third] = runsCsv(resultsOf(SWEEP, folder.readRuns())).split('\n');
+  expect(head).toMatch(/^loss,topology,seed,outcome,broken,time_to_50_ms,/);
+  expect(first).toBe('0,ring,1,FAIL,"none lost, ever",inf,inf,inf,inf,inf,0,1,2,3,1,2,4');
+  expect(second).toMatch(/^0,ring,2,PASS,,1\.33/);
+  expect(third).toMatch(/^0,regular:4,1,PASS,,0\.33/);
+});
+
+test('two processes that play the same part lose nothing of one another', () => {
+  const folder = SweepFolder.begin(path, SWEEP);
+  const [one, other] = [1, 2].map(() => new PartRecorder(folder.pathOf({ part: 1, parts: 1 }), folder.header)) as [
+    PartRecorder,
+    PartRecorder,
+  ];
+  one.add(3, finishedRun(3));
+  other.add(4, finishedRun(4));
+  one.save();
+  other.save();
+  expect([...folder.readRuns().keys()]).toEqual([3, 4]);
+  expect(other.has(3)).toBe(true);
+});
+
+test.each([
+  [{ version: '1.3.0' }, 'another version of Peerster'],
+  [{ seed: 2 }, 'another first seed'],
+  [{ files: [{ path: 'lab.yaml', bytes: 1, sha256: 'cd' }] }, 'another network file'],
+  [{ parameters: [parseParameter('loss=0,6%')] }, 'another list of varied values'],
+  [{ engine: 'local' }, 'another engine'],
+] as const)('the folder of another sweep is refused: %j', (change, difference) => {
+  SweepFolder.begin(path, SWEEP);
+  expect(() => SweepFolder.begin(path, { ...SWEEP, ...change })).toThrow(
+    `the runs of another sweep, with ${difference}`,
+  );
+});
+
+test('a folder takes more runs or fewer, and is the same from another place', () => {
+  SweepFolder.begin(path, SWEEP);
+  const files = [{ path: '/elsewhere/lab.yaml', bytes: 1, sha256: 'ab' }];
+  expect(SweepFolder.begin(path, { ...SWEEP, runs: 9, files }).sweep.runs).toBe(9);
+  expect(SweepFolder.begin(path, SWEEP).sweep.runs).toBe(5);
+});
+
+test('parts that do not belong together are refused by name', () => {
+  const folder = SweepFolder.begin(path, SWEEP);
+  const parts = join(path, 'parts');
+  const write = (header: object) =>
+    writeFileSync(join(parts, 'part-2-of-3.jsonl'), `${JSON.stringify({ ...folder.header, ...header })}\n`);
+  write({ version: '1.1.0' });
+  expect(() => folder.readRuns()).toThrow(/part-2-of-3\.jsonl was made by Peerster 1\.1\.0, the others by 1\.2\.3/);
+  write({ sweep: 'other' });
+  expect(() => folder.readRuns()).toThrow(/part-2-of-3\.jsonl is a part of another sweep/);
+  writeFileSync(join(parts, 'part-2-of-3.jsonl'), '{"sweep":');
+  expect(() => folder.readRuns()).toThrow(/part-2-of-3\.jsonl cannot be read .*: remove it/);
+});
+
+test('a folder in which nothing can be written is refused, and one that is none', () => {
+  writeFileSync(join(path, 'file'), '');
+  expect(() => SweepFolder.begin(join(path, 'file'), SWEEP)).toThrow(/cannot write into .*file/);
+  expect(() => SweepFolder.open(path)).toThrow('not the folder of a sweep');
+});
+
+test('what a killed process was writing is removed, and a part is never seen half', () => {
+  const parts = join(path, 'parts');
+  mkdirSync(parts);
+  const { pid } = spawnSync('true');
+  writeFileSync(makePartialPath(parts).replace(`-${process.pid}-`, `-${pid}-`), 'half');
+  const folder = SweepFolder.begin(path, SWEEP);
+  record(folder, 1, 1, [1, 2, 3]);
+  expect(readdirSync(parts)).toEqual(['part-1-of-1.jsonl']);
+  expect(readFileSync(join(parts, 'part-1-of-1.jsonl'), 'utf8').split('\n')).toHaveLength(5);
+});
+
+test('a combination is given up after three errors, unless one of its runs was played', () => {
+  const errors = new RunErrors();
+  const [run] = runsOf(SWEEP) as [PlannedRun];
+  for (let count = 0; count < 3; count++) errors.add(run, new Error('no'));
+  expect(errors.isGivenUp(run)).toBe(true);
+  errors.onPlayed(run);
+  expect(errors.isGivenUp(run)).toBe(false);
+});

@@ -1,0 +1,83 @@
+import { expect, test } from 'vitest';
+import { checkAttached } from '../../../src/testbed/scenario/checks/scenario.js';
+import { EMPTY_SCENARIO, type Scenario } from '../../../src/testbed/scenario/scenario.js';
+import { parseNetworkFile } from '../../../src/testbed/scenario/yaml/network-file.js';
+import { parseNodeList } from '../../../src/testbed/scenario/yaml/parts/network.js';
+
+const attached = ['n1', 'n2'].map((name) => ({ name, api: `${name}:1`, gossip: `${name}:2` }));
+const nodes = [{ name: 'n1' }, { name: 'n2' }];
+const problemOf = (scenario: Partial<Scenario>) => () =>
+  checkAttached({ ...EMPTY_SCENARIO, attached, nodes, ...scenario });
+
+test('nodes that no list has are named before a run, also those that join later', () => {
+  expect(problemOf({})).not.toThrow();
+  expect(problemOf({ attached: [] })).toThrow('--attach FILE');
+  expect(problemOf({ nodes: [...nodes, { name: 'n3' }] })).toThrow('and not n3');
+  expect(problemOf({ timeline: [{ at: 0, action: { do: 'add', name: 'late', neighbours: ['n1'] } }] })).toThrow(
+    'and not late',
+  );
+});
+
+test('a fault that no node can play on its own links is refused before a run', () => {
+  const slow = {
+    on: { links: 'all' },
+    fault: { kind: 'slow', delay: 1, packetsPerSecond: 5, queuePackets: 1 },
+  } as const;
+  expect(problemOf({ links: [slow] })).toThrow('so many packets per second');
+  expect(problemOf({ timeline: [{ at: 0, action: { do: 'fault', fault: { id: 'tired', ...slow } } }] })).toThrow(
+    '(tired)',
+  );
+  expect(problemOf({ links: [{ ...slow, fault: { ...slow.fault, packetsPerSecond: 0 } }] })).not.toThrow();
+});
+
+const LIST = `
+tls: certificates
+nodes:
+  - { name: n1, api: "10.0.0.1:10000", gossip: "n1.lab:5000" }
+  - { name: n2, api: "10.0.0.2:10000", gossip: "n2.lab:5000", tls: /own, tokenFile: token }
+`;
+
+test('a list has the nodes with their addresses, and credentials for all of them or for one', () => {
+  expect(parseNodeList(LIST)).toEqual([
+    { name: 'n1', api: '10.0.0.1:10000', gossip: 'n1.lab:5000', tls: 'certificates', tokenFile: undefined },
+    { name: 'n2', api: '10.0.0.2:10000', gossip: 'n2.lab:5000', tls: '/own', tokenFile: 'token' },
+  ]);
+});
+
+test('a network file that names a list is for attached nodes, and credentials are paths from there', () => {
+  const { engine, attached } = parseNetworkFile(
+    '{ nodes: 2, topology: line, attach: lab/nodes.yaml }',
+    'file',
+    () => LIST,
+  );
+  expect([engine, attached.map(({ tls, tokenFile }) => [tls, tokenFile])]).toEqual([
+    'attached',
+    [
+      ['lab/certificates', undefined],
+      ['/own', 'lab/token'],
+    ],
+  ]);
+});
+
+test('a list that is not there yet is a note: a network file is rendered before its nodes run', () => {
+  const missing = (): never => {
+    throw new Error('there is no such file', { cause: { code: 'ENOENT' } });
+  };
+  const { engine, attached, notes } = parseNetworkFile(
+    '{ nodes: 2, topology: line, attach: nodes.yaml }',
+    'file',
+    missing,
+  );
+  expect([engine, attached, notes]).toEqual(['attached', [], ['nodes.yaml: there is no such file']]);
+});
+
+test('all mistakes of a list are told with their lines', () => {
+  const list = `
+nodes:
+  - { name: n1, api: "10.0.0.1", gossip: "n1:5000" }
+  - { name: n2, gossip: "n1:5000", ui: 3 }`;
+  expect(() => parseNodeList(list)).toThrow(/:3:.*"10.0.0.1" must be an address(.|\n)*:4:.*api/);
+  const twice = 'nodes: [{ name: n1, api: "a:1", gossip: "b:1" }, { name: n1, api: "a:1", gossip: "b:1" }]';
+  for (const text of ['', '[]', 'n1']) expect(() => parseNodeList(text), text).toThrow(/:1:.*a list of nodes is a map/);
+  expect(() => parseNodeList(twice)).toThrow(/name is n1, as of a node before(.|\n)*api is a:1(.|\n)*gossip is b:1/);
+});

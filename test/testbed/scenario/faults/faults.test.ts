@@ -1,0 +1,206 @@
+import { describe, expect, it } from 'vitest';
+import { Random } from '../../../../src/core/protocol/random.js';
+import { ActiveFaults } from '../../../../src/testbed/scenario/faults/active-faults.js';
+import type { Fault, LinkFault } from '../../../../src/testbed/scenario/faults/fault.js';
+import type { LinkSelector } from '../../../../src/testbed/scenario/faults/link-selector.js';
+import { type ByteChange, DROP, PASS } from '../../../../src/testbed/scenario/links/link-rule.js';
+
+/** Bytes of a datagram that takes 100 of a link, with its headers. */
+const FILLED = 72;
+
+const SEED = 3;
+const NAMES = ['a1', 'a2', 'b1', 'b2', 'c'];
+const faults = (...base: LinkFault[]) => new ActiveFaults(new Random(SEED), NAMES, base);
+const everywhere = (fault: Fault): LinkFault => ({ on: { links: 'all' }, fault });
+const CUT: Fault = { kind: 'cut' };
+const LOSS: Fault = { kind: 'loss', probability: 0.2 };
+const delayed = (ms: number): Fault => ({ kind: 'delay', distribution: 'constant', ms });
+const slow = (delay: number, packetsPerSecond = 0): Fault => ({
+  kind: 'slow',
+  delay,
+  packetsPerSecond,
+  queuePackets: 100,
+});
+
+/** The directed links on which nothing gets through, as `from>to`. */
+function cutBy(on: LinkSelector): string[] {
+  const live = faults();
+  live.add({ on, fault: CUT });
+  const pairs = NAMES.flatMap((a, from) => NAMES.map((b, to) => [a, b, from, to] as const));
+  return pairs
+    .filter(([, , from, to]) => from !== to && live.transitTime(from, to, 1, 0) === DROP)
+    .map(([a, b]) => `${a}>${b}`);
+}
+
+describe('a selection of links', () => {
+  it.each<[string, LinkSelector, string]>([
+    ['to and from a node', { links: 'of', groups: [['c']] }, 'a1>c a2>c b1>c b2>c c>a1 c>a2 c>b1 c>b2'],
+    ['to nodes like a pattern', { links: 'into', groups: [['a*']] }, 'a1>a2 a2>a1 b1>a1 b1>a2 b2>a1 b2>a2 c>a1 c>a2'],
+    ['from a node', { links: 'outOf', groups: [['c']] }, 'c>a1 c>a2 c>b1 c>b2'],
+    ['from one node to another', { links: 'oneWay', groups: [['a1'], ['c']] }, 'a1>c'],
+    [
+      'between two groups',
+      { links: 'between', groups: [['a?'], ['b1', 'c']] },
+      'a1>b1 a1>c a2>b1 a2>c b1>a1 b1>a2 c>a1 c>a2',
+    ],
+    ['between a node and all', { links: 'oneWay', groups: [['a1'], ['*']] }, 'a1>a2 a1>b1 a1>b2 a1>c'],
+    ['across groups', { links: 'across', groups: [['a1'], ['b*']] }, 'a1>b1 a1>b2 b1>a1 b2>a1'],
+    [
+      'from a group to everyone else',
+      { links: 'oneWayAcross', groups: [['a1', 'b*'], ['*']] },
+      'a1>a2 a1>c b1>a2 b1>c b2>a2 b2>c',
+    ],
+  ])('%s is those and no others', (_name, on, links) => {
+    expect(cutBy(on).join(' ')).toBe(links);
+  });
+
+  it('by a pattern concerns nodes that join later, by a name it does not', () => {
+    const live = faults();
+    live.add({ on: { links: 'of', groups: [['b*']] }, fault: CUT });
+    for (let more = 0; more < 100; more++) live.addNode(`b${more + 3}`);
+    live.addNode('d');
+    expect([live.transitTime(0, 104, 1, 0), live.transitTime(104, 0, 1, 0), live.transitTime(0, 105, 1, 0)]).toEqual([
+      DROP,
+      DROP,
+      PASS,
+    ]);
+  });
+
+  it.each<[LinkSelector, string]>([
+    [{ links: 'of', groups: [['x']] }, 'no node is called "x"; there are a1, a2, b1, b2, c'],
+    [{ links: 'of', groups: [[]] }, 'a list of nodes is empty; name nodes'],
+    [{ links: 'of', groups: [['x*']] }, 'no node is called like "x*"'],
+    [{ links: 'between', groups: [['c'], ['c']] }, 'no link leads from c to itself'],
+    [{ links: 'across', groups: [['a1']] }, 'a partition has 1 group; it needs at least two'],
+    [{ links: 'across', groups: [['a1', 'c'], ['c']] }, '"c" is in a partition twice'],
+  ])('%j is refused with what to do instead', (on, message) => {
+    expect(() => faults().add({ on, fault: CUT })).toThrow(message);
+  });
+});
+
+describe('the faults of a network', () => {
+  it('add up, and are healed one by one or all but the base', () => {
+    const live = faults(everywhere(delayed(10)));
+    const first = live.add(everywhere(delayed(5)));
+    const cut = live.add({ id: 'storm', on: { links: 'of', groups: [['c']] }, fault: CUT });
+    expect([first, cut, live.list().map(({ id }) => id)]).toEqual([
+      'delay-2',
+      'storm',
+      ['delay-1', 'delay-2', 'storm'],
+    ]);
+    expect([live.transitTime(0, 1, 1, 0), live.transitTime(0, 4, 1, 0)]).toEqual([15, DROP]);
+    expect(live.affecting(0, 4).map(({ id }) => id)).toEqual(['delay-1', 'delay-2', 'storm']);
+    live.remove('storm');
+    expect([live.transitTime(0, 4, 1, 0), live.affecting(0, 4).length]).toEqual([15, 2]);
+    expect(live.healAll()).toEqual(['delay-2']);
+    expect(live.transitTime(0, 1, 1, 0)).toBe(10);
+  });
+
+  it('do not depend on which was added first', () => {
+    const specs: LinkFault[] = [
+      { id: 'delay', ...everywhere({ kind: 'delay', distribution: 'uniform', min: 1, max: 100 }) },
+      { id: 'loss', ...everywhere(LOSS) },
+      { id: 'band', ...everywhere({ kind: 'bandwidth', bytesPerSecond: 10_000, queueBytes: 2_000 }) },
+    ];
+    const run = (live: ActiveFaults) => Array.from({ length: 1_000 }, (_, at) => live.transitTime(0, 1, 100, 5 * at));
+    expect(run(faults(...specs))).toEqual(run(faults(...specs.toReversed())));
+  });
+
+  it('throw anew when an id is used again', () => {
+    const live = faults();
+    const losses = () => {
+      live.add({ id: 'again', ...everywhere({ kind: 'loss', probability: 0.5 }) });
+      const lost = Array.from({ length: 64 }, () => live.transitTime(0, 1, 1, 0));
+      live.remove('again');
+      return lost;
+    };
+    expect(losses()).not.toEqual(losses());
+  });
+
+  it('count bursts and queues for each direction of each link', () => {
+    const live = faults(everywhere({ kind: 'bandwidth', bytesPerSecond: 1_000, queueBytes: 10_000 }));
+    expect([
+      live.transitTime(0, 1, FILLED, 0),
+      live.transitTime(0, 1, FILLED, 0),
+      live.transitTime(1, 0, FILLED, 0),
+      live.transitTime(0, 2, FILLED, 0),
+    ]).toEqual([100, 200, 100, 100]);
+  });
+
+  it('put two limits of bandwidth behind one another, so that the narrow one alone makes a queue', () => {
+    const live = faults(everywhere({ kind: 'bandwidth', bytesPerSecond: 1_000, queueBytes: 10_000 }));
+    live.add(everywhere({ kind: 'bandwidth', bytesPerSecond: 10_000, queueBytes: 10_000 }));
+    expect([1, 2, 3].map(() => live.transitTime(0, 1, FILLED, 0))).toEqual([110, 210, 310]);
+  });
+
+  it('carry a datagram that is larger than the queue where nothing waits', () => {
+    const live = faults(everywhere({ kind: 'bandwidth', bytesPerSecond: 1_000, queueBytes: 50 }));
+    expect([0, 0, 100].map((at) => live.transitTime(0, 1, FILLED, at))).toEqual([100, DROP, 100]);
+  });
+
+  it('slow down what a node receives and sends, or one of the two', () => {
+    const at = (links: 'of' | 'into' | 'outOf') => {
+      const live = faults();
+      live.add({ on: { links, groups: [['a*']] }, fault: slow(7) });
+      return [
+        live.transitTime(0, 4, 1, 0),
+        live.transitTime(4, 0, 1, 0),
+        live.transitTime(0, 1, 1, 0),
+        live.transitTime(2, 3, 1, 0),
+      ];
+    };
+    expect([at('of'), at('into'), at('outOf')]).toEqual([
+      [7, 7, 14, 0],
+      [0, 7, 7, 0],
+      [7, 0, 7, 0],
+    ]);
+  });
+
+  it('let a slow node handle so many datagrams a second, whoever sends them, and lose what finds no room', () => {
+    const live = faults();
+    live.add({
+      on: { links: 'into', groups: [['c']] },
+      fault: { kind: 'slow', delay: 0, packetsPerSecond: 10, queuePackets: 3 },
+    });
+    expect([0, 1, 2, 3].map((from) => live.transitTime(from, 4, 1, 0))).toEqual([100, 200, 300, DROP]);
+    expect(live.transitTime(0, 4, 1, 150)).toBe(250);
+  });
+
+  it('corrupt a copy by one bit and leave the datagram alone', () => {
+    const live = faults(everywhere({ kind: 'corruption', probability: 1 }));
+    const bytes = Buffer.alloc(50); // as sockets and programs give them
+    const corrupt = live.changeOf(0, 1) as ByteChange;
+    const arrived = corrupt(bytes);
+    expect(bytes.every((byte) => byte === 0)).toBe(true);
+    expect(arrived.reduce((bits, byte) => bits + byte.toString(2).replaceAll('0', '').length, 0)).toBe(1);
+    expect(corrupt(new Uint8Array(0))).toHaveLength(0);
+  });
+
+  it.each<[LinkFault, string]>([
+    [everywhere({ kind: 'loss', probability: 1.2 }), 'loss: probability is 1.2; it must be a share from 0 to 1'],
+    [everywhere(delayed(-1)), 'delay: ms is -1; it must be a number of ms from 0'],
+    [everywhere({ kind: 'delay', distribution: 'uniform', min: 30, max: 20 }), 'write the shorter first'],
+    [everywhere({ kind: 'corruption', probability: -1 }), 'corruption: probability is -1'],
+    [
+      everywhere({ kind: 'bandwidth', bytesPerSecond: 0, queueBytes: 1 }),
+      'bandwidth: bytesPerSecond is 0; it must be a whole number of bytes from 1',
+    ],
+    [everywhere({ kind: 'bandwidth', bytesPerSecond: 1, queueBytes: -1 }), 'bandwidth: queueBytes is -1'],
+    [
+      { on: { links: 'across', groups: [['c'], ['*']] }, fault: slow(1) },
+      'a slow node is selected by the links of nodes',
+    ],
+    [{ on: { links: 'outOf', groups: [['c']] }, fault: slow(1, 10) }, 'take "into" or "of"'],
+    [{ id: 'loss-1', ...everywhere(LOSS) }, 'a fault "loss-1" is in force; heal it first'],
+  ])('%j is refused with what to do instead, and nothing has changed', (spec, message) => {
+    const live = faults(everywhere(LOSS));
+    expect(() => live.add(spec)).toThrow(message);
+    expect(live.list()).toHaveLength(1);
+    expect(live.add(everywhere(slow(1)))).toBe('slow-1');
+  });
+
+  it('a heal of what never was names those in force', () => {
+    expect(() => faults(everywhere(LOSS)).remove('x')).toThrow('no fault is called "x"; in force: loss-1');
+    expect(() => faults().remove('x')).toThrow('none is in force');
+  });
+});

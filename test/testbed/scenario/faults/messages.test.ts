@@ -1,0 +1,68 @@
+import { fromBinary } from '@bufbuild/protobuf';
+import {
+  type DescriptorProto,
+  type FieldDescriptorProto,
+  FileDescriptorSetSchema,
+  FieldDescriptorProto_Type as Type,
+} from '@bufbuild/protobuf/wkt';
+import { expect, test } from 'vitest';
+import { DESCRIPTOR_SET } from '../../../../src/gen/descriptors.js';
+import {
+  definitionOf,
+  FAULT_NAMES,
+  type FaultField,
+  type FaultFields,
+} from '../../../../src/testbed/scenario/faults/fault.js';
+
+const { file: files } = fromBinary(FileDescriptorSetSchema, Buffer.from(DESCRIPTOR_SET, 'base64'));
+const messages = new Map(
+  files.flatMap(({ package: name, messageType }) => messageType.map((each) => [`.${name}.${each.name}`, each])),
+);
+
+const fieldsOfOneof = ({ oneofDecl, field }: DescriptorProto, name: string) =>
+  field.filter(
+    (each) =>
+      !each.proto3Optional &&
+      each.oneofIndex === oneofDecl.findIndex((oneof) => oneof.name === name) &&
+      isInOneof(each),
+  );
+/** `oneofIndex` is 0 also where there is none. */
+const isInOneof = (field: FieldDescriptorProto) => Object.hasOwn(field, 'oneofIndex');
+
+const TYPES: Readonly<Record<FaultField['unit'], string | Type>> = {
+  share: Type.DOUBLE,
+  ms: '.google.protobuf.Duration',
+  bytes: Type.UINT64,
+  packets: Type.UINT32,
+};
+const typeOf = ({ typeName, type }: FieldDescriptorProto) => (typeName === '' ? type : typeName);
+
+/** A single number is the field itself. Others are fields of its message, and those whose default is not 0 are `optional`. */
+function expectNumbers(field: FieldDescriptorProto, fields: FaultFields): void {
+  const numbers = Object.entries(fields);
+  const isAlone = numbers.length === 1;
+  const found = isAlone ? [field] : messages.get(field.typeName)?.field;
+  expect(found?.map((each) => [isAlone || each.jsonName, typeOf(each), each.proto3Optional])).toEqual(
+    numbers.map(([name, { unit, default: usual }]) => [
+      isAlone || name,
+      TYPES[unit],
+      !isAlone && unit !== 'ms' && usual !== 0,
+    ]),
+  );
+}
+
+test('network.proto has every kind of fault under its name, and no other', () => {
+  const kinds = fieldsOfOneof(messages.get('.peerster.v1alpha.Fault') as DescriptorProto, 'kind');
+  expect(kinds.map(({ name }) => name).toSorted()).toEqual(FAULT_NAMES.toSorted());
+});
+
+test.each(FAULT_NAMES)('network.proto has the numbers of %s under their names, with their types', (kind) => {
+  const field = messages
+    .get('.peerster.v1alpha.Fault')
+    ?.field.find(({ name }) => name === kind) as FieldDescriptorProto;
+  const { fields, distributions = {} } = definitionOf({ kind });
+  if (fields !== undefined) return expectNumbers(field, fields);
+  const drawn = fieldsOfOneof(messages.get(field.typeName) as DescriptorProto, 'distribution');
+  expect(drawn.map(({ name }) => name)).toEqual(Object.keys(distributions));
+  for (const each of drawn) expectNumbers(each, distributions[each.name]?.fields ?? {});
+});

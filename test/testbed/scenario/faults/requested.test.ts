@@ -1,0 +1,205 @@
+import fc from 'fast-check';
+import { describe, expect, it } from 'vitest';
+import { Random } from '../../../../src/core/protocol/random.js';
+import { ActiveFaults } from '../../../../src/testbed/scenario/faults/active-faults.js';
+import { type Fault, type LinkFault, lossShareOf } from '../../../../src/testbed/scenario/faults/fault.js';
+import type { LinkSelector } from '../../../../src/testbed/scenario/faults/link-selector.js';
+import { DROP } from '../../../../src/testbed/scenario/links/link-rule.js';
+
+/** Bytes of a datagram that takes 100 of a link, with its headers. */
+const FILLED = 72;
+
+const PACKETS = 100_000;
+const NODES = 20;
+const BURSTS = { kind: 'bursts', worsens: 0.02, recovers: 0.3, lossWhenGood: 0.01, lossWhenBad: 0.6 } as const;
+
+const withFault = (fault: Fault, seed: number) =>
+  new ActiveFaults(new Random(seed), [], [{ on: { links: 'all' }, fault }]);
+
+/** What 100,000 datagrams find, sent in turn over the links of a ring. */
+function each<T>(ask: (from: number, to: number, at: number) => T): T[] {
+  return Array.from({ length: PACKETS }, (_, at) => ask(at % NODES, (at + 1) % NODES, at));
+}
+
+/** The faults once a datagram has left. */
+function ask(live: ActiveFaults, from: number, to: number, at: number): ActiveFaults {
+  live.extraCopies(from, to, at);
+  live.transitTime(from, to, 100, at);
+  return live;
+}
+
+const share = (found: readonly boolean[]) => found.filter(Boolean).length / found.length;
+const shareLost = (fault: Fault, seed: number) => {
+  const live = withFault(fault, seed);
+  return share(each((from, to, at) => live.transitTime(from, to, 100, at) === DROP));
+};
+
+describe('faults are what they say, over 100,000 datagrams', () => {
+  it.each([0.05, 0.5])('packet loss of %d, within 0.5 points', (probability) => {
+    expect(Math.abs(shareLost({ kind: 'loss', probability }, 1) - probability)).toBeLessThan(0.005);
+  });
+
+  it('packet loss in bursts, within 0.5 points of what its states say, and bursts as long as they say', () => {
+    for (const seed of [1, 2, 3])
+      expect(Math.abs(shareLost(BURSTS, seed) - lossShareOf(BURSTS)), `seed ${seed}`).toBeLessThan(0.005);
+    const live = withFault({ ...BURSTS, lossWhenGood: 0, lossWhenBad: 1 }, 1);
+    const lost = Array.from({ length: PACKETS }, () => live.transitTime(0, 1, 100, 0) === DROP);
+    const bursts = lost.filter((isLost, at) => isLost && lost[at - 1] === false).length;
+    expect(Math.abs(((share(lost) * PACKETS) / bursts) * BURSTS.recovers - 1)).toBeLessThan(0.05);
+  });
+
+  it('duplication and corruption, within 0.5 points', () => {
+    const copying = withFault({ kind: 'duplication', probability: 0.1 }, 1);
+    const corrupting = withFault({ kind: 'corruption', probability: 0.1 }, 1);
+    expect(Math.abs(share(each((from, to, at) => copying.extraCopies(from, to, at) === 1)) - 0.1)).toBeLessThan(0.005);
+    expect(
+      Math.abs(share(each((from, to, at) => ask(corrupting, from, to, at).changeOf(from, to) !== undefined)) - 0.1),
+    ).toBeLessThan(0.005);
+  });
+
+  it('bandwidth: a backlog leaves at exactly the rate, each datagram as its last byte does', () => {
+    const live = withFault({ kind: 'bandwidth', bytesPerSecond: 7_777, queueBytes: 1e9 }, 1);
+    const arrivals = Array.from({ length: PACKETS }, (_, at) => at + live.transitTime(0, 1, FILLED, at));
+    expect(arrivals).toEqual(arrivals.map((_, at) => expect.closeTo(((at + 1) * 100_000) / 7_777, 2)));
+  });
+
+  it('bandwidth: twice as much as fits loses half, and what arrives waited no longer than its queue is long', () => {
+    const live = withFault({ kind: 'bandwidth', bytesPerSecond: 10_000, queueBytes: 5_000 }, 1);
+    const delays = Array.from({ length: PACKETS }, (_, at) => live.transitTime(0, 1, FILLED, 5 * at));
+    expect(share(delays.map((ms) => ms === DROP))).toBeCloseTo(0.5, 3);
+    expect(Math.max(...delays.filter((ms) => ms !== DROP))).toBe(500);
+  });
+
+  it('bandwidth: below the limit nothing waits', () => {
+    const live = withFault({ kind: 'bandwidth', bytesPerSecond: 20_000, queueBytes: 200 }, 1);
+    expect(new Set(Array.from({ length: PACKETS }, (_, at) => live.transitTime(0, 1, FILLED, 5 * at)))).toEqual(
+      new Set([5]),
+    );
+  });
+});
+
+const NAMES = ['a', 'b', 'c', 'd', 'e'];
+
+const tenths = fc.integer({ min: 1, max: 9 }).map((count) => count / 10);
+const fault = fc.oneof(
+  tenths.map((probability): Fault => ({ kind: 'loss', probability })),
+  tenths.map((probability): Fault => ({ kind: 'duplication', probability })),
+  tenths.map((probability): Fault => ({ kind: 'corruption', probability })),
+  fc.integer({ min: 1, max: 99 }).map((max): Fault => ({ kind: 'delay', distribution: 'uniform', min: 0, max })),
+  fc
+    .integer({ min: 1, max: 99 })
+    .map((more): Fault => ({ kind: 'delay', distribution: 'exponential', least: 1, more })),
+  tenths.map((worsens): Fault => ({ kind: 'bursts', worsens, recovers: 0.3, lossWhenGood: 0.1, lossWhenBad: 0.8 })),
+);
+const selector = fc.constantFrom<LinkSelector>(
+  { links: 'all' },
+  { links: 'of', groups: [['b']] },
+  { links: 'into', groups: [['c']] },
+  {
+    links: 'between',
+    groups: [
+      ['a', 'b'],
+      ['c', 'd'],
+    ],
+  },
+);
+const linkFault = fc.record<LinkFault>({ on: selector, fault });
+/** Datagrams, by the names of their ends. */
+const datagrams = fc.array(
+  fc.tuple(fc.constantFrom(...NAMES), fc.constantFrom(...NAMES)).filter(([from, to]) => from !== to),
+  { minLength: 50, maxLength: 200 },
+);
+
+/** What happened to each datagram, by directed link. Asked as an engine asks. */
+function play(
+  live: ActiveFaults,
+  names: readonly string[],
+  sent: readonly (readonly [string, string])[],
+): Map<string, string[]> {
+  const fates = new Map<string, string[]>();
+  for (const [at, [a, b]] of sent.entries()) {
+    const [from, to] = [names.indexOf(a), names.indexOf(b)];
+    const copies = 1 + live.extraCopies(from, to, at);
+    const arrived = Array.from({ length: copies }, () => {
+      const ms = live.transitTime(from, to, 100, at);
+      if (ms === DROP) return 'lost';
+      const damaged = live.changeOf(from, to)?.(new Uint8Array(100));
+      return damaged === undefined ? `${ms} ms` : `${ms} ms, damaged at ${damaged.findIndex((byte) => byte > 0)}`;
+    });
+    const link = `${a}>${b}`;
+    fates.set(link, [...(fates.get(link) ?? []), arrived.join(', ')]);
+  }
+  return fates;
+}
+
+const open = (names: readonly string[], faults: readonly LinkFault[]) => new ActiveFaults(new Random(7), names, faults);
+
+describe('what happens to a datagram', () => {
+  it('stays the same when a fault on other links is taken away or added, wherever it stood in the list', () => {
+    fc.assert(
+      fc.property(fc.array(linkFault, { maxLength: 4 }), fault, fc.nat(4), datagrams, (faults, other, place, sent) => {
+        const more = faults.toSpliced(place, 0, { on: { links: 'of', groups: [['e']] }, fault: other });
+        const isElsewhere = ([a, b]: readonly [string, string]) => a !== 'e' && b !== 'e';
+        const [without, withOther] = [play(open(NAMES, faults), NAMES, sent), play(open(NAMES, more), NAMES, sent)];
+        for (const [a, b] of sent.filter(isElsewhere))
+          expect(withOther.get(`${a}>${b}`)).toEqual(without.get(`${a}>${b}`));
+      }),
+    );
+  });
+
+  it('stays the same when another node is missing, the numbers of the others being lower then', () => {
+    fc.assert(
+      fc.property(fc.array(linkFault, { maxLength: 4 }), datagrams, (faults, all) => {
+        const faultsOfOthers = faults.map((each): LinkFault => ({ ...each, on: { links: 'all' } }));
+        const others = NAMES.slice(1);
+        const sent = all.filter((ends) => !ends.includes('a'));
+        const [few, many] = [
+          play(open(others, faultsOfOthers), others, sent),
+          play(open(NAMES, faultsOfOthers), NAMES, all),
+        ];
+        for (const [link, fates] of few) expect(many.get(link)).toEqual(fates);
+      }),
+    );
+  });
+
+  it('does not depend on the faults that come before it on the same link: only what they add is missing', () => {
+    const delay: LinkFault = {
+      on: { links: 'all' },
+      fault: { kind: 'delay', distribution: 'uniform', min: 0, max: 1_000 },
+    };
+    fc.assert(
+      fc.property(
+        fc.array(linkFault, { maxLength: 4 }).filter((faults) => faults.every((each) => each.fault.kind !== 'delay')),
+        datagrams,
+        (faults, sent) => {
+          const [alone, beside] = [
+            play(open(NAMES, [delay]), NAMES, sent),
+            play(open(NAMES, [...faults, delay]), NAMES, sent),
+          ];
+          for (const [link, fates] of beside) {
+            const arrivals = fates.map((fate, at) => ({ first: fate.split(', ')[0], expected: alone.get(link)?.[at] }));
+            const arrived = arrivals.filter(({ first }) => first !== 'lost');
+            expect(arrived.map(({ first }) => first)).toEqual(arrived.map(({ expected }) => expected));
+          }
+        },
+      ),
+    );
+  });
+
+  it('is another thing for two equal faults, and the same again for a fault that is given the sequence of an earlier one', () => {
+    const loss: LinkFault = { on: { links: 'all' }, fault: { kind: 'loss', probability: 0.5 } };
+    const lossesOf = (fault: LinkFault, ...others: LinkFault[]) => {
+      const live = open(NAMES, [fault, ...others]);
+      if (others.length > 0) live.remove(live.list()[0]?.id as string);
+      return play(
+        live,
+        NAMES,
+        Array.from({ length: 64 }, () => ['a', 'b'] as const),
+      ).get('a>b');
+    };
+    expect(lossesOf(loss)).not.toEqual(lossesOf(loss, loss));
+    const [first] = open(NAMES, [loss]).list();
+    expect(lossesOf({ ...loss, id: first?.sequence as string })).toEqual(lossesOf(loss));
+    expect(lossesOf({ ...loss, id: 'storm', sequence: first?.sequence as string })).toEqual(lossesOf(loss));
+  });
+});

@@ -1,0 +1,112 @@
+import { describe, expect, test } from 'vitest';
+import { CommandTemplate, splitShellWords } from '../../../../src/testbed/scenario/programs/commands.js';
+import { DEFAULT_PROGRAM, type ExternalProgram } from '../../../../src/testbed/scenario/programs/external-program.js';
+import { checkProgram } from '../../../../src/testbed/scenario/programs/program-check.js';
+
+const HOLES = ['ui', 'name', 'peers', 'text'];
+
+describe('a command line with placeholders', () => {
+  test('is filled', () => {
+    const template = CommandTemplate.parse('./Peerster -UIPort={ui} -name={name} -peers={peers}', HOLES);
+    expect(template.expand({ ui: '10000', name: 'A', peers: '' })).toEqual([
+      './Peerster',
+      '-UIPort=10000',
+      '-name=A',
+      '-peers=',
+    ]);
+  });
+
+  test('may be given as words, which are not split again', () => {
+    expect(CommandTemplate.parse(['a b', '{name} {ui}'], HOLES).expand({ name: 'c d', ui: '1' })).toEqual([
+      'a b',
+      'c d 1',
+    ]);
+  });
+
+  test('leaves out what there is nothing for, with the flag before it', () => {
+    const template = CommandTemplate.parse('client -UIPort {ui} -msg {text} -dest={name} -v', HOLES);
+    expect(template.expand({ ui: '1' })).toEqual(['client', '-UIPort', '1', '-v']);
+  });
+
+  test('keeps braces that came with a filling', () => {
+    expect(CommandTemplate.parse('a {text}', HOLES).expand({ text: '{ui} $&' })).toEqual(['a', '{ui} $&']);
+  });
+
+  test('refuses a placeholder that has no value, and says which one was meant', () => {
+    expect(() => CommandTemplate.parse('a {nane}', HOLES)).toThrow(
+      'a command line has no hole {nane}; did you mean {name}?',
+    );
+    expect(() => CommandTemplate.parse('a {zzzzzzz}', HOLES)).toThrow('there are {ui}, {name}, {peers}, {text}');
+  });
+
+  test('has at least one word', () => {
+    expect(() => CommandTemplate.parse('  ', HOLES)).toThrow('at least the name of a program');
+  });
+
+  test('tells its placeholders and takes more words', () => {
+    const template = CommandTemplate.parse('a {ui}', HOLES).append('-simple');
+    expect(template.has('ui')).toBe(true);
+    expect(template.has('name')).toBe(false);
+    expect(template.expand({ ui: '7' })).toEqual(['a', '7', '-simple']);
+  });
+});
+
+describe('words', () => {
+  test.each([
+    [' a  b ', ['a', 'b']],
+    [`'a b' "c \\" d" e\\ f`, ['a b', 'c " d', 'e f']],
+    [`-x='a'b"c"`, ['-x=abc']],
+    [`'' ""`, ['', '']],
+    ['', []],
+  ])('%j', (text, words) => {
+    expect(splitShellWords(text)).toEqual(words);
+  });
+
+  test.each([`a 'b`, 'a "b', 'a\\'])('%j ends in the middle', (text) => {
+    expect(() => splitShellWords(text)).toThrow('a quote has no end');
+  });
+});
+
+const NODE = '-gossipAddr={gossip} -name={name} -peers={peers}';
+
+function program(changes: Partial<ExternalProgram>): ExternalProgram {
+  return { ...DEFAULT_PROGRAM, node: `Peerster ${NODE}`, ...changes };
+}
+
+function complaintAbout(changes: Partial<ExternalProgram>): string {
+  try {
+    checkProgram(program(changes));
+    return 'none';
+  } catch (error) {
+    return (error as Error).message;
+  }
+}
+
+describe('an external program', () => {
+  test.each([
+    ['an absolute path', { node: `/opt/Peerster ${NODE}` }],
+    ['a program that the system finds', { node: `python3 node.py ${NODE}` }],
+    ['a path in its folder', { node: `./Peerster ${NODE}`, directory: '/opt', build: ['go build'] }],
+    ['a client and a ready pattern', { client: 'client -msg={text} -dest={dest}', ready: 'Gossiper running$' }],
+  ])('may have %s', (_what, changes) => {
+    expect(complaintAbout(changes)).toBe('none');
+  });
+
+  test.each([
+    [
+      'no hole for its name',
+      { node: 'Peerster -gossipAddr={gossip} -peers={peers}' },
+      /node has no \{name\}: say where it goes/,
+    ],
+    ['a hole that there is not', { node: `Peerster ${NODE} -port={ui_port}` }, /node: .*\{ui_port\}/],
+    ['a client that takes no text', { client: 'client -dest={dest}' }, /client has no \{text\}/],
+    ['a client with a hole of the node', { client: 'client -msg={text} -rtimer={rtimer}' }, /client: .*\{rtimer\}/],
+    ['a quote without end', { node: `Peerster ${NODE} "` }, /node: a quote has no end/],
+    ['a pattern that is none', { ready: '(' }, /ready is no regular expression/],
+    ['a path from nowhere', { node: `./Peerster ${NODE}` }, /"\.\/Peerster" .* say which folder that is: directory/],
+    ['a client from nowhere', { client: 'client/client -msg={text}' }, /"client\/client" .* directory/],
+    ['something to build nowhere', { build: ['go build'] }, /something is to be built, so say which folder/],
+  ])('cannot have %s', (_what, changes, complaint) => {
+    expect(complaintAbout(changes)).toMatch(complaint);
+  });
+});

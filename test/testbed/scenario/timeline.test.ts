@@ -1,0 +1,252 @@
+import { describe, expect, test } from 'vitest';
+import { Random } from '../../../src/core/protocol/random.js';
+import { ActiveFaults } from '../../../src/testbed/scenario/faults/active-faults.js';
+import type { LinkFault } from '../../../src/testbed/scenario/faults/fault.js';
+import { type InitialState, planTimeline } from '../../../src/testbed/scenario/timeline/plan-timeline.js';
+import type { TimelineAction, TimelineEntry } from '../../../src/testbed/scenario/timeline/timeline-entry.js';
+import {
+  type ArrivalProcess,
+  createMessageText,
+  dueTimes,
+  type Workload,
+} from '../../../src/testbed/scenario/workload.js';
+import { refusalOf } from '../../support/refusal.js';
+import { replay, seeds } from '../../support/seeds.js';
+
+const NAMES = ['n1', 'n2', 'n3', 'm1'];
+const LOSS: LinkFault = { on: { links: 'all' }, fault: { kind: 'loss', probability: 0.1 } };
+const base = new ActiveFaults(new Random(1), NAMES, [LOSS]);
+
+/** A line of nodes that are up, with one base fault `loss-1`. */
+const START: InitialState = {
+  random: new Random(1),
+  names: () => NAMES,
+  state: (name) => (NAMES.includes(name) ? 'up' : undefined),
+  areLinked: (a, b) => Math.abs(NAMES.indexOf(a) - NAMES.indexOf(b)) === 1,
+  faults: base.list(),
+};
+
+const entry = (at: number, action: TimelineAction): TimelineEntry => ({ at, action });
+const fault = (at: number, id?: string, duration?: number): TimelineEntry =>
+  entry(at, {
+    do: 'fault',
+    fault: id === undefined ? LOSS : { ...LOSS, id },
+    ...(duration === undefined ? {} : { duration }),
+  });
+const heal = (at: number, ...ids: string[]) => entry(at, { do: 'heal', ids });
+const on = (at: number, command: 'remove' | 'crash' | 'pause' | 'resume', ...nodes: string[]) =>
+  entry(at, { do: command, nodes });
+const restart = (at: number, ...nodes: string[]) => entry(at, { do: 'restart', nodes, memory: 'kept' });
+const add = (at: number, name: string, ...neighbours: string[]) => entry(at, { do: 'add', name, neighbours });
+const link = (at: number, a: string, b: string) => entry(at, { do: 'link', ends: [a, b] });
+const unlink = (at: number, a: string, b: string) => entry(at, { do: 'unlink', ends: [a, b] });
+const send = (at: number, node: string, text = 'hello') => entry(at, { do: 'say', from: node, text });
+
+describe('the plan of a timeline', () => {
+  test('is in the order of time, and equal times in the order given', () => {
+    const planned = planTimeline([send(5, 'n1'), on(2, 'crash', 'n2'), restart(2, 'n2')], START);
+    expect(planned.map(({ at, action }) => [at, action.do])).toEqual([
+      [2, 'crash'],
+      [2, 'restart'],
+      [5, 'say'],
+    ]);
+  });
+
+  test('names the nodes that a pattern means by then', () => {
+    const planned = planTimeline([on(1, 'remove', 'n1'), add(2, 'n4', 'm*'), on(3, 'crash', 'n?')], START);
+    expect(planned.at(-1)?.action).toEqual({ do: 'crash', nodes: ['n2', 'n3', 'n4'] });
+    expect(planned[1]?.action).toEqual({ do: 'add', name: 'n4', neighbours: ['m1'] });
+  });
+
+  test('draws a share of the nodes to which the command can be done then, and none twice', () => {
+    const names = Array.from({ length: 10 }, (_, at) => `n${at}`);
+    const planned = (seed: number) => {
+      const random = new Random(seed);
+      const start = { ...START, random, names: () => names, state: () => 'up' as const, faults: [] };
+      const cut: LinkFault = { on: { links: 'across', groups: [['n3', '25%'], ['*']] }, fault: { kind: 'cut' } };
+      const entries = [
+        on(1, 'crash', '30 %'),
+        on(2, 'crash', '50%'),
+        restart(3, '100%'),
+        entry(4, { do: 'fault', fault: cut }),
+      ];
+      return planTimeline(entries, start).map(({ action }) =>
+        action.do === 'fault' && action.fault.on.links === 'across'
+          ? action.fault.on.groups[0]
+          : 'nodes' in action
+            ? action.nodes
+            : [],
+      );
+    };
+    const [first = [], second = [], back = [], group = []] = planned(1);
+    expect([first.length, second.length, back.length, new Set(group).size]).toEqual([3, 4, 7, 4]);
+    expect(new Set([...first, ...second])).toEqual(new Set(back));
+    expect(planned(1)).toEqual(planned(1));
+    expect(planned(2)).not.toEqual(planned(1));
+  });
+
+  test('gives every fault an id, and heals where its duration is over', () => {
+    const planned = planTimeline(
+      [fault(10, undefined, 5), fault(15, 'again', 5), heal(16, 'again'), fault(17, 'again')],
+      START,
+    );
+    expect(
+      planned.map(({ at, action }) => [
+        at,
+        action.do === 'fault' ? action.fault.id : action.do === 'heal' ? action.ids : '',
+      ]),
+    ).toEqual([
+      [10, 'loss-2'],
+      [15, ['loss-2']],
+      [15, 'again'],
+      [16, ['again']],
+      [17, 'again'],
+    ]);
+  });
+
+  test('lets a fault begin when an earlier one of its name ends, wherever the two stand', () => {
+    const planned = planTimeline([fault(15, 'again'), fault(10, 'again', 5)], START);
+    expect(planned.map(({ at, action }) => [at, action.do])).toEqual([
+      [10, 'fault'],
+      [15, 'heal'],
+      [15, 'fault'],
+    ]);
+  });
+
+  test('heals everything but the base where no ids are given', () => {
+    expect(planTimeline([fault(1, 'a', 100), fault(2, 'b'), heal(3)], START).at(-1)).toEqual(heal(3, 'a', 'b'));
+  });
+
+  test('lets a node crash, come back, be paused, go on, crash while it is paused and leave', () => {
+    const life = [
+      on(1, 'crash', 'n1'),
+      restart(2, 'n1'),
+      on(3, 'pause', 'n1'),
+      on(4, 'resume', 'n1'),
+      on(5, 'pause', 'n1'),
+      on(6, 'crash', 'n1'),
+      on(7, 'remove', 'n1'),
+    ];
+    expect(planTimeline(life.toReversed(), START)).toEqual(life);
+  });
+
+  test.each<[string, TimelineEntry[], RegExp]>([
+    [
+      'a negative time',
+      [send(-1, 'n1')],
+      /^entry 1 of the timeline, at -1 ms: the time is -1 ms; it must be a whole number from 0$/,
+    ],
+    ['half a ms', [send(0.5, 'n1')], /must be a whole number/],
+    [
+      'a restart of a node that is up',
+      [restart(5, 'n1')],
+      /at 5 ms: restart n1: it is up from the beginning; crash it first/,
+    ],
+    [
+      'two crashes',
+      [on(5, 'crash', 'n1'), on(6, 'crash', 'n1')],
+      /entry 2 .*crash n1: it is down since 5 ms; crash it while it is up/,
+    ],
+    ['a resume of what was not paused', [on(1, 'resume', 'n1')], /pause it first/],
+    [
+      'a text sent at a node that is down',
+      [on(1, 'crash', 'n1'), send(2, 'n1')],
+      /send n1: it is down since 1 ms; send while it is up/,
+    ],
+    ['an empty text', [send(2, 'n1', '')], /a message needs a text/],
+    ['something after a removal', [on(1, 'remove', 'n1'), on(2, 'pause', 'n1')], /pause n1: it is gone since 1 ms/],
+    [
+      'a name that is used again',
+      [on(1, 'remove', 'n1'), add(2, 'n1')],
+      /there is or was a node "n1"; take another name/,
+    ],
+    ['a share that is no percentage', [on(1, 'crash', '0.3')], /a share of the nodes is written as 30%/],
+    ['the name of nobody', [on(1, 'crash', 'x')], /no node is called "x" by then; add it before/],
+    ['a node before it is added', [add(5, 'n4'), send(4, 'n4')], /entry 2 .*at 4 ms: no node is called "n4" by then/],
+    ['a pattern that nobody fits', [on(1, 'crash', 'x*')], /no node is called like "x\*" by then/],
+    ['no nodes', [on(1, 'crash')], /no node is named/],
+    ['a heal of what never was', [heal(1, 'storm')], /no fault is called "storm"; in force: loss-1/],
+    ['a heal of what has ended', [fault(1, 'storm', 5), heal(7, 'storm')], /no fault is called "storm"/],
+    ['two faults of one id', [fault(1, 'storm'), fault(2, 'storm')], /a fault "storm" is in force; heal it first/],
+    ['a negative duration', [fault(1, 'storm', -5)], /the duration is -5 ms/],
+    [
+      'a partition that names nobody',
+      [entry(1, { do: 'fault', fault: { on: { links: 'across', groups: [['x'], ['*']] }, fault: { kind: 'cut' } } })],
+      /no node is called "x"/,
+    ],
+    ['a link that is there', [link(1, 'n2', 'n1')], /link n2 and n1: they are linked already; unlink them before/],
+    ['a link that is not there', [unlink(1, 'n1', 'n3')], /unlink n1 and n3: they are not linked/],
+    ['a link cut twice', [unlink(1, 'n1', 'n2'), unlink(2, 'n2', 'n1')], /entry 2 /],
+    ['a link with itself', [link(1, 'n1', 'n1')], /link n1 with itself/],
+    ['a link to what is gone', [on(1, 'remove', 'n3'), link(2, 'n1', 'n3')], /n3 is gone since 1 ms/],
+  ])('refuses %s with what to do instead', (_name, entries, message) => {
+    expect(() => planTimeline(entries, START)).toThrow(message);
+  });
+
+  test('tells the place of the entry that is refused, from 0 and in the order given', () => {
+    const { facts } = refusalOf(() => planTimeline([send(9, 'n1'), on(5, 'resume', 'n1')], START));
+    expect(facts).toMatchObject({ entry: '1' });
+  });
+});
+
+function workload(process: ArrivalProcess, more: Partial<Workload> = {}): Workload {
+  return {
+    from: 'any',
+    process,
+    start: 0,
+    end: undefined,
+    messages: undefined,
+    size: undefined,
+    text: undefined,
+    ...more,
+  };
+}
+
+describe('when messages are due', () => {
+  test('at a constant rate from the start on, the end included', () => {
+    const times = dueTimes(workload({ kind: 'constant', every: 250 }, { start: 100, end: 600 }), new Random(1));
+    expect([...times]).toEqual([100, 350, 600]);
+  });
+
+  test('no more than so many', () => {
+    expect([...dueTimes(workload({ kind: 'constant', every: 10 }, { messages: 2 }), new Random(1))]).toEqual([0, 10]);
+    expect([...dueTimes(workload({ kind: 'burst', messages: 3, every: 10 }, { messages: 4 }), new Random(1))]).toEqual([
+      0, 0, 0, 10,
+    ]);
+  });
+
+  test.each(seeds(5))(
+    'a Poisson process keeps its mean, and the deviation of its gaps is their mean (seed %i)',
+    (seed) => {
+      const times = [...dueTimes(workload({ kind: 'poisson', every: 200 }, { messages: 20_000 }), new Random(seed))];
+      const gaps = times.map((time, at) => time - (times[at - 1] ?? 0));
+      const mean = gaps.reduce((sum, gap) => sum + gap, 0) / gaps.length;
+      const deviation = Math.sqrt(gaps.reduce((sum, gap) => sum + (gap - mean) ** 2, 0) / gaps.length);
+      expect(Math.abs(mean - 200), replay(seed)).toBeLessThan(6);
+      expect(Math.abs(deviation - 200), replay(seed)).toBeLessThan(8);
+    },
+  );
+
+  test('the same seed gives the same times', () => {
+    const times = (seed: number) => [
+      ...dueTimes(workload({ kind: 'poisson', every: 50 }, { messages: 50 }), new Random(seed)),
+    ];
+    expect(times(3)).toEqual(times(3));
+    expect(times(3)).not.toEqual(times(4));
+  });
+});
+
+describe('texts', () => {
+  test('have a size within the range, both ends included', () => {
+    const random = new Random(1);
+    const spec = workload({ kind: 'constant', every: 1 }, { size: { min: 1, max: 3 } });
+    const sizes = Array.from({ length: 200 }, (_, at) => createMessageText(spec, at + 1, random).length);
+    expect(new Set(sizes)).toEqual(new Set([1, 2, 3]));
+  });
+
+  test('of their own have their number put in', () => {
+    expect(createMessageText(workload({ kind: 'constant', every: 1 }, { text: 'fire {n}!' }), 7, new Random(1))).toBe(
+      'fire 7!',
+    );
+  });
+});

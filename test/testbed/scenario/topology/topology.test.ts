@@ -1,0 +1,339 @@
+import * as fc from 'fast-check';
+import { describe, expect, it } from 'vitest';
+import { Random } from '../../../../src/core/protocol/random.js';
+import { mean } from '../../../../src/testbed/recording/statistics.js';
+import {
+  CompleteGraph,
+  distances,
+  type Edge,
+  type Links,
+  neighbours,
+  type Topology,
+  toTopology,
+} from '../../../../src/testbed/scenario/topology/links.js';
+import { bisect, measure } from '../../../../src/testbed/scenario/topology/measures.js';
+import { describeTopologies, makeLinks, makeTopology } from '../../../../src/testbed/scenario/topology/registry.js';
+import { areConnected, linksBetween, toLinks } from '../../../support/graphs.js';
+
+const make = (spec: string, nodes: number, seed = 1) => makeTopology(spec, nodes, new Random(seed));
+const eccentricity = (links: Links, from: number) => Math.max(...distances(links, from));
+const specs = [
+  'line',
+  'ring',
+  'star',
+  'tree',
+  'tree:3',
+  'grid',
+  'grid:3',
+  'complete',
+  'regular:2',
+  'regular:3',
+  'regular:4',
+  'torus:2',
+  'erdos',
+  'small-world:4',
+  'preferential:2',
+  'erdos:p=0.9',
+  'small-world:links=2,rewired=0.5',
+  'small-world:rewired=0',
+  'clusters:2',
+  'clusters:count=3,bridges=2,links=2',
+];
+const degrees = (topology: Topology) => neighbours(topology).map((list) => list.length);
+
+/** The nodes that are `kept` and the links between them. */
+function part(topology: Topology, kept: (node: number) => boolean): Topology {
+  const nodes = Array.from({ length: topology.nodes }, (_, node) => node).filter(kept);
+  const edges = topology.edges
+    .filter((pair) => pair.every(kept))
+    .map(([a, b]): Edge => [nodes.indexOf(a), nodes.indexOf(b)]);
+  return { nodes: nodes.length, edges };
+}
+
+describe('topologies', () => {
+  it.each([
+    ['line', 4, '0-1 1-2 2-3'],
+    ['ring', 4, '0-1 1-2 2-3 0-3'],
+    ['star', 4, '0-1 0-2 0-3'],
+    ['tree:2', 6, '0-1 0-2 1-3 1-4 2-5'],
+    ['grid:2', 5, '0-1 2-3 0-2 1-3 2-4'],
+  ])('a %s of %i nodes has the links %s', (spec, nodes, links) => {
+    expect(
+      make(spec, nodes)
+        .edges.map((pair) => pair.join('-'))
+        .join(' '),
+    ).toBe(links);
+  });
+
+  it('every possible graph is connected and has no loops and no repeated links', () => {
+    fc.assert(
+      fc.property(fc.constantFrom(...specs), fc.integer({ min: 5, max: 40 }), fc.nat(), (spec, half, seed) => {
+        const topology = make(spec, half * 2, seed);
+        expect(areConnected(toLinks(topology))).toBe(true);
+        expect(new Set(topology.edges.map(String)).size).toBe(topology.edges.length);
+        expect(topology.edges.every(([a, b]) => a >= 0 && a < b && b < topology.nodes)).toBe(true);
+      }),
+    );
+  });
+
+  it('a regular graph has the same number of links at every node, whatever the seed, up to the complete one', () => {
+    for (let seed = 0; seed < 20; seed++) expect(new Set(degrees(make('regular:4', 50, seed)))).toEqual(new Set([4]));
+    for (let degree = 2; degree < 10; degree++)
+      expect(new Set(degrees(make(`regular:${degree}`, 10, degree)))).toEqual(new Set([degree]));
+  });
+
+  it('the same seed gives the same graph and another seed another one', () => {
+    expect(make('regular:4', 30, 7)).toEqual(make('regular:4', 30, 7));
+    expect(make('regular:4', 30, 7)).not.toEqual(make('regular:4', 30, 8));
+  });
+
+  it('a parameter by its name is the one that a bare number gives', () => {
+    expect(make('regular:links=4', 30, 7)).toEqual(make('regular:4', 30, 7));
+    expect(make('clusters:count=4', 40, 7)).toEqual(make('clusters:4', 40, 7));
+  });
+
+  it('clusters are linked by as many bridges as asked for, in a ring, and by nothing else', () => {
+    const { edges } = make('clusters:count=4,bridges=3', 40);
+    const cluster = (node: number) => Math.floor(node / 10);
+    const borders = edges
+      .map(([a, b]) => [cluster(a), cluster(b)].join('-'))
+      .filter((border) => border[0] !== border[2]);
+    expect(borders.toSorted().join(' ')).toBe('0-1 0-1 0-1 0-3 0-3 0-3 1-2 1-2 1-2 2-3 2-3 2-3');
+    expect(edges).toHaveLength(4 * 20 + 12);
+  });
+
+  it('with a probability for each pair, so many pairs are linked', () => {
+    const links = [1, 2, 3, 4, 5].map((seed) => make('erdos:p=0.1', 300, seed).edges.length);
+    // 44,850 pairs: 4,485 links, deviation 64.
+    for (const count of links) expect(Math.abs(count - 4_485)).toBeLessThan(5 * 64);
+    expect(new Set(links).size).toBeGreaterThan(1);
+    expect(make('erdos:p=1', 6).edges).toHaveLength(15);
+  });
+
+  it('a share of a ring is led elsewhere', () => {
+    const elsewhere = (rewired: number) =>
+      make(`small-world:rewired=${rewired}`, 1_000).edges.filter(([a, b]) => (b - a + 2) % 1_000 > 4).length / 2_000;
+    expect(elsewhere(0)).toBe(0);
+    expect(Math.abs(elsewhere(0.3) - 0.3)).toBeLessThan(0.05);
+  });
+
+  it('a node that is linked with all others already ends no search', () => {
+    for (let seed = 0; seed < 50; seed++)
+      expect(areConnected(toLinks(make('small-world:links=2,rewired=1', 4, seed)))).toBe(true);
+  });
+
+  it.each([
+    ['rnig', 10, /no topology "rnig"; there are: line, ring/],
+    ['ring', 2, /a ring needs at least 3 nodes, not 2/],
+    ['line', 0, /a line needs at least 1 node, not 0/],
+    ['ring', 3.5, /not 3.5/],
+    ['ring:4', 10, /a ring takes no number: write "ring", not "ring:4"/],
+    ['tree:0', 10, /children per node must be a whole number from 1/],
+    ['regular:x', 10, /links per node must be a whole number/],
+    ['regular:', 10, /links per node must be a whole number/],
+    ['regular:10', 10, /at most regular:9/],
+    ['regular:3', 9, /one of the two must be even/],
+    ['regular:1', 10, /at least regular:2/],
+    ['torus:3', 10, /do not fill rows of 3; take a width that divides 10/],
+    ['erdos:10', 10, /at most 9/],
+    ['erdos:1', 100, /no connected erdos:1 of 100 nodes was found; take more links per node/],
+    ['small-world:3', 10, /must be even/],
+    ['small-world:10', 10, /take fewer/],
+    ['preferential:10', 10, /at most 9/],
+    ['tree:sons=3', 10, /a tree has no "sons"; it has children/],
+    ['clusters:2,count=3', 10, /gives count twice/],
+    ['small-world:rewired=1.5', 10, /the share that is led elsewhere must be a fraction from 0 to 1/],
+    ['small-world:links=0.5', 10, /links per node, even must be a whole number from 1/],
+    ['erdos:p=0', 10, /has no links; take a greater p/],
+    ['erdos:p=0.5,links=3', 10, /takes links or p, not both/],
+    ['erdos:p=0.001', 100, /no connected erdos:p=0.001 of 100 nodes was found/],
+    ['clusters:1', 10, /take at least 2 clusters/],
+    ['clusters:6', 10, /each needs two nodes; take at most 5 clusters/],
+    ['clusters:count=5,bridges=5', 10, /have room for 4 bridges, not 5/],
+    ['clusters:links=3', 10, /must be even/],
+    ['regular:3000', 100_000, /150,000,000 links; 50,000,000 are the most/],
+    ['erdos:p=0.1', 100_000, /500,000,000 links/],
+    ['clusters:count=2,bridges=2000000000', 100_000, /4,000,200,000 links/],
+  ])('%s over %s nodes is refused with what to do instead', (spec, nodes, message) => {
+    expect(() => make(spec, nodes)).toThrow(message);
+  });
+
+  it('a ring, a line and a complete graph are cut into halves', () => {
+    for (const spec of ['ring', 'line', 'complete'])
+      expect(bisect(make(spec, 10)), spec).toEqual([0, 0, 0, 0, 0, 1, 1, 1, 1, 1]);
+    expect(bisect(make('line', 2))).toEqual([0, 1]);
+  });
+
+  it('both sides of a cut network are connected in themselves', () => {
+    fc.assert(
+      fc.property(fc.constantFrom(...specs), fc.integer({ min: 3, max: 30 }), fc.nat(), (spec, half, seed) => {
+        const topology = make(spec, half * 2, seed);
+        const sides = bisect(topology);
+        for (const side of [0, 1])
+          expect(areConnected(toLinks(part(topology, (node) => sides[node] === side))), `side ${side}`).toBe(true);
+      }),
+    );
+  });
+
+  it('help has a line for each', () => {
+    const lines = describeTopologies().filter((text) => !text.startsWith(' '));
+    const kinds = new Set(specs.map((spec) => spec.split(':')[0]));
+    expect(lines).toHaveLength(kinds.size);
+    expect(new Set(lines.map((text) => text.split(/[ [:]/)[0]))).toEqual(kinds);
+  });
+});
+
+const makeCompact = (spec: string, nodes: number, seed = 1) => makeLinks(spec, nodes, new Random(seed));
+const nodesOf = (links: Links) => Array.from({ length: links.nodes }, (_, node) => node);
+const degreesOf = (links: Links) => nodesOf(links).map((node) => links.degree(node));
+
+describe('compact graphs', () => {
+  it.each([
+    'ring',
+    'tree:3',
+    'grid:5',
+    'regular:4',
+    'complete',
+    'torus:5',
+    'small-world:4',
+    'preferential:3',
+    'erdos:8',
+  ])('a %s has the same links in either form', (spec) => {
+    const links = makeCompact(spec, 30);
+    const listed = neighbours(makeTopology(spec, 30, new Random(1)));
+    for (const node of nodesOf(links)) {
+      const own = Array.from({ length: links.degree(node) }, (_, at) => links.neighbour(node, at));
+      expect(own.toSorted((a, b) => a - b)).toEqual(listed[node]?.toSorted((a, b) => a - b));
+    }
+  });
+
+  it('a regular graph of 10,000 nodes is connected, without loops or repeats, and other from another seed', () => {
+    const links = makeCompact('regular:8', 10_000);
+    expect(new Set(degreesOf(links))).toEqual(new Set([8]));
+    expect(areConnected(links)).toBe(true);
+    const { edges } = toTopology(links);
+    expect(edges).toHaveLength(40_000);
+    expect(new Set(edges.map(([a, b]) => a * 10_000 + b)).size).toBe(40_000);
+    expect(toTopology(makeCompact('regular:8', 10_000, 2)).edges).not.toEqual(edges);
+  });
+
+  it('a dense regular graph is found too', () => {
+    for (const degree of [15, 17, 18, 19])
+      expect(new Set(degreesOf(makeCompact(`regular:${degree}`, 20)))).toEqual(new Set([degree]));
+  });
+
+  it('every node of a torus has four neighbours', () => {
+    expect(new Set(degreesOf(makeCompact('torus:6', 30)))).toEqual(new Set([4]));
+    expect(eccentricity(makeCompact('torus:6', 30), 7)).toBe(3 + 2);
+  });
+
+  it('the means of degrees are those asked for', () => {
+    expect(mean(degreesOf(makeCompact('erdos:10', 1_000)))).toBe(10);
+    expect(mean(degreesOf(makeCompact('small-world:6', 1_000)))).toBe(6);
+    expect(mean(degreesOf(makeCompact('preferential:3', 1_000)))).toBeCloseTo(6, 1);
+  });
+
+  it('a graph with preferences has hubs, a random one of the same size has none', () => {
+    const most = (spec: string) => degreesOf(makeCompact(spec, 2_000)).reduce((a, b) => Math.max(a, b));
+    expect(most('preferential:4')).toBeGreaterThan(3 * most('erdos:16'));
+  });
+
+  it('a small world is nearer than its ring', () => {
+    expect(eccentricity(makeCompact('small-world:4', 1_000), 0)).toBeLessThan(
+      eccentricity(makeCompact('ring', 1_000), 0) / 10,
+    );
+  });
+
+  it('a complete graph takes no room, and distances of any graph count hops', () => {
+    const complete = makeCompact('complete', 1_000_000);
+    expect(complete).toBeInstanceOf(CompleteGraph);
+    expect([0, 5, 6].map((at) => complete.neighbour(5, at))).toEqual([0, 6, 7]);
+    expect([...distances(makeCompact('line', 5), 1)]).toEqual([1, 0, 1, 2, 3]);
+  });
+});
+
+const measuresOf = (spec: string, nodes: number, steps?: number) =>
+  measure(makeLinks(spec, nodes, new Random(1)), steps);
+const exact = (value: number) => ({ value, isExact: true });
+
+describe('the measures of a graph', () => {
+  it.each([
+    ['line', 5, 4, 2, 2],
+    ['ring', 10, 5, 5, 25 / 9],
+    ['star', 9, 2, 1, 16 / 9],
+    ['complete', 9, 1, 1, 1],
+    ['line', 1, 0, 0, 0],
+    ['torus:4', 16, 4, 4, 32 / 15],
+  ])('a %s of %i nodes has diameter, radius and mean distance', (spec, nodes, diameter, radius, mean) => {
+    const measured = measuresOf(spec, nodes);
+    expect([measured.diameter, measured.radius, measured.meanDistance.isExact]).toEqual([
+      exact(diameter),
+      exact(radius),
+      true,
+    ]);
+    expect(measured.meanDistance.value).toBeCloseTo(mean, 10);
+  });
+
+  it('hops are those of a search from each node by itself, in graphs of any number of parts', () => {
+    const pairs = fc.array(fc.tuple(fc.nat(99), fc.nat(99)), { maxLength: 200, size: 'max' });
+    fc.assert(
+      fc.property(fc.integer({ min: 1, max: 100 }), pairs, (nodes, ends) => {
+        const links = toLinks({
+          nodes,
+          edges: ends.map(([a, b]): Edge => [a % nodes, b % nodes]).filter(([a, b]) => a !== b),
+        });
+        const all = Array.from({ length: nodes }, (_, from) => [...distances(links, from)]);
+        const farthest = all.map((hops) => Math.max(...hops));
+        const wanted = [Math.max(...farthest), Math.min(...farthest), mean(all.flat().filter((hops) => hops > 0)) || 0];
+        const { diameter, radius, meanDistance } = measure(links);
+        expect([diameter, radius, meanDistance]).toEqual(wanted.map(exact));
+      }),
+    );
+  });
+
+  it('degrees are counted', () => {
+    expect(measuresOf('star', 9).degree).toEqual({
+      min: 1,
+      mean: 16 / 9,
+      max: 8,
+      distribution: [
+        [1, 8],
+        [8, 1],
+      ],
+    });
+    expect(measuresOf('complete', 1_000_000).links).toBe(499_999_500_000);
+  });
+
+  it('parts without a link between them are counted, and hops only where there is a way', () => {
+    const parts = measure(linksBetween(7, [0, 1, 1, 2, 3, 4, 5, 6]));
+    expect([parts.components, parts.largestComponent, parts.diameter, parts.radius]).toEqual([
+      3,
+      3,
+      exact(2),
+      exact(1),
+    ]);
+    expect([measuresOf('ring', 100).components, measuresOf('ring', 100).largestComponent]).toEqual([1, 100]);
+  });
+
+  it('clustering is the share of linked neighbours: all in a complete graph, half in a ring of four nearest, none in a tree', () => {
+    expect([
+      measuresOf('complete', 5).clustering,
+      measuresOf('small-world:links=4,rewired=0', 100).clustering,
+      measuresOf('tree', 50).clustering,
+    ]).toEqual([exact(1), exact(0.5), exact(0)]);
+  });
+
+  it('that would take too long are marked as estimates, and are close', () => {
+    const huge = measuresOf('small-world:links=4,rewired=0.01', 3_000, 1_000_000);
+    expect([huge.diameter.isExact, huge.radius.isExact, huge.meanDistance.isExact]).toEqual([false, false, false]);
+    expect(huge.diameter.value).toBeGreaterThanOrEqual(huge.radius.value);
+    const ring = measuresOf('ring', 2_000, 100_000);
+    expect(ring.diameter).toEqual({ value: 1_000, isExact: false });
+    expect(Math.abs(ring.meanDistance.value - 500)).toBeLessThan(1);
+  });
+
+  it('clustering that would take too long is estimated from some nodes', () => {
+    const huge = measuresOf('small-world:links=40,rewired=0', 1_000, 100_000).clustering;
+    expect([huge.isExact, Math.abs(huge.value - (3 * 38) / (4 * 39)) < 1e-9]).toEqual([false, true]);
+  });
+});

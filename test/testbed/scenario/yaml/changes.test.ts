@@ -1,0 +1,131 @@
+import { describe, expect, test } from 'vitest';
+import type { Scenario } from '../../../../src/testbed/scenario/scenario.js';
+import {
+  findPath,
+  parseChangedNetworkFile,
+  parseValues,
+} from '../../../../src/testbed/scenario/yaml/changes/parse-changed-file.js';
+
+const FILE = `
+nodes: 8
+topology: ring
+spreading: mongering
+links: { delay: 20 ms, bursts: { worsens: 2%, recovers: 20% } }
+workload: { every: 100 ms, messages: 5 }`;
+
+function read(text: string, ...changes: readonly (readonly [name: string, value: string])[]): Scenario {
+  const given = changes.map(([name, value]) => ({ name, value }));
+  return parseChangedNetworkFile(text, 'lab.yaml', given, () => 'n1,n2\nn2,n3\n');
+}
+
+describe('a changed network file', () => {
+  test('has the new value of a key, a setting and what links do, and is otherwise the same', () => {
+    const changed = read(FILE, ['nodes', '12'], ['coin', '0.25'], ['delay', '20-50 ms'], ['antiEntropy', '1.5 s']);
+    expect(changed.nodes).toHaveLength(12);
+    expect(changed.settings).toEqual({ coin: 0.25, antiEntropy: 1_500 });
+    const [delay, bursts] = changed.links.map(({ fault }) => fault);
+    expect(delay).toEqual({ kind: 'delay', distribution: 'uniform', min: 20, max: 50 });
+    expect(bursts).toEqual(read(FILE).links[1]?.fault);
+  });
+
+  test('has what it did not say before', () => {
+    expect(read(FILE, ['loss', '5%']).links.at(-1)).toEqual({
+      on: { links: 'all' },
+      fault: { kind: 'loss', probability: 0.05 },
+    });
+    expect(read('nodes: 3\ntopology: ring', ['loss', '5%']).links).toHaveLength(1);
+  });
+
+  test('is changed inside of a part by a name with dots', () => {
+    const changed = read(FILE, ['workload.messages', '7'], ['bursts.worsens', '4%']);
+    expect(changed.workload[0]).toMatchObject({ messages: 7 });
+    expect(changed.links[1]?.fault).toMatchObject({ worsens: 0.04, recovers: 0.2 });
+  });
+
+  test('is changed inside of a fault that is written in its short form', () => {
+    const text =
+      'nodes: 3\ntopology: ring\nlinks: { bandwidth: 10000, slow: 50 ms }\ntimeline: [{ at: 0, bandwidth: 20000 }]';
+    const { links, timeline } = read(
+      text,
+      ['bandwidth.queueBytes', '5000'],
+      ['links.slow.packetsPerSecond', '7'],
+      ['timeline.0.bandwidth.queueBytes', '9'],
+    );
+    expect(links.map(({ fault }) => fault)).toEqual([
+      { kind: 'bandwidth', bytesPerSecond: 10_000, queueBytes: 5_000 },
+      { kind: 'slow', delay: 50, packetsPerSecond: 7, queuePackets: 1_000 },
+    ]);
+    expect(timeline[0]?.action).toMatchObject({ fault: { fault: { bytesPerSecond: 20_000, queueBytes: 9 } } });
+  });
+
+  test('gives a rule of one’s own other parameters, however the file names it', () => {
+    const changed = (spreading: string) =>
+      read(`${FILE}\nspreading: ${spreading}`.replace('spreading: mongering\n', ''), [
+        'spreading.parameters.fanOut',
+        '3',
+      ]);
+    for (const spreading of ['./rule.ts', './rule.ts?fanOut=1', '{ rule: ./rule.ts }'])
+      expect(changed(spreading).spreading).toBe('./rule.ts?fanOut=3');
+  });
+
+  test('is read with a value in brackets, and with the files that it names', () => {
+    const graph = read('topology: ring\nnodes: 4', ['topology', '{ file: lab.csv }'], ['nodes', '[n1, n2, n3]']);
+    expect(graph.topology).toEqual([
+      ['n1', 'n2'],
+      ['n2', 'n3'],
+    ]);
+  });
+
+  test('changes one use of an alias alone, and all with the value of its anchor', () => {
+    const text = `${FILE}\ntimeline:\n  - { at: &when 1 s, crash: n1 }\n  - { at: *when, crash: n2 }\n  - { at: *when, crash: n3 }`;
+    const timesWith = (path: string) => read(text, [path, '2 s']).timeline.map(({ at }) => at);
+    expect(timesWith('timeline.1.at')).toEqual([1_000, 2_000, 1_000]);
+    expect(timesWith('timeline.0.at')).toEqual([2_000, 2_000, 2_000]);
+  });
+
+  test('has its changes in their order, also through aliases, which outlast their anchors', () => {
+    const text =
+      'nodes: [&first a, b]\ntopology: line\nworkload: [&all { from: *first, every: 1 s, messages: 3 }, *all, *all]';
+    const { workload } = read(text, ['nodes', '[a, b, c]'], ['workload.0.messages', '9'], ['workload.1.from', 'c']);
+    expect(workload).toMatchObject(['a', 'c', 'a'].map((name) => ({ from: [name], messages: 9 })));
+    expect(read(FILE, ['links', '{ delay: 1 ms }'], ['loss', '5%']).links).toHaveLength(2);
+  });
+
+  test.each([
+    [['coin', '2'], '7:8: 2 must be a share, as 0.2 or 20%, from 0 to 1'],
+    [['delay', '20'], '7:9: 20 must be a duration'],
+    [['workload.mesages', '3'], '7:20: .*did you mean messages'],
+    [['nodes.first', '3'], '7:15: there is no "first" here'],
+  ] as const)('names %j on a line of its own after the file', (change, message) => {
+    expect(() => read(FILE, change)).toThrow(new RegExp(`lab.yaml:${message}`));
+  });
+
+  test('asks which one is meant where links say it twice', () => {
+    const text = 'nodes: 4\ntopology: ring\nlinks: [{ loss: 1%, on: n1 }, { loss: 2%, on: n2 }]';
+    expect(() => read(text, ['loss', '5%'])).toThrow('as links.0.loss or links.1.loss');
+    expect(read(text, ['links.1.loss', '5%']).links.map(({ fault }) => fault)).toMatchObject([
+      { probability: 0.01 },
+      { probability: 0.05 },
+    ]);
+  });
+});
+
+describe('a list of values', () => {
+  test('is split at commas that are in no brackets and quotes', () => {
+    const texts = parseValues('0, 5%,{ normal: { mean: 1 s, jitter: 1 ms } },"a,b",regular:4,20-50 ms').map(
+      ({ text }) => text,
+    );
+    expect(texts).toEqual(['0', '5%', '{ normal: { mean: 1 s, jitter: 1 ms } }', '"a,b"', 'regular:4', '20-50 ms']);
+  });
+
+  test.each(['', '1,,2', '[1', '1\n2'])('is refused as %j', (text) => expect(() => parseValues(text)).toThrow(/value/));
+});
+
+test.each([
+  ['fanout', 'did you mean fanOut'],
+  ['los', 'did you mean loss'],
+  ['topologie', 'did you mean topology'],
+  ['weather', 'docs/settings.md'],
+])('an unknown name is refused with the nearest one: %s', (name, advice) => {
+  expect(() => findPath(name)).toThrow(advice);
+});

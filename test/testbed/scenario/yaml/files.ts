@@ -1,0 +1,30 @@
+import type { Scenario } from '../../../../src/testbed/scenario/scenario.js';
+import { parseNetworkFile } from '../../../../src/testbed/scenario/yaml/network-file.js';
+import { YamlFileError } from '../../../../src/testbed/scenario/yaml/yaml-file.js';
+
+/** Its last line is line 5, so that what is added begins at line 6. */
+export const SMALL = `
+nodes: [ann, bob, eve]
+topology: line
+workload:
+  once: 0
+`;
+
+export function read(text: string): Scenario {
+  return parseNetworkFile(text, 'net.yaml');
+}
+
+/** Each problem as `line: message`; none for a file that can be read. */
+export function problemsOf(text: string): string[] {
+  try {
+    read(text);
+  } catch (error) {
+    if (error instanceof YamlFileError) return error.problems.map(({ line, message }) => `${line}: ${message}`);
+    throw error;
+  }
+  return [];
+}
+
+export function linesOf(text: string): number[] {
+  return problemsOf(text).map((problem) => Number(problem.split(':')[0]));
+}

@@ -1,0 +1,468 @@
+import { describe, expect, test } from 'vitest';
+import { DEFAULT_PROGRAM, DEFAULT_PROGRAM_LIMITS } from '../../../../src/testbed/scenario/programs/external-program.js';
+import { mapRules, notesOf, rulesOf, spreadingOf } from '../../../../src/testbed/scenario/spreading.js';
+import { parseNetworkFile } from '../../../../src/testbed/scenario/yaml/network-file.js';
+import { problemsOf, read, SMALL } from './files.js';
+
+describe('what a network file says', () => {
+  test('nodes and a topology are enough; the rest has values of its own', () => {
+    expect(read('nodes: 3\ntopology: ring')).toMatchObject({
+      engine: 'emulated',
+      nodes: [{ name: 'n1' }, { name: 'n2' }, { name: 'n3' }],
+      topology: 'ring',
+      settings: {},
+      links: [],
+      warmUp: 1_000,
+      end: { kind: 'converged', within: 60_000 },
+    });
+  });
+
+  test('nodes have names, or a count and a prefix', () => {
+    expect(read(SMALL).nodes).toEqual([{ name: 'ann' }, { name: 'bob' }, { name: 'eve' }]);
+    expect(read('nodes: {count: 2, prefix: car}\ntopology: line').nodes).toEqual([{ name: 'car1' }, { name: 'car2' }]);
+  });
+
+  test('names and texts are as they are written, also those that could be numbers', () => {
+    const { nodes, workload, assertions } = read(`nodes: [007, 1.10, 1e3, 0x1f, true]
+topology: line
+workload: {once: 0, from: 1.10, text: 0123}
+assert: {coverage: {at: 1 s, atLeast: 1, to: [007]}}`);
+    expect(nodes.map(({ name }) => name)).toEqual(['007', '1.10', '1e3', '0x1f', 'true']);
+    expect([workload, assertions]).toMatchObject([[{ from: ['1.10'], text: '0123' }], [{ to: ['007'] }]]);
+  });
+
+  test('quantities may be copied from a page, with its blanks, dashes and digits', () => {
+    const written = ['20\u00a0ms', '20\u202fms', '\uff12\uff10 ms'].map(
+      (delay) => read(`${SMALL}links: {delay: ${delay}}`).links,
+    );
+    expect(new Set(written.map((links) => JSON.stringify(links))).size).toBe(1);
+    expect(read(`${SMALL}links: {delay: 20\u201350 ms}`).links).toEqual(read(`${SMALL}links: {delay: 20-50 ms}`).links);
+    expect(problemsOf('nodes: [\u201cann\u201d, bob]\ntopology: line')).toEqual([
+      '1: "\u201cann\u201d" has quotes of another kind around it: write "ann"',
+    ]);
+  });
+
+  test('what has no effect is named', () => {
+    const notes = (text: string) => read(`${SMALL}${text}`).notes;
+    expect(notes('links: {loss: 20%, on: {between: [ann, eve]}}')).toEqual([
+      expect.stringMatching(/has no effect, for no link leads between ann and eve$/),
+    ]);
+    expect(notes('links: {loss: 20%, on: {between: [ann, bob]}}')).toEqual([]);
+    const own =
+      'spreading: mongering\noverrides: { nodes: ann, spreading: tree, settings: { fanOut: 3 } }\nsettings: { coin: 0.1 }';
+    expect(notesOf(read(`${SMALL}${own}`))).toEqual(['fanOut is a setting of mongering, and nodes spread by tree']);
+    const idle = (end: string) => notesOf(read(`nodes: 2\ntopology: line\nspreading: ./my-rule.ts\n${end}`));
+    expect(idle('workload: { once: 0 }')).toEqual([
+      expect.stringContaining('and with it what the rule sends and records'),
+    ]);
+    expect([idle(''), idle('end: 10 s')]).toEqual([[expect.stringContaining('a run ends with its warm-up')], []]);
+    const files: Record<string, string> = {
+      'places.txt': 'time_s node x y\n1700000000 a 0 0\n1700000030 a 9 0\n1700000090 a 5 0\n1700000120 a 6 0',
+      'churn.txt': 'time_s node state\n1 a down\n70 a up',
+    };
+    const text = `nodes: [a, b]\nworkload: {once: 0}\nmobility: {range: 9, until: 60 s, move: {positions: places.txt}}\nchurn: {trace: churn.txt, until: 60 s}`;
+    expect(parseNetworkFile(text, 'net.yaml', (path) => files[path] as string).notes).toEqual([
+      'places.txt: its times are wall-clock times: they count from 1700000000000 ms, where the first trace begins',
+      '1 of 4 places of moving nodes have no effect: movement ends at 60000 ms, and the first of them is at 120000 ms',
+      '1 of 2 commands of a trace of churn have no effect: it ends at 60000 ms, and the first of them is at 70000 ms',
+    ]);
+  });
+
+  test('traces of one recording keep their distance in time', () => {
+    const read = (downAt: number) => {
+      const files: Record<string, string> = {
+        'places.txt': 'time_s node x y\n1700000000 a 0 0\n1700000600 a 9 0',
+        'churn.txt': `time_s node state\n${downAt} b down`,
+      };
+      const text = `nodes: [a, b]\nworkload: {once: 0}\nmobility: {range: 9, until: 600 s, move: {positions: places.txt}}\nchurn: {trace: churn.txt, until: 600 s}`;
+      return parseNetworkFile(text, 'net.yaml', (path) => files[path] as string).churn;
+    };
+    expect(read(1_700_000_300)).toMatchObject([{ entries: [{ at: 300_000 }] }]);
+    expect(() => read(1_699_999_999)).toThrow(
+      'line 2: "1699999999 b down" is 1000 ms before another trace of this file begins',
+    );
+  });
+
+  test('a topology may be given link by link', () => {
+    expect(read('nodes: [a, b, c]\ntopology: [[a, b], [b, c]]').topology).toEqual([
+      ['a', 'b'],
+      ['b', 'c'],
+    ]);
+  });
+
+  test('settings take numbers, and durations where they are ms', () => {
+    expect(
+      read(`${SMALL}spreading: mongering\nsettings: {antiEntropy: 2.5 s, coin: 0.75, ackTimeout: 300}`).settings,
+    ).toEqual({
+      antiEntropy: 2_500,
+      coin: 0.75,
+      ackTimeout: 300,
+    });
+  });
+
+  test('settings win over those of a year of the course', () => {
+    expect(read(`${SMALL}profile: 2019\nsettings: {ackTimeout: 300}`).settings).toMatchObject({
+      antiEntropy: 10_000,
+      ackTimeout: 300,
+    });
+  });
+
+  test('links do all that is said of them', () => {
+    expect(read(`${SMALL}links: {delay: 20-50 ms, loss: 5%, duplication: 0.01}`).links).toEqual([
+      { on: { links: 'all' }, fault: { kind: 'delay', distribution: 'uniform', min: 20, max: 50 } },
+      { on: { links: 'all' }, fault: { kind: 'loss', probability: 0.05 } },
+      { on: { links: 'all' }, fault: { kind: 'duplication', probability: 0.01 } },
+    ]);
+  });
+
+  test('nodes have no disks, disks that do what they should, or disks that fail', () => {
+    const reliable = {
+      sync: { min: 1, max: 1 },
+      powerLoss: 0,
+      bitFlips: 0,
+      syncErrors: 0,
+      space: Number.POSITIVE_INFINITY,
+    };
+    expect([read(SMALL).data, read(`${SMALL}data: false`).data]).toEqual([undefined, undefined]);
+    expect(read(`${SMALL}data: true`).data).toEqual(reliable);
+    const failing = read(
+      `${SMALL}data: {sync: 2-10 ms, powerLoss: 50%, bitFlips: 0.1, syncErrors: 1%, space: 64 KiB}`,
+    ).data;
+    expect(failing).toEqual({
+      sync: { min: 2, max: 10 },
+      powerLoss: 0.5,
+      bitFlips: 0.1,
+      syncErrors: 0.01,
+      space: 65_536,
+    });
+  });
+
+  test('a list of links says different things of different ones', () => {
+    const { links } = read(`${SMALL}links:\n  - delay: 20 ms\n  - {on: {oneWay: [ann, bob]}, loss: 0.5, id: bad}`);
+    expect(links).toEqual([
+      { on: { links: 'all' }, fault: { kind: 'delay', distribution: 'constant', ms: 20 } },
+      { on: { links: 'oneWay', groups: [['ann'], ['bob']] }, fault: { kind: 'loss', probability: 0.5 }, id: 'bad' },
+    ]);
+  });
+
+  test.each([
+    ['20 ms', { distribution: 'constant', ms: 20 }],
+    ['0', { distribution: 'constant', ms: 0 }],
+    ['1-2 s', { distribution: 'uniform', min: 1_000, max: 2_000 }],
+    ['500 ms - 1.5 s', { distribution: 'uniform', min: 500, max: 1_500 }],
+    ['{normal: {mean: 50 ms, jitter: 10 ms}}', { distribution: 'normal', mean: 50, jitter: 10 }],
+    ['{exponential: {least: 20 ms, more: 5 ms}}', { distribution: 'exponential', least: 20, more: 5 }],
+  ])('a delay of %s', (written, meant) => {
+    expect(read(`${SMALL}links: {delay: ${written}}`).links[0]?.fault).toEqual({ kind: 'delay', ...meant });
+  });
+
+  test('a workload is once, at a constant rate, a Poisson process or in bursts', () => {
+    const { workload } = read(`
+nodes: [ann, bob]
+topology: line
+workload:
+  - {from: ann, once: 500 ms, start: 1.5 s, text: hello}
+  - {from: "*", every: 500 ms, messages: 4, size: 20-40}
+  - {poisson: 100 ms, until: 10 s}
+  - {from: bob, burst: {messages: 5, every: 1 s}, until: 3 s, start: 1 s}
+`);
+    expect(workload.map(({ from, process }) => ({ from, process }))).toEqual([
+      { from: ['ann'], process: { kind: 'constant', every: 1 } },
+      { from: ['*'], process: { kind: 'constant', every: 500 } },
+      { from: 'any', process: { kind: 'poisson', every: 100 } },
+      { from: ['bob'], process: { kind: 'burst', messages: 5, every: 1_000 } },
+    ]);
+    expect(workload[0]).toMatchObject({ start: 2_000, messages: 1, text: 'hello' });
+    expect(workload[1]).toMatchObject({ size: { min: 20, max: 40 }, messages: 4 });
+  });
+
+  test('a timeline has faults and commands', () => {
+    const { timeline } = read(`${SMALL}
+timeline:
+  - {at: 1 s, partition: [[ann], "*"], id: wall}
+  - {at: 2 s, loss: 30%, on: bob, for: 1 s}
+  - {at: 4 s, heal: wall}
+  - {at: 5 s, crash: eve}
+  - {at: 6 s, restart: eve, memory: lost}
+  - {at: 6.4 s, crash: eve}
+  - {at: 6.6 s, restart: eve}
+  - {at: 7 s, say: {from: ann, text: hi}}
+  - {at: 8 s, add: {name: dan, neighbours: [ann]}}
+  - {at: 9 s, heal: }
+`);
+    expect(timeline.map(({ action }) => action)).toEqual([
+      { do: 'fault', fault: { id: 'wall', on: { links: 'across', groups: [['ann'], ['*']] }, fault: { kind: 'cut' } } },
+      {
+        do: 'fault',
+        fault: { on: { links: 'of', groups: [['bob']] }, fault: { kind: 'loss', probability: 0.3 } },
+        duration: 1_000,
+      },
+      { do: 'heal', ids: ['wall'] },
+      { do: 'crash', nodes: ['eve'] },
+      { do: 'restart', nodes: ['eve'], memory: 'lost' },
+      { do: 'crash', nodes: ['eve'] },
+      { do: 'restart', nodes: ['eve'], memory: 'kept' },
+      { do: 'say', from: 'ann', text: 'hi' },
+      { do: 'add', name: 'dan', neighbours: ['ann'] },
+      { do: 'heal', ids: [] },
+    ]);
+  });
+
+  test('assertions are written as words or with their numbers', () => {
+    const { assertions } = read(`${SMALL}
+assert:
+  - inOrder
+  - noneLost
+  - delivered
+  - delivered: {to: [bob], within: 2 s, share: 90%}
+  - coverage: {at: 1 s, atMost: 0.5}
+  - converged: {by: 20 s}
+  - packetsPerDelivery: {atMost: 4}
+  - residue: {atLeast: 10%, atMost: 30%}
+`);
+    expect(assertions).toEqual([
+      { kind: 'inOrder' },
+      { kind: 'noneLost' },
+      { kind: 'delivered', to: ['*'], share: 1, within: undefined, by: undefined },
+      { kind: 'delivered', to: ['bob'], share: 0.9, within: 2_000, by: undefined },
+      { kind: 'coverage', to: ['*'], at: 1_000, atMost: 0.5 },
+      { kind: 'converged', by: 20_000 },
+      { kind: 'packetsPerDelivery', atMost: 4 },
+      { kind: 'residue', atLeast: 0.1, atMost: 0.3 },
+    ]);
+  });
+
+  test('anchors stand for what they name', () => {
+    const { overrides } = read(`${SMALL}
+overrides:
+  - {nodes: ann, settings: &fast {antiEntropy: 100 ms}}
+  - {nodes: bob, settings: *fast}
+`);
+    expect(overrides[1]?.settings).toEqual({ antiEntropy: 100 });
+  });
+
+  test('a graph from a file brings its nodes along', () => {
+    const { nodes, topology } = parseNetworkFile('topology: {file: town.txt}', 'net.yaml', (path) =>
+      path === 'town.txt' ? 'ann bob\nbob eve' : '',
+    );
+    expect(nodes).toEqual([{ name: 'ann' }, { name: 'bob' }, { name: 'eve' }]);
+    expect(topology).toHaveLength(2);
+  });
+
+  test('churn and positions come from traces', () => {
+    const files: Readonly<Record<string, string>> = {
+      'seen.txt': '5 ann down\n9 ann up',
+      'road.txt': '0 bob 0 0\n10 bob 5 5',
+    };
+    const { churn, mobility } = parseNetworkFile(
+      'nodes: [ann, bob]\ntopology: []\nchurn: {trace: seen.txt, until: 1 s}\nmobility: {range: 9, until: 1 s, move: {positions: road.txt}}',
+      'net.yaml',
+      (path) => files[path] ?? '',
+    );
+    expect(churn[0]).toMatchObject({
+      kind: 'trace',
+      from: 0,
+      until: 1_000,
+      nodes: ['ann'],
+      entries: [{ at: 5 }, { at: 9 }],
+    });
+    expect(mobility?.movements).toMatchObject([
+      { kind: 'scripted', paths: [{ node: 'bob', waypoints: [{ at: 0 }, { at: 10, x: 5, y: 5 }] }] },
+    ]);
+  });
+
+  test('churn and movement', () => {
+    const { churn, mobility } = read(`
+nodes: [ann, bob]
+mobility:
+  range: 100
+  until: 20 s
+  move:
+    - paths: [{node: ann, waypoints: [[0, 0, 0], [10 s, 500, -20]]}]
+    - randomWaypoint: {nodes: bob, width: 500, height: 20, speed: 5-15, pause: 1 s}
+churn:
+  - {sessions: {session: {exponential: 9 s}, absence: 2 s}, nodes: ann, until: 20 s, memory: lost}
+  - {crashes: {every: 3 s, absence: {pareto: {least: 1 s, shape: 1.5}}}, nodes: bob, from: 1 s, until: 20 s}
+  - {joins: {every: 4 s, session: 10 s, links: 1}, until: 20 s}
+`);
+    expect(mobility).toMatchObject({ range: 100, step: 100, until: 20_000 });
+    expect(mobility?.movements.map(({ kind }) => kind)).toEqual(['scripted', 'randomWaypoint']);
+    expect(churn.map(({ kind, from }) => [kind, from])).toEqual([
+      ['sessions', 0],
+      ['crashes', 1_000],
+      ['joins', 0],
+    ]);
+  });
+});
+
+const PROGRAMS = 'programs: {nodes: ann, node: "Peerster -gossipAddr={gossip} -name={name} -peers={peers}"}\n';
+
+describe('how nodes spread rumors in a network file', () => {
+  test.each([
+    ['which says nothing', '', 'tree'],
+    ['which says it', 'spreading: simple\n', 'simple'],
+    ['with external programs, which monger', PROGRAMS, 'mongering'],
+    ['of a year of the course', 'profile: 2018\n', 'mongering'],
+    ['of a year of the course, which says something else', 'profile: 2018\nspreading: tree\n', 'tree'],
+  ])('%s', (_what, more, rule) => {
+    expect(spreadingOf(read(SMALL + more))).toBe(rule);
+  });
+
+  test('may differ for some nodes, also for one that joins', () => {
+    const scenario = read(`${SMALL}overrides: {nodes: ann, spreading: mongering}
+timeline:
+  - {at: 1 s, add: {name: cid, neighbours: ann, spreading: ./my-rule.ts}}
+`);
+    expect(rulesOf(scenario)).toEqual(['tree', 'mongering', './my-rule.ts']);
+    expect(rulesOf(mapRules(scenario, (path) => `/rules/${path.slice(2)}`))).toEqual([
+      'tree',
+      'mongering',
+      '/rules/my-rule.ts',
+    ]);
+  });
+
+  const ADVICE = 'is a setting of mongering, and nodes spread by tree unless told otherwise: add spreading: mongering';
+  test.each([
+    [
+      'a rule that does not exist',
+      'spreading: mongring',
+      '6: there is no spreading rule "mongring"; did you mean mongering?',
+    ],
+    ['a setting that does nothing without its rule', 'settings: {coin: 0.8}', `6: coin ${ADVICE}`],
+    ['one of some nodes', 'overrides:\n  - nodes: ann\n    settings: {fanOut: 2}', `8: fanOut ${ADVICE}`],
+    [
+      'one of a node that joins',
+      'timeline: {at: 0, add: {name: cid, neighbours: ann, settings: {coin: 1}}}',
+      `6: coin ${ADVICE}`,
+    ],
+  ])('%s is a problem of its line', (_what, more, problem) => {
+    expect(problemsOf(SMALL + more)).toEqual([problem]);
+  });
+
+  test('settings of a rule are for the nodes that have it', () => {
+    const mixed = 'settings: {coin: 0.8}\noverrides: {nodes: ann, spreading: mongering, settings: {fanOut: 2}}\n';
+    expect(problemsOf(SMALL + mixed)).toEqual([]);
+    expect(problemsOf(`${SMALL}spreading: tree\nsettings: {coin: 0.8}\n`)).toEqual([]); // towards nodes that know no trees
+  });
+
+  test('a setting of mongering does nothing with a rule of one’s own, also where some nodes give that other parameters', () => {
+    const own = `${SMALL}spreading: ./my-rule.ts\noverrides: {nodes: ann, spreading: './my-rule.ts?fanOut=0'}\n`;
+    expect(problemsOf(`${own}settings: {fanOut: 1}\n`)).toEqual([
+      expect.stringMatching(
+        /^8: fanOut is a setting of mongering, and nodes spread by .\/my-rule.ts; .* spreading.parameters.fanOut/,
+      ),
+    ]);
+    expect(problemsOf(`${own}settings: {antiEntropy: 0}\n`)).toEqual([]);
+  });
+});
+
+const written = (text: string): string | undefined => read(`${SMALL}spreading: ${text}\n`).spreading;
+
+test('a spreading rule is a name or a module, which may have parameters', () => {
+  expect(written('tree')).toBe('tree');
+  expect(written('./my-rule.ts')).toBe('./my-rule.ts');
+  expect(written('{ rule: ./my-rule.ts }')).toBe('./my-rule.ts');
+  expect(written("{ rule: './my-rule.ts?fanOut=1&eager=true', parameters: { fanOut: 3 } }")).toBe(
+    './my-rule.ts?fanOut=3&eager=true',
+  );
+  expect(written('{ rule: ./my-rule.ts, parameters: { fanOut: 3, eager: true, label: a b } }')).toBe(
+    './my-rule.ts?fanOut=3&eager=true&label=a+b',
+  );
+});
+
+test.each([
+  ['{ parameters: { fanOut: 3 } }', /^6: a rule with parameters needs "rule"/],
+  ['{ rule: mongering, parameters: { fanOut: 3 } }', /^6: mongering has no parameters, but settings/],
+  ['{ rule: ./my-rule.ts, parameters: 3 }', /^6: 3 must be parameters by their names, as \{ fanOut: 3 \}/],
+  ['{ rule: ./my-rule.ts, parameters: { fanOut: [1, 2] } }', /^6: this must be a number, a text, true or false/],
+])('%s is refused', (text, problem) => {
+  const problems = problemsOf(`${SMALL}spreading: ${text}\n`);
+  expect(problems).toHaveLength(1);
+  expect(problems[0]).toMatch(problem);
+});
+
+const NODE = 'node: Peerster -gossipAddr={gossip} -name={name} -peers={peers}';
+const GRAPH = 'nodes: 3\ntopology: line\n';
+
+describe('external programs in a network file', () => {
+  test('one alone is for all nodes, and makes processes of them', () => {
+    const { programs, engine } = parseNetworkFile(`${GRAPH}programs:\n  ${NODE}\n`, 'file');
+    expect(programs).toEqual([{ nodes: ['*'], program: { ...DEFAULT_PROGRAM, node: NODE.slice(6) } }]);
+    expect(engine).toBe('processes');
+  });
+
+  test('several say which nodes each is for, and what each may use', () => {
+    const text = `${GRAPH}programs:
+  - nodes: n1
+    directory: ../submission
+    build: [go build, cd client && go build]
+    ${NODE}
+    client: ./client/client -msg={text}
+    ready: running
+    limits: {start: 3 s, memory: 200 MiB, output: 1000, files: 64}
+  - nodes: [n2]
+    directory: ../other
+    shared: true
+    ${NODE}
+`;
+    const [first, second] = parseNetworkFile(text, 'file').programs;
+    expect(first).toMatchObject({
+      nodes: ['n1'],
+      program: { directory: '../submission', build: ['go build', 'cd client && go build'] },
+    });
+    expect(first?.program.limits).toEqual({
+      ...DEFAULT_PROGRAM_LIMITS,
+      start: 3_000,
+      memory: 200 * 2 ** 20,
+      output: 1_000,
+      files: 64,
+    });
+    expect(second).toMatchObject({ nodes: ['n2'], program: { isShared: true, ready: undefined } });
+  });
+
+  test("a directory alone leaves the commands to a recipe, and with a build the node is the course's", () => {
+    const program = (more: string) =>
+      parseNetworkFile(`${GRAPH}programs:\n  directory: ./submission\n  ${more}\n`, 'file').programs[0]?.program;
+    expect(program('')).toMatchObject({ build: [], node: '', client: undefined });
+    expect(program('build: make')).toMatchObject({
+      build: ['make'],
+      node: './Peerster -UIPort={ui} -gossipAddr={gossip} -name={name} -peers={peers}',
+      client: expect.stringMatching(/^\.\/client\/client -UIPort=\{ui\} -msg=\{text\} /),
+    });
+    expect(program(NODE)).toMatchObject({ build: [], client: undefined });
+  });
+
+  test.each([
+    [
+      'a program without a command',
+      'programs: {client: "c -msg={text}"}',
+      /^3: say which command starts a node: node; or only the directory/,
+    ],
+    [
+      'one with a hole that there is not',
+      `programs:\n  - ${NODE}\n  - ${NODE.replace('{name}', '{nam}')}`,
+      /^5: node: .*did you mean \{name\}\?/,
+    ],
+    ['one for nobody', `programs:\n  nodes: n9\n  ${NODE}`, '4: no node is called n9'],
+    [
+      'programs in virtual time',
+      `engine: emulated\nprograms:\n  ${NODE}`,
+      /^5: external programs run as processes: take the engine processes/,
+    ],
+    ['a limit without a unit', `programs:\n  ${NODE}\n  limits: {start: 5}`, /^5: 5 must be a duration/],
+    [
+      'a limit that is no number of bytes',
+      `programs:\n  ${NODE}\n  limits: {memory: 5 MB}`,
+      /^5: "5 MB" must be a number of bytes/,
+    ],
+    [
+      'a rule that nobody takes',
+      `spreading: ./flood.ts\nprograms:\n  ${NODE}`,
+      /^5: no node is ours, so nobody spreads by this rule/,
+    ],
+  ])('%s is told with its line', (_what, more, problem) => {
+    const problems = problemsOf(`${GRAPH}${more}\n`);
+    expect(problems).toHaveLength(1);
+    expect(problems[0]).toMatch(problem);
+  });
+});

@@ -1,0 +1,171 @@
+import { readdirSync, readFileSync } from 'node:fs';
+import { dirname, join, resolve } from 'node:path';
+import { Ajv2020 } from 'ajv/dist/2020.js';
+import { describe, expect, test } from 'vitest';
+import { parse } from 'yaml';
+import { Random } from '../../../../src/core/protocol/random.js';
+import { parseNetworkFile } from '../../../../src/testbed/scenario/yaml/network-file.js';
+import { formatNetworkFile } from '../../../../src/testbed/scenario/yaml/write/network-file.js';
+import { ROOT } from '../../../architecture/sources.js';
+import { randomNetwork } from '../../../mutants/shrink/random-network.js';
+import { replay, seeds } from '../../../support/seeds.js';
+import { problemsOf, read, SMALL } from './files.js';
+
+const folder = join(ROOT, 'examples/networks');
+
+describe('a network file that is written from a scenario', () => {
+  test.each(readdirSync(folder).filter((name) => name.endsWith('.yaml')))('says what %s says', (name) => {
+    const path = join(folder, name);
+    const scenario = parseNetworkFile(readFileSync(path, 'utf8'), name, (file) =>
+      readFileSync(resolve(dirname(path), file), 'utf8'),
+    );
+    expect(read(formatNetworkFile(scenario))).toEqual({ ...scenario, notes: [] });
+  });
+
+  test.each(seeds(10))('says what a random network is, seed %i', (seed) => {
+    const scenario = randomNetwork(seed);
+    expect(read(formatNetworkFile(scenario))).toEqual(scenario);
+  });
+
+  test.each([
+    'links: [{delay: {normal: {mean: 50 ms, jitter: 5 ms}}, on: b*}, {bursts: {worsens: 1%, recovers: 0.2}, id: radio}]',
+    'links: [{cut: all, on: {of: ann}}, {bandwidth: {bytesPerSecond: 1000, queueBytes: 64}}, {slow: {delay: 2 s}, on: {into: ann}}]',
+    'links: [{loss: 0.123456789, on: {oneWay: [ann, bob]}}, {corruption: 1, on: {across: [ann, "*"]}}, {duplication: 7%, on: {outOf: [ann, bob]}}]',
+    'settings: {antiEntropy: 250 ms, statusAnswerEvery: 12.5}',
+    'spreading: {rule: ./rule.ts, parameters: {fanOut: 3}}',
+    'overrides: [{nodes: ann, settings: {antiEntropy: 1 s}}, {nodes: [b*], spreading: mongering}]',
+    'programs: {interface: lines, node: node ./node.js, directory: mine, holds: ^HAVE (.*), limits: {build: 1 min, memory: 64 MiB}}',
+    'programs: {directory: ./mine, build: [make, make test], nodes: [ann, bob], shared: true}',
+    'data: {sync: 2-10 ms, powerLoss: 50%, space: 64 KiB}',
+    'data: true',
+    'churn: [{sessions: {session: {exponential: 2 s}, absence: 1 s}, until: 5 s}, {joins: {every: 1 s, session: {pareto: {least: 1 s, shape: 1.5}}, links: 1}, until: 9 s, from: 1 s}]',
+    'churn: {crashes: {every: 700 ms, absence: 1.5 s}, nodes: [ann, bob], memory: lost, until: 1 min}',
+    'timeline: [{at: 1 s, add: {name: "7", neighbours: [ann], settings: {antiEntropy: 2 s}}}, {at: 2 s, say: {from: ann, text: "a: [b], #c\\nd"}}, {at: 3 s, heal: all}]',
+    'timeline: [{at: 1 s, partition: [ann, "*"], for: 2 s, id: wall}, {at: 1500 ms, heal: wall}, {at: 2 s, oneWayPartition: [[ann, bob], eve]}]',
+    'pcap: captures\nname: "true"\nseed: 0\nwarmUp: 0\nend: 2.5 s',
+    'assert: [delivered, inOrder]',
+    'assert: [{delivered: {to: ann, share: 90%, within: 61.001 s}}, {coverage: {at: 1 s, atMost: 0.5}}, {residue: {atLeast: 1%}}, {lost: {atMost: 7}}]',
+  ])('says the same again: %s', (part) => {
+    const scenario = read(`${SMALL}${part}`);
+    expect(read(formatNetworkFile(scenario))).toEqual(scenario);
+  });
+
+  test('has the links of a graph in it, with what they do', () => {
+    const graph = 'source,target,delay_ms\nann,bob,12\nbob,eve,7\n';
+    const scenario = parseNetworkFile('topology: {file: graph.csv}\nworkload: {once: 0}', 'net.yaml', () => graph);
+    expect(scenario.describedLinks).toHaveLength(2);
+    expect(read(formatNetworkFile(scenario))).toEqual({ ...scenario, notes: [] });
+  });
+
+  test('may have nodes that are linked only later', () => {
+    const scenario = read('nodes: [ann, bob]\ntimeline: {at: 1 s, link: [ann, bob]}');
+    expect(read(formatNetworkFile(scenario))).toEqual(scenario);
+  });
+
+  test('has the crashes of a trace in its timeline', () => {
+    const text = `${SMALL}churn: {trace: trace.txt, until: 5 s}`;
+    const scenario = parseNetworkFile(text, 'net.yaml', () => '1000 ann down\n2000 ann up\n');
+    expect(read(formatNetworkFile(scenario)).timeline).toEqual([
+      { at: 1_000, action: { do: 'crash', nodes: ['ann'] } },
+      { at: 2_000, action: { do: 'restart', nodes: ['ann'], memory: 'kept' } },
+    ]);
+  });
+
+  test('is one that people like to read', () => {
+    const text = `# Why it is here
+
+nodes: [ann, bob, eve]
+topology: [[ann, bob], [bob, eve]]
+links: { delay: 20 ms, loss: 5% }
+
+workload: { from: ann, once: 0, text: hello }
+
+timeline:
+  - { at: 1.5 s, crash: bob }
+  - { at: 2 s, partition: [[ann, bob], eve], for: 500 ms }
+
+within: 10 s
+assert: [noneLost, inOrder]
+`;
+    expect(formatNetworkFile(read(text), ['Why it is here'])).toBe(text);
+  });
+});
+
+const schema = JSON.parse(readFileSync(join(ROOT, 'docs/network.schema.json'), 'utf8')) as object;
+const accepts = new Ajv2020({ strict: false }).compile(schema);
+
+describe('the JSON schema of network files', () => {
+  test.each(readdirSync(folder).filter((name) => name.endsWith('.yaml')))('accepts %s', (name) => {
+    accepts(parse(readFileSync(join(folder, name), 'utf8')));
+    expect(accepts.errors ?? []).toEqual([]);
+  });
+
+  test.each([
+    `${SMALL}links: {delay: 20-50 ms, loss: 5%}`,
+    `${SMALL}links: {delay: {normal: {mean: 50 ms, jitter: 5 ms}}}`,
+    `${SMALL}links: [{on: {across: [[ann], "*"]}, bursts: {worsens: 1%, recovers: 0.2}}]`,
+    `${SMALL}settings: {antiEntropy: 2 s, coin: 0.4}\nspreading: mongering`,
+    `${SMALL}spreading: ./my-rule.ts`,
+    `${SMALL}timeline: [{at: 0, partition: [[ann], "*"], for: 2 s}, {at: 3 s, heal: }]`,
+    `${SMALL}timeline: {at: 1 s, restart: [ann], memory: lost}`,
+    `${SMALL}assert: [inOrder, {delivered: {within: 5 s}}, {residue: {atMost: 1%}}]`,
+    `${SMALL}links: {dely: 20 ms}`,
+    `${SMALL}links: {delay: 20}`,
+    `${SMALL}links: {loss: 130%}`,
+    `${SMALL}warmUp: fast`,
+    `${SMALL}settings: {coin: 7}`,
+    `${SMALL}timeline: [{crash: ann}]`,
+    `${SMALL}timeline: [{at: 0, crash: ann, memory: kept}]`,
+    `${SMALL}assert: [inOder]`,
+    `${SMALL}engine: cloud`,
+  ])('says of how it is written what the reader says: %s', (text) => {
+    const isWell = problemsOf(text).every((problem) => /is up from the beginning|is over/.test(problem));
+    expect(accepts(parse(text))).toBe(isWell);
+  });
+});
+
+const TEXTS = readdirSync(folder)
+  .filter((name) => name.endsWith('.yaml'))
+  .map((name) => readFileSync(join(folder, name), 'utf8'));
+const PIECES = [
+  '-',
+  ':',
+  '{',
+  '}',
+  '[',
+  ']',
+  '"',
+  '*',
+  '&a',
+  '*a',
+  'null',
+  '-5 ms',
+  '1e99',
+  '~',
+  '\n',
+  '  ',
+  'at',
+  'nodes',
+  '.inf',
+  '!!set',
+  '? ',
+];
+
+/** A file in which a few places say something else. */
+function spoilt(text: string, random: Random): string {
+  let spoilt = text;
+  for (let change = 1 + random.below(4); change > 0; change--) {
+    const at = random.below(spoilt.length);
+    spoilt = spoilt.slice(0, at) + (PIECES[random.below(PIECES.length)] as string) + spoilt.slice(at + random.below(6));
+  }
+  return spoilt;
+}
+
+test.each(seeds(30))('whatever is written, a file is read or refused with its lines (seed %i)', (seed) => {
+  const random = new Random(seed);
+  for (let round = 0; round < 8; round++) {
+    // A thousand nodes and their graph take their time; what is written is the same with thirty.
+    const text = spoilt(TEXTS[random.below(TEXTS.length)] as string, random).replace('nodes: 1000', 'nodes: 30');
+    for (const problem of problemsOf(text)) expect(problem, `${replay(seed)}\n${text}`).toMatch(/^[1-9]\d*: \S/);
+  }
+});

@@ -1,0 +1,111 @@
+import { readFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { Metadata, Status } from 'nice-grpc';
+import { expect, test } from 'vitest';
+import { NetworkEngine, NewNode, ProgramInterface } from '../../../src/gen/peerster/v1alpha/network.js';
+import { openNetwork } from '../../../src/testbed/runner/open-network.js';
+import { EMPTY_SCENARIO } from '../../../src/testbed/scenario/scenario.js';
+import { byPath } from '../../api/sharing.js';
+import { callError } from '../../api/test-server.js';
+import { ROOT } from '../../architecture/sources.js';
+import { makeTestFolder } from '../../support/test-folder.js';
+import { LINES_NODE, lineOf, networkRequest, startTestServer } from './test-server.js';
+
+const { write } = makeTestFolder();
+const tokenFile = write('tokens', 'write of-a-student\nadmin of-the-teacher\n');
+
+const as = (token: string) => ({ metadata: Metadata({ authorization: `Bearer ${token}` }) });
+
+test('only the scope admin runs code of its own on the machine of a server', async () => {
+  const { networks } = await startTestServer({ tokenFile, programs: { allowsPrograms: true, allowsRules: true } });
+  await networks.createNetwork(networkRequest('line', 2, { name: 'mine' }), as('of-a-student'));
+  const program = { node: '/none/Peerster -UIPort={ui} -gossipAddr={gossip} -name={name} -peers={peers}' };
+  const files = { 'flood.ts': readFileSync(join(ROOT, 'examples/rules/flood.ts')) };
+  const ruled = { shape: { $case: 'file' as const, value: 'nodes: 2\ntopology: line\nspreading: flood.ts\n' }, files };
+  const listed = { $case: 'file' as const, value: `nodes: 2\ntopology: line\nprograms: { node: "${program.node}" }\n` };
+  for (const call of [
+    (token: string) =>
+      networks.createNetwork(
+        { ...networkRequest('line', 2), engine: NetworkEngine.NETWORK_ENGINE_PROCESSES, program },
+        as(token),
+      ),
+    (token: string) => networks.createNetwork({ shape: listed }, as(token)),
+    (token: string) => networks.addNodes({ network: 'mine', nodes: [{ name: 'n9', program }] }, as(token)),
+    (token: string) => networks.createNetwork({ ...ruled, name: `of ${token}` }, as(token)),
+  ]) {
+    expect(await callError(call('of-a-student'))).toMatchObject({
+      message: expect.stringMatching(
+        /^(starting a program|running a spreading rule of your own) needs the scope admin, and yours is write$/,
+      ),
+      code: Status.PERMISSION_DENIED,
+    });
+    const answer = await call('of-the-teacher').then(
+      () => undefined,
+      (error: { code: Status }) => error.code,
+    );
+    expect(answer).not.toBe(Status.PERMISSION_DENIED);
+  }
+  expect(await callError(networks.listNetworks({}))).toMatchObject({ code: Status.UNAUTHENTICATED });
+});
+
+test('the scope of a caller holds at a node in a process of its own, too', async () => {
+  const network = await openNetwork({
+    ...EMPTY_SCENARIO,
+    engine: 'local',
+    seed: 3,
+    nodes: [{ name: 'n1' }],
+    topology: [],
+  });
+  Object.assign(network.engine, { control: () => undefined }); // so it is reached by its UIPort alone
+  const { nodes } = await startTestServer({ tokenFile, network: ['remote', network] });
+  const share = (token: string) =>
+    nodes({ 'peerster-node': 'n1', 'peerster-scope': 'admin', authorization: `Bearer ${token}` }).shareFile(
+      byPath('none.txt'),
+    );
+  expect(await callError(share('of-a-student'))).toMatchObject({ reason: 'MISSING_SCOPE' });
+  expect(await callError(share('of-the-teacher'))).toMatchObject({ reason: 'UNKNOWN_FILE' });
+});
+
+const { PROGRAM_INTERFACE_LINES: lines, PROGRAM_INTERFACE_MAELSTROM: maelstrom } = ProgramInterface;
+const { NETWORK_ENGINE_EMULATED: emulated, NETWORK_ENGINE_PROCESSES: processes } = NetworkEngine;
+
+test.each([
+  [
+    'another engine than that of its interface',
+    lineOf(LINES_NODE, { engine: processes }),
+    /take the engine emulated, not processes/,
+  ],
+  [
+    'sockets in virtual time',
+    lineOf({ node: './node', directory: '/' }, { engine: emulated }),
+    /take the engine processes, not emulated/,
+  ],
+  [
+    'an unknown interface',
+    lineOf({ ...LINES_NODE, programInterface: 9 as never }),
+    /interface 9 does not exist; use 1 \(sockets\), 2 \(lines\)/,
+  ],
+  [
+    'a sandbox for sockets',
+    lineOf({ node: './node', directory: '/', sandboxed: true }),
+    /take the interface LINES, or .* run --sandbox/,
+  ],
+  [
+    'a sandbox without a folder',
+    lineOf({ node: 'node -', programInterface: lines, sandboxed: true }),
+    /name that as "directory"/,
+  ],
+  ['a sandbox around a shared folder', lineOf({ ...LINES_NODE, sandboxed: true, shared: true }), /leave out "shared"/],
+  [
+    "Maelstrom's protocol beside the course's",
+    networkRequest('line', 2, {
+      engine: processes,
+      nodes: [NewNode.fromPartial({ name: 'n2', program: { node: 'cat', programInterface: maelstrom } })],
+    }),
+    /let all nodes have the interface maelstrom/,
+  ],
+])('refused with what to do: %s', async (_, request, reason) => {
+  const { networks } = await startTestServer({ programs: { allowsPrograms: true } });
+  expect((await callError(networks.createNetwork(request))).message).toMatch(reason);
+  expect((await networks.listNetworks({})).networks).toEqual([]);
+});

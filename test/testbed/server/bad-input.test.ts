@@ -1,0 +1,225 @@
+import { Status } from 'nice-grpc';
+import { expect, test } from 'vitest';
+import {
+  type CreateNetworkRequest,
+  type Fault,
+  NetworkEngine,
+  TimelineEntry,
+} from '../../../src/gen/peerster/v1alpha/network.js';
+import { callError } from '../../api/test-server.js';
+import { durationOf, networkRequest, startTestNetwork, startTestServer } from './test-server.js';
+
+const LOCAL = { engine: NetworkEngine.NETWORK_ENGINE_LOCAL };
+const PROCESSES = { engine: NetworkEngine.NETWORK_ENGINE_PROCESSES };
+
+test.each<[string, Partial<CreateNetworkRequest>, string]>([
+  ['a topology that does not exist', networkRequest('rnig', 5), 'there is no topology "rnig"; there are: line, ring, '],
+  ['an impossible topology', networkRequest('regular:3', 5), 'one of the two must be even'],
+  ['a ring of two', networkRequest('ring', 2), 'a ring needs at least 3 nodes, not 2'],
+  [
+    'a million nodes on real sockets',
+    networkRequest('regular:8', 1_000_000, LOCAL),
+    'take at most 300, or the engine emulated',
+  ],
+  ['a thousand processes', networkRequest('ring', 1_000, PROCESSES), 'take at most 100, or the engine emulated'],
+  ['more nodes than memory holds', networkRequest('complete', 9_000_000), 'or set NODE_OPTIONS=--max-old-space-size='],
+  ['a seed too large', networkRequest('ring', 5, { seed: 2n ** 60n }), 'it must be at most 9007199254740991'],
+  [
+    'an engine that does not exist',
+    networkRequest('ring', 5, { engine: NetworkEngine.UNRECOGNIZED }),
+    'engine -1 does not exist; use 1 (emulated)',
+  ],
+  ['an unknown setting', networkRequest('ring', 5, { settings: { antEntropy: 1 } }), 'antiEntropy'],
+  ['an impossible setting', networkRequest('ring', 5, { settings: { coin: 2 } }), 'coin'],
+  [
+    'a setting of another rule',
+    networkRequest('ring', 5, { settings: { coin: 0.3 } }),
+    'coin is a setting of mongering',
+  ],
+  [
+    'a rule that does not exist',
+    networkRequest('ring', 5, { spreading: 'treee' }),
+    'there is no spreading rule "treee"; did you mean tree?',
+  ],
+  ['two nodes of one name', networkRequest('ring', 3, { names: ['a', 'a'] }), '"a"'],
+  [
+    'a node with the name of all',
+    networkRequest('ring', 3, { names: ['*', 'a', 'b'] }),
+    'cannot be called "*", which stands for all',
+  ],
+  [
+    'more names than nodes',
+    networkRequest('ring', 3, { names: ['a', 'b', 'c', 'd'] }),
+    'names has 4 entries for 3 nodes',
+  ],
+  ['an impossible loss', networkRequest('ring', 3, { links: { loss: 1.5, delay: undefined } }), '1.5'],
+  [
+    'a file for attached nodes of which one is missing',
+    {
+      shape: { $case: 'file', value: 'nodes: 2\ntopology: line\n' },
+      attached: [{ name: 'n1', apiAddress: 'n1:1', gossipAddress: 'n1:2', tls: '', tokenFile: '' }],
+    },
+    'the list of attached nodes has 1, and not n2',
+  ],
+  ['a link from a node to itself', { shape: { $case: 'edges', value: { links: [{ a: 'x', b: 'x' }] } } }, 'x'],
+])('CreateNetwork refuses %s with what to do instead, and leaves nothing behind', async (_name, request, message) => {
+  const { networks, faults } = await startTestServer();
+  const refused = await callError(networks.createNetwork(request));
+  expect([Status.INVALID_ARGUMENT, Status.ALREADY_EXISTS]).toContain(refused.code);
+  expect(refused.message).toContain(message);
+  expect((await networks.listNetworks({})).networks).toEqual([]);
+  expect(faults).toEqual([]);
+});
+
+test.each<[string, Partial<Fault>, string, string]>([
+  ['no kind', {}, 'INVALID_REQUEST', 'a fault does nothing; give cut, loss, bursts, '],
+  ['a share above 1', { kind: { $case: 'loss', value: 2 } }, 'INVALID_SETTING', 'it must be a share from 0 to 1'],
+  [
+    'a negative delay',
+    { kind: { $case: 'delay', value: { distribution: { $case: 'constant', value: { seconds: -1n, nanos: 0 } } } } },
+    'INVALID_REQUEST',
+    'delay.constant must not be negative',
+  ],
+  [
+    'bounds the wrong way round',
+    {
+      kind: {
+        $case: 'delay',
+        value: { distribution: { $case: 'uniform', value: { min: durationOf(9), max: durationOf(2) } } },
+      },
+    },
+    'INVALID_REQUEST',
+    'write the shorter first',
+  ],
+  [
+    'an empty delay',
+    { kind: { $case: 'delay', value: { distribution: undefined } } },
+    'INVALID_REQUEST',
+    'give constant, uniform, normal or exponential',
+  ],
+  [
+    'a duration of nothing',
+    { kind: { $case: 'loss', value: 1 }, duration: durationOf(0) },
+    'INVALID_REQUEST',
+    'leave it out for one that lasts',
+  ],
+  [
+    'a node of nobody',
+    lossAt({ senders: { names: ['n7'], all: false, count: 0 } }),
+    'UNKNOWN_NODE',
+    'no node is called "n7"; there are n1, ',
+  ],
+  [
+    'a range that goes backwards',
+    lossAt({ senders: { names: ['n3..n1'], all: false, count: 0 } }),
+    'INVALID_REQUEST',
+    'write n1..n3',
+  ],
+  [
+    'more nodes than there are',
+    lossAt({ senders: { names: [], all: true, count: 9 } }),
+    'INVALID_REQUEST',
+    'the selection has only 5 nodes',
+  ],
+  [
+    'a partition of one group',
+    lossAt({ groups: [{ names: ['n1'], all: false, count: 0 }] }),
+    'INVALID_REQUEST',
+    'it needs at least two',
+  ],
+  [
+    'one way from anywhere to anywhere',
+    lossAt({ oneWay: true }),
+    'INVALID_REQUEST',
+    'one_way needs senders, receivers or groups',
+  ],
+])('AddFaults refuses %s', async (_name, fault, reason, message) => {
+  const { networks } = await startTestNetwork('ring', 5);
+  expect(await callError(networks.addFaults({ faults: [fault] }))).toMatchObject({
+    reason,
+    message: expect.stringContaining(message),
+  });
+  expect((await networks.listFaults({})).faults).toEqual([]);
+});
+
+test('a timeline that contradicts itself is refused as a whole, by the entry that does', async () => {
+  const { networks } = await startTestNetwork('ring', 5);
+  const crash = { at: durationOf(1_000), command: { $case: 'crash' as const, value: { names: ['n1'] } } };
+  const restart = { at: durationOf(500), command: { $case: 'restart' as const, value: { nodes: { names: ['n1'] } } } };
+  expect(await callError(networks.playTimeline({ entries: [crash, restart] }))).toMatchObject({
+    reason: 'INVALID_REQUEST',
+    message: 'entry 2 of the timeline, at 500 ms: restart n1: it is up from the beginning; crash it first',
+    facts: { entry: '1' },
+  });
+  const add = (node: object) =>
+    networks.playTimeline({ entries: [{ command: { $case: 'add', value: { neighbours: ['n1'], ...node } } }] });
+  expect(await callError(add({ name: '*' }))).toMatchObject({
+    message: expect.stringContaining('cannot be called "*"'),
+  });
+  expect(await callError(add({ name: 'q', settings: { coin: 2 } }))).toMatchObject({
+    message: expect.stringContaining('coin is 2'),
+  });
+  const late = { at: { seconds: -5n, nanos: 0 }, command: crash.command };
+  expect(await callError(networks.playTimeline({ entries: [late] }))).toMatchObject({
+    message: expect.stringContaining('at must not be negative'),
+  });
+  const drawn = TimelineEntry.fromPartial({ command: { $case: 'crash', value: { names: ['30%'] } } });
+  expect(await callError(networks.playTimeline({ entries: [drawn] }))).toMatchObject({ reason: 'INVALID_REQUEST' });
+  expect(
+    await callError(networks.playTimeline({ entries: [{ command: { $case: 'settle', value: true } }] })),
+  ).toMatchObject({
+    reason: 'INVALID_REQUEST',
+    message: expect.stringContaining('only a replay can settle') as string,
+  });
+  expect(await callError(networks.playTimeline({ entries: [{ at: durationOf(1) }] }))).toMatchObject({
+    message: expect.stringContaining('give it a command'),
+  });
+  expect((await networks.getNetwork({})).network?.planned).toBe(0);
+});
+
+test('commands on nobody, unknown names and times that cannot be are refused', async () => {
+  const { networks } = await startTestNetwork('ring', 5);
+  const refused = async (call: Promise<unknown>): Promise<string> => (await callError(call)).message;
+  expect(await refused(networks.crashNodes({}))).toBe('no node is selected; give names, or all');
+  expect(await refused(networks.pauseNodes({ nodes: { names: ['m*'] } }))).toBe('no node fits the pattern "m*"');
+  expect(await refused(networks.addLinks({ links: [{ a: 'n1', b: 'n1' }] }))).toBe(
+    'no link leads from n1 to itself; name two nodes',
+  );
+  const own = networks.addNodes({ nodes: [{ name: 'x', neighbours: ['x'] }] });
+  expect(await refused(own)).toBe('no link leads from x to itself; name two nodes');
+  expect(await refused(networks.addNodes({ nodes: [{ name: 'x', neighbours: ['nobody'] }] }))).toContain(
+    'no node is called "nobody"',
+  );
+  expect(await refused(networks.healFaults({ ids: ['f'] }))).toBe(
+    'there is no fault "f"; ListFaults tells which are in force',
+  );
+  expect(await refused(networks.advance({}))).toContain('duration is missing');
+  expect(await refused(networks.advance({ duration: { seconds: -1n, nanos: 0 } }))).toContain(
+    'duration must not be negative',
+  );
+  expect(await refused(networks.setSpeed({ speed: -1 }))).toContain('speed');
+  expect(await refused(networks.runUntil({ condition: { $case: 'vector', value: {} } }))).toContain(
+    'vector.origins needs entries',
+  );
+  expect(await refused(networks.explain({ rumor: { origin: 'n1', node: 'n2' } }))).toBe(
+    'rumor needs an origin and an id from 1',
+  );
+  expect(await refused(networks.listNodes({ pageToken: 'x' }))).toContain('leave it empty to begin');
+  expect((await networks.listNodes({})).nodes).toHaveLength(5);
+});
+
+function lossAt(selection: Partial<Fault['selection']>): Partial<Fault> {
+  const none = { senders: undefined, receivers: undefined, oneWay: false, groups: [] };
+  return { kind: { $case: 'loss', value: 0.5 }, selection: { ...none, ...selection } };
+}
+
+test.each(['two\nlines', '\u001b[31mred', 'n'.repeat(256)])(
+  'a network cannot be called %j, for its name is printed within lines',
+  async (name) => {
+    const { networks } = await startTestServer();
+    expect(await callError(networks.createNetwork(networkRequest('ring', 3, { name })))).toMatchObject({
+      reason: 'INVALID_NAME',
+      message: expect.stringContaining('a network cannot be called "'),
+    });
+  },
+);

@@ -1,0 +1,78 @@
+import { expect, test } from 'vitest';
+import { NodeMemory } from '../../../src/gen/peerster/v1alpha/network.js';
+import { callError } from '../../api/test-server.js';
+import { durationOf, startTestNetwork, type TestServer } from './test-server.js';
+
+/** Names of the nodes that hold a rumor of n1. */
+async function holdersOf({ node }: TestServer, names: readonly string[], id: number): Promise<string[]> {
+  const statuses = await Promise.all(names.map((name) => node(name).getStatus({})));
+  return names.filter((_, at) => statuses[at]?.origins.some(({ origin, lastId }) => origin === 'n1' && lastId >= id));
+}
+
+/** Ms of the network's time. */
+async function timeOf({ networks }: TestServer): Promise<number> {
+  const { seconds = 0n, nanos = 0 } = (await networks.getNetwork({})).network?.time ?? {};
+  return Number(seconds) * 1_000 + nanos / 1e6;
+}
+
+test.each(['tree', 'mongering'])(
+  'with %s, a text with copies is answered once so many nodes hold it, which takes no Status of anti-entropy',
+  async (spreading) => {
+    const server = await startTestNetwork('complete', 5, {
+      spreading,
+      links: { delay: { distribution: { $case: 'constant', value: durationOf(10) } }, loss: 0 },
+    });
+    const { node } = server;
+    await node('n1').sendMessage({ text: 'first', copies: 5 });
+    const before = await timeOf(server);
+    const { id } = await node('n1').sendMessage({ text: 'second', copies: 4 });
+    expect((await holdersOf(server, ['n1', 'n2', 'n3', 'n4', 'n5'], id)).length).toBeGreaterThanOrEqual(4);
+    expect((await timeOf(server)) - before).toBeLessThan(100);
+  },
+);
+
+test('at the end of its time the error says how many hold the text, and a repeat goes on waiting', async () => {
+  const server = await startTestNetwork('complete', 3);
+  const { networks, node } = server;
+  await node('n1').sendMessage({ text: 'first', copies: 3 });
+  await networks.crashNodes({ nodes: { names: ['n3'] } });
+  const request = { text: 'second', copies: 3, requestId: 'r', timeout: durationOf(5_000) };
+  expect(await callError(node('n1').sendMessage(request))).toMatchObject({
+    reason: 'TIMED_OUT',
+    message: '2 of 3 nodes hold the text so far; a repeat with the same request_id goes on waiting',
+    facts: { copies: '2', id: '2' },
+  });
+  await networks.restartNodes({ nodes: { names: ['n3'] } });
+  expect(await node('n1').sendMessage(request)).toMatchObject({ id: 2 });
+  expect(await holdersOf(server, ['n1', 'n2', 'n3'], 2)).toHaveLength(3);
+  expect(await callError(node('n1').sendMessage({ ...request, copies: 9 }))).toMatchObject({ reason: 'TOO_FEW_PEERS' });
+  expect((await node('n3').listMessages({})).messages.map(({ text }) => text)).toEqual(['first', 'second']);
+});
+
+test('more copies than there are nodes for them are refused at once, and so are copies of a private message', async () => {
+  const { node } = await startTestNetwork('line', 3);
+  expect(await callError(node('n1').sendMessage({ text: 'x', copies: 3 }))).toMatchObject({
+    reason: 'TOO_FEW_PEERS',
+    message: 'copies is 3, but this node and its neighbours are only 2: ask for fewer, or add peers',
+    facts: { peers: '1' },
+  });
+  expect(await callError(node('n1').sendMessage({ text: 'x', copies: 2, destination: 'n2' }))).toMatchObject({
+    reason: 'INVALID_REQUEST',
+  });
+  expect((await node('n1').listMessages({})).messages).toEqual([]);
+});
+
+test('a node that has lost its memory gives no id of before to a text with copies', async () => {
+  const server = await startTestNetwork('complete', 4, { links: { delay: undefined, loss: 0.4 } });
+  const { networks, node } = server;
+  const texts: string[] = [];
+  for (let round = 0; round < 20; round++) {
+    texts.push(`text ${round}`);
+    expect(await node('n1').sendMessage({ text: `text ${round}`, copies: 2 })).toMatchObject({ id: round + 1 });
+    await networks.crashNodes({ nodes: { names: ['n1'] } });
+    await networks.restartNodes({ nodes: { names: ['n1'] }, memory: NodeMemory.NODE_MEMORY_LOST });
+  }
+  await networks.awaitConverged({ timeout: durationOf(60_000) });
+  for (const name of ['n1', 'n2', 'n3', 'n4'])
+    expect((await node(name).listMessages({})).messages.map(({ text }) => text).sort()).toEqual(texts.sort());
+});

@@ -1,0 +1,47 @@
+import { expect, test } from 'vitest';
+import { NetworkEngine } from '../../../src/gen/peerster/v1alpha/network.js';
+import { openNetwork } from '../../support/open-network.js';
+
+const line = (nodes: number) => ({ shape: { $case: 'topology', value: { name: 'line', nodes } } }) as const;
+const file = (text: string) => ({ shape: { $case: 'file', value: text } }) as const;
+
+test('a network file keeps its own seed, and a seed of the request outranks it', async () => {
+  const text = 'nodes: 3\ntopology: line\nseed: 5\n';
+  expect((await (await openNetwork(file(text))).describe()).network?.seed).toBe(5n);
+  expect((await (await openNetwork({ ...file(text), seed: 6n })).describe()).network?.seed).toBe(6n);
+});
+
+test('an engine that needs a server is refused, also where a network file names it', async () => {
+  const message = expect.stringContaining('take "emulated" here, or start peerster network serve');
+  await expect(openNetwork(file('nodes: 3\ntopology: line\nengine: local\n'))).rejects.toMatchObject({
+    reason: 'UNSUPPORTED',
+    details: message,
+  });
+  await expect(openNetwork({ ...line(2), engine: NetworkEngine.NETWORK_ENGINE_PROCESSES })).rejects.toMatchObject({
+    details: message,
+  });
+});
+
+test('networks of one process know nothing of one another', async () => {
+  const [one, other] = [await openNetwork(line(2)), await openNetwork(line(2))];
+  await one.node('n1').send('hello');
+  expect([await one.awaitConverged(), await other.awaitConverged()]).toEqual([{ n1: 1 }, {}]);
+});
+
+test('a signal ends a call, and a reader who leaves ends a watch', async () => {
+  const network = await openNetwork(line(2));
+  const ending = new AbortController();
+  const waiting = network.node('n2').awaitRumors({ n1: 1 }, { signal: ending.signal, timeout: 1e9 });
+  ending.abort();
+  await expect(waiting).rejects.toMatchObject({ name: 'AbortError' });
+  await expect(network.node('n1').send('too late', { signal: ending.signal })).rejects.toMatchObject({
+    name: 'AbortError',
+  });
+  const watch = await network.node('n2').subscribe();
+  await network.node('n1').send('hello');
+  await network.awaitConverged();
+  for await (const { text } of watch) {
+    expect(text).toBe('hello');
+    break;
+  }
+});

@@ -1,0 +1,59 @@
+import { expect, test } from 'vitest';
+import { callError } from '../../api/test-server.js';
+import { durationOf, networkRequest, startTestNetwork, startTestServer } from './test-server.js';
+
+test('a fault with a duration heals by itself', async () => {
+  const { networks } = await startTestNetwork('ring', 6);
+  const kind = { $case: 'loss', value: 0.5 } as const;
+  const quarter = 90 * 86_400_000;
+  await networks.addFaults({ faults: [1_000, quarter].map((ms) => ({ kind, duration: durationOf(ms) })) });
+  await networks.advance({ duration: durationOf(400) });
+  const inForce = async () => (await networks.listFaults({})).faults.map(({ duration }) => duration);
+  expect(await inForce()).toEqual([durationOf(600), durationOf(quarter - 400)]);
+  await networks.advance({ duration: durationOf(600) });
+  expect(await inForce()).toEqual([durationOf(quarter - 1_000)]);
+});
+
+test('faults are put in force all together or not at all', async () => {
+  const { networks } = await startTestNetwork('ring', 6);
+  const good = { kind: { $case: 'loss' as const, value: 0.5 } };
+  const bad = { kind: { $case: 'loss' as const, value: 1.5 } };
+  expect(await callError(networks.addFaults({ faults: [good, bad] }))).toMatchObject({ reason: 'INVALID_SETTING' });
+  const twice = { ...good, id: 'twice' };
+  expect(await callError(networks.addFaults({ faults: [twice, twice] }))).toMatchObject({ reason: 'NAME_TAKEN' });
+  expect((await networks.listFaults({})).faults).toEqual([]);
+  expect(await networks.addFaults({ faults: [good] })).toEqual({ ids: ['loss-1'] });
+});
+
+test('a selection may be drawn by the seed of the network', async () => {
+  const { networks } = await startTestServer();
+  const drawn = async (name: string, seed: bigint): Promise<string[]> => {
+    await networks.createNetwork(networkRequest('ring', 50, { name, seed }));
+    return (await networks.crashNodes({ network: name, nodes: { all: true, count: 5 } })).names;
+  };
+  const [one, same, other] = [await drawn('one', 1n), await drawn('same', 1n), await drawn('other', 2n)];
+  expect(new Set(one).size).toBe(5);
+  expect(same).toEqual(one);
+  expect(other).not.toEqual(one);
+});
+
+test('Explain tells what is down, what is lossy, what is on its way and when anti-entropy is due', async () => {
+  const { networks, node } = await startTestNetwork('line', 4, { settings: { greet: 0 } });
+  await networks.addFaults({
+    faults: [{ id: 'bad', kind: { $case: 'loss', value: 0.999 }, selection: { senders: { names: ['n1'] } } }],
+  });
+  await networks.crashNodes({ nodes: { names: ['n4'] } });
+  await node('n1').sendMessage({ text: 'hard to get' });
+  const { text, converged, missing } = await networks.explain({});
+  expect(converged).toBe(false);
+  expect(text).toMatch(
+    /^n2 lacks rumor 1 of n1: 99.9 % of what n1 sends to n2 is lost \(fault bad\); .*; neighbour n1 holds it; one of the two tells what it holds in \d+ ms$/m,
+  );
+  expect(text).toMatch(/^n3 lacks rumor 1 of n1: on its way: the nearest node that holds it is 2 hops away$/m);
+  expect(text).toMatch(/^n4 lacks rumor 1 of n1: down until a restart$/m);
+  expect(missing[0]?.obstacles.at(-1)?.nextAntiEntropy).toBeDefined();
+  const one = await networks.explain({ rumor: { origin: 'n1', id: 1, node: 'n1' } });
+  expect(one).toMatchObject({ converged: true, text: 'n1 holds rumor 1 of n1' });
+  const unknown = await networks.explain({ rumor: { origin: 'n1', id: 4, node: 'n2' } });
+  expect(unknown.text).toBe('no living node holds rumor 4 of n1: they hold up to 1');
+});

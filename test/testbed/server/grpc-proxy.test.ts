@@ -1,0 +1,159 @@
+import { Client, credentials, Metadata as RawMetadata, type ServiceError } from '@grpc/grpc-js';
+import { createClient, Metadata } from 'nice-grpc';
+import { expect, test } from 'vitest';
+import { HealthDefinition } from '../../../src/gen/grpc/health/v1/health.js';
+import { AwaitRumorsRequest } from '../../../src/gen/peerster/v1/node.js';
+import { NodeMemory } from '../../../src/gen/peerster/v1alpha/network.js';
+import type { Engine } from '../../../src/testbed/engines/engine.js';
+import { openNetwork } from '../../../src/testbed/runner/open-network.js';
+import { EMPTY_SCENARIO } from '../../../src/testbed/scenario/scenario.js';
+import { shareAndDisconnect } from '../../api/sharing.js';
+import { callError, collect, messagesOf, stepReader } from '../../api/test-server.js';
+import { isEqual, seededBytes } from '../../support/bytes.js';
+import { durationOf, startTestServer, type TestServer } from './test-server.js';
+
+/** Nodes with UIPorts of their own that are reached by these alone, as those of other processes are. */
+async function remote(more: (engine: Engine) => Partial<Engine> = () => ({})): Promise<TestServer> {
+  const nodes = ['n1', 'n2'].map((name) => ({ name }));
+  const network = await openNetwork({ ...EMPTY_SCENARIO, engine: 'local', seed: 3, nodes, topology: [['n1', 'n2']] });
+  Object.assign(network.engine, { control: () => undefined, ...more(network.engine) });
+  return startTestServer({ network: ['remote', network], page: 'none' });
+}
+
+test('calls, streams and errors of a node elsewhere come through as they are', async () => {
+  const { node, faults } = await remote();
+  const watch = stepReader(node('n2').watchRumors({}));
+  expect((await watch.next()).event?.$case).toBe('subscribed');
+  expect(await node('n1').sendMessage({ text: 'hello' })).toMatchObject({ origin: 'n1', id: 1 });
+  expect(await collect(watch, 1)).toMatchObject([{ origin: 'n1', text: 'hello' }]);
+  const late = node('n2').awaitRumors({ origins: [{ origin: 'nobody', lastId: 3 }], timeout: durationOf(10) });
+  expect(await callError(late)).toMatchObject({
+    reason: 'TIMED_OUT',
+    message: 'still missing: ids 1 to 3 of nobody',
+    facts: { missing: '[{"origin":"nobody","first":1,"last":3}]', missingOrigins: '1' },
+  });
+  expect(await callError(node('n1').sendMessage({ text: '' }))).toMatchObject({ reason: 'INVALID_TEXT' });
+  expect(faults).toEqual([]);
+});
+
+test('a node whose certificates could not be read is reached once they can', async () => {
+  const credentials = { tls: '/nowhere' };
+  const { node } = await remote(() => ({ credentialsOf: () => credentials }));
+  await expect(node('n1').getNode({})).rejects.toThrow('INTERNAL');
+  credentials.tls = '';
+  expect(await node('n1').getNode({})).toMatchObject({ node: { name: 'n1' } });
+});
+
+test('what comes over HTTP reaches a node elsewhere, and its errors come back whole', async () => {
+  const { address, node, faults } = await remote();
+  const call = (text: string) =>
+    fetch(`http://${address}/peerster.v1.NodeService/SendMessage`, {
+      method: 'POST',
+      headers: { 'content-type': 'application/json', 'peerster-node': 'n2', cookie: 'naïve=1' },
+      body: JSON.stringify({ text }),
+    });
+  expect(await (await call('over two hops')).json()).toMatchObject({ origin: 'n2', id: 1 });
+  const refused = await callError(node('n2').sendMessage({ text: '' }));
+  expect(await (await call('')).json()).toMatchObject({
+    message: refused.message,
+    details: [{ debug: { reason: refused.reason } }],
+  });
+  const url = `http://${address}/files/film?node=n1`;
+  expect((await fetch(url, { method: 'PUT', body: seededBytes(300_000) })).status).toBe(200);
+  const [film] = (await node('n1').listFiles({})).files;
+  const copy = await (await fetch(`http://${address}/files/${film?.metahash}?node=n1`)).arrayBuffer();
+  expect(isEqual(new Uint8Array(copy), seededBytes(300_000))).toBe(true);
+  expect(faults).toEqual([]);
+});
+
+test('deadlines reach the node: it answers just before them, with what is missing', async () => {
+  const { address } = await remote();
+  const raw = new Client(address, credentials.createInsecure());
+  const metadata = new RawMetadata();
+  metadata.set('peerster-node', 'n2');
+  const error = await new Promise<ServiceError | null>((resolve) => {
+    raw.makeUnaryRequest(
+      '/peerster.v1.NodeService/AwaitRumors',
+      (request: AwaitRumorsRequest) => Buffer.from(AwaitRumorsRequest.encode(request).finish()),
+      (bytes: Buffer) => bytes,
+      { origins: [{ origin: 'bob', lastId: 1 }], timeout: undefined },
+      metadata,
+      { deadline: Date.now() + 2_000 },
+      resolve,
+    );
+  });
+  raw.close();
+  expect(error?.details).toBe('still missing: id 1 of bob');
+  expect(error?.metadata.get('grpc-status-details-bin')).toHaveLength(1);
+});
+
+test('a caller who is gone in the middle of a file has shared nothing', async () => {
+  const { address, node } = await remote();
+  for (let attempt = 0; attempt < 4; attempt++)
+    await shareAndDisconnect(address, 'half', seededBytes(4), { 'peerster-node': 'n1' });
+  expect((await node('n1').listFiles({})).files).toEqual([]);
+});
+
+test('an upload that its caller cancels shares nothing', async () => {
+  const { node } = await remote();
+  for (let attempt = 0; attempt < 5; attempt++) {
+    const leaving = new AbortController();
+    async function* requests() {
+      yield { content: { $case: 'name' as const, value: 'half' } };
+      for (let piece = 0; piece < 3; piece++)
+        yield { content: { $case: 'data' as const, value: new Uint8Array(50_000).fill(piece) } };
+      await new Promise((resolve) => setTimeout(resolve, 10)); // the node has read it all
+      leaving.abort();
+    }
+    await expect(node('n1').shareFile(requests(), { signal: leaving.signal })).rejects.toThrow('aborted');
+  }
+  expect((await node('n1').listFiles({})).files).toEqual([]);
+});
+
+test('health comes from the node, and a node that stops ends its streams with CLOSED', async () => {
+  const { networks, node, channel } = await remote();
+  const health = createClient(HealthDefinition, channel);
+  expect(
+    await health.check({ service: 'peerster.v1.NodeService' }, { metadata: Metadata({ 'peerster-node': 'n2' }) }),
+  ).toEqual({
+    status: 1,
+  });
+  const watch = stepReader(node('n2').watchRumors({ beginning: true }));
+  expect(messagesOf(await watch.next())).toEqual([]);
+  await networks.crashNodes({ nodes: { names: ['n2'] } });
+  expect(await callError(watch.next())).toMatchObject({ reason: 'CLOSED' });
+  await networks.restartNodes({ nodes: { names: ['n2'] } });
+  expect(await node('n2').getNode({})).toMatchObject({ node: { name: 'n2' } });
+});
+
+test('what has just been handed to a node elsewhere is awaited, though its process has not told of it yet', async () => {
+  let isTold = false;
+  const { node, networks } = await remote((engine) => {
+    const [vector, nextId] = [engine.vector.bind(engine), engine.nextId.bind(engine)];
+    return { vector: (at) => (isTold ? vector(at) : []), nextId: (at, origin) => (isTold ? nextId(at, origin) : 1) };
+  });
+  await node('n1').sendMessage({ text: 'hello' });
+  const waiting = networks.awaitConverged({ timeout: durationOf(20_000) });
+  await node('n2').awaitRumors({ origins: [{ origin: 'n1', lastId: 1 }] });
+  isTold = true;
+  await node('n2').sendMessage({ text: 'told' });
+  expect((await waiting).origins).toContainEqual({ origin: 'n1', lastId: 1 });
+});
+
+test('a node elsewhere does not know its numberings: ids that come again after all have lost their memory show another one', async () => {
+  const { node, networks } = await remote();
+  const numberings = async (): Promise<unknown[]> => {
+    await node('n1').sendMessage({ text: 'a' });
+    await networks.awaitConverged({});
+    const [message] = await collect(stepReader(node('n2').watchRumors({ beginning: true })), 1);
+    const [listed, { origins }] = [await node('n2').listMessages({}), await node('n2').getStatus({})];
+    return [message, listed.messages[0], origins.find(({ origin }) => origin === 'n1')].map((each) => each?.numbering);
+  };
+  const [first, ...others] = (await numberings()) as number[];
+  expect(others).toEqual([first, first]);
+  const nodes = { all: true, names: [] };
+  await networks.crashNodes({ nodes });
+  await networks.restartNodes({ nodes, memory: NodeMemory.NODE_MEMORY_LOST });
+  const next = (first as number) + 1;
+  expect(await numberings()).toEqual([next, next, next]);
+});

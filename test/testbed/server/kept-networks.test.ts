@@ -1,0 +1,475 @@
+// Networks that come back with their server, and the stream of all their nodes, by which a reader goes on across restarts of either.
+import { mkdirSync, readdirSync, readFileSync, renameSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { expect, onTestFinished, test, vi } from 'vitest';
+import { Network } from '../../../clients/typescript/src/network.js';
+import { LocalNodeRoute } from '../../../src/api/node-route.js';
+import type { NodeMessage, WatchRumorsRequest } from '../../../src/gen/peerster/v1/node.js';
+import { Fault, NetworkEngine, NodeMemory, NodeState } from '../../../src/gen/peerster/v1alpha/network.js';
+import type { Engine } from '../../../src/testbed/engines/engine.js';
+import type { NetworkObserver } from '../../../src/testbed/engines/network-observer.js';
+import type { SavedNetwork } from '../../../src/testbed/server/network-folder.js';
+import { Numberings } from '../../../src/testbed/server/numberings.js';
+import { collect, stepReader } from '../../api/test-server.js';
+import { newFolder } from '../../support/test-folder.js';
+import {
+  durationOf,
+  type NodeClient,
+  networkRequest,
+  openTestServer,
+  startTestNetwork,
+  startTestServer,
+  type TestServer,
+} from './test-server.js';
+
+const LOCAL = { engine: NetworkEngine.NETWORK_ENGINE_LOCAL, data: true };
+
+/** The next messages of all nodes. */
+async function read(all: NodeClient, count: number, request: Partial<WatchRumorsRequest>): Promise<NodeMessage[]> {
+  const messages: NodeMessage[] = [];
+  for await (const { event } of all.watchRumors({ runNetwork: true, ...request })) {
+    if (event?.$case === 'messages') messages.push(...event.value.messages);
+    if (messages.length >= count) break;
+  }
+  return messages;
+}
+
+function deliveries(messages: readonly NodeMessage[]): string[] {
+  return messages.map(({ node, text }) => `${text} at ${node}`).sort((a, b) => (a < b ? -1 : 1));
+}
+
+test('all nodes together are watched in one stream, whose reader goes on after any message', async () => {
+  const { node } = await startTestNetwork('ring', 4);
+  await node('n1').sendMessage({ text: 'a' });
+  const first = await read(node('*'), 4, { beginning: true });
+  expect(deliveries(first)).toEqual(['a at n1', 'a at n2', 'a at n3', 'a at n4']);
+  await node('n2').sendMessage({ text: 'b' });
+  const rest = await read(node('*'), 6, { next: first[1]?.next ?? '' });
+  expect(deliveries([...first.slice(0, 2), ...rest])).toEqual([
+    ...deliveries(first),
+    'b at n1',
+    'b at n2',
+    'b at n3',
+    'b at n4',
+  ]);
+});
+
+test('an emulated network runs until any node has something for the reader of all, also the last delivery, and no further', async () => {
+  const { node, networks } = await startTestNetwork('line', 3);
+  let { next } = await node('*').listMessages({ wait: durationOf(1_000) }); // nothing comes
+  await node('n1').sendMessage({ text: 'a' });
+  const times: unknown[] = [];
+  for (const count of [1, 2, 3]) {
+    expect((await node('*').listMessages({ pageToken: next, wait: durationOf(9_000) })).nextPageToken).toBe(next);
+    times.push((await networks.getNetwork({})).network?.time);
+    next = (await read(node('*'), count, { beginning: true, runNetwork: false })).at(-1)?.next ?? '';
+  }
+  expect(times[0]).toEqual(durationOf(1_000));
+});
+
+test('a reader of all nodes for whom an emulated network runs is not held up by what it has seen', async () => {
+  const { node, networks } = await startTestNetwork('ring', 3);
+  const watch = node('*').watchRumors({ beginning: true });
+  const responses = watch[Symbol.asyncIterator]();
+  await node('n1').sendMessage({ text: 'a' });
+  await networks.awaitConverged({});
+  for (let response = 0; response < 4; response++) await responses.next(); // the first says that the watch stands
+  await networks.crashNodes({ nodes: { names: ['n3'] } });
+  await networks.restartNodes({ nodes: { names: ['n3'] }, memory: NodeMemory.NODE_MEMORY_LOST });
+  await networks.awaitConverged({}); // n3 has the text again
+  for (let pageToken = 'unread'; pageToken !== ''; ) {
+    const { value } = await responses.next();
+    expect(value?.event?.$case).toBe('progress'); // at once, and not after the usual ten seconds
+    pageToken = (await node('*').listMessages({ pageToken: value?.next ?? '', wait: durationOf(1_000) })).nextPageToken;
+  }
+  await responses.return?.();
+});
+
+test('the stream of all nodes follows them across crashes, takes in new ones, and repeats nothing', async () => {
+  const { node, networks } = await startTestServer();
+  await networks.createNetwork(networkRequest('ring', 3, { engine: NetworkEngine.NETWORK_ENGINE_LOCAL }));
+  const stream = stepReader(node('*').watchRumors({}));
+  expect((await stream.next()).event?.$case).toBe('subscribed');
+  const seen: NodeMessage[] = [];
+  const readUntil = async (count: number) => seen.push(...(await collect(stream, count - seen.length)));
+  await node('n1').sendMessage({ text: 'a' });
+  await readUntil(3);
+  await networks.crashNodes({ nodes: { names: ['n3'], all: false } });
+  await node('n1').sendMessage({ text: 'b' });
+  await readUntil(5);
+  await networks.restartNodes({ nodes: { names: ['n3'], all: false } });
+  await readUntil(6);
+  await networks.addNodes({ nodes: [{ name: 'new', neighbours: ['n1'] }] });
+  await readUntil(8);
+  expect(deliveries(seen)).toEqual([
+    'a at n1',
+    'a at n2',
+    'a at n3',
+    'a at new',
+    'b at n1',
+    'b at n2',
+    'b at n3',
+    'b at new',
+  ]);
+  await networks.removeNodes({ nodes: { names: ['n3'], all: false } });
+  await node('n1').sendMessage({ text: 'c' });
+  await readUntil(11);
+  expect(seen.at(-1)?.next).toMatch(/^\*{"n1":"[^"]+","n2":"[^"]+","new":"[^"]+"}$/);
+});
+
+test.each([
+  [NodeMemory.NODE_MEMORY_KEPT, 30_000],
+  [NodeMemory.NODE_MEMORY_LOST, 30_000],
+  [NodeMemory.NODE_MEMORY_KEPT, 0],
+])(
+  'a node that was down when a watch from now on began brings only what is new (memory %s, %s ms later)',
+  async (memory, later) => {
+    const { node, networks } = await startTestNetwork('line', 3);
+    const n3 = { names: ['n3'], all: false };
+    for (const name of ['n1', 'n3']) await node(name).sendMessage({ text: `old from ${name}` });
+    await networks.awaitConverged({ timeout: durationOf(60_000) });
+    await networks.crashNodes({ nodes: n3 });
+    const first = node('*').watchRumors({})[Symbol.asyncIterator]();
+    const { next = '' } = (await first.next()).value ?? {};
+    await first.return?.(); // the connection breaks
+    const stream = stepReader(node('*').watchRumors({ runNetwork: true, next }));
+    expect((await stream.next()).event?.$case).toBe('subscribed');
+    await networks.restartNodes({ nodes: n3, memory });
+    if (later > 0) await networks.advance({ duration: durationOf(later) });
+    await node('n1').sendMessage({ text: 'new' });
+    expect(deliveries(await collect(stream, 3))).toEqual(['new at n1', 'new at n2', 'new at n3']);
+  },
+);
+
+test.each(['up', 'down'])(
+  'what a node has accepted since the watch began is new to who goes on, while it is %s',
+  async (state) => {
+    const { node, networks } = await startTestNetwork('line', 3, { engine: NetworkEngine.NETWORK_ENGINE_LOCAL });
+    const n3 = { nodes: { names: ['n3'] } };
+    await networks.crashNodes(n3);
+    const first = node('*').watchRumors({})[Symbol.asyncIterator]();
+    const { next = '' } = (await first.next()).value ?? {};
+    await first.return?.(); // the connection breaks
+    await networks.restartNodes(n3);
+    await node('n1').sendMessage({ text: 'new' });
+    await networks.awaitConverged({});
+    if (state === 'down') await networks.crashNodes(n3);
+    const stream = stepReader(node('*').watchRumors({ next }));
+    expect((await stream.next()).event?.$case).toBe('subscribed');
+    if (state === 'down') await networks.restartNodes(n3);
+    expect(deliveries(await collect(stream, 3))).toEqual(['new at n1', 'new at n2', 'new at n3']);
+  },
+);
+
+test('networks of one name that follow each other at once have numberings of their own', async () => {
+  const { node, networks } = await startTestServer();
+  const keys = new Set<string>();
+  for (const text of ['first', 'second', 'third']) {
+    await networks.createNetwork({ name: 'x', ...networkRequest('line', 2, LOCAL) });
+    await node('n1').sendMessage({ text });
+    const [message] = (await node('n1').listMessages({})).messages;
+    keys.add(`${message?.origin} ${message?.numbering} ${message?.id}`);
+    await networks.deleteNetwork({ network: 'x' });
+  }
+  expect(keys.size).toBe(3);
+});
+
+test.each([NetworkEngine.NETWORK_ENGINE_EMULATED, NetworkEngine.NETWORK_ENGINE_LOCAL])(
+  'what is said after all have lost their memory is new, whichever ids and words it has (engine %s)',
+  async (engine) => {
+    const { address } = await startTestServer();
+    const network = await Network.create(address, networkRequest('complete', 3, { engine }));
+    onTestFinished(() => network.close());
+    const say = async (text: string): Promise<void> => {
+      await network.node('n1').send(text);
+      await network.awaitConverged();
+    };
+    const loseMemory = async (names: readonly string[]): Promise<void> => {
+      await network.crash(names);
+      await network.restart(names, { memory: 'lost' });
+    };
+    await say('a');
+    await say('b');
+    const [n2, all] = [await network.node('n2').subscribe(), await network.node('*').subscribe()];
+    onTestFinished(() => void [n2, all].map((watch) => watch.return?.()));
+    await loseMemory(['n1', 'n2', 'n3']);
+    await say('a');
+    expect([await take(n2, 1), await take(all, 3)]).toEqual([['a'], ['a', 'a', 'a']]);
+    const cut = await network.partition(['n3']);
+    await network.node('n1').send('c'); // with the id that d has then
+    expect([await take(n2, 1), await take(all, 2)]).toEqual([['c'], ['c', 'c']]);
+    await loseMemory(['n1', 'n2']);
+    await network.heal([cut]);
+    await network.awaitConverged();
+    await say('d');
+    expect([await take(n2, 1), await take(all, 3)]).toEqual([['d'], ['d', 'd', 'd']]);
+    await say('e');
+    await loseMemory(['n1', 'n2', 'n3']); // before it is read
+    expect(await take(all, 3)).toEqual(['e', 'e', 'e']);
+  },
+);
+
+/** The texts of the next messages. */
+async function take(watch: AsyncIterator<NodeMessage, void>, count: number): Promise<string[]> {
+  const texts: string[] = [];
+  while (texts.length < count) {
+    const { value } = await watch.next();
+    if (value !== undefined) texts.push(value.text);
+  }
+  return texts;
+}
+
+test('messages without an id begin no numbering', () => {
+  const observers: NetworkObserver[] = [];
+  const engine = {
+    names: ['n1'],
+    time: { isVirtual: true },
+    observe: (observer: NetworkObserver) => observers.push(observer),
+  };
+  const numberings = new Numberings(engine as unknown as Engine, false);
+  for (const id of [0, 0, 1]) observers[0]?.onAccepted?.(0, 0, 'n1', id, -1);
+  expect(numberings.of('n1', 1)).toBe(numberings.first);
+});
+
+test('a node that hangs holds up no watch of all, and nothing that it accepts afterwards is left out', async () => {
+  const { node, networks } = await startTestNetwork('line', 3, { engine: NetworkEngine.NETWORK_ENGINE_LOCAL });
+  await node('n3').sendMessage({ text: 'old' });
+  await networks.awaitConverged({});
+  let goOn = (): void => {};
+  const goesOn = new Promise<void>((resolve) => (goOn = resolve));
+  const call: LocalNodeRoute['call'] = Reflect.get(LocalNodeRoute.prototype, 'call');
+  let calls = 0;
+  const hanging = vi.spyOn(LocalNodeRoute.prototype, 'call').mockImplementation(async function* (
+    this: LocalNodeRoute,
+    ...given
+  ) {
+    if (++calls === 4) await goesOn; // that of all nodes, of n1, of n2, of n3
+    yield* call.apply(this, given);
+  });
+  onTestFinished(() => hanging.mockRestore());
+  const watch = stepReader(node('*').watchRumors({}));
+  expect((await watch.next()).event?.$case).toBe('subscribed');
+  await node('n3').sendMessage({ text: 'new' });
+  goOn();
+  expect(deliveries(await collect(watch, 3))).toEqual(['new at n1', 'new at n2', 'new at n3']);
+});
+
+test('what only one node can do is refused for all of them', async () => {
+  const { node } = await startTestNetwork('ring', 3);
+  for (const destination of ['', 'n2'])
+    await expect(node('*').sendMessage({ text: 'a', destination })).rejects.toThrow(
+      'SendMessage is for one node: name it in place of *',
+    );
+  await expect(read(node('*'), 1, { next: '12.x.y' })).rejects.toThrow(
+    'next is not a text that the watch of all nodes has returned',
+  );
+});
+
+/** Ends like a server that is killed, as far as its folder shows. `meanwhile`: before the next one begins. */
+async function replace(server: TestServer, dataFolder: string, meanwhile: () => void = () => {}): Promise<TestServer> {
+  server.channel.close();
+  await server.close();
+  meanwhile();
+  return startTestServer({ dataFolder });
+}
+
+test('a network with real sockets comes back with its server, as it stood', async () => {
+  const dataFolder = newFolder();
+  const first = await openTestServer({ dataFolder });
+  await first.networks.createNetwork({ name: 'virtual', ...networkRequest('ring', 3) });
+  await first.networks.createNetwork({ name: 'board', ...networkRequest('ring', 4, LOCAL) });
+  const board = (server: TestServer, name: string): NodeClient =>
+    server.nodes({ 'peerster-node': name, 'peerster-network': 'board' });
+  await first.networks.addNodes({ network: 'board', nodes: [{ name: 'new', neighbours: ['n1'] }] });
+  await first.networks.removeNodes({ network: 'board', nodes: { names: ['n2'], all: false } });
+  await first.networks.addFaults({ network: 'board', faults: [{ id: 'lossy', kind: { $case: 'loss', value: 0.25 } }] });
+  await board(first, 'n1').sendMessage({ text: 'a' });
+  const seen = await read(board(first, '*'), 4, { beginning: true });
+  await first.networks.crashNodes({ network: 'board', nodes: { names: ['n3'], all: false } });
+
+  const second = await replace(first, dataFolder);
+  expect((await second.networks.listNetworks({})).networks.map(({ name }) => name)).toEqual(['board']);
+  const network = await second.networks.getNetwork({ network: 'board' });
+  expect(network.faults.map(({ id }) => id)).toEqual(['lossy']);
+  expect(network.nodes.map(({ name, state }) => [name, state])).toEqual([
+    ['n1', NodeState.NODE_STATE_UP],
+    ['n3', NodeState.NODE_STATE_DOWN],
+    ['n4', NodeState.NODE_STATE_UP],
+    ['new', NodeState.NODE_STATE_UP],
+  ]);
+  expect(network.links.map(({ a, b }) => `${a} ${b}`)).toEqual(['n1 n4', 'n1 new', 'n3 n4']);
+  const again = second.networks.addNodes({ network: 'board', nodes: [{ name: 'n2' }] });
+  await expect(again).rejects.toThrow('n2 is or was a node of this network'); // whose texts the others have
+  await board(second, 'new').sendMessage({ text: 'b' });
+  const more = await read(board(second, '*'), 3, { next: seen.at(-1)?.next ?? '' });
+  expect(deliveries(more)).toEqual(['b at n1', 'b at n4', 'b at new']);
+  await second.networks.restartNodes({
+    network: 'board',
+    nodes: { names: ['n3'] },
+    memory: NodeMemory.NODE_MEMORY_LOST,
+  }); // but its log is on disk
+  expect(deliveries(await read(board(second, '*'), 1, { next: more.at(-1)?.next ?? '' }))).toEqual(['b at n3']);
+
+  await second.networks.deleteNetwork({ network: 'board' });
+  expect(readdirSync(dataFolder)).toEqual(['.lock']);
+});
+
+test('while a network comes back, nothing crosses its cuts, or reaches a node that is down', async () => {
+  const dataFolder = newFolder();
+  const first = await openTestServer({ dataFolder });
+  await first.networks.createNetwork({ name: 'board', ...networkRequest('complete', 4, LOCAL) });
+  await first.networks.crashNodes({ nodes: { names: ['n4'] } });
+  const selection = { groups: [{ names: ['n1', 'n2'] }, { names: ['n3', 'n4'] }] };
+  await first.networks.addFaults({ faults: [{ kind: { $case: 'loss', value: 1 }, selection }] });
+  await first.node('n1').sendMessage({ text: 'secret', copies: 2 });
+  const second = await replace(first, dataFolder);
+  await expect(second.networks.awaitConverged({ timeout: durationOf(50) })).rejects.toThrow('n3 lacks');
+  await second.node('n1').sendMessage({ text: 'another' });
+  await second.node('n2').awaitRumors({ origins: [{ origin: 'n1', lastId: 2 }] }); // so they gossip again
+  expect((await second.node('n3').listMessages({})).messages).toEqual([]);
+  await second.networks.restartNodes({ nodes: { names: ['n4'] }, memory: NodeMemory.NODE_MEMORY_LOST });
+  expect((await second.node('n4').listMessages({})).messages).toEqual([]);
+});
+
+test('what has changed by itself is kept, too: faults that ended, nodes that a timeline added, and those that went', async () => {
+  const dataFolder = newFolder();
+  const first = await openTestServer({ dataFolder });
+  await first.networks.createNetwork({ name: 'board', ...networkRequest('ring', 4, LOCAL) });
+  const n2 = { names: ['n2'], all: false };
+  await first.networks.addFaults({
+    faults: [
+      { id: 'short', duration: durationOf(100), kind: { $case: 'loss', value: 1 } },
+      { id: 'long', duration: durationOf(60_000), kind: { $case: 'loss', value: 0.1 } },
+      { id: 'cut', selection: { groups: [n2, { names: [], all: true }] }, kind: { $case: 'cut', value: {} } },
+      { id: 'of the removed', selection: { senders: { names: ['n2*'] } }, kind: { $case: 'loss', value: 0.5 } },
+    ],
+  });
+  await first.networks.removeNodes({ nodes: n2 });
+  await first.networks.playTimeline({
+    entries: [{ command: { $case: 'add', value: { name: 'new', neighbours: ['n1'] } } }],
+  });
+  await first.node('n4').shutdown({});
+  const readSaved = () => JSON.parse(readFileSync(join(dataFolder, 'board', 'network.json'), 'utf8')) as SavedNetwork;
+  await expect.poll(() => readSaved().faults.length).toBe(3);
+  await expect.poll(() => readSaved().nodes.map(({ state }) => state)).toEqual(['up', 'gone', 'up', 'down', 'up']);
+
+  const { networks } = await replace(first, dataFolder, () => {
+    writeFileSync(
+      join(dataFolder, 'board', 'network.json'),
+      JSON.stringify({ ...readSaved(), savedAt: Date.now() - 70_000 }),
+    );
+  });
+  const { faults, nodes } = await networks.getNetwork({ network: 'board' });
+  expect(faults.map(({ id }) => id)).toEqual(['cut', 'of the removed']);
+  expect((await networks.healFaults({ ids: ['short', 'long'] })).ids).toEqual([]); // by a caller whose first answer was lost
+  expect(nodes.map(({ name, state }) => [name, state])).toEqual([
+    ['n1', NodeState.NODE_STATE_UP],
+    ['n3', NodeState.NODE_STATE_UP],
+    ['n4', NodeState.NODE_STATE_DOWN],
+    ['new', NodeState.NODE_STATE_UP],
+  ]);
+});
+
+test('a network that is deleted while it is set up leaves nothing, and its name is free once it is gone', async () => {
+  const { networks } = await startTestServer({ dataFolder: newFolder() });
+  const nodes = Array.from({ length: 30 }, (_, at) => ({ name: `m${at}` })); // in no graph: they are added one by one
+  const request = { name: 'board', engine: NetworkEngine.NETWORK_ENGINE_LOCAL, nodes };
+  const refusal = networks.createNetwork(request).catch((error: Error) => error.message);
+  await expect
+    .poll(() =>
+      networks.deleteNetwork({ network: 'board' }).then(
+        () => true,
+        () => false,
+      ),
+    )
+    .toBe(true);
+  expect(await refusal).toContain('the network board was deleted while it was being set up');
+  expect((await networks.listNetworks({})).networks).toEqual([]);
+  await networks.createNetwork(request);
+  const [, { network }] = await Promise.all([
+    networks.deleteNetwork({ network: 'board' }),
+    networks.createNetwork(request),
+  ]);
+  expect(network?.nodes).toBe(30);
+});
+
+test('a network is opened again by its name, and only as it was made', async () => {
+  const { networks } = await startTestServer();
+  const request = {
+    name: 'board',
+    openExisting: true,
+    ...networkRequest('ring', 4, { settings: { hopLimit: 9, routeRumors: 0 } }),
+  };
+  expect((await networks.createNetwork(request)).existed).toBe(false);
+  expect((await networks.createNetwork({ ...request, settings: { routeRumors: 0, hopLimit: 9 } })).existed).toBe(true); // in any order
+  expect((await networks.createNetwork({ name: 'board', openExisting: true })).network?.nodes).toBe(4);
+  expect((await networks.createNetwork({ ...request, links: {} })).existed).toBe(true);
+  await expect(
+    networks.createNetwork({ ...request, seed: 8n, shape: { $case: 'topology', value: { name: 'line', nodes: 4 } } }),
+  ).rejects.toThrow(
+    'there is a network "board" that was made with another seed and another topology: leave that out to open it',
+  );
+  const both = await Promise.all([1, 2, 3].map(() => networks.createNetwork({ ...request, name: 'other' })));
+  expect(both.map(({ existed }) => existed).sort((a, b) => Number(a) - Number(b))).toEqual([false, true, true]);
+});
+
+test('whoever opens a network to find it again learns what of it ends with its server', async () => {
+  const { networks } = await startTestServer({ dataFolder: newFolder() });
+  const open = async (name: string, facts: object) =>
+    (await networks.createNetwork({ name, openExisting: true, ...networkRequest('ring', 4, facts) })).notes;
+  expect(await open('emulated', { data: true })).toEqual([
+    expect.stringContaining('this network ends with its server'),
+  ]);
+  expect(await open('forgetful', { ...LOCAL, data: false })).toEqual([expect.stringContaining('its messages do not')]);
+  expect([await open('kept', LOCAL), await open('short', {})]).toEqual([[], []]);
+  const slip = async () => (await networks.createNetwork({ name: 'bord', openExisting: true })).notes;
+  expect([await slip(), await slip()]).toEqual([[expect.stringMatching('there was no network "bord"')], []]);
+});
+
+test('a network that cannot come back is named, and its folder stays as it is', async () => {
+  const dataFolder = newFolder();
+  for (const name of ['board', 'net1']) {
+    mkdirSync(join(dataFolder, name));
+    writeFileSync(join(dataFolder, name, 'network.json'), '{');
+  }
+  const advice: string[] = [];
+  const { networks } = await startTestServer({ dataFolder, onAdvice: (line) => advice.push(line) });
+  const named = (name: string) =>
+    expect.stringMatching(new RegExp(`the network in .*${name} has not come back: .*network\\.json cannot be read`));
+  expect(advice).toEqual([named('board'), named('net1')]);
+  expect((await networks.createNetwork(networkRequest('ring', 3, LOCAL))).network?.name).toBe('net2');
+  await expect(openTestServer({ dataFolder })).rejects.toThrow('keeps the networks of another running server');
+  for (const engine of [LOCAL, {}])
+    await expect(networks.createNetwork({ name: 'board', ...networkRequest('ring', 3, engine) })).rejects.toThrow(
+      /"board" has not come back: .*network\.json cannot be read.* Its messages are in .*board: start the server again once that is mended\. Or take/,
+    );
+  await expect(networks.getNetwork({ network: 'board' })).rejects.toThrow('"board" has not come back');
+  expect(readFileSync(join(dataFolder, 'board', 'network.json'), 'utf8')).toBe('{');
+});
+
+test('a change that cannot be written is in force, and is written as soon as that works', async () => {
+  const dataFolder = newFolder();
+  const board = join(dataFolder, 'board');
+  const { networks } = await startTestServer({ dataFolder });
+  await networks.createNetwork({ name: 'board', ...networkRequest('ring', 3, LOCAL) });
+  renameSync(board, `${board} elsewhere`);
+  const faults: Fault[] = [Fault.fromPartial({ id: 'lossy', kind: { $case: 'loss', value: 0.25 } })];
+  await expect(networks.addFaults({ faults })).rejects.toThrow('what was changed is in force');
+  renameSync(`${board} elsewhere`, board);
+  await expect.poll(() => readFileSync(join(board, 'network.json'), 'utf8')).toContain('lossy');
+});
+
+test('folders of others are left alone, and what a killed server has left of a new network is removed', async () => {
+  const dataFolder = newFolder();
+  for (const name of ['thesis', 'board']) {
+    mkdirSync(join(dataFolder, name, 'nodes'), { recursive: true });
+    writeFileSync(join(dataFolder, name, 'nodes', 'results'), 'x');
+  }
+  writeFileSync(join(dataFolder, 'board', 'unfinished'), '');
+  const { networks } = await startTestServer({ dataFolder });
+  expect(readdirSync(dataFolder)).toEqual(['.lock', 'thesis']);
+  await expect(networks.createNetwork({ name: 'thesis', ...networkRequest('ring', 3, LOCAL) })).rejects.toThrow(
+    'of no network',
+  );
+  expect(readdirSync(join(dataFolder, 'thesis', 'nodes'))).toEqual(['results']);
+});

@@ -1,0 +1,412 @@
+import { existsSync, readdirSync, readFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { expect, onTestFinished, test, vi } from 'vitest';
+import { NetworkEventKind, NodeMemory } from '../../../src/gen/peerster/v1alpha/network.js';
+import { EMPTY_SCENARIO } from '../../../src/testbed/scenario/scenario.js';
+import { writeSentRules } from '../../../src/testbed/server/sent-rules.js';
+import { callError } from '../../api/test-server.js';
+import { ROOT } from '../../architecture/sources.js';
+import { makeTestFolder } from '../../support/test-folder.js';
+import { durationOf, networkRequest, startTestNetwork, startTestServer } from './test-server.js';
+
+test('a graph may be given link by link, with settings for some nodes and nodes in addition', async () => {
+  const { networks, node } = await startTestServer();
+  const links = [
+    { a: 'alice', b: 'bob' },
+    { a: 'bob', b: 'carol' },
+  ];
+  const nodes = [
+    { name: 'bob', settings: { antiEntropy: 0 } },
+    { name: 'dave', neighbours: ['alice', 'carol'] },
+  ];
+  await networks.createNetwork({ shape: { $case: 'edges', value: { links } }, nodes });
+  const described = await networks.getNetwork({});
+  expect(described.nodes.map((each) => [each.name, each.links])).toEqual([
+    ['alice', 2],
+    ['bob', 2],
+    ['carol', 2],
+    ['dave', 2],
+  ]);
+  expect((await node('bob').getNode({})).node?.settings).toContainEqual({ name: 'antiEntropy', value: 0, unit: 'ms' });
+});
+
+test('a graph may be given as GraphML', async () => {
+  const { networks } = await startTestServer();
+  const graphml = `<graphml xmlns="http://graphml.graphdrawing.org/xmlns"><graph edgedefault="undirected">
+    <node id="x"/><node id="y"/><edge source="x" target="y"/></graph></graphml>`;
+  await networks.createNetwork({ shape: { $case: 'graphml', value: graphml } });
+  expect((await networks.getNetwork({})).links).toEqual([{ a: 'x', b: 'y' }]);
+  expect(await callError(networks.createNetwork({ shape: { $case: 'graphml', value: '<graph' } }))).toMatchObject({
+    reason: 'INVALID_REQUEST',
+  });
+});
+
+test('a temporary network is found by its name alone, and ends once nobody calls it', async () => {
+  const { networks } = await startTestServer();
+  vi.useFakeTimers({ toFake: ['setInterval', 'performance'] });
+  onTestFinished(() => void vi.useRealTimers());
+  await networks.createNetwork(networkRequest('ring', 5, { name: 'mine', temporary: true }));
+  expect((await networks.listNetworks({})).networks).toEqual([]);
+  expect((await callError(networks.getNetwork({}))).message).toContain('there is no network yet');
+  await networks.createNetwork(networkRequest('line', 2, { name: 'lab' }));
+  expect((await networks.getNetwork({})).network?.name).toBe('lab');
+
+  vi.advanceTimersByTime(100_000);
+  expect((await networks.listNetworks({ network: 'mine' })).networks).toMatchObject([{ name: 'mine', nodes: 5 }]);
+  vi.advanceTimersByTime(100_000);
+  expect((await networks.getNetwork({ network: 'mine' })).nodes).toHaveLength(5);
+  vi.advanceTimersByTime(140_000);
+  expect((await callError(networks.getNetwork({ network: 'mine' }))).message).toContain('there is no network "mine"');
+  expect((await networks.getNetwork({})).nodes).toHaveLength(2);
+});
+
+test('a network file plays while time passes', async () => {
+  const { networks, node } = await startTestServer();
+  const file = [
+    'nodes: 5',
+    'topology: ring',
+    'warmUp: 1 s',
+    'timeline:',
+    '  - at: 2 s',
+    '    say: { from: n2, text: planned }',
+    '',
+  ].join('\n');
+  const { network: made } = await networks.createNetwork({
+    name: 'played',
+    seed: 5n,
+    shape: { $case: 'file', value: file },
+  });
+  expect(made).toMatchObject({ name: 'played', seed: 5n, nodes: 5 });
+  await networks.advance({ duration: durationOf(2_900) });
+  expect((await networks.getNetwork({})).network?.planned).toBe(1);
+  expect((await node('n2').listMessages({})).messages).toEqual([]);
+  await networks.advance({ duration: durationOf(200) });
+  expect((await node('n2').listMessages({})).messages).toMatchObject([{ text: 'planned' }]);
+  const bad = { shape: { $case: 'file' as const, value: 'nodes: 5\ntopology: rnig\n' } };
+  expect((await callError(networks.createNetwork(bad))).message).toMatch(/^file:\d+:\d+: there is no topology "rnig"/);
+});
+
+test('nodes and links of a large network come in pages', async () => {
+  const { networks } = await startTestNetwork('star', 2_500);
+  const first = await networks.listNodes({ pageSize: 2_000 });
+  const rest = await networks.listNodes({ pageSize: 2_000, pageToken: first.nextPageToken });
+  expect([first.nodes.length, rest.nodes.length, rest.nextPageToken]).toEqual([2_000, 500, '']);
+  const links = await networks.listLinks({});
+  const others = await networks.listLinks({ pageSize: 10_000, pageToken: links.nextPageToken });
+  expect([links.links.length, others.links.length, others.nextPageToken]).toEqual([1_000, 1_499, '']);
+  expect((await networks.getNetwork({})).nodes).toHaveLength(1_000);
+});
+
+test('nodes crash, come back with or without what they held, pause, go on, come and go', async () => {
+  const { networks, node } = await startTestNetwork('ring', 5);
+  await node('n1').sendMessage({ text: 'hello' });
+  await networks.awaitConverged({});
+  expect(await networks.crashNodes({ nodes: { names: ['n2..n3'] } })).toEqual({ names: ['n2', 'n3'] });
+  expect(await networks.crashNodes({ nodes: { names: ['n3', 'n4'] } }), 'one is down already').toEqual({
+    names: ['n3', 'n4'],
+  });
+  expect(await callError(networks.pauseNodes({ nodes: { names: ['n3'] } }))).toMatchObject({
+    reason: 'WRONG_STATE',
+    message: 'n3 is down; RestartNodes brings it back',
+  });
+  const others = { names: ['n1', 'n5'] };
+  for (const method of ['pauseNodes', 'resumeNodes'] as const)
+    expect(await networks[method]({ nodes: { all: true } }), 'all that can').toEqual(others);
+  for (let time = 0; time < 2; time++) await networks.restartNodes({ nodes: { names: ['n4'] } });
+  await networks.restartNodes({ nodes: { names: ['n2'] } });
+  await networks.restartNodes({ nodes: { names: ['n3'] }, memory: NodeMemory.NODE_MEMORY_LOST });
+  const held = async (name: string) => (await node(name).listMessages({})).messages.length;
+  expect([await held('n2'), await held('n3')]).toEqual([1, 0]);
+  await networks.awaitConverged({ timeout: durationOf(60_000) });
+  expect(await held('n3')).toBe(1);
+  expect(
+    (await networks.addNodes({ nodes: [{ neighbours: ['n1', 'late'] }, { name: 'late' }] })).nodes.map(
+      ({ name }) => name,
+    ),
+  ).toEqual(['n6', 'late']);
+  for (let time = 0; time < 2; time++) await networks.removeNodes({ nodes: { names: ['n5'] } });
+  expect(await callError(node('n5').getNode({}))).toMatchObject({
+    reason: 'UNKNOWN_NODE',
+    message: 'n5 has been removed from the network',
+  });
+  expect(await callError(networks.addNodes({ nodes: [{ name: 'n5' }] }))).toMatchObject({ reason: 'NAME_TAKEN' });
+  await networks.awaitConverged({ timeout: durationOf(60_000) });
+  expect(await held('late')).toBe(1);
+});
+
+test('a number of nodes is drawn among those that a command can change', async () => {
+  const { networks } = await startTestNetwork('ring', 3);
+  const crashed = [];
+  for (let time = 0; time < 3; time++)
+    crashed.push(...(await networks.crashNodes({ nodes: { all: true, count: 1 } })).names);
+  expect(crashed.sort()).toEqual(['n1', 'n2', 'n3']);
+  expect((await callError(networks.crashNodes({ nodes: { all: true, count: 1 } }))).reason).toBe('INVALID_REQUEST');
+});
+
+test('all nodes are removed, also where one that is named is gone', async () => {
+  const { networks } = await startTestNetwork('ring', 3);
+  await networks.removeNodes({ nodes: { names: ['n1..n2'] } });
+  expect(await networks.removeNodes({ nodes: { names: ['n1..n2'] } }), 'again').toEqual({ names: [] });
+  expect(await networks.removeNodes({ nodes: { names: ['n1'], all: true } })).toEqual({ names: ['n3'] });
+});
+
+test('links come and go', async () => {
+  const { networks } = await startTestNetwork('line', 3);
+  await networks.addLinks({ links: [{ a: 'n1', b: 'n3' }] });
+  for (let time = 0; time < 2; time++) await networks.removeLinks({ links: [{ a: 'n2', b: 'n1' }] });
+  expect((await networks.listLinks({})).links).toEqual([
+    { a: 'n1', b: 'n3' },
+    { a: 'n2', b: 'n3' },
+  ]);
+});
+
+test('a link that is there already stays as it is', async () => {
+  const { networks } = await startTestNetwork('ring', 3);
+  await networks.addLinks({ links: [{ a: 'n2', b: 'n1' }] });
+  await networks.addNodes({ nodes: [{ neighbours: ['n1', 'n1'] }] });
+  expect((await networks.listLinks({})).links).toHaveLength(4);
+});
+
+test('RunUntil runs to a vector, to an event, to convergence, or to its limit', async () => {
+  const { networks, node } = await startTestNetwork('line', 6, { links: { delay: delayed(10, 10), loss: 0 } });
+  await networks.advance({ duration: durationOf(1_000) });
+  await node('n1').sendMessage({ text: 'hello' });
+  const origins = [{ origin: 'n1', lastId: 1 }];
+  const atThird = await networks.runUntil({
+    condition: { $case: 'vector', value: { nodes: { names: ['n3'] }, origins } },
+  });
+  expect(atThird).toEqual({ conditionMet: true, time: durationOf(1_020) });
+  const accepted = { filter: { nodes: ['n5'], kinds: [NetworkEventKind.NETWORK_EVENT_KIND_ACCEPTED] } };
+  expect(await networks.runUntil({ condition: { $case: 'event', value: accepted } })).toEqual({
+    conditionMet: true,
+    time: durationOf(1_040),
+  });
+  const never = { $case: 'vector' as const, value: { origins: [{ origin: 'n1', lastId: 2 }] } };
+  expect(await networks.runUntil({ condition: never, limit: durationOf(100) })).toEqual({
+    conditionMet: false,
+    time: durationOf(1_140),
+  });
+  expect(await networks.runUntil({ condition: { $case: 'converged', value: true } })).toEqual({
+    conditionMet: true,
+    time: durationOf(1_140),
+  });
+  expect(await networks.runUntil({ limit: durationOf(60) })).toEqual({ conditionMet: false, time: durationOf(1_200) });
+});
+
+test('RunUntil looks again at a node that held a vector and has lost its memory since', async () => {
+  const { networks } = await startTestServer();
+  const steps = [
+    '{ at: 0 s, say: { from: n1, text: x } }',
+    '{ at: 500 ms, crash: n1 }',
+    '{ at: 600 ms, restart: n1, memory: lost }',
+  ];
+  const file = [
+    'nodes: 2',
+    'topology: line',
+    'warmUp: 0 s',
+    'links: { delay: 1 s }',
+    'timeline:',
+    ...steps.map((step) => `  - ${step}`),
+  ];
+  await networks.createNetwork({ shape: { $case: 'file', value: file.join('\n') } });
+  const condition = { $case: 'vector' as const, value: { origins: [{ origin: 'n1', lastId: 1 }] } };
+  expect(await networks.runUntil({ condition, limit: durationOf(1_500) })).toMatchObject({ conditionMet: false });
+  expect(await networks.runUntil({ condition })).toMatchObject({ conditionMet: true });
+});
+
+test('a network with a speed goes on by itself', async () => {
+  const { networks } = await startTestNetwork('line', 2);
+  await networks.setSpeed({ speed: 1_000 });
+  await expect.poll(async () => Number((await networks.getNetwork({})).network?.time?.seconds)).toBeGreaterThan(2);
+  expect((await networks.getNetwork({})).network?.speed).toBe(1_000);
+});
+
+test('a wait ends with CLOSED when its network is deleted, and with the call when the caller leaves', async () => {
+  const { networks, node, faults } = await startTestNetwork('line', 2);
+  const leaving = new AbortController();
+  await networks.setSpeed({ speed: 1 });
+  const left = networks.advance({ duration: durationOf(3_600_000) }, { signal: leaving.signal });
+  const waiting = callError(networks.advance({ duration: durationOf(3_600_000) }));
+  const atNode = callError(node('n1').awaitRumors({ origins: [{ origin: 'x', lastId: 1 }] }));
+  await networks.getNetwork({});
+  leaving.abort();
+  await expect(left).rejects.toThrow('aborted');
+  await networks.deleteNetwork({});
+  expect([(await waiting).reason, (await atNode).reason]).toEqual(['CLOSED', 'CLOSED']);
+  expect(faults).toEqual([]);
+});
+
+test('a network file may name files that come along, and no others', async () => {
+  const { networks } = await startTestServer();
+  const shape = { $case: 'file' as const, value: 'topology: { file: graphs/edges.txt }\n' };
+  const edges = new TextEncoder().encode('x1 x2\nx2 x3\n');
+  expect((await networks.createNetwork({ shape, files: { 'graphs/edges.txt': edges } })).network).toMatchObject({
+    nodes: 3,
+    links: 2n,
+  });
+  const advice = 'file:1:11: graphs/edges.txt: send its content in "files", under this name';
+  for (const files of [{}, { 'edges.txt': edges }])
+    expect(await callError(networks.createNetwork({ shape, files }))).toMatchObject({
+      reason: 'INVALID_REQUEST',
+      message: advice,
+    });
+  const inherited = { $case: 'file' as const, value: 'topology: { file: constructor }\n' };
+  expect(await callError(networks.createNetwork({ shape: inherited }))).toMatchObject({
+    message: expect.stringContaining('send its content'),
+  });
+});
+
+function delayed(min: number, max: number) {
+  return { distribution: { $case: 'uniform' as const, value: { min: durationOf(min), max: durationOf(max) } } };
+}
+
+/** So many that other calls find them being set up. */
+const MANY = 60_000;
+
+test('while a large network is set up the server answers others, and DeleteNetwork calls it off', async () => {
+  const { networks } = await startTestServer();
+  const creating = callError(networks.createNetwork(networkRequest('regular:4', MANY, { name: 'large' })));
+  expect(await callError(networks.getNetwork({ network: 'large' }))).toMatchObject({
+    reason: 'WRONG_STATE',
+    message: 'the network large is being set up: wait for CreateNetwork',
+  });
+  expect(await callError(networks.createNetwork(networkRequest('ring', 3, { name: 'large' })))).toMatchObject({
+    reason: 'NAME_TAKEN',
+  });
+  await networks.createNetwork(networkRequest('ring', 3, { name: 'small' }));
+  expect((await networks.listNetworks({})).networks.map(({ name }) => name)).toEqual(['small']);
+  await networks.deleteNetwork({ network: 'large' });
+  expect(await creating).toMatchObject({
+    reason: 'CLOSED',
+    message: 'the network large was deleted while it was being set up',
+  });
+  expect((await networks.listNetworks({})).networks.map(({ name }) => name)).toEqual(['small']);
+  await networks.createNetwork(networkRequest('ring', 3, { name: 'large' }));
+});
+
+test('a caller who leaves while a network is set up calls it off', async () => {
+  const { networks } = await startTestServer();
+  const caller = new AbortController();
+  const creating = networks
+    .createNetwork(networkRequest('regular:4', MANY, { name: 'large' }), { signal: caller.signal })
+    .catch(() => 'left');
+  expect(await callError(networks.getNetwork({ network: 'large' }))).toMatchObject({ reason: 'WRONG_STATE' });
+  caller.abort();
+  expect(await creating).toBe('left');
+  const isGone = async () => (await callError(networks.getNetwork({ network: 'large' }))).reason === 'UNKNOWN_NETWORK';
+  while (!(await isGone()));
+});
+
+test('a server that ends calls off what is being set up', async () => {
+  const { networks, close } = await startTestServer();
+  const creating = networks.createNetwork(networkRequest('regular:4', MANY, { name: 'large' })).catch(() => 'ended');
+  expect(await callError(networks.getNetwork({ network: 'large' }))).toMatchObject({ reason: 'WRONG_STATE' });
+  await close();
+  expect(await creating).toBe('ended');
+});
+
+const fileRequest = (more: string) => ({
+  shape: { $case: 'file' as const, value: `nodes: 4\ntopology: ring\n${more}` },
+});
+
+test.each([
+  ['unless told otherwise', networkRequest('ring', 4), 'tree'],
+  ['as asked for', networkRequest('ring', 4, { spreading: 'mongering' }), 'mongering'],
+  ['as the file says', fileRequest('spreading: mongering'), 'mongering'],
+  ['as asked for, whatever the file says', { ...fileRequest('spreading: mongering'), spreading: 'simple' }, 'simple'],
+])('nodes spread rumors %s', async (_how, request, rule) => {
+  const { networks } = await startTestServer();
+  expect((await networks.createNetwork(request)).network?.spreading).toBe(rule);
+});
+
+test('a node may have a rule of its own, also one that is added', async () => {
+  const { networks, node } = await startTestServer();
+  await networks.createNetwork({ ...networkRequest('ring', 3), nodes: [{ name: 'n2', spreading: 'simple' }] });
+  await networks.addNodes({ nodes: [{ name: 'late', spreading: 'simple' }, { name: 'usual' }] });
+  const rules = await Promise.all(
+    ['n1', 'n2', 'late', 'usual'].map(async (name) => (await node(name).getNode({})).node?.spreading),
+  );
+  expect(rules).toEqual(['tree', 'simple', 'simple', 'tree']);
+});
+
+test('an added node has no setting that would do nothing', async () => {
+  const { networks } = await startTestNetwork('ring', 3);
+  const refused = await callError(networks.addNodes({ nodes: [{ name: 'late', settings: { fanOut: 2 } }] }));
+  expect(refused).toMatchObject({
+    reason: 'INVALID_SETTING',
+    message: expect.stringContaining('add spreading: mongering'),
+  });
+  await networks.addNodes({ nodes: [{ name: 'late', settings: { fanOut: 2 }, spreading: 'mongering' }] });
+});
+
+test.each([
+  ['of a request', networkRequest('ring', 3, { spreading: './my-rule.ts' })],
+  ['of one node of it', { ...networkRequest('ring', 3), nodes: [{ name: 'n1', spreading: './my-rule.ts' }] }],
+  ['of a file', fileRequest('spreading: ./my-rule.ts')],
+  ['of some nodes of a file', fileRequest('overrides: {nodes: n1, spreading: ./my-rule.ts}')],
+])("a server does not load a user's own rule %s", async (_whose, request) => {
+  const { networks } = await startTestServer();
+  expect(await callError(networks.createNetwork(request))).toMatchObject({
+    reason: 'UNSUPPORTED',
+    message: expect.stringMatching(
+      /my-rule\.ts is a rule of your own: .* play it from a network file with peerster network run/,
+    ),
+  });
+  expect((await networks.listNetworks({})).networks).toEqual([]);
+});
+
+const { path: folder } = makeTestFolder();
+const FILE = 'nodes: 6\ntopology: ring\nsettings: { antiEntropy: 0 }\nspreading: ../rules/flood.ts\n';
+const FLOOD = readFileSync(join(ROOT, 'examples/rules/flood.ts'));
+const request = { shape: { $case: 'file' as const, value: FILE }, files: { '../rules/flood.ts': FLOOD } };
+
+test('a rule comes with the network file, spreads what is sent to a served node, and leaves nothing on the disk', async () => {
+  vi.stubEnv('TMPDIR', folder);
+  onTestFinished(() => void vi.unstubAllEnvs());
+  const { networks, node } = await startTestServer({ programs: { allowsPrograms: false, allowsRules: true } });
+  expect((await networks.createNetwork(request)).network?.spreading).toBe('../rules/flood.ts');
+  await node('n1').sendMessage({ text: 'hi' });
+  await networks.runUntil({ condition: { $case: 'converged', value: true } });
+  expect((await node('n4').listMessages({})).messages.map(({ text }) => text)).toEqual(['hi']);
+  expect(await callError(networks.createNetwork({ ...request, name: 'second', files: {} }))).toMatchObject({
+    reason: 'INVALID_REQUEST',
+    message: 'the rule ../rules/flood.ts is missing: send its content in "files", under this name',
+  });
+  const sent = () => readdirSync(folder).filter((name) => name.startsWith('peerster-sent-'));
+  expect(sent()).toHaveLength(1);
+  await networks.deleteNetwork({});
+  expect(sent()).toEqual([]);
+});
+
+test('Explain names what did not come, and not what follows it, where the rule takes any order', async () => {
+  const { networks, node } = await startTestServer({ programs: { allowsPrograms: false, allowsRules: true } });
+  const files = { '../rules/flood.ts': Buffer.from(`export const order = 'any';\n${FLOOD.toString()}`) };
+  await networks.createNetwork({
+    shape: { $case: 'file', value: FILE.replace('6', '2').replace('ring', 'line') },
+    files,
+  });
+  await networks.addFaults({ faults: [{ kind: { $case: 'loss', value: 1 }, duration: durationOf(100) }] });
+  for (const text of ['lost', 'early']) {
+    await node('n1').sendMessage({ text });
+    await networks.advance({ duration: durationOf(200) });
+  }
+  expect((await networks.explain({})).text).toBe(
+    'n2 lacks rumor 1 of n1: neighbour n1 holds it, and anti-entropy is off',
+  );
+  const explain = async (id: number) => (await networks.explain({ rumor: { origin: 'n1', id, node: 'n2' } })).text;
+  expect([await explain(2), await explain(3)]).toEqual([
+    'n2 holds rumor 2 of n1',
+    'no living node holds rumor 3 of n1: they hold up to 2',
+  ]);
+});
+
+test('sent files stay in a folder of their own, however many folders up their names lead, and go with the network', () => {
+  const text = new TextEncoder().encode('1');
+  const files = { 'a/../../../rule.ts': text, '../../../../other.ts': text, '/etc/peerster': text };
+  const { scenario, remove } = writeSentRules({ ...EMPTY_SCENARIO, spreading: 'a/../../../rule.ts?k=1' }, files);
+  expect(scenario.spreading).toMatch(/peerster-sent-\w+\/.*rule\.ts\?k=1$/);
+  const path = (scenario.spreading as string).slice(0, -'?k=1'.length);
+  expect([existsSync(path), existsSync('/etc/peerster')]).toEqual([true, false]);
+  remove();
+  expect(existsSync(path)).toBe(false);
+});

@@ -1,0 +1,140 @@
+import { createClient, Metadata, Status } from 'nice-grpc';
+import { expect, test } from 'vitest';
+import { HealthDefinition } from '../../../src/gen/grpc/health/v1/health.js';
+import { NetworkEngine } from '../../../src/gen/peerster/v1alpha/network.js';
+import { openNetwork } from '../../../src/testbed/runner/open-network.js';
+import { EMPTY_SCENARIO } from '../../../src/testbed/scenario/scenario.js';
+import { KeptLines } from '../../../src/testbed/server/kept-lines.js';
+import { callError, messagesOf, stepReader } from '../../api/test-server.js';
+import { durationOf, networkRequest, startTestNetwork, startTestServer } from './test-server.js';
+
+/** HealthCheckResponse.ServingStatus. */
+const SERVING = 1;
+
+test('a call that does not say for which node it is, or names nobody, is told what to do', async () => {
+  const { networks, nodes, node } = await startTestServer();
+  expect(await callError(node('n1').getNode({}))).toMatchObject({
+    reason: 'UNKNOWN_NETWORK',
+    message: expect.stringContaining('CreateNetwork'),
+  });
+  await networks.createNetwork(networkRequest('ring', 12, { names: ['alice', 'bob'] }));
+  expect(await callError(nodes().getNode({}))).toMatchObject({
+    reason: 'INVALID_REQUEST',
+    message:
+      'say which node the call is for: add the metadata "peerster-node: NAME" to it; there are alice, bob, n3, n4, n5 and 7 more',
+  });
+  expect(await callError(node('alcie').getNode({}))).toMatchObject({
+    reason: 'UNKNOWN_NODE',
+    message: 'no node is called "alcie"; did you mean alice?',
+  });
+});
+
+test('health is that of the server, or of the node that is named', async () => {
+  const { networks, channel } = await startTestNetwork('line', 2);
+  const health = createClient(HealthDefinition, channel);
+  const named = { metadata: Metadata({ 'peerster-node': 'n1' }) };
+  expect(await health.check({ service: 'peerster.v1alpha.NetworkService' })).toEqual({ status: SERVING });
+  expect(await health.check({ service: 'peerster.v1.NodeService' }, named)).toEqual({ status: SERVING });
+  await networks.crashNodes({ nodes: { names: ['n1'] } });
+  await expect(health.check({ service: '' }, named)).rejects.toMatchObject({ code: Status.UNAVAILABLE });
+});
+
+test('a node that is down or paused answers UNAVAILABLE, ends its watches, and serves again after a restart', async () => {
+  const { networks, node } = await startTestNetwork('line', 2);
+  await node('n1').sendMessage({ text: 'before' });
+  const watch = stepReader(node('n1').watchRumors({}));
+  const { next } = await watch.next();
+  await networks.crashNodes({ nodes: { names: ['n1'] } });
+  expect(await callError(watch.next())).toMatchObject({ reason: 'CLOSED' });
+  expect(await callError(node('n1').getNode({}))).toMatchObject({
+    reason: 'CLOSED',
+    message: 'n1 is down; RestartNodes brings it back',
+  });
+  await networks.restartNodes({ nodes: { names: ['n1'] } });
+  const resumed = stepReader(node('n1').watchRumors({ next }));
+  expect((await resumed.next()).event).toMatchObject({ $case: 'subscribed', value: { restarted: false } });
+  await node('n1').sendMessage({ text: 'after' });
+  expect(messagesOf(await resumed.next())).toMatchObject([{ text: 'after', id: 2 }]);
+  await networks.pauseNodes({ nodes: { names: ['n1'] } }); // whoever follows it and loses the connection tries again
+  expect(await callError(node('n1').getNode({}))).toMatchObject({
+    reason: 'CLOSED',
+    message: 'n1 is paused; ResumeNodes lets it go on',
+  });
+});
+
+test('a node or network whose name is not ASCII is named percent-encoded, and over HTTP as it is', async () => {
+  const { address, networks, nodes } = await startTestServer({ page: 'none' });
+  await networks.createNetwork({
+    name: 'Städte',
+    shape: { $case: 'edges', value: { links: [{ a: 'Zürich', b: '50%' }] } },
+  });
+  for (const [text, name] of [
+    ['Z%C3%BCrich', 'Zürich'],
+    ['50%', '50%'],
+    ['50%25', '50%'],
+  ] as const)
+    expect(await nodes({ 'peerster-network': 'St%C3%A4dte', 'peerster-node': text }).getNode({})).toMatchObject({
+      node: { name },
+    });
+  const headers = { 'content-type': 'application/json', 'peerster-node': Buffer.from('Zürich').toString('latin1') };
+  const answer = await fetch(`http://${address}/peerster.v1.NodeService/GetNode`, {
+    method: 'POST',
+    headers,
+    body: '{}',
+  });
+  expect(await answer.json()).toMatchObject({ node: { name: 'Zürich' } });
+});
+
+test('a node that is down still tells what it printed', async () => {
+  const { networks, node } = await startTestNetwork('line', 2, {
+    engine: NetworkEngine.NETWORK_ENGINE_LOCAL,
+    keepLines: 50,
+  });
+  await node('n1').sendMessage({ text: 'the last words' });
+  await networks.crashNodes({ nodes: { names: ['n1'] } });
+  expect((await networks.listLines({ node: 'n1' })).lines).toContain('CLIENT MESSAGE the last words');
+});
+
+test.each([
+  ['emulated', NetworkEngine.NETWORK_ENGINE_EMULATED],
+  ['local', NetworkEngine.NETWORK_ENGINE_LOCAL],
+])('what happened is told with names, though a node has only exchanged Statuses since, %s', async (_, engine) => {
+  const { networks, node } = await startTestNetwork('line', 3, {
+    engine,
+    keepLines: 4,
+    settings: { antiEntropy: 100 },
+  });
+  await node('n1').sendMessage({ text: 'from 127.0.0.1:1 to all' });
+  await networks.awaitConverged({});
+  const rumorLines = async () => {
+    await networks.advance({ duration: durationOf(100) });
+    return (await networks.listLines({ node: 'n3' })).lines.filter((line) => line.startsWith('RUMOR'));
+  };
+  await expect.poll(rumorLines).toEqual([]);
+  const { lines } = await networks.listLines({ node: 'n3', notable: true });
+  expect(new Set(lines)).toEqual(new Set(['RUMOR origin n1 from n2 ID 1 contents from 127.0.0.1:1 to all']));
+});
+
+test('only so many lines of a node are kept', async () => {
+  const { networks, node } = await startTestNetwork('line', 2, { keepLines: 3 });
+  for (let number = 1; number <= 10; number++) await node('n1').sendMessage({ text: `text ${number}` });
+  expect((await networks.listLines({ node: 'n1' })).lines).toHaveLength(3);
+});
+
+test('lines that nobody wanted are not there, and the error says how to want them', async () => {
+  const { networks } = await startTestNetwork('line', 2);
+  expect(await callError(networks.listLines({ node: 'n1' }))).toMatchObject({
+    reason: 'WRONG_STATE',
+    message: expect.stringContaining('create it with keep_lines'),
+  });
+  expect(await callError(networks.listLines({ node: 'm1' }))).toMatchObject({ reason: 'UNKNOWN_NODE' });
+});
+
+test('where the nodes are many, less is kept of each', async () => {
+  const nodes = ['n1', 'n2', 'n3'].map((name) => ({ name }));
+  const { engine } = await openNetwork({ ...EMPTY_SCENARIO, engine: 'emulated', seed: 3, nodes, topology: 'line' });
+  const lines = new KeptLines(engine, 200, 9);
+  for (const text of ['one', 'two', 'three', 'four']) await engine.publish(0, text);
+  expect(lines.of(0)).toHaveLength(3);
+  await engine.close();
+});

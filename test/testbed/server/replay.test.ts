@@ -1,0 +1,290 @@
+import { type ClientError, Status } from 'nice-grpc';
+import { expect, onTestFailed, test } from 'vitest';
+import { Random } from '../../../src/core/protocol/random.js';
+import {
+  type CreateNetworkRequest,
+  type Fault,
+  NetworkEngine,
+  NodeMemory,
+} from '../../../src/gen/peerster/v1alpha/network.js';
+import { callError } from '../../api/test-server.js';
+import { replay as howToRepeat, seeds } from '../../support/seeds.js';
+import {
+  durationOf,
+  LINES_NODE,
+  lineOf,
+  networkRequest,
+  startTestNetwork,
+  startTestServer,
+  type TestServer,
+} from './test-server.js';
+
+/** A network file whose own plans fall on the same times as the commands below, several on each. */
+const FILE = `nodes: 8
+topology: regular:4
+links: { delay: 10-40 ms, loss: 0.1 }
+warmUp: 100 ms
+workload: [{ every: 100 ms, until: 5 s }, { poisson: 0.5 ms, start: 290 ms, until: 310 ms }]
+timeline:
+  - { at: 300 ms, crash: n3 }
+  - { at: 400 ms, loss: 0.3, for: 300 ms }
+`;
+
+const DELAYS = ['10-40 ms', '0', '0.3-1.7 ms'];
+
+/** Gives a random command, at once or for later. Many contradict the network and are refused. */
+function command({ networks, node }: TestServer, random: Random): Promise<unknown> {
+  const pick = <T>(...all: T[]): T => all[random.below(all.length)] as T;
+  const [a, b] = [pick('n1', 'n2', 'n3', 'late'), pick('n4', 'n5', 'n6')];
+  const nodes = pick({ names: [a] }, { names: ['n1..n4'] }, { names: ['l*'] }, { all: true, count: 2 });
+  const time = () => durationOf(pick(0, 100, 100, 200));
+  const kind = pick<Fault['kind']>({ $case: 'cut', value: {} }, { $case: 'loss', value: 0.5 });
+  const fault = {
+    id: pick('', '', 'named'),
+    selection: { senders: nodes },
+    kind,
+    duration: pick(undefined, durationOf(100)),
+  };
+  const restart = { nodes, memory: pick(NodeMemory.NODE_MEMORY_KEPT, NodeMemory.NODE_MEMORY_LOST) };
+  const added = {
+    name: pick('late', 'later'),
+    neighbours: [b],
+    spreading: pick('', 'mongering'),
+    settings: pick({}, { fanOut: 2 }),
+  };
+  const plan =
+    (...commands: [string, unknown][]) =>
+    () =>
+      networks.playTimeline({
+        entries: commands.map(([$case, value]) => ({ at: time(), command: { $case, value } as never })),
+      });
+  return pick<() => Promise<unknown>>(
+    ...[1, 2, 3, 4].map(() => () => networks.advance({ duration: time() })),
+    () => node(a).sendMessage({ text: 'now', requestId: pick('', 'once') }),
+    () => networks[pick('crashNodes', 'pauseNodes', 'resumeNodes')]({ nodes }),
+    () => networks.restartNodes(restart),
+    () => networks.addFaults({ faults: [fault] }),
+    () => networks.healFaults({}),
+    () => node(b).awaitRumors({ origins: [{ origin: a, lastId: 1 + random.below(4) }], timeout: time() }),
+    () => node(a).listMessages({}),
+    () => networks.awaitConverged({ timeout: durationOf(150) }),
+    () => networks.addNodes({ nodes: [added] }),
+    () => networks.removeNodes({ nodes: { names: ['late'] } }),
+    () => networks[pick('addLinks', 'removeLinks')]({ links: [{ a, b }] }),
+    plan(['fault', fault], pick(['fault', fault], ['heal', {}], ['say', { node: b, text: 'planned' }])),
+    plan(pick(['crash', nodes], ['restart', restart], ['add', added])),
+  )().catch((error: ClientError) => {
+    if ([Status.INTERNAL, Status.UNKNOWN, undefined].includes(error.code)) throw error;
+  });
+}
+
+/** Replaces the only network by its replay, and expects the same run. */
+async function playAgain(networks: TestServer['networks'], failure = ''): Promise<void> {
+  const { replay, omitted } = await networks.getReplay({});
+  expect(omitted).toEqual([]);
+  await networks.deleteNetwork({});
+  await networks.createNetwork(replay?.network ?? {});
+  await networks.playTimeline({ entries: replay?.commands ?? [], checkWhenDue: true });
+  await networks.advance({ duration: replay?.end });
+  expect((await networks.getNetwork({})).network?.failure).toBe(failure);
+  expect((await networks.getReport({})).digest).toBe(replay?.digest);
+  expect(replay?.digest).toMatch(/^[0-9a-f]{64}$/);
+  expect((await networks.getReplay({})).replay).toEqual(replay);
+}
+
+test.each(seeds(12))('the replay of random commands is the same run: seed %i', async (seed) => {
+  onTestFailed(() => console.error(howToRepeat(seed)));
+  const [server, random] = [await startTestServer(), new Random(seed)];
+  const file = FILE.replace('10-40 ms', DELAYS[seed % 3] as string) + (seed % 4 === 0 ? 'data: {}' : '');
+  await server.networks.createNetwork({ shape: { $case: 'file', value: file }, seed: BigInt(seed), digest: true });
+  for (let count = 0; count < 50; count++) await command(server, random);
+  expect((await server.networks.getReplay({})).replay?.commands.length).toBeGreaterThan(2);
+  await playAgain(server.networks, (await server.networks.getNetwork({})).network?.failure);
+});
+
+test('faults of a caller and those that are planned leave one another alone', async () => {
+  const { networks } = await startTestServer();
+  const fault = { kind: { $case: 'loss', value: 0.5 } } as const;
+  await networks.createNetwork({ shape: { $case: 'file', value: FILE }, digest: true });
+  await networks.playTimeline({
+    entries: [{ at: durationOf(100), command: { $case: 'fault', value: { ...fault, duration: durationOf(600) } } }],
+  });
+  expect(await callError(networks.healFaults({ ids: ['loss-2'] }))).toMatchObject({ reason: 'UNKNOWN_FAULT' });
+  await networks.playTimeline({
+    entries: [{ at: durationOf(700), command: { $case: 'fault', value: fault } }],
+    checkWhenDue: true,
+  });
+  expect((await networks.addFaults({ faults: [fault] })).ids).toEqual(['loss-5']); // the links, the file and each timeline have one
+  await networks.advance({ duration: durationOf(600) });
+  expect((await networks.healFaults({})).ids).toEqual(['loss-5', 'loss-3', 'loss-2']);
+  await networks.advance({ duration: durationOf(600) });
+  await playAgain(networks);
+});
+
+test.each([false, true])(
+  'a planned fault ends before the next one begins, also between two ms; when due: %s',
+  async (checkWhenDue) => {
+    const { networks } = await startTestNetwork('ring', 4, { digest: true, seed: undefined });
+    const value = { id: 'same', kind: { $case: 'loss', value: 0.5 }, duration: durationOf(100) } as const;
+    await networks.advance({ duration: durationOf(0.25) });
+    const entries = [0, 100].map((at) => ({ at: durationOf(at), command: { $case: 'fault', value } as const }));
+    await networks.playTimeline({ entries, checkWhenDue });
+    await networks.advance({ duration: durationOf(1_500) });
+    await playAgain(networks);
+  },
+);
+
+test('a timeline heals the faults that it has found, also where one has ended since, and no later ones', async () => {
+  const { networks } = await startTestNetwork('ring', 4, { digest: true });
+  const loss = (id: string, ms?: number) => ({
+    id,
+    kind: { $case: 'loss', value: 0.5 } as const,
+    duration: ms === undefined ? ms : durationOf(ms),
+  });
+  const heal = { at: durationOf(200), command: { $case: 'heal', value: {} } } as const;
+  expect((await networks.playTimeline({ entries: [heal] })).end).toEqual(heal.at); // it has found none
+  await networks.addFaults({ faults: [loss('short', 100), loss('again', 400)] });
+  await networks.playTimeline({
+    entries: [heal, { at: durationOf(300), command: { $case: 'fault', value: loss('again') } }],
+  });
+  await networks.addFaults({ faults: [loss('later')] });
+  await networks.advance({ duration: durationOf(500) });
+  expect((await networks.listFaults({})).faults.map(({ id }) => id)).toEqual(['later', 'again']);
+  await playAgain(networks);
+  await networks.playTimeline({
+    entries: [{ command: { $case: 'heal', value: { ids: ['later', 'none'] } } }],
+    checkWhenDue: true,
+  });
+  expect((await networks.listFaults({})).faults).toHaveLength(2);
+});
+
+test('in a replay a command comes after what a wait has let happen in the first ms', async () => {
+  const { networks } = await startTestServer();
+  const file = 'nodes: 2\ntopology: line\nwarmUp: 0\nlinks: { delay: 10 ms }\nworkload: { once: 0 }\n';
+  await networks.createNetwork({ shape: { $case: 'file', value: file }, seed: 1n, digest: true });
+  await networks.advance({ duration: durationOf(0) }); // a text is due, and no event
+  await networks.crashNodes({ nodes: { names: ['n1'] } });
+  await networks.advance({ duration: durationOf(2_000) });
+  await playAgain(networks, (await networks.getNetwork({})).network?.failure);
+});
+
+test('the end of a planned fault leaves alone another one that has its id by then', async () => {
+  const { networks } = await startTestNetwork('ring', 4, { digest: true });
+  const fault = { id: 'same', kind: { $case: 'loss', value: 0.5 } } as const;
+  await networks.playTimeline({
+    entries: [{ command: { $case: 'fault', value: { ...fault, duration: durationOf(100) } } }],
+  });
+  await networks.healFaults({});
+  await networks.addFaults({ faults: [fault] });
+  await networks.advance({ duration: durationOf(2_000) });
+  expect((await networks.listFaults({})).faults).toMatchObject([fault]);
+  await playAgain(networks);
+});
+
+test('no time passes for a planned text that waits for its node', async () => {
+  const { networks } = await startTestServer();
+  await networks.createNetwork({ shape: { $case: 'file', value: FILE.replace('warmUp: 100 ms', 'warmUp: 0 s') } });
+  await networks.advance({ duration: durationOf(1) });
+  expect((await networks.getNetwork({})).network?.time).toEqual(durationOf(1));
+});
+
+test('a replay has a fault that was planned for now before a message that was sent after it', async () => {
+  const { networks, node } = await startTestNetwork('regular:4', 8, { digest: true });
+  await networks.playTimeline({
+    entries: [{ command: { $case: 'fault', value: { kind: { $case: 'cut', value: {} } } } }],
+  });
+  await node('n1').sendMessage({ text: 'too late' });
+  await networks.advance({ duration: durationOf(1_000) });
+  await playAgain(networks);
+});
+
+const INSTANT = { loss: 0, delay: undefined };
+const FINE = {
+  loss: 0,
+  delay: { distribution: { $case: 'uniform' as const, value: { min: durationOf(0.3), max: durationOf(1.7) } } },
+};
+
+test.each<[string, number, Partial<CreateNetworkRequest>]>([
+  ['at the beginning', 0, networkRequest('regular:4', 20, { links: INSTANT })],
+  ['later', 100, networkRequest('regular:4', 20, { links: INSTANT })],
+  ['within a ms', 0, networkRequest('regular:4', 20, { links: FINE })],
+])('a replay has a command after the message that had spread before it: %s', async (_name, start, request) => {
+  const { networks, node } = await startTestServer();
+  await networks.createNetwork({ ...request, digest: true });
+  await networks.advance({ duration: durationOf(start) });
+  await node('n1').sendMessage({ text: 'a' });
+  await networks.awaitConverged({});
+  await playAgain(networks);
+  await networks.crashNodes({ nodes: { names: ['n1', 'n2'] } });
+  await networks.restartNodes({ nodes: { names: ['n2'] } });
+  await node('n2').sendMessage({ text: 'b' });
+  await networks.advance({ duration: durationOf(0) });
+  await networks.crashNodes({ nodes: { names: ['n2'] } });
+  await playAgain(networks);
+  await networks.advance({ duration: durationOf(5_000) });
+  await playAgain(networks);
+});
+
+test('a replay has a command after what a planned message of the same ms has caused', async () => {
+  const { networks } = await startTestServer();
+  const file = 'topology: regular:4\nnodes: 20\ntimeline: [{ at: 1 s, say: { from: n2, text: hi } }]';
+  await networks.createNetwork({ shape: { $case: 'file', value: file }, digest: true });
+  await networks.runUntil({ condition: { $case: 'vector', value: { origins: [{ origin: 'n2', lastId: 1 }] } } });
+  await networks.crashNodes({ nodes: { names: ['n2'] } });
+  await playAgain(networks);
+});
+
+test.each<[string, Partial<CreateNetworkRequest>]>([
+  ['nodes that save it first', networkRequest('regular:4', 8, { data: true })],
+  ['external programs', lineOf(LINES_NODE)],
+])('a replay has a message at the time at which it was published at %s', async (_name, request) => {
+  const { networks, node } = await startTestServer({ programs: { allowsPrograms: true } });
+  await networks.createNetwork({ ...request, digest: true });
+  await networks.advance({ duration: durationOf(100) });
+  await node('n1').sendMessage({ text: 'a', requestId: 'once' });
+  await node('n1').sendMessage({ text: 'a', requestId: 'once' });
+  await networks.advance({ duration: durationOf(1_000) });
+  const { replay } = await networks.getReplay({});
+  expect(replay?.commands).toEqual([
+    { at: durationOf(100), command: { $case: 'say', value: { node: 'n1', text: 'a' } } },
+  ]);
+  await playAgain(networks);
+});
+
+test('a replay says what it does not do again', async () => {
+  const { networks, node } = await startTestNetwork('ring', 4);
+  await node('n2').sendMessage({ text: 'here I am' });
+  await networks.awaitConverged({});
+  await node('n1').addPeer({ address: 'n3' });
+  await node('n1').sendMessage({ text: 'psst', destination: 'n2' });
+  expect((await networks.getReplay({})).omitted).toEqual(['addPeer at n1', 'a private message from n1']);
+});
+
+test('a replay says that it leaves out the program of an added node', async () => {
+  const { networks } = await startTestServer({ programs: { allowsPrograms: true } });
+  await networks.createNetwork(lineOf(LINES_NODE));
+  await networks.addNodes({ nodes: [{ name: 'own', program: LINES_NODE }] });
+  expect((await networks.getReplay({})).omitted).toEqual(['the program of own']);
+});
+
+test('a network in real time has no replay and no digest, and one in virtual time has a digest if it was asked for', async () => {
+  const { networks } = await startTestNetwork('ring', 3, { engine: NetworkEngine.NETWORK_ENGINE_LOCAL, digest: true });
+  expect(await callError(networks.getReplay({}))).toMatchObject({ reason: 'UNSUPPORTED' });
+  expect((await networks.getReport({})).digest).toBe('');
+  await networks.createNetwork(networkRequest('ring', 3, { name: 'unasked' }));
+  expect((await networks.getReport({ network: 'unasked' })).digest).toBe('');
+});
+
+test('commands that were given while time passes by itself come at the same times again', async () => {
+  const { networks, node } = await startTestNetwork('ring', 5, {
+    digest: true,
+    links: { loss: 0.2, delay: undefined },
+  });
+  await networks.setSpeed({ speed: 50 });
+  for (const name of ['n1', 'n2', 'n3', 'n4']) {
+    await node(name).sendMessage({ text: `from ${name}` });
+    await networks.crashNodes({ nodes: { names: [name] } });
+  }
+  await networks.setSpeed({ speed: 0 });
+  await playAgain(networks);
+});

@@ -1,0 +1,263 @@
+import { readFileSync } from 'node:fs';
+import { expect, test } from 'vitest';
+import { parseMetricsAddress } from '../../../src/api/metrics/metrics-server.js';
+import type { Duration } from '../../../src/gen/google/protobuf/duration.js';
+import { NetworkEngine, Outcome, type RumorArrival } from '../../../src/gen/peerster/v1alpha/network.js';
+import { latestEnd } from '../../../src/testbed/scenario/scenario.js';
+import { parseNetworkFile } from '../../../src/testbed/scenario/yaml/network-file.js';
+import { toResultMessage } from '../../../src/testbed/server/network-messages.js';
+import { serveNetworks } from '../../../src/testbed/server/serve-networks.js';
+import { callError } from '../../api/test-server.js';
+import { ROOT } from '../../architecture/sources.js';
+import { countSeries, type ReadMetric, readExposition, valueOf } from '../../support/exposition.js';
+import { durationOf, networkRequest, startTestNetwork, startTestServer } from './test-server.js';
+
+const toMs = ({ seconds, nanos }: Duration): number => Number(seconds) * 1_000 + nanos / 1_000_000;
+
+/** Checks that each arrival is one hop after that of a neighbour, and none before its lower bound. */
+function expectTree(arrivals: readonly RumorArrival[], source: string): void {
+  const byName = new Map(arrivals.map((arrival) => [arrival.node, arrival]));
+  const first = byName.get(source) as RumorArrival;
+  expect(first).toEqual({
+    node: source,
+    sender: '',
+    hops: 0,
+    time: first.earliestTime,
+    earliestTime: first.earliestTime,
+  });
+  for (const { sender, time, hops, earliestTime } of arrivals) {
+    const [came, bound] = [toMs(time as Duration), toMs(earliestTime as Duration)];
+    expect(came).toBeGreaterThanOrEqual(bound);
+    const deliverer = byName.get(sender);
+    if (deliverer === undefined) continue;
+    expect(hops).toBe(deliverer.hops + 1);
+    expect(came).toBeGreaterThanOrEqual(toMs(deliverer.time as Duration));
+  }
+}
+
+test('a rumor shows its way through a network: from whom each node has it, since when, and when it could have had it', async () => {
+  const { networks, node } = await startTestServer();
+  const delay = {
+    distribution: { $case: 'uniform', value: { min: durationOf(20.5), max: durationOf(50.25) } },
+  } as const;
+  await networks.createNetwork(networkRequest('regular:4', 40, { links: { delay, loss: 0.1 } }));
+  await networks.advance({ duration: durationOf(1_234) });
+  await node('n3').sendMessage({ text: 'hello' });
+  expect(
+    (await networks.getRumor({ origin: 'n3', id: 1 })).arrivals.filter(({ time }) => time !== undefined),
+  ).toHaveLength(1);
+  await networks.awaitConverged({});
+  const { rumor, arrivals } = await networks.getRumor({ origin: 'n3', id: 1 });
+  expect(rumor).toMatchObject({ node: 'n3', text: 'hello', holders: 40, publishTime: durationOf(1_234) });
+  expect(arrivals).toHaveLength(40);
+  expectTree(arrivals, 'n3');
+  expect(Math.max(...arrivals.map(({ earliestTime }) => toMs(earliestTime as Duration)))).toBeGreaterThan(1_234 + 40);
+});
+
+test('a node that no link leads to has no earliest time, and a node that is gone is not listed', async () => {
+  const { networks, node } = await startTestNetwork('line', 4);
+  await networks.removeLinks({ links: [{ a: 'n2', b: 'n3' }] });
+  await networks.removeNodes({ nodes: { names: ['n4'] } });
+  await node('n1').sendMessage({ text: 'hello' });
+  await networks.advance({ duration: durationOf(5_000) });
+  const { arrivals } = await networks.getRumor({ origin: 'n1', id: 1 });
+  expect(
+    arrivals.map(({ node: name, time, earliestTime }) => [name, time !== undefined, earliestTime !== undefined]),
+  ).toEqual([
+    ['n1', true, true],
+    ['n2', true, true],
+    ['n3', false, false],
+  ]);
+});
+
+test('rumors are listed newest first, each on one page, also while others are published', async () => {
+  const { networks, node } = await startTestNetwork('ring', 5);
+  for (let i = 1; i <= 5; i++) await node(`n${i}`).sendMessage({ text: `text ${i}` });
+  const texts: string[] = [];
+  for (let pageToken = ''; texts.length === 0 || pageToken !== ''; ) {
+    const page = await networks.listRumors({ pageSize: 2, pageToken });
+    texts.push(...page.rumors.map(({ text }) => text));
+    pageToken = page.nextPageToken;
+    await node('n1').sendMessage({ text: 'later' });
+  }
+  expect(texts).toEqual(['text 5', 'text 4', 'text 3', 'text 2', 'text 1']);
+  const pages = [await networks.getRumor({ origin: 'n1', id: 1, pageSize: 3 })];
+  pages.push(
+    await networks.getRumor({ origin: 'n1', id: 1, pageSize: 3, pageToken: pages[0]?.nextPageToken as string }),
+  );
+  expect(pages.map(({ arrivals, nextPageToken }) => [arrivals.map(({ node: name }) => name), nextPageToken])).toEqual([
+    [['n1', 'n2', 'n3'], expect.stringMatching(/^3\./)],
+    [['n4', 'n5'], ''],
+  ]);
+});
+
+test('a message from the warm-up of a file is recorded like any other', async () => {
+  const { networks, node } = await startTestServer();
+  await networks.createNetwork({
+    shape: { $case: 'file', value: 'nodes: 3\ntopology: line\nlinks: { delay: 900 ms }\nwarmUp: 1 s' },
+  });
+  await node('n1').sendMessage({ text: 'early' });
+  await networks.advance({ duration: durationOf(5_000) });
+  const { rumor, arrivals } = await networks.getRumor({ origin: 'n1', id: 1 });
+  expect(rumor).toMatchObject({ node: 'n1', text: 'early', holders: 3 });
+  expect(arrivals.map(({ time }) => time !== undefined)).toEqual([true, true, true]);
+});
+
+test('a rumor that nobody published, and a page that cannot be, are refused', async () => {
+  const { networks } = await startTestNetwork('ring', 3);
+  expect(await networks.listRumors({})).toEqual({ rumors: [], nextPageToken: '' });
+  expect(await callError(networks.getRumor({ origin: 'n1', id: 1 }))).toMatchObject({
+    reason: 'INVALID_REQUEST',
+    message: 'no rumor 1 of "n1" was seen in this network',
+  });
+  const { nextPageToken: ofNodes } = await networks.listNodes({ pageSize: 1 });
+  for (const page of [{ pageSize: -1 }, { pageToken: 'x' }, { pageToken: ofNodes }])
+    expect(await callError(networks.listRumors(page))).toMatchObject({ reason: 'INVALID_REQUEST' });
+});
+
+test('a served run has the digest that network run prints', async () => {
+  const file = 'cars.yaml';
+  const digests = JSON.parse(readFileSync(`${ROOT}/test/simulation/network-digests.json`, 'utf8')) as Record<
+    string,
+    string
+  >;
+  const { networks } = await startTestServer();
+  const value = readFileSync(`${ROOT}/examples/networks/${file}`, 'utf8');
+  await networks.createNetwork({ shape: { $case: 'file', value }, seed: 1n, digest: true });
+  const scenario = parseNetworkFile(value, file);
+  await networks.advance({ duration: durationOf(scenario.warmUp + latestEnd(scenario)) });
+  const { digest } = await networks.getReport({});
+  expect(digest).toBe(digests[file]);
+  await networks.crashNodes({ nodes: { all: true, count: 1 } });
+  expect((await networks.getReport({})).digest).not.toBe(digest);
+});
+
+test.each([
+  ['in virtual time, where no traffic is judged', NetworkEngine.NETWORK_ENGINE_EMULATED, false],
+  ['on real sockets', NetworkEngine.NETWORK_ENGINE_LOCAL, true],
+])('GetReport accuses no correct node, %s', async (_name, engine, isJudged) => {
+  const { networks, node } = await startTestNetwork('line', 3, { engine });
+  await node('n1').sendMessage({ text: 'hello' });
+  await networks.awaitConverged({});
+  const { result } = await networks.getReport({});
+  expect(result?.violations).toEqual([]);
+  expect(Object.keys(result?.checked ?? {}).includes('R6')).toBe(isJudged);
+});
+
+test('the result is PASS, or FAIL for what the caller has found', async () => {
+  const { networks } = await startTestNetwork('line', 3);
+  const { result, json } = await networks.getReport({});
+  expect(result).toMatchObject({ outcome: Outcome.OUTCOME_PASS, reasons: [] });
+  expect(JSON.parse(json)).toMatchObject({ result: { outcome: 'PASS' } });
+  const failures = ['n3 was too slow for me'];
+  expect((await networks.getReport({ failures })).result).toMatchObject({
+    outcome: Outcome.OUTCOME_FAIL,
+    reasons: failures,
+  });
+});
+
+test('a broken requirement comes with its node, its time, the datagrams that show it and what the node printed', () => {
+  const evidence = [{ at: 1_400, from: 'n1', to: 'n2', summary: 'Rumor', bytes: '1200' }];
+  const printed = [{ at: 1_490, text: 'MONGERING with 127.0.0.1:5000' }];
+  const broken = {
+    requirement: 'G1',
+    statement: 'ids start at 1',
+    node: 'n1',
+    at: 1_500,
+    description: 'sent id 0',
+    count: 2,
+    evidence,
+    printed,
+  } as const;
+  const message = toResultMessage({
+    outcome: 'FAIL',
+    reasons: ['G1: n1 sent id 0'],
+    failures: [],
+    violations: [broken],
+    checked: { G1: 3 },
+    machine: undefined,
+  });
+  expect(message).toEqual({
+    outcome: Outcome.OUTCOME_FAIL,
+    reasons: ['G1: n1 sent id 0'],
+    violations: [
+      {
+        requirement: 'G1',
+        statement: 'ids start at 1',
+        node: 'n1',
+        time: durationOf(1_500),
+        description: 'sent id 0',
+        count: 2,
+        evidence: [{ time: durationOf(1_400), sender: 'n1', receiver: 'n2', summary: 'Rumor', bytes: '1200' }],
+        printed: [{ time: durationOf(1_490), text: 'MONGERING with 127.0.0.1:5000' }],
+      },
+    ],
+    checked: { G1: 3n },
+    machineProblems: [],
+  });
+});
+
+const FREE_PORT = parseMetricsAddress('0', '--metrics');
+
+async function startObserved() {
+  const server = await startTestServer({ metrics: FREE_PORT });
+  const scrape = async (): Promise<ReadonlyMap<string, ReadMetric>> =>
+    readExposition(await (await fetch(server.metricsUrl as string)).text());
+  return { ...server, scrape };
+}
+
+const EMULATED = { engine: 'emulated' };
+
+test('the metrics of a server of networks add up all its networks, also those that have ended', async () => {
+  const { networks, node, scrape } = await startObserved();
+  await networks.createNetwork(networkRequest('ring', 5, { name: 'first' }));
+  await node('n1').sendMessage({ text: 'hello' });
+  await networks.advance({ duration: durationOf(5_000) });
+  const running = await scrape();
+  expect(valueOf(running, 'peerster_networks', EMULATED)).toBe(1);
+  expect(valueOf(running, 'peerster_network_nodes', { ...EMULATED, state: 'up' })).toBe(5);
+  expect(valueOf(running, 'peerster_network_links', EMULATED)).toBe(5);
+  expect(valueOf(running, 'peerster_network_deliveries_total', EMULATED)).toBe(4);
+  const datagrams = valueOf(running, 'peerster_network_datagrams_total', EMULATED) as number;
+  const seconds = valueOf(running, 'peerster_network_time_seconds_total', EMULATED) as number;
+  expect([datagrams > 10, seconds >= 5]).toEqual([true, true]);
+
+  await networks.deleteNetwork({ network: 'first' });
+  await networks.createNetwork(networkRequest('line', 2, { name: 'second' }));
+  await networks.advance({ duration: durationOf(5_000) });
+  const later = await scrape();
+  expect(valueOf(later, 'peerster_network_nodes', { ...EMULATED, state: 'up' })).toBe(2);
+  expect(valueOf(later, 'peerster_network_time_seconds_total', EMULATED)).toBeGreaterThanOrEqual(seconds + 5);
+  expect(valueOf(later, 'peerster_network_datagrams_total', EMULATED)).toBeGreaterThan(datagrams);
+  expect(valueOf(later, 'grpc_server_handled_total', { grpc_method: 'CreateNetwork', grpc_code: 'OK' })).toBe(2);
+  expect(valueOf(later, 'grpc_server_handled_total', { grpc_method: 'SendMessage', grpc_code: 'OK' })).toBe(1);
+});
+
+test('a metric that counts does not fall when the warm-up of a network ends', async () => {
+  const { networks, scrape } = await startObserved();
+  await networks.createNetwork({ shape: { $case: 'file', value: 'nodes: 3\ntopology: line\nwarmUp: 1 s\n' } });
+  const counts: number[] = [];
+  for (const ms of [900, 101]) {
+    await networks.advance({ duration: durationOf(ms) });
+    counts.push(valueOf(await scrape(), 'peerster_network_datagrams_total', EMULATED) as number);
+  }
+  expect(counts[0]).toBeGreaterThan(0);
+  expect(counts[1]).toBeGreaterThanOrEqual(counts[0] as number);
+});
+
+test('a network and a node have no series of their own', async () => {
+  const { networks, scrape } = await startObserved();
+  await networks.createNetwork(networkRequest('ring', 3));
+  await networks.deleteNetwork({ network: 'net1' });
+  const before = countSeries(await scrape());
+  for (let at = 0; at < 5; at++) await networks.createNetwork(networkRequest('ring', 20));
+  expect(countSeries(await scrape())).toBe(before);
+});
+
+test('a server of networks is ready at once', async () => {
+  const server = await serveNetworks({ host: '127.0.0.1', port: 0, insecure: false, metrics: FREE_PORT });
+  const ask = async (path: string): Promise<number> => (await fetch(new URL(path, server.metricsUrl))).status;
+  expect([await ask('/livez'), await ask('/readyz')]).toEqual([200, 200]);
+  await server.close();
+  await expect(ask('/livez')).rejects.toThrow('fetch failed');
+});

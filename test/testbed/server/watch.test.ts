@@ -1,0 +1,162 @@
+import { expect, test } from 'vitest';
+import { EventKind } from '../../../src/gen/peerster/v1/node.js';
+import {
+  NetworkEventKind as Kind,
+  type NetworkEvent,
+  NodeChange,
+  type WatchNetworkResponse,
+} from '../../../src/gen/peerster/v1alpha/network.js';
+import { callError, stepReader } from '../../api/test-server.js';
+import { durationOf, startTestNetwork } from './test-server.js';
+
+function eventsOf({ item }: WatchNetworkResponse): readonly NetworkEvent[] {
+  return item?.$case === 'events' ? item.value.events : [];
+}
+
+/** Reads events until there are so many. */
+async function collect(stream: { next(): Promise<WatchNetworkResponse> }, count: number): Promise<NetworkEvent[]> {
+  const all: NetworkEvent[] = [];
+  while (all.length < count) all.push(...eventsOf(await stream.next()));
+  return all;
+}
+
+test('everything that happens at every node and on every link is watched in order', async () => {
+  const { networks, node } = await startTestNetwork('line', 2);
+  const watch = stepReader(
+    networks.watchNetwork({
+      filter: {
+        kinds: [
+          Kind.NETWORK_EVENT_KIND_NODE,
+          Kind.NETWORK_EVENT_KIND_LINK,
+          Kind.NETWORK_EVENT_KIND_FAULT,
+          Kind.NETWORK_EVENT_KIND_ACCEPTED,
+        ],
+      },
+    }),
+  );
+  expect((await watch.next()).item?.$case).toBe('subscribed');
+  await node('n1').sendMessage({ text: 'hello' });
+  await networks.awaitConverged({});
+  await networks.crashNodes({ nodes: { names: ['n2'] } });
+  await networks.removeLinks({ links: [{ a: 'n1', b: 'n2' }] });
+  await networks.addFaults({ faults: [{ id: 'f', kind: { $case: 'loss', value: 0.5 } }] });
+  await networks.healFaults({});
+  const events = await collect(watch, 6);
+  expect(events.map(({ node: at, what }) => [at, what])).toEqual([
+    ['n1', { $case: 'accepted', value: { origin: 'n1', id: 1, sender: '' } }],
+    ['n2', { $case: 'accepted', value: { origin: 'n1', id: 1, sender: 'n1' } }],
+    ['n2', { $case: 'change', value: NodeChange.NODE_CHANGE_CRASHED }],
+    ['n1', { $case: 'link', value: { other: 'n2', up: false } }],
+    ['', { $case: 'fault', value: { id: 'f', inForce: true } }],
+    ['', { $case: 'fault', value: { id: 'f', inForce: false } }],
+  ]);
+});
+
+test('a watch from the beginning shows where the past ends', async () => {
+  const { networks } = await startTestNetwork('line', 2);
+  const fromNow = new AbortController();
+  await stepReader(networks.watchNetwork({}, { signal: fromNow.signal })).next();
+  await networks.advance({ duration: durationOf(3_000) });
+  const watch = stepReader(networks.watchNetwork({ beginning: true }));
+  const past: WatchNetworkResponse[] = [await watch.next()];
+  while (past.length < 2 || eventsOf(past.at(-1) as WatchNetworkResponse).length > 0) past.push(await watch.next());
+  expect(past.length).toBeGreaterThan(2);
+  await networks.crashNodes({ nodes: { names: ['n2'] } });
+  expect(eventsOf(await watch.next())).toMatchObject([{ node: 'n2' }]);
+});
+
+test('a watch that was cut goes on where it was, without a gap and without a repeat', async () => {
+  const { networks } = await startTestNetwork('ring', 5);
+  const cut = new AbortController();
+  const first = stepReader(networks.watchNetwork({}, { signal: cut.signal }));
+  await first.next();
+  await networks.advance({ duration: durationOf(2_000) });
+  const response = await first.next();
+  const seen = eventsOf(response);
+  expect(seen.length).toBeGreaterThan(0);
+  cut.abort();
+  await networks.advance({ duration: durationOf(2_000) });
+  const again = stepReader(networks.watchNetwork({ next: response.next }));
+  expect((await again.next()).item).toEqual({ $case: 'subscribed', value: { restarted: false, virtualTime: true } });
+  const after = await collect(again, 5);
+  expect(after[0]?.number).toBe((seen.at(-1)?.number ?? 0n) + 1n);
+});
+
+test('packets and traces are filtered by node and by kind', async () => {
+  const { networks, node } = await startTestNetwork('line', 3, {
+    links: { delay: { distribution: { $case: 'constant', value: durationOf(25) } }, loss: 0 },
+  });
+  const packets = stepReader(
+    networks.watchNetwork({ filter: { nodes: ['n3'], kinds: [Kind.NETWORK_EVENT_KIND_PACKET] } }),
+  );
+  const traces = stepReader(
+    networks.watchNetwork({
+      filter: { nodes: ['n2'], kinds: [Kind.NETWORK_EVENT_KIND_TRACE], traceKinds: [EventKind.EVENT_KIND_RUMOR] },
+    }),
+  );
+  await Promise.all([packets.next(), traces.next()]);
+  await node('n1').sendMessage({ text: 'traced' });
+  await networks.advance({ duration: durationOf(3_000) });
+  const seen = await collect(packets, 4);
+  expect(
+    seen.every(({ node: from, what }) => what?.$case === 'packet' && [from, what.value.receiver].includes('n3')),
+  ).toBe(true);
+  expect(seen.map(({ what }) => what?.$case === 'packet' && what.value.delay)).toEqual(seen.map(() => durationOf(25)));
+  const [trace] = await collect(traces, 1);
+  expect(trace).toMatchObject({
+    node: 'n2',
+    what: { $case: 'trace', value: { kind: EventKind.EVENT_KIND_RUMOR, text: 'traced', accepted: true } },
+  });
+});
+
+test('who reads too slowly is told how many events it missed, and a position that is gone is out of range', async () => {
+  const { networks } = await startTestNetwork('complete', 60);
+  const all = stepReader(networks.watchNetwork({}));
+  const { next } = await all.next();
+  await networks.advance({ duration: durationOf(1_200_000) });
+  const gone = stepReader(networks.watchNetwork({ next }));
+  const { reason, facts } = await callError(gone.next());
+  expect([reason, Number(facts['oldest']) > 0]).toEqual(['POSITION_GONE', true]);
+  const items: string[] = [];
+  for (let item = (await all.next()).item; items.at(-1) !== 'missed'; item = (await all.next()).item)
+    items.push(item?.$case ?? '');
+  expect(items.at(-1)).toBe('missed');
+});
+
+test('sums per interval stand for events in a network too large to read', async () => {
+  const { networks, node } = await startTestNetwork('regular:4', 200);
+  const watch = stepReader(networks.watchNetwork({ aggregateInterval: durationOf(1_000) }));
+  await watch.next();
+  await node('n1').sendMessage({ text: 'counted' });
+  await networks.crashNodes({ nodes: { names: ['n200'] } });
+  await networks.advance({ duration: durationOf(3_000) });
+  const sums = [await watch.next(), await watch.next()].map(({ item }) =>
+    item?.$case === 'aggregate' ? item.value : undefined,
+  );
+  expect(sums[0]).toMatchObject({
+    begin: durationOf(0),
+    end: durationOf(1_000),
+    published: 1n,
+    changes: 1n,
+    nodesUp: 199,
+    lost: 0n,
+  });
+  const withRumors =
+    sums[0]?.packets
+      .filter(({ kind }) => kind === 'rumor' || kind === 'bundle')
+      .map(({ packets }) => Number(packets)) ?? [];
+  expect(withRumors.reduce((sum, packets) => sum + packets, 0)).toBeGreaterThan(198);
+  expect(sums[1]).toMatchObject({ begin: durationOf(1_000), end: durationOf(2_000), published: 0n });
+});
+
+test('a watch ends with CLOSED when its network is deleted', async () => {
+  const { networks } = await startTestNetwork('line', 2);
+  const watches = [
+    stepReader(networks.watchNetwork({})),
+    stepReader(networks.watchNetwork({ aggregateInterval: durationOf(10) })),
+  ];
+  for (const watch of watches) await watch.next();
+  const ends = watches.map((watch) => callError(watch.rest()));
+  await networks.deleteNetwork({});
+  expect((await Promise.all(ends)).map(({ reason }) => reason)).toEqual(['CLOSED', 'CLOSED']);
+});

@@ -1,0 +1,104 @@
+import { expect, test } from 'vitest';
+import { findMissing, type MissingRumor, ObstacleFinder } from '../../../src/testbed/checker/missing-rumors.js';
+import type { RunObserverFactory } from '../../../src/testbed/engines/network-observer.js';
+import { decode } from '../../../src/wire/codec.js';
+import { openScenario } from '../../support/scenarios.js';
+import { makeTestFolder } from '../../support/test-folder.js';
+import { read } from '../scenario/yaml/files.js';
+
+const { write } = makeTestFolder();
+const [NODES, TEXTS] = [10, 1_000];
+
+/** A flood that records how many rumors of others it was given. */
+const FLOOD = `
+export default (node) => {
+  let given = 0;
+  return {
+    onRumor(rumor, from) {
+      if (from !== undefined) node.record('given', ++given);
+      for (const peer of node.peers) if (peer !== from) node.send(rumor, peer);
+    },
+  };
+};
+`;
+
+/** Notes by node the ids of the rumors in all datagrams that arrive there. */
+function makeArrivals(): { readonly ids: readonly Set<number>[]; readonly observer: RunObserverFactory } {
+  const ids = Array.from({ length: NODES }, () => new Set<number>());
+  const observer: RunObserverFactory = () => ({
+    arrived(_at, _from, to, bytes) {
+      const packet = decode(bytes, 'course');
+      if (typeof packet === 'string') throw new Error(packet);
+      const rumors = packet.kind === 'bundle' ? packet.rumors : packet.kind === 'rumor' ? [packet] : [];
+      for (const { id } of rumors) ids[to]?.add(id);
+    },
+  });
+  return { ids, observer };
+}
+
+/** A node publishes 1,000 texts in ten seconds; three tenths of all datagrams are lost, and nothing repairs that. */
+async function playStream(rule: string) {
+  const scenario = read(`
+nodes: ${NODES}
+topology: regular:4
+links: { delay: 5-50 ms, loss: 30 % }
+settings: { antiEntropy: 0 }
+workload: { from: n1, every: 10 ms, messages: ${TEXTS} }
+end: 15 s
+`);
+  const { ids, observer } = makeArrivals();
+  const network = await openScenario({ ...scenario, spreading: rule }, { seed: 1, observers: [observer] });
+  const { report } = await network.run();
+  const given = report.measures['given']?.values.reduce((sum, each) => sum + each, 0);
+  const logs = network.engine.names.map((_, node) => network.engine.nextId(node, 'n1') - 1);
+  const { missing } = findMissing(network, Number.POSITIVE_INFINITY);
+  const finder = new ObstacleFinder(network, () => []);
+  const obstacles = missing.map((each) => finder.find(each));
+  return { report, given, logs, others: ids.slice(1), missing, obstacles };
+}
+
+/** How many ids from 1 on there are without a gap. */
+function countInOrder(ids: ReadonlySet<number>): number {
+  let count = 0;
+  while (ids.has(count + 1)) count++;
+  return count;
+}
+
+const sum = (numbers: readonly number[]): number => numbers.reduce((total, each) => total + each, 0);
+
+test('a stream from one node counts up to the first loss, where the rule takes rumors in order', async () => {
+  const { report, given, logs, others } = await playStream(write('in-order.ts', FLOOD));
+  const expected = sum(others.map(countInOrder));
+  expect([report.order, report.deliveries, given, sum(logs)]).toEqual([
+    undefined,
+    expected,
+    expected,
+    expected + TEXTS,
+  ]);
+});
+
+test('it counts in full where the rule takes any order: each text that came, once', async () => {
+  const { report, given, logs, others, missing, obstacles } = await playStream(
+    write('any-order.ts', `export const order = 'any';${FLOOD}`),
+  );
+  const arrived = sum(others.map(({ size }) => size));
+  expect([report.order, report.deliveries, given]).toEqual(['any', arrived, arrived]);
+  expect(report.residue).toBeCloseTo(1 - (arrived + TEXTS) / (NODES * TEXTS), 12);
+  expect(logs.slice(1)).toEqual(others.map(countInOrder));
+  const listed = missing.flatMap(({ node, first, last }) =>
+    Array.from({ length: last - first + 1 }, (_, at) => [node, first + at]),
+  );
+  const lost = others.flatMap((ids, at) =>
+    Array.from({ length: TEXTS }, (_, id) => [at + 1, id + 1]).filter(([, id]) => !ids.has(id as number)),
+  );
+  expect(listed).toEqual(lost);
+  const neighbours = obstacles.flatMap((some, at) =>
+    some.flatMap((one) => {
+      const { first } = missing[at] as MissingRumor;
+      return one.kind === 'waiting'
+        ? `due in ${one.due} ms, held: ${one.from === 0 || others[one.from - 1]?.has(first)}`
+        : [];
+    }),
+  );
+  expect(new Set(neighbours)).toEqual(new Set(['due in Infinity ms, held: true']));
+});

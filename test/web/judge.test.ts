@@ -1,0 +1,65 @@
+import { expect, test } from 'vitest';
+import type { CreateRule } from '../../src/core/dissemination/spreading-rule.js';
+import { CHALLENGES, type Challenge } from '../../src/web/rule-editor/challenges.js';
+import { judge } from '../../src/web/rule-editor/judge.js';
+
+const [everybody, lossy, frugal] = CHALLENGES as readonly [Challenge, Challenge, Challenge];
+
+/** Sends each message to all other neighbours. */
+const flood: CreateRule = (node) => ({
+  onRumor(rumor, from) {
+    for (const peer of node.peers) if (peer !== from) node.send(rumor, peer);
+  },
+});
+
+test('the first wrong step of a rule is a neighbour that it left out, a datagram that did not arrive, or one that nobody needed', async () => {
+  const toOne: CreateRule = (node) => ({ onRumor: (rumor, from) => void node.send(rumor, node.randomPeer(from)!) });
+  const wrong = async (rule: CreateRule, challenge: Challenge) => (await judge({ default: rule }, challenge)).wrong;
+  expect((await wrong(toOne, everybody))?.text).toMatch(
+    /^n\d+ never got message 1 of n1\. Its neighbour n1 had it, and did not send it there\.$/,
+  );
+  const lost = await wrong(flood, lossy);
+  const isLost =
+    /^(n\d+) never got message \d+ of n\d+\. Its neighbour (n\d+) had it, and sent it there, but it was lost, and not sent again/;
+  const [, node, neighbour] = isLost.exec(lost?.text as string) as unknown as [string, string, string];
+  expect(lost?.datagrams).toContainEqual(expect.stringMatching(new RegExp(`^\\d+ ms: ${neighbour} → ${node}, lost$`)));
+  expect((await wrong(flood, frugal))?.text).toMatch(
+    /^n\d+ sent message 1 of n1 to n\d+, which got it from another node/,
+  );
+});
+
+test('one that sends everything three times reaches everybody though a fifth is lost', async () => {
+  const stubborn: CreateRule = (node) => ({
+    onRumor: (...rumor) => [0, 100, 200].forEach((ms) => node.after(ms, () => flood(node).onRumor?.(...rumor))),
+  });
+  expect((await judge({ default: stubborn }, lossy)).wrong).toBeUndefined();
+});
+
+test('32 datagrams a message are enough for a rule that learns a tree for each origin', async () => {
+  const tree: CreateRule = (node) => {
+    const needless = new Set<string>();
+    const key = (origin: string, peer: Parameters<typeof node.addressOf>[0]) => `${origin} ${node.addressOf(peer)}`;
+    return {
+      onRumor(rumor, from) {
+        for (const peer of node.peers)
+          if (peer !== from && !needless.has(key(rumor.origin, peer))) node.send(rumor, peer);
+      },
+      onDuplicate: ({ origin }, from) => void node.sendMessage(new TextEncoder().encode(origin), from),
+      onMessage: (content, from) => void needless.add(key(new TextDecoder().decode(content), from)),
+    };
+  };
+  expect((await judge({ default: tree }, frugal)).wrong).toBeUndefined();
+});
+
+test('a rule that answers each datagram with others, one that is async and one that looks for other neighbours are refused', async () => {
+  const play = (rule: CreateRule) => judge({ default: rule }, everybody);
+  const echo: CreateRule = (node) => ({
+    ...flood(node),
+    onDuplicate: (rumor, from) => flood(node).onRumor?.(rumor, from),
+  });
+  await expect(play(echo)).rejects.toThrow('does the rule answer each with others?');
+  await expect(play(() => ({ onRumor: () => Promise.resolve() as unknown as undefined }))).rejects.toThrow('async');
+  await expect(play((node) => ({ onRumor: () => void node.connect('n7') }))).rejects.toThrow(
+    'connect is not a function',
+  );
+});

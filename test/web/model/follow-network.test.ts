@@ -1,0 +1,330 @@
+import type { MessageInitShape } from '@bufbuild/protobuf';
+import { Code, ConnectError, createRouterTransport, type ServiceImpl } from '@connectrpc/connect';
+import { signal } from '@preact/signals';
+import fc from 'fast-check';
+import { afterEach, beforeEach, describe, expect, test, vi } from 'vitest';
+import {
+  type NetworkEventSchema,
+  type NetworkLinkSchema,
+  type NetworkNodeSchema,
+  NetworkService,
+  NodeChange,
+  NodeState,
+  type WatchNetworkResponseSchema,
+} from '../../../src/gen/web/peerster/v1alpha/network_pb.js';
+import { Api, toDuration } from '../../../src/web/api/api.js';
+import { NetworkFollower } from '../../../src/web/network/model/follow-network.js';
+import { NetworkModel } from '../../../src/web/network/model/network-model.js';
+import { PACKET_FIELDS } from '../../../src/web/network/model/packet-history.js';
+
+type Event = MessageInitShape<typeof NetworkEventSchema>;
+type Response = MessageInitShape<typeof WatchNetworkResponseSchema>;
+
+/** Events in a response. */
+const BATCH = 3;
+/** Nodes and links in one. */
+const LISTED = 2;
+
+function pageAt<T>(items: readonly T[], pageToken: string): T[] {
+  return items.slice(Number(pageToken), Number(pageToken) + LISTED);
+}
+
+function tokenAfter(items: readonly unknown[], pageToken: string): string {
+  const next = Number(pageToken) + LISTED;
+  return next < items.length ? String(next) : '';
+}
+
+/** A network whose events a test writes, one a ms. */
+export class FakeNetwork {
+  readonly events: Event[] = [];
+  /** The number of the oldest event that is kept. */
+  oldest = 0;
+  nodes: MessageInitShape<typeof NetworkNodeSchema>[] = [];
+  links: MessageInitShape<typeof NetworkLinkSchema>[] = [];
+
+  constructor(readonly incarnation: string) {}
+
+  /** Lets something happen. */
+  add(node: string, what: Event['what']): void {
+    const position = this.events.length;
+    this.events.push({ number: BigInt(position + 1), time: toDuration(position), node, what: what as never });
+  }
+}
+
+/** A server with the network `net`, as the page sees it: it can lose the network, its connections, and its speech. */
+export class FakeServer {
+  network: FakeNetwork | undefined = new FakeNetwork('first');
+  /** Whether calls reach it. */
+  isReachable = true;
+  /** Whether it answers. */
+  isSilent = false;
+  /** Watches that were begun. */
+  watches = 0;
+  private wake: () => void = () => {};
+  private changed = this.renew();
+
+  readonly api = new Api(
+    createRouterTransport((router) => router.service(NetworkService, this.methods)),
+    undefined,
+  );
+
+  /** To be called when something was changed, for the watches. */
+  notify(): void {
+    const { wake } = this;
+    this.changed = this.renew();
+    wake();
+  }
+
+  private get methods(): Partial<ServiceImpl<typeof NetworkService>> {
+    return {
+      getNetwork: async () => {
+        const { nodes, links, events } = await this.find();
+        const about = {
+          name: 'net',
+          speed: 1,
+          time: toDuration(events.length),
+          nodes: nodes.length,
+          links: BigInt(links.length),
+        };
+        return { network: about, nodes: nodes.slice(0, LISTED), links: links.slice(0, LISTED) };
+      },
+      listNodes: async ({ pageToken }) => {
+        const { nodes } = await this.find();
+        return { nodes: pageAt(nodes, pageToken), nextPageToken: tokenAfter(nodes, pageToken) };
+      },
+      listLinks: async ({ pageToken }) => {
+        const { links } = await this.find();
+        return { links: pageAt(links, pageToken), nextPageToken: tokenAfter(links, pageToken) };
+      },
+      listNetworks: async () => ({
+        networks: [{ name: 'net', speed: 1, time: toDuration((await this.find()).events.length) }],
+      }),
+      listRumors: async () => (await this.find(), {}),
+      listFaults: async () => (await this.find(), {}),
+      watchNetwork: ({ next }) => this.watch(next),
+    };
+  }
+
+  private async *watch(after: string): AsyncGenerator<Response> {
+    this.watches++;
+    const network = await this.find();
+    const [start, incarnation] = after.split(' of ');
+    const restarted = after !== '' && incarnation !== network.incarnation;
+    let position = after === '' || restarted ? network.oldest : Number(start);
+    if (position < network.oldest) throw new ConnectError('no longer kept', Code.OutOfRange);
+    const respond = (item: Response['item']): Response => ({
+      item: item as never,
+      next: `${position} of ${network.incarnation}`,
+    });
+    yield respond({ case: 'subscribed', value: { restarted } });
+    let isInPast = true;
+    while ((await this.find()) === network) {
+      const missed = network.oldest - position;
+      if (missed > 0) position = network.oldest;
+      if (missed > 0) yield respond({ case: 'missed', value: BigInt(missed) });
+      const events = network.events.slice(position, position + BATCH);
+      position += events.length;
+      if (events.length > 0 || isInPast) yield respond({ case: 'events', value: { events } });
+      else await this.changed;
+      isInPast &&= events.length > 0;
+    }
+    throw new ConnectError('the network net is ending', Code.Unavailable);
+  }
+
+  private async find(): Promise<FakeNetwork> {
+    while (this.isSilent) await this.changed;
+    if (!this.isReachable) throw new ConnectError('refused', Code.Unavailable);
+    if (this.network === undefined) throw new ConnectError('there is no network "net"', Code.NotFound);
+    return this.network;
+  }
+
+  private renew(): Promise<void> {
+    return new Promise((resolve) => void (this.wake = resolve));
+  }
+}
+
+beforeEach(() => void vi.useFakeTimers());
+afterEach(() => void vi.useRealTimers());
+
+/** A page that follows a server. */
+class Follower {
+  readonly model = new NetworkModel();
+  readonly isSeen = signal(true);
+  hasEnded = false;
+  private readonly end = new AbortController();
+  private readonly follower: NetworkFollower;
+
+  constructor(readonly server: FakeServer) {
+    this.follower = new NetworkFollower(server.api, 'net', this.model, this.end.signal, this.isSeen);
+    void this.follower.follow().then(() => (this.hasEnded = true));
+  }
+
+  get state(): unknown {
+    return this.follower.state.value;
+  }
+
+  /** The times of the datagrams that it knows, in their order: in a fake network those are the numbers of the events. */
+  get datagrams(): number[] {
+    const { data, end } = this.model.packets;
+    return Array.from({ length: end }, (_, number) => data[number * PACKET_FIELDS + 2] as number);
+  }
+
+  async settle(): Promise<void> {
+    await vi.advanceTimersByTimeAsync(5_000);
+  }
+
+  async close(): Promise<void> {
+    this.end.abort();
+    await this.settle();
+  }
+}
+
+const following = async (server: FakeServer, act: (page: Follower) => Promise<void>): Promise<void> => {
+  const page = new Follower(server);
+  try {
+    await act(page);
+  } finally {
+    await page.close();
+  }
+};
+
+function send(server: FakeServer, count: number): void {
+  for (let sent = 0; sent < count; sent++)
+    server.network?.add('a', { case: 'packet', value: { receiver: 'b', kind: 'rumor' } });
+  server.notify();
+}
+
+function setReachable(server: FakeServer, isReachable: boolean): void {
+  server.isReachable = isReachable;
+  server.notify();
+}
+
+describe('a page that follows a network', () => {
+  test('knows each event once, however often its connection is lost', async () => {
+    const steps = fc.array(fc.oneof(fc.constant('lose' as const), fc.nat(8)), { maxLength: 12 });
+    await fc.assert(
+      fc.asyncProperty(steps, async (script) => {
+        const server = new FakeServer();
+        await following(server, async (page) => {
+          for (const step of script) {
+            if (step === 'lose') setReachable(server, false);
+            else send(server, step);
+            await vi.advanceTimersByTimeAsync(step === 'lose' ? 700 : 1);
+            if (step === 'lose') setReachable(server, true);
+          }
+          await page.settle();
+          expect(page.datagrams).toEqual(server.network?.events.map((_, number) => number));
+        });
+      }),
+      { numRuns: 20 },
+    );
+  });
+
+  test('shows that the connection is lost, and goes on when the server is there again', async () => {
+    const server = new FakeServer();
+    await following(server, async (page) => {
+      await page.settle();
+      expect(page.state).toEqual({ kind: 'live' });
+      setReachable(server, false);
+      await page.settle();
+      expect(page.state).toEqual({ kind: 'lost', why: 'refused' });
+      setReachable(server, true);
+      await page.settle();
+      expect(page.state).toEqual({ kind: 'live' });
+    });
+  });
+
+  test('keeps no connection while it is hidden, and has missed nothing when it is seen again', async () => {
+    const server = new FakeServer();
+    await following(server, async (page) => {
+      send(server, 2);
+      await page.settle();
+      page.isSeen.value = false;
+      const { watches } = server;
+      send(server, 3);
+      await page.settle();
+      expect([server.watches, page.datagrams.length, page.state]).toEqual([watches, 2, { kind: 'live' }]);
+      expect(page.model.isWatched).toBe(false);
+      page.isSeen.value = true;
+      await page.settle();
+      expect([page.datagrams, page.model.isWatched]).toEqual([[0, 1, 2, 3, 4], true]);
+    });
+  });
+
+  test('takes a server that does not answer any more for lost', async () => {
+    const server = new FakeServer();
+    await following(server, async (page) => {
+      await page.settle();
+      server.isSilent = true;
+      await vi.advanceTimersByTimeAsync(15_000);
+      expect(page.state).toMatchObject({ kind: 'lost' });
+      server.isSilent = false;
+      server.notify();
+      await page.settle();
+      expect(page.state).toEqual({ kind: 'live' });
+    });
+  });
+
+  test('goes on after events that are no longer kept, and shows how many it missed', async () => {
+    const server = new FakeServer();
+    const network = server.network as FakeNetwork;
+    await following(server, async (page) => {
+      await page.settle();
+      network.nodes = [{ name: 'a', state: NodeState.UP }];
+      network.add('a', { case: 'change', value: NodeChange.ADDED });
+      server.notify();
+      await page.settle();
+      setReachable(server, false);
+      await page.settle();
+      network.nodes = [{ name: 'a', state: NodeState.DOWN }];
+      network.add('a', { case: 'change', value: NodeChange.CRASHED });
+      send(server, 10);
+      network.oldest = 5;
+      setReachable(server, true);
+      await page.settle();
+      expect(page.datagrams).toEqual([5, 6, 7, 8, 9, 10, 11]);
+      expect([0, 11].map((time) => page.model.changes.at(time).states)).toEqual([['up'], ['down']]);
+      send(server, 5);
+      network.oldest = 15; // before the page has read the others
+      await page.settle();
+      expect([page.datagrams.slice(-2), page.model.missed.value]).toEqual([[15, 16], 3]);
+    });
+  });
+
+  test('shows that the network was deleted, and that another one has its name', async () => {
+    const server = new FakeServer();
+    await following(server, async (page) => {
+      await page.settle();
+      server.network = undefined;
+      server.notify();
+      await page.settle();
+      expect(page.state).toEqual({ kind: 'ended', why: 'there is no network net' });
+      server.network = new FakeNetwork('second');
+      send(server, 3);
+      await page.settle();
+      expect([page.state, page.datagrams]).toEqual([{ kind: 'replaced' }, []]);
+    });
+  });
+
+  test('knows all nodes and links, however many the server lists at a time', async () => {
+    const server = new FakeServer();
+    const names = Array.from({ length: 7 }, (_, node) => `n${node}`);
+    Object.assign(server.network as FakeNetwork, {
+      nodes: names.map((name) => ({ name, state: NodeState.UP })),
+      links: names.map((a, node) => ({ a, b: names[(node + 1) % names.length] })),
+    });
+    await following(server, async (page) => {
+      await page.settle();
+      const { states, links } = page.model.changes;
+      expect([states, links.size]).toEqual([names.map(() => 'up'), names.length]);
+    });
+  });
+
+  test('ends with the page', async () => {
+    const page = new Follower(new FakeServer());
+    await page.settle();
+    expect(page.hasEnded).toBe(false);
+    await page.close();
+    expect(page.hasEnded).toBe(true);
+  });
+});

@@ -1,0 +1,215 @@
+import fc from 'fast-check';
+import { describe, expect, test } from 'vitest';
+import {
+  type Change,
+  ChangeHistory,
+  linkKey,
+  type NodeChange,
+  type NodeState,
+  type Shape,
+} from '../../../src/web/network/model/changes.js';
+import {
+  PACKET_COLOURS,
+  PACKET_FIELDS,
+  type Packet,
+  PacketHistory,
+  type Range,
+} from '../../../src/web/network/model/packet-history.js';
+
+const NODES = 4;
+const NEXT: Readonly<Record<NodeState, Readonly<Partial<Record<NodeChange, NodeState>>>>> = {
+  gone: { added: 'up' },
+  up: { paused: 'paused', crashed: 'down', removed: 'gone' },
+  paused: { resumed: 'up', crashed: 'down', removed: 'gone' },
+  down: { restarted: 'up', reborn: 'up', removed: 'gone' },
+};
+
+/** A network that only goes forward: the plain meaning of each change. */
+class Replay {
+  private shape = { states: Array<NodeState>(NODES).fill('gone'), links: new Set<string>(), faults: new Set<string>() };
+
+  copy(): Shape {
+    return structuredClone(this.shape);
+  }
+
+  /** Does one of the changes that are possible now. */
+  step(at: number, dice: number): Change {
+    const { states, links, faults } = this.shape;
+    const [node, other] = [dice % NODES, (dice + 1) % NODES];
+    if (dice % 3 === 0) {
+      const isUp = toggle(links, linkKey(node, other));
+      return dice % 2 === 0
+        ? { kind: 'link', at, a: node, b: other, isUp }
+        : { kind: 'link', at, a: other, b: node, isUp };
+    }
+    if (dice % 3 === 1) return { kind: 'fault', at, id: `f${node}`, isInForce: toggle(faults, `f${node}`) };
+    const possible = Object.entries(NEXT[states[node] as NodeState]) as [NodeChange, NodeState][];
+    const [change, after] = possible[dice % possible.length] as [NodeChange, NodeState];
+    states[node] = after;
+    return { kind: 'node', at, node, change };
+  }
+}
+
+/** Whether the key is in it afterwards. */
+function toggle(members: Set<string>, key: string): boolean {
+  if (members.delete(key)) return false;
+  members.add(key);
+  return true;
+}
+
+interface Run {
+  readonly changes: readonly Change[];
+  /** Before each change, and after the last. */
+  readonly shapes: readonly Shape[];
+}
+
+/** One change each 10 ms. */
+const runs = fc.array(fc.nat(), { maxLength: 60 }).map((dice): Run => {
+  const replay = new Replay();
+  const shapes = [replay.copy()];
+  const changes = dice.map((number, index) => {
+    const change = replay.step(index * 10, number);
+    shapes.push(replay.copy());
+    return change;
+  });
+  return { changes, shapes };
+});
+
+/** Compares every time at which something was known with the replay from the start. */
+function expectShapes(history: ChangeHistory, { shapes }: Run, except: (index: number) => boolean = () => false): void {
+  for (const [index, { states, links, faults }] of shapes.entries()) {
+    if (except(index)) continue;
+    const shown = history.at(index * 10 - 5);
+    expect({ ...shown, states: Array.from({ length: NODES }, (_, node) => shown.states[node] ?? 'gone') }).toEqual({
+      states,
+      links,
+      faults,
+    });
+  }
+}
+
+describe('the shape at a time is that of a replay from the start', () => {
+  test('when every change was seen', () => {
+    fc.assert(
+      fc.property(runs, (run) => {
+        const history = new ChangeHistory();
+        for (const change of run.changes) history.add(change);
+        expectShapes(history, run);
+      }),
+    );
+  });
+
+  test('when the server described the present before its past came', () => {
+    fc.assert(
+      fc.property(runs, fc.nat(), (run, dice) => {
+        const history = new ChangeHistory();
+        const described = dice % run.shapes.length;
+        history.setPresent(described * 10 - 5, run.shapes[described] as Shape);
+        for (const change of run.changes) history.add(change);
+        expectShapes(history, run);
+      }),
+    );
+  });
+
+  test('before and after changes that were missed', () => {
+    fc.assert(
+      fc.property(runs, fc.nat(), fc.nat(), (run, one, other) => {
+        const [first, end] = [one % run.shapes.length, other % run.shapes.length].toSorted((a, b) => a - b) as [
+          number,
+          number,
+        ];
+        const history = new ChangeHistory();
+        for (const change of run.changes.slice(0, first)) history.add(change);
+        history.addGap(first * 10 - 5);
+        history.setPresent(end * 10 - 5, run.shapes[end] as Shape);
+        for (const change of run.changes.slice(end)) history.add(change);
+        expectShapes(history, run, (index) => index > first && index < end);
+      }),
+    );
+  });
+});
+
+test('the present does not change when its past comes', () => {
+  const history = new ChangeHistory();
+  history.setPresent(100, { states: ['up'], links: new Set(['0 1']), faults: new Set() });
+  history.add({ kind: 'node', at: 10, node: 0, change: 'crashed' });
+  history.add({ kind: 'link', at: 20, a: 0, b: 1, isUp: false });
+  expect([history.states, history.links]).toEqual([['up'], new Set(['0 1'])]);
+});
+
+test('the newest changes are kept', () => {
+  const history = new ChangeHistory();
+  for (let at = 0; at < 50_000; at++) history.add({ kind: 'link', at, a: 0, b: 1, isUp: at % 2 === 0 });
+  expect(history.changes.length).toBeLessThanOrEqual(20_000);
+  expect(history.at(49_998).links.size).toBe(1);
+  expect(history.at(49_997).links.size).toBe(0);
+});
+
+/** More than are kept. */
+const MANY = 300_000;
+
+const packet = (at: number, more: Partial<Packet> = {}): Packet => ({
+  from: 0,
+  to: 1,
+  at,
+  duration: 10,
+  colour: 'rumor',
+  isLost: false,
+  ...more,
+});
+
+/** The times of sending in some places. */
+function timesIn({ data, epoch }: PacketHistory, ranges: readonly Range[]): number[] {
+  return ranges.flatMap(({ first, count }) =>
+    Array.from({ length: count }, (_, index) => (data[(first + index) * PACKET_FIELDS + 2] as number) + epoch),
+  );
+}
+
+function fill(count: number, period: number, more: Partial<Packet> = {}): PacketHistory {
+  const history = new PacketHistory();
+  for (let number = 0; number < count; number++) history.add(packet(number * period, more));
+  return history;
+}
+
+describe('the datagrams under way at a time', () => {
+  test('are found, with none that was sent later', () => {
+    expect(timesIn(fill(100, 1), fill(100, 1).underWay(50, 0))).toEqual([40, 41, 42, 43, 44, 45, 46, 47, 48, 49]);
+  });
+
+  test('are found where the ring begins anew between them', () => {
+    const history = fill(MANY, 1);
+    const [wrap] = [history.data.length / PACKET_FIELDS];
+    const begin = Math.floor(MANY / wrap) * wrap;
+    expect(history.underWay(begin + 5, 0)).toHaveLength(2);
+    expect(timesIn(history, history.underWay(begin + 5, 0))).toEqual(
+      Array.from({ length: 10 }, (_, index) => begin - 5 + index),
+    );
+  });
+
+  test('are shown for the shortest time at least', () => {
+    const history = fill(100, 1, { duration: 0 });
+    expect(timesIn(history, history.underWay(50, 3))).toEqual([47, 48, 49]);
+  });
+
+  test('are none before the oldest that is kept', () => {
+    expect(fill(MANY, 1).underWay(1_000, 0)).toEqual([]);
+  });
+});
+
+test('after a day the times of the last half hour are exact to half a ms', () => {
+  const period = 288;
+  const history = fill(MANY, period);
+  const late = history.end - 1_800_000 / period;
+  const errors = timesIn(history, history.toRanges(late, history.end)).map((time, index) =>
+    Math.abs(time - (late + index) * period),
+  );
+  expect(Math.max(...errors)).toBeLessThanOrEqual(0.5);
+});
+
+test('a lost datagram and its colour are one number for the graphics card', () => {
+  const history = new PacketHistory();
+  history.add(packet(0, { colour: 'file' }));
+  history.add(packet(0, { colour: 'file', isLost: true }));
+  const file = PACKET_COLOURS.indexOf('file');
+  expect([history.data[4], history.data[PACKET_FIELDS + 4]]).toEqual([file, file + PACKET_COLOURS.length]);
+});

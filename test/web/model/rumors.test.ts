@@ -1,0 +1,128 @@
+import { create } from '@bufbuild/protobuf';
+import { describe, expect, test } from 'vitest';
+import {
+  NetworkEventSchema,
+  NetworkRumorSchema,
+  NodeChange,
+} from '../../../src/gen/web/peerster/v1alpha/network_pb.js';
+import { type NodeState, NodeTable } from '../../../src/web/network/model/changes.js';
+import { NetworkModel } from '../../../src/web/network/model/network-model.js';
+import { MOST_RUMORS, RumorRecord, RumorRecords, rumorKey } from '../../../src/web/network/model/rumors.js';
+import { coverageOf, describeCoverage } from '../../../src/web/network/spread-panel.js';
+
+const [A, B, C, D] = [0, 1, 2, 3];
+const UP: readonly NodeState[] = ['up', 'up', 'up', 'up', 'down'];
+
+/** From A to B and C, from B to D; E lacks it. */
+function spread(): RumorRecord {
+  const rumor = new RumorRecord('A', 1);
+  rumor.arrive(A, 1_000, -1);
+  rumor.arrive(B, 1_010, A);
+  rumor.arrive(C, 1_040, A);
+  rumor.arrive(D, 1_020, B);
+  return rumor;
+}
+
+describe('how far a rumor has come', () => {
+  test('is the number of nodes that are up and hold it, at any time', () => {
+    const rumor = spread();
+    expect([999, 1_000, 1_019, 1_020, 1_040].map((at) => rumor.countHolders(UP, at))).toEqual([0, 1, 2, 3, 4]);
+    expect(rumor.countHolders(['up', 'down', 'paused'])).toBe(1);
+  });
+
+  test('does not count a node that has lost its memory, until it has the rumor again', () => {
+    const rumor = spread();
+    rumor.forget(B, 2_000);
+    expect(rumor.countHolders(UP)).toBe(3);
+    rumor.arrive(B, 2_050, C);
+    expect(rumor.countHolders(UP)).toBe(4);
+    expect([1_020, 1_999, 2_000, 2_049, 2_050].map((at) => rumor.isHeldBy(B, at))).toEqual([
+      true,
+      true,
+      false,
+      false,
+      true,
+    ]);
+  });
+
+  test('does not count a node that was restarted without its memory', () => {
+    const model = new NetworkModel();
+    const happened = [
+      { case: 'accepted' as const, value: { origin: 'A', id: 1 } },
+      { case: 'change' as const, value: NodeChange.CRASHED },
+      { case: 'change' as const, value: NodeChange.REBORN },
+    ];
+    for (const what of happened) model.add(create(NetworkEventSchema, { node: 'A', what }));
+    expect(model.rumors.newest.map((rumor) => rumor.isHeldBy(0))).toEqual([false]);
+  });
+
+  test('is what the server counted where arrivals are not known', () => {
+    const [rumors, nodes] = [new RumorRecords(), new NodeTable()];
+    const rumor = rumors.setSummary(toSummary('A', 1, { holders: 7 }), nodes);
+    rumors.accept(rumor, 1, 500, 0);
+    expect(rumor.countHolders(UP)).toBe(7);
+    expect(rumors.hasUnread).toBe(true);
+  });
+});
+
+describe('the rumors of a network', () => {
+  test('are listed by publication, whatever was heard first', () => {
+    const rumors = new RumorRecords();
+    rumors.accept({ origin: 'B', id: 1 }, 1, 300, -1);
+    rumors.accept({ origin: 'A', id: 1 }, 0, 100, -1);
+    rumors.accept({ origin: 'A', id: 2 }, 0, 200, -1);
+    expect(rumors.newest.map(({ origin, id }) => `${origin}${id}`)).toEqual(['B1', 'A2', 'A1']);
+    expect([50, 100, 250].map((time) => rumors.newestAt(time)?.id)).toEqual([undefined, 1, 2]);
+  });
+
+  test('are the newest so many, and the chosen one', () => {
+    const rumors = new RumorRecords();
+    rumors.kept = rumorKey('A', 1);
+    for (let id = 1; id <= MOST_RUMORS + 10; id++) rumors.accept({ origin: 'A', id }, 0, id, -1);
+    const ids = rumors.newest.map(({ id }) => id);
+    expect(ids).toHaveLength(MOST_RUMORS);
+    expect(ids.slice(-2)).toEqual([12, 1]);
+  });
+
+  test('keep a text that the server does not know any more', () => {
+    const [rumors, nodes] = [new RumorRecords(), new NodeTable()];
+    rumors.setSummary(toSummary('A', 1, { text: 'hello' }), nodes);
+    expect(rumors.setSummary(toSummary('A', 1, {}), nodes).text).toBe('hello');
+  });
+});
+
+function toSummary(origin: string, id: number, more: { readonly holders?: number; readonly text?: string }) {
+  return create(NetworkRumorSchema, { origin, id, node: origin, ...more });
+}
+
+describe('the coverage of a rumor', () => {
+  test('is the share of the nodes that are up, step by step', () => {
+    expect(coverageOf(spread(), UP)).toEqual({
+      nodes: 4,
+      others: 1,
+      arrivals: { times: [0, 10, 20, 40], mean: [0.25, 0.5, 0.75, 1] },
+      bound: undefined,
+    });
+  });
+
+  test('stands beside its bound, which also has nodes that the rumor has not reached', () => {
+    const rumor = spread();
+    rumor.earliest = Float64Array.of(1_000, 1_005, 1_005, 1_010, 1_015);
+    const coverage = coverageOf(rumor, ['up', 'up', 'up', 'up', 'up']);
+    expect(coverage.bound).toEqual({ times: [0, 5, 5, 10, 15], mean: [0.2, 0.4, 0.6, 0.8, 1] });
+    expect(coverage.arrivals.mean.at(-1)).toBe(0.8);
+    expect(describeCoverage(coverage, 12)).toBe(
+      '2 of 5 nodes have it 12 ms after its publication. Without faults it could have reached 4.',
+    );
+  });
+
+  test('is described at any time, in the past too', () => {
+    const rumor = spread();
+    rumor.earliest = Float64Array.of(1_000, 1_005, 1_005, 1_010);
+    const coverage = coverageOf(rumor, UP);
+    expect(describeCoverage(coverage, -1)).toBe('Not published yet at this time.');
+    expect(describeCoverage(coverage, 3_000)).toBe(
+      'All 4 nodes that are up have it. The last one got it after 40 ms. Without faults it takes 10 ms at least.',
+    );
+  });
+});

@@ -1,0 +1,179 @@
+import { describe, expect, test } from 'vitest';
+import { describeHappening, happeningsAround, happeningsOf } from '../../../src/web/network/happenings.js';
+import { NetworkModel } from '../../../src/web/network/model/network-model.js';
+import { Playback } from '../../../src/web/network/model/playback.js';
+
+const FRAME = 16;
+
+/** Lets real time pass frame by frame, and returns the shown time after each one. */
+function play(playback: Playback, ms: number): number[] {
+  return Array.from({ length: Math.round(ms / FRAME) }, () => {
+    playback.pass(FRAME);
+    return playback.shown.value;
+  });
+}
+
+function stepsOf(times: readonly number[]): number[] {
+  return times.slice(1).map((time, at) => time - (times[at] as number));
+}
+
+describe('the shown time of a network', () => {
+  test('passes steadily between reports, also where nothing happens and the reports are late', () => {
+    const playback = new Playback();
+    const delays = [0, 90, 20, 140, 60, 0, 110, 30];
+    const times = delays.flatMap((delay, second) => {
+      playback.onTime(5_000 + second * 500 - delay, 1);
+      return play(playback, 500);
+    });
+    for (const step of stepsOf(times)) {
+      expect(step).toBeGreaterThan(FRAME / 2);
+      expect(step).toBeLessThan(FRAME * 1.5);
+    }
+  });
+
+  test('is a little behind the network, so that events come before they are shown', () => {
+    const playback = new Playback();
+    for (let now = 0; now < 5_000; now += 500) {
+      playback.onTime(now, 1);
+      play(playback, 500);
+    }
+    expect(playback.end - playback.shown.value).toBeGreaterThan(100);
+    expect(playback.end - playback.shown.value).toBeLessThan(200);
+  });
+
+  test('passes at the speed of the network', () => {
+    const playback = new Playback();
+    playback.onTime(0, 10);
+    expect(play(playback, 1_000).at(-1)).toBeGreaterThan(8_000);
+  });
+
+  test('stands still where the network is not heard of any more, and goes on with it', () => {
+    const playback = new Playback();
+    playback.onTime(1_000, 1);
+    const silent = play(playback, 10_000);
+    expect(silent.at(-1)).toBeLessThanOrEqual(3_000);
+    playback.onTime(60_000, 1);
+    expect(play(playback, 100).at(-1)).toBeGreaterThan(59_000);
+  });
+
+  test('shows the last step of a network that stands still from its beginning to its end, however short it was', () => {
+    for (const length of [10, 3_600_000]) {
+      const playback = new Playback();
+      playback.onTime(1_000, 0);
+      expect(play(playback, 500).at(-1)).toBe(1_000);
+      playback.onTime(1_000 + length, 0);
+      const times = play(playback, 2_000);
+      expect(times[Math.round(750 / FRAME)]).toBeCloseTo(1_000 + length / 2, -Math.log10(length));
+      expect(times.at(-1)).toBe(1_000 + length);
+    }
+  });
+
+  test('begins with the present, not with the creation of the network', () => {
+    const playback = new Playback();
+    playback.onTime(100_000, 0);
+    expect(playback.shown.value).toBe(100_000);
+  });
+});
+
+describe('the past', () => {
+  function started(): Playback {
+    const playback = new Playback();
+    playback.onTime(10_000, 0);
+    return playback;
+  }
+
+  test('a time that is looked for is shown until the picture is let go on', () => {
+    const playback = started();
+    playback.seek(4_000);
+    play(playback, 500);
+    expect(playback.shown.value).toBe(4_000);
+    playback.toggle();
+    play(playback, 160);
+    expect(playback.shown.value).toBe(4_160);
+  });
+
+  test('it passes at the chosen speed, and ends in the present', () => {
+    const playback = started();
+    playback.playFrom(9_000, 0.5);
+    play(playback, 160);
+    expect(playback.shown.value).toBe(9_080);
+    play(playback, 2_000);
+    expect([playback.isLive.value, playback.shown.value]).toEqual([true, 10_000]);
+  });
+
+  test('a time after the present is the present, one before the beginning the beginning', () => {
+    const playback = started();
+    playback.seek(-5);
+    expect(playback.shown.value).toBe(0);
+    playback.seek(10_001);
+    expect([playback.isLive.value, playback.shown.value]).toEqual([true, 10_000]);
+  });
+
+  test('a live picture that is stopped stays where it is while the network goes on', () => {
+    const playback = started();
+    playback.toggle();
+    playback.onTime(20_000, 0);
+    play(playback, 500);
+    expect([playback.isLive.value, playback.shown.value]).toEqual([false, 10_000]);
+  });
+});
+
+/** A publishes at 100 ms; n0 to n7 crash from 200 on, n0 comes back at 400; A publishes again at 1000. */
+function played(): NetworkModel {
+  const model = new NetworkModel();
+  const nodes = Array.from({ length: 8 }, (_, node) => model.nodes.intern(`n${node}`));
+  model.rumors.accept({ origin: 'A', id: 1 }, 0, 100, -1);
+  for (const node of nodes) model.changes.add({ kind: 'node', at: 200 + node, node, change: 'crashed' });
+  model.changes.add({ kind: 'node', at: 400, node: 0, change: 'reborn' });
+  model.rumors.accept({ origin: 'A', id: 2 }, 0, 1_000, -1);
+  return model;
+}
+
+test('nodes are shown as they were at the time that is looked at', () => {
+  const model = new NetworkModel();
+  model.playback.onTime(1_000, 0);
+  model.changes.add({ kind: 'node', at: 100, node: 0, change: 'added' });
+  model.changes.add({ kind: 'node', at: 500, node: 0, change: 'crashed' });
+  model.playback.seek(300);
+  expect(model.drawnShape.states).toEqual(['up']);
+  model.playback.goLive();
+  expect(model.drawnShape.states).toEqual(['down']);
+});
+
+describe('what happened to a network', () => {
+  test('is listed newest first, in sentences, and what came together is one event', () => {
+    const model = played();
+    expect([...happeningsOf(model)].map((happening) => [happening.at, describeHappening(happening, model)])).toEqual([
+      [1_000, 'A published message 2'],
+      [400, 'n0 came back and knows nothing'],
+      [200, 'n0, n1, n2, n3, n4 and 3 more crashed'],
+      [100, 'A published message 1'],
+    ]);
+  });
+
+  test('a long message is quoted in part', () => {
+    const model = played();
+    for (const rumor of model.rumors.newest) rumor.text = 'word '.repeat(100);
+    const [newest] = happeningsOf(model);
+    expect(newest && describeHappening(newest, model)).toMatch(/^A published “word .{60,80}…”$/);
+  });
+
+  test('links and faults are named by what they are', () => {
+    const model = new NetworkModel();
+    const [a, b] = [model.nodes.intern('A'), model.nodes.intern('B')];
+    model.changes.add({ kind: 'link', at: 1, a, b, isUp: false });
+    model.changes.add({ kind: 'fault', at: 2, id: 'f', isInForce: true });
+    expect([...happeningsOf(model)].map((happening) => describeHappening(happening, model))).toEqual([
+      'a fault began',
+      'A and B are linked no more',
+    ]);
+  });
+
+  test('its neighbours in time are found from any time, also from its own', () => {
+    const model = played();
+    expect(happeningsAround(model, 300)).toEqual({ before: 207, after: 400 });
+    expect(happeningsAround(model, 400)).toEqual({ before: 207, after: 1_000 });
+    expect(happeningsAround(model, 5_000)).toEqual({ before: 1_000, after: Infinity });
+    expect(happeningsAround(model, 50)).toEqual({ before: 0, after: 100 });
+  });
+});

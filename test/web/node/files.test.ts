@@ -1,0 +1,357 @@
+import { create, type MessageInitShape } from '@bufbuild/protobuf';
+import { Code, ConnectError } from '@connectrpc/connect';
+import { signal } from '@preact/signals';
+import { afterEach, beforeEach, describe, expect, test, vi } from 'vitest';
+import {
+  type NodeFile as ApiFile,
+  type DownloadFileResponse,
+  DownloadFileResponseSchema,
+  NodeFileSchema,
+  SearchEndReason,
+  type SearchFilesResponse,
+  SearchFilesResponseSchema,
+  SearchMatchSchema,
+} from '../../../src/gen/web/peerster/v1/node_pb.js';
+import type { FileTransfer } from '../../../src/web/api/api.js';
+import {
+  addMatch,
+  Downloads,
+  describeHolders,
+  FileSearch,
+  type FollowedDownload,
+  type FoundFile,
+  freeName,
+  isAvailable,
+  isComplete,
+  readKeywords,
+  toFileRows,
+  Uploads,
+} from '../../../src/web/node/files.js';
+import { formatBytes } from '../../../src/web/ui/text.js';
+
+describe('the files of a node', () => {
+  function file(name: string, chunksHeld: number, chunkCount: number): ApiFile {
+    return create(NodeFileSchema, {
+      name,
+      metahash: `hash of ${name}`,
+      chunksHeld: BigInt(chunksHeld),
+      chunkCount: BigInt(chunkCount),
+    });
+  }
+
+  function download(name: string): FollowedDownload {
+    return { name, metahash: `hash of ${name}`, sources: [], state: signal({ kind: 'waiting' as const }) };
+  }
+
+  test('the newest file comes first, each with its download, and downloads of which nothing has come before them', () => {
+    const [partial, coming] = [download('partial'), download('coming')];
+    const rows = toFileRows([file('whole', 2, 2), file('partial', 1, 2)], [coming, partial]);
+    expect(rows.map((row) => [row.name, row.download, isComplete(row)])).toEqual([
+      ['coming', coming, false],
+      ['partial', partial, false],
+      ['whole', undefined, true],
+    ]);
+  });
+
+  function match(node: string, chunks: number[], chunkCount = 3) {
+    return create(SearchMatchSchema, {
+      fileName: `${node}.txt`,
+      metahash: 'm',
+      node,
+      chunks,
+      chunkCount: BigInt(chunkCount),
+    });
+  }
+
+  test('matches of one file are one result with all who have it; a newer match of a node replaces its older one', () => {
+    const files = [match('bob', [1]), match('cid', [1, 2, 3]), match('bob', [1, 2])].reduce(
+      addMatch,
+      [] as readonly FoundFile[],
+    );
+    expect(files).toHaveLength(1);
+    expect(files[0]).toMatchObject({ name: 'bob.txt', chunkCount: 3 });
+    expect(describeHolders(files[0] as FoundFile)).toBe('whole at cid; 2 of 3 chunks at bob');
+  });
+
+  test('a file is available if its holders have all of it together', () => {
+    const [half] = addMatch([], match('bob', [1, 2]));
+    const [whole] = addMatch([half as FoundFile], match('cid', [3]));
+    expect([isAvailable(half as FoundFile), isAvailable(whole as FoundFile)]).toEqual([false, true]);
+  });
+
+  test('keywords are separated by blanks and commas', () => {
+    expect(readKeywords(' holiday,photos  *.png,')).toEqual(['holiday', 'photos', '*.png']);
+    expect(readKeywords(' , ')).toEqual([]);
+  });
+
+  test.each([
+    [0, '0 bytes'],
+    [1_023, '1023 bytes'],
+    [1_024, '1.0 KiB'],
+    [1.5 * 1_024 ** 2, '1.5 MiB'],
+    [5_000 * 1_024 ** 3, '5000.0 GiB'],
+    [0.4, '0 bytes'],
+  ])('%d bytes are %s', (bytes, text) => {
+    expect(formatBytes(bytes)).toBe(text);
+  });
+});
+
+describe('uploads', () => {
+  type Send = FileTransfer['upload'];
+
+  function uploadsWith(upload: Send): Uploads {
+    return new Uploads({ upload }, undefined);
+  }
+
+  function states(uploads: Uploads): readonly string[] {
+    return uploads.all.value.map(({ file, state }) => `${file.name} ${state.value.kind}`);
+  }
+
+  const NONE = new Set<string>();
+
+  test('files are shared one after another, and one that is refused stays with the reason', async () => {
+    let running = 0;
+    const uploads = uploadsWith(async ({ name }) => {
+      expect(++running).toBe(1);
+      await Promise.resolve();
+      running--;
+      if (name === 'empty') throw new ConnectError('empty is empty: there is nothing to share', Code.InvalidArgument);
+    });
+    uploads.add([new File(['1'], 'one'), new File([], 'empty'), new File(['2'], 'two')], NONE);
+    await expect.poll(() => uploads.shared.value).toBe(2);
+    expect(uploads.all.value.map(({ state }) => state.value)).toEqual([
+      { kind: 'failed', why: 'empty is empty: there is nothing to share' },
+    ]);
+  });
+
+  test('a file that is too large is refused before anything is sent', () => {
+    const send = vi.fn<Send>();
+    const huge = new File([], 'huge');
+    Object.defineProperty(huge, 'size', { value: 3 * 1_024 ** 3 });
+    const uploads = uploadsWith(send);
+    uploads.add([huge], NONE);
+    expect(uploads.all.value[0]?.state.value).toMatchObject({
+      kind: 'failed',
+      why: expect.stringContaining('at most 1.0 GiB') as string,
+    });
+    expect(send).not.toHaveBeenCalled();
+  });
+
+  test('a file whose name is taken gets a free one: none is replaced', async () => {
+    const sent: string[] = [];
+    const uploads = uploadsWith(async ({ name }) => void sent.push(name));
+    uploads.add([new File(['a'], 'notes.txt'), new File(['b'], 'notes.txt')], new Set(['notes.txt']));
+    await expect.poll(() => uploads.shared.value).toBe(2);
+    expect(sent).toEqual(['notes (2).txt', 'notes (3).txt']);
+  });
+
+  test('an upload that is cancelled ends, and the next one begins', async () => {
+    const sent: string[] = [];
+    const uploads = uploadsWith(
+      ({ name }, _to, _onProgress, signal) =>
+        new Promise((resolve, reject) => {
+          sent.push(name);
+          if (name === 'second') resolve();
+          else signal?.addEventListener('abort', () => reject(new ConnectError('cancelled', Code.Canceled)));
+        }),
+    );
+    uploads.add([new File(['1'], 'first'), new File(['2'], 'second')], NONE);
+    const [first] = uploads.all.value;
+    if (first !== undefined) uploads.remove(first);
+    await expect.poll(() => uploads.shared.value).toBe(1);
+    expect([sent, states(uploads)]).toEqual([['first', 'second'], []]);
+  });
+
+  test.each([
+    ['new.txt', 'new.txt'],
+    ['notes.txt', 'notes (2).txt'],
+    ['twice.txt', 'twice (3).txt'],
+    ['README', 'README (2)'],
+    ['.profile', '.profile (2)'],
+    ['a.tar.gz', 'a.tar (2).gz'],
+  ])('%s is free as %s', (name, free) => {
+    expect(freeName(name, new Set(['notes.txt', 'twice.txt', 'twice (2).txt', 'README', '.profile', 'a.tar.gz']))).toBe(
+      free,
+    );
+  });
+});
+
+describe('downloads', () => {
+  type EventInit = NonNullable<
+    Exclude<MessageInitShape<typeof DownloadFileResponseSchema>, DownloadFileResponse>['event']
+  >;
+  type Follow = (name: string, signal: AbortSignal) => AsyncGenerator<EventInit>;
+
+  let stop = new AbortController();
+  beforeEach(() => void vi.useFakeTimers());
+  afterEach(() => {
+    vi.useRealTimers();
+    stop.abort();
+    stop = new AbortController();
+  });
+
+  const STARTED: EventInit = { case: 'started', value: {} };
+  const DONE: EventInit = { case: 'file', value: {} };
+
+  function downloadsOf(follow: Follow): {
+    readonly downloads: Downloads;
+    readonly calls: string[];
+    readonly cancelled: string[];
+  } {
+    const [calls, cancelled]: [string[], string[]] = [[], []];
+    const client = {
+      async *downloadFile({ name = '' }: { readonly name?: string }, { signal }: { readonly signal: AbortSignal }) {
+        calls.push(name);
+        for await (const event of follow(name, signal)) yield create(DownloadFileResponseSchema, { event });
+      },
+      cancelDownload: async ({ metahash = '' }: { readonly metahash?: string }) => void cancelled.push(metahash),
+    };
+    return { downloads: new Downloads(client as never, stop.signal), calls, cancelled };
+  }
+
+  function order(name: string) {
+    return { name, metahash: `hash of ${name}`, sources: [] };
+  }
+
+  function states({ all }: Downloads): readonly string[] {
+    return all.value.map(({ name, state }) => `${name} ${state.value.kind}`);
+  }
+
+  /** A gate that opens once. */
+  function gate(): { readonly opened: Promise<void>; readonly open: () => void } {
+    let open = (): void => {};
+    const opened = new Promise<void>((resolve) => (open = resolve));
+    return { opened, open };
+  }
+
+  test('all downloads start at once; the page follows one after another', async () => {
+    const first = gate();
+    const { downloads, calls } = downloadsOf(async function* (name) {
+      yield STARTED;
+      if (name === 'first') await first.opened;
+      yield DONE;
+    });
+    for (const name of ['first', 'second']) downloads.start(order(name));
+    await vi.advanceTimersByTimeAsync(0);
+    expect(calls).toEqual(['first', 'second']);
+    expect(states(downloads)).toEqual(['first running', 'second waiting']);
+    first.open();
+    await vi.advanceTimersByTimeAsync(0);
+    expect(downloads.all.value).toEqual([]);
+    expect(calls).toEqual(['first', 'second', 'second']);
+  });
+
+  test('a download that fails stays with the reason, and goes on when it is started again', async () => {
+    let isKnown = false;
+    const { downloads } = downloadsOf(async function* () {
+      if (!isKnown) throw new ConnectError('nobody is known to have it: search for it first', Code.NotFound);
+      yield DONE;
+    });
+    downloads.start(order('notes'));
+    await vi.advanceTimersByTimeAsync(0);
+    expect(downloads.all.value[0]?.state.value).toEqual({
+      kind: 'stopped',
+      why: 'nobody is known to have it: search for it first',
+    });
+    isKnown = true;
+    downloads.start(order('notes'));
+    await vi.advanceTimersByTimeAsync(0);
+    expect(downloads.all.value).toEqual([]);
+  });
+
+  test('a download is followed again after a lost connection', async () => {
+    let attempts = 0;
+    const { downloads } = downloadsOf(async function* () {
+      yield STARTED;
+      if (++attempts === 1) throw new ConnectError('the server does not answer', Code.Unavailable);
+      yield DONE;
+    });
+    downloads.start(order('notes'));
+    await vi.advanceTimersByTimeAsync(5_000);
+    expect([attempts, downloads.all.value]).toEqual([2, []]);
+  });
+
+  test('a download that waits can be cancelled', async () => {
+    const { downloads, cancelled } = downloadsOf(async function* (name, signal) {
+      yield STARTED;
+      if (name === 'first') await new Promise((resolve) => signal.addEventListener('abort', resolve));
+    });
+    for (const name of ['first', 'second']) downloads.start(order(name));
+    await downloads.cancel(order('second'));
+    expect([cancelled, states(downloads)]).toEqual([['hash of second'], ['first running', 'second stopped']]);
+  });
+});
+
+describe('a search', () => {
+  beforeEach(() => void vi.useFakeTimers());
+  afterEach(() => void vi.useRealTimers());
+
+  type EventInit = NonNullable<
+    Exclude<MessageInitShape<typeof SearchFilesResponseSchema>, SearchFilesResponse>['event']
+  >;
+
+  const STARTED: EventInit = { case: 'started', value: { searchId: 7 } };
+  const ENDED: EventInit = { case: 'ended', value: { reason: SearchEndReason.FOUND } };
+
+  function found(name: string): EventInit {
+    return {
+      case: 'found',
+      value: { fileName: name, metahash: `hash of ${name}`, node: 'bob', chunks: [1], chunkCount: 1n },
+    };
+  }
+
+  /** A search whose calls are answered in turn. `ids`: which search each call asked for; 0: a new one. */
+  function searchWith(calls: (readonly (EventInit | Error)[])[]): {
+    readonly search: FileSearch;
+    readonly ids: number[];
+  } {
+    const ids: number[] = [];
+    const client = {
+      async *searchFiles({ searchId = 0 }: { readonly searchId?: number }) {
+        ids.push(searchId);
+        for (const step of calls.shift() ?? []) {
+          if (step instanceof Error) throw step;
+          yield create(SearchFilesResponseSchema, { event: step });
+        }
+      },
+    };
+    return { search: new FileSearch(client as never, ['notes'], 0), ids };
+  }
+
+  function namesOf({ files }: FileSearch): readonly string[] {
+    return files.value.map(({ name }) => name);
+  }
+
+  test('a search goes on after a lost connection, and shows each match once', async () => {
+    const lost = new ConnectError('the server does not answer', Code.Unavailable);
+    const { search, ids } = searchWith([
+      [STARTED, found('a'), lost],
+      [STARTED, found('a'), found('b'), ENDED],
+    ]);
+    void search.run();
+    await vi.advanceTimersByTimeAsync(1_500);
+    search.leave();
+    expect([search.end.value, ids, namesOf(search)]).toEqual(['finished', [0, 7], ['a', 'b']]);
+  });
+
+  test('answers that come after the end are shown, too', async () => {
+    const { search, ids } = searchWith([
+      [STARTED, found('a'), ENDED],
+      [STARTED, found('a'), found('late'), ENDED],
+    ]);
+    void search.run();
+    await vi.advanceTimersByTimeAsync(5_000);
+    expect([ids, namesOf(search)]).toEqual([
+      [0, 7],
+      ['a', 'late'],
+    ]);
+  });
+
+  test('a search that is refused says why', async () => {
+    const { search } = searchWith([[new ConnectError('64 searches are going on', Code.ResourceExhausted)]]);
+    void search.run();
+    await vi.advanceTimersByTimeAsync(0);
+    expect(search.end.value).toBe('64 searches are going on');
+    search.leave();
+  });
+});

@@ -1,0 +1,38 @@
+import { expect, test } from 'vitest';
+import type { Api } from '../../../src/web/api/api.js';
+import { PeerNames } from '../../../src/web/node/node-session.js';
+
+const LINKS = [
+  { a: 'n1', b: 'n3' },
+  { a: 'n2', b: 'n1' },
+  { a: 'n2', b: 'n3' },
+];
+
+function namesOf(node: string): { readonly names: PeerNames; readonly asked: string[] } {
+  const asked: string[] = [];
+  const api = {
+    networks: { getNetwork: () => Promise.resolve({ links: LINKS }) },
+    node: ({ node: name }: { readonly node: string }) => ({
+      getNode: () => {
+        asked.push(name);
+        return Promise.resolve({ node: { name, gossipAddress: `virtual:${Number(name.slice(1)) - 1}` } });
+      },
+    }),
+  };
+  return { names: new PeerNames(api as unknown as Api, { network: 'net', node }), asked };
+}
+
+test('in virtual time the neighbours have their names', async () => {
+  const { names, asked } = namesOf('n1');
+  expect(names.of('virtual:2')).toBe('virtual:2');
+  names.learn(['virtual:2', 'virtual:1']);
+  await expect.poll(() => names.of('virtual:2')).toBe('n3');
+  names.learn(['virtual:2']);
+  expect([names.of('virtual:1'), asked]).toEqual(['n2', ['n3', 'n2']]);
+});
+
+test('addresses that say something to people stay as they are', () => {
+  const { names, asked } = namesOf('n1');
+  names.learn(['127.0.0.1:5000']);
+  expect([names.of('127.0.0.1:5000'), asked]).toEqual(['127.0.0.1:5000', []]);
+});

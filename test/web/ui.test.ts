@@ -1,0 +1,188 @@
+import { readFileSync } from 'node:fs';
+import { timestampFromMs } from '@bufbuild/protobuf/wkt';
+import fc from 'fast-check';
+import { afterEach, describe, expect, test, vi } from 'vitest';
+import { splitLinks } from '../../src/web/node/messages-panel.js';
+import { linkTo, readRoute } from '../../src/web/route.js';
+import { storedSignal } from '../../src/web/ui/browser.js';
+import { formatAge, formatMoment, readableText, shorten } from '../../src/web/ui/text.js';
+import { stubStorage } from './stub-storage.js';
+
+function links(text: string): readonly string[] {
+  return splitLinks(text).flatMap((part) => (part.isLink ? [part.text] : []));
+}
+
+test.each([
+  ['see https://example.com/a?b=c#d.', ['https://example.com/a?b=c#d']],
+  ['(http://localhost:8080/x) and HTTPS://EXAMPLE.COM', ['http://localhost:8080/x', 'HTTPS://EXAMPLE.COM']],
+  ['javascript:alert(1) data:text/html,x file:///etc/passwd vbscript:x', []],
+  ['xhttps://example.com https:// "https://a.example">', ['https://a.example']],
+  ['https://a.example/\u202egnp.exe', ['https://a.example/']],
+])('the links of "%s"', (text, expected) => {
+  expect(links(text)).toEqual(expected);
+});
+
+test('nothing of a text is lost, and every link is one of the web', () => {
+  const piece = fc.oneof(
+    fc.string(),
+    fc.constantFrom('http://', 'https://a.b', '\n', '語', '\u202e', '\ud800', 'javascript:'),
+  );
+  fc.assert(
+    fc.property(fc.array(piece), (pieces) => {
+      const text = pieces.join('');
+      const parts = splitLinks(text).map((part) => part.text);
+      expect(parts.join('')).toBe(text);
+      for (const link of links(text)) expect(link).toMatch(/^https?:\/\//i);
+    }),
+  );
+});
+
+test('characters that would change a text unseen are written out; lines, tabs and joined emojis stay', () => {
+  expect(readableText('a\u202eb\u0007\x1b[2J')).toBe('a\\u202eb\\u0007\\u001b[2J');
+  expect(readableText('n\u200b1\ufeff')).toBe('n\\u200b1\\ufeff');
+  expect(readableText('two\n\tlines 👩‍🔬\r\n')).toBe('two\n\tlines 👩‍🔬\r\n');
+});
+
+test('a text is shortened between characters, and only where it is too long', () => {
+  expect([shorten('👩👩👩', 3), shorten('👩👩👩👩', 3), shorten('abcd', 3), shorten('', 3)]).toEqual([
+    '👩👩👩',
+    '👩👩👩…',
+    'abc…',
+    '',
+  ]);
+});
+
+const NOW = Date.UTC(2026, 5, 1, 12);
+
+test.each([
+  [500, 'now'],
+  [-3_000, 'now'],
+  [1_000, '1 second ago'],
+  [125_000, '2 minutes ago'],
+  [3 * 3_600_000, '3 hours ago'],
+  [49 * 3_600_000, '2 days ago'],
+])('%d ms ago is %s', (age, text) => {
+  expect(formatAge(timestampFromMs(NOW - age), NOW)).toBe(text);
+});
+
+test('in virtual time the network has its own clock', () => {
+  const time = timestampFromMs(Date.UTC(2000, 0, 1) + 65_300);
+  expect([formatAge(time), formatMoment(time)]).toEqual(['at 1:05.3 min', '1:05.3 min']);
+});
+
+test('the day is said only if it is another one', () => {
+  const now = new Date(2026, 5, 1, 12);
+  const [today, yesterday] = [new Date(2026, 5, 1, 9), new Date(2026, 4, 31, 9)].map((date) =>
+    formatMoment(timestampFromMs(date.getTime()), now),
+  );
+  expect(today).toBe(new Date(2026, 5, 1, 9).toLocaleTimeString());
+  expect(yesterday).toContain(new Date(2026, 4, 31, 9).toLocaleDateString());
+});
+
+describe('a stored value', () => {
+  const readNumber = (kept: unknown): number => (typeof kept === 'number' ? kept : 0);
+
+  afterEach(() => void vi.unstubAllGlobals());
+
+  test('is there again at the next visit', () => {
+    stubStorage();
+    storedSignal('reached', readNumber).value = 3;
+    expect(storedSignal('reached', readNumber).value).toBe(3);
+  });
+
+  test('what is no value of this kind, or no JSON, counts as nothing', () => {
+    stubStorage({ text: '"three"', broken: '{' });
+    expect(storedSignal('text', readNumber).value).toBe(0);
+    expect(storedSignal('broken', readNumber).value).toBe(0);
+  });
+
+  test('a browser that keeps nothing does no harm', () => {
+    vi.stubGlobal('localStorage', undefined);
+    const value = storedSignal('reached', readNumber);
+    value.value = 3;
+    expect(value.value).toBe(3);
+  });
+});
+
+describe('an address', () => {
+  const NONE = { network: undefined, node: undefined, page: undefined };
+
+  test.each([
+    ['', NONE],
+    ['#/', NONE],
+    ['#/net1', { ...NONE, network: 'net1' }],
+    ['#/net1/', { ...NONE, network: 'net1' }],
+    ['#/net1/n%2F3', { ...NONE, network: 'net1', node: 'n/3' }],
+    ['#/100%/n3', { ...NONE, network: '100%', node: 'n3' }],
+    ['#networks', { ...NONE, page: 'networks' }],
+  ])('the address %s leads to its place', (hash, place) => {
+    expect(readRoute(hash)).toEqual(place);
+  });
+
+  test('a link leads to what it was made for, whatever the names are', () => {
+    for (const name of ['n1', 'a/b', '#?%', 'ü 語'])
+      expect([readRoute(linkTo(name)), readRoute(linkTo('net', name))]).toEqual([
+        { ...NONE, network: name },
+        { ...NONE, network: 'net', node: name },
+      ]);
+  });
+});
+
+const css = readFileSync(new URL('../../src/web/ui/page.css', import.meta.url), 'utf8');
+
+/** Colours by name: of the light page first, and those that the dark one changes. */
+const [light = {}, changes = {}] = [...css.matchAll(/:root \{([^}]*)\}/g)].map(
+  ([, block = '']): Record<string, string> =>
+    Object.fromEntries([...block.matchAll(/--([\w-]+): (#[0-9a-f]{6});/g)].map(([, name, colour]) => [name, colour])),
+);
+
+/** What is written on what. */
+const TEXTS = ['text', 'quiet', 'accent', 'bad', 'good', 'source'].flatMap((colour) =>
+  ['ground', 'panel'].map((on) => [colour, on]),
+);
+const ON_BUTTONS = [
+  ['text', 'button'],
+  ['text', 'hover'],
+  ['ground', 'accent'],
+  ['accent', 'tint'],
+  ['text', 'tint'],
+  ['quiet', 'tint'],
+];
+/** What must be told from its ground, without being read. */
+const SHAPES = [
+  ...['edge', 'link', 'node-edge', 'reached', 'source', 'misled', 'down', 'accent'].map((colour) => [colour, 'ground']),
+  ...['rumor', 'status', 'private', 'file', 'search'].map((kind) => [`packet-${kind}`, 'ground']),
+  ['edge', 'panel'],
+  ['reached', 'node'],
+  ['source', 'node'],
+];
+
+/** WCAG 2.2, relative luminance. */
+function luminance(colour: string): number {
+  const [red, green, blue] = [1, 3, 5].map((at) => {
+    const share = Number.parseInt(colour.slice(at, at + 2), 16) / 255;
+    return share <= 0.04045 ? share / 12.92 : ((share + 0.055) / 1.055) ** 2.4;
+  }) as [number, number, number];
+  return 0.2126 * red + 0.7152 * green + 0.0722 * blue;
+}
+
+function contrast(one: string, other: string): number {
+  const [darker, lighter] = [luminance(one), luminance(other)].toSorted((a, b) => a - b) as [number, number];
+  return (lighter + 0.05) / (darker + 0.05);
+}
+
+describe.each([
+  ['light', light],
+  ['dark', { ...light, ...changes }],
+])('on the %s page', (_, colours) => {
+  const contrastOf = ([colour, on]: readonly string[]): number =>
+    contrast(colours[colour as string] as string, colours[on as string] as string);
+
+  test.each([...TEXTS, ...ON_BUTTONS])('%s can be read on %s', (...pair) => {
+    expect(contrastOf(pair)).toBeGreaterThanOrEqual(4.5);
+  });
+
+  test.each(SHAPES)('%s can be seen on %s', (...pair) => {
+    expect(contrastOf(pair)).toBeGreaterThanOrEqual(3);
+  });
+});

@@ -1,0 +1,188 @@
+import { type Client, Code, ConnectError, createClient } from '@connectrpc/connect';
+import { afterEach, describe, expect, test } from 'vitest';
+import type { Method } from '../../src/api/method.js';
+import { ReadFileResponse } from '../../src/gen/peerster/v1/node.js';
+import { NodeService } from '../../src/gen/web/peerster/v1/node_pb.js';
+import { NetworkEngine } from '../../src/gen/web/peerster/v1alpha/network_pb.js';
+import { Api } from '../../src/web/api/api.js';
+import { serveCalls, startEmulator } from '../../src/web/playground/worker/emulator.js';
+import { WorkerTransport } from '../../src/web/playground/worker-transport.js';
+
+const ports: MessagePort[] = [];
+afterEach(() => ports.splice(0).forEach((port) => port.close()));
+
+/** The page's end of a channel, at whose other end `serve` answers, as a worker does. */
+function connect(serve: (port: MessagePort) => void, broken = new AbortController().signal): WorkerTransport {
+  const { port1, port2 } = new MessageChannel();
+  ports.push(port1, port2);
+  serve(port2);
+  port2.start();
+  return new WorkerTransport(port1, broken);
+}
+
+function openApi(): Api {
+  return new Api(connect(startEmulator), undefined);
+}
+
+const FOUR_NODES = { name: 'four', shape: { case: 'topology' as const, value: { name: 'ring', nodes: 4 } } };
+
+describe('the API of the emulator behind messages', () => {
+  test('networks are created and listed, and their nodes called by name', async () => {
+    const api = openApi();
+    await api.networks.createNetwork(FOUR_NODES);
+    expect((await api.networks.listNetworks({})).networks.map(({ name, nodes }) => [name, nodes])).toEqual([
+      ['four', 4],
+    ]);
+    await api.node({ network: 'four', node: 'n2' }).sendMessage({ text: 'hello' });
+    await api.networks.awaitConverged({ network: 'four' });
+    const { messages } = await api.node({ network: 'four', node: 'n4' }).listMessages({});
+    expect(messages.map(({ origin, text }) => [origin, text])).toEqual([['n2', 'hello']]);
+  });
+
+  test('an error has the code, the text and the details that it has over HTTP', async () => {
+    const error = await openApi()
+      .networks.getNetwork({ network: 'nowhere' })
+      .catch((reason: unknown) => reason);
+    expect(error).toBeInstanceOf(ConnectError);
+    const { code, rawMessage, details } = error as ConnectError;
+    expect([code, rawMessage]).toEqual([Code.NotFound, 'there is no network yet; CreateNetwork makes one']);
+    expect(details).toMatchObject([{ type: 'google.rpc.ErrorInfo' }]);
+    expect(new TextDecoder().decode((details[0] as { readonly value: Uint8Array }).value)).toContain('UNKNOWN_NETWORK');
+  });
+
+  test('an engine that needs sockets is refused with what to do', async () => {
+    await expect(openApi().networks.createNetwork({ ...FOUR_NODES, engine: NetworkEngine.LOCAL })).rejects.toThrow(
+      'the engine "local" needs a server: take "emulated" here, or start peerster network serve',
+    );
+  });
+
+  test('a file goes to a node in pieces, and comes back from another one', async () => {
+    const api = openApi();
+    await api.networks.createNetwork(FOUR_NODES);
+    const [first, third] = ['n1', 'n3'].map((node) => api.node({ network: 'four', node })) as [
+      Client<typeof NodeService>,
+      Client<typeof NodeService>,
+    ];
+    async function* pieces() {
+      yield { content: { case: 'name' as const, value: 'poem.txt' } };
+      for (const text of ['Tell all the truth ', 'but tell it slant'])
+        yield { content: { case: 'data' as const, value: new TextEncoder().encode(text) } };
+    }
+    const { file } = await first.shareFile(pieces());
+    for await (const { event } of third.downloadFile({
+      metahash: file?.metahash ?? '',
+      name: 'poem.txt',
+      sources: ['n1'],
+    }))
+      void event;
+    let text = '';
+    for await (const { data } of third.readFile({ metahash: file?.metahash ?? '' }))
+      text += new TextDecoder().decode(data);
+    expect(text).toBe('Tell all the truth but tell it slant');
+  });
+});
+
+test('an upload that is cancelled is not shared', async () => {
+  const api = openApi();
+  await api.networks.createNetwork(FOUR_NODES);
+  const node = api.node({ network: 'four', node: 'n1' });
+  const cancelling = new AbortController();
+  async function* pieces() {
+    yield { content: { case: 'name' as const, value: 'half.txt' } };
+    yield { content: { case: 'data' as const, value: new Uint8Array(10) } };
+    cancelling.abort();
+  }
+  await expect(node.shareFile(pieces(), { signal: cancelling.signal })).rejects.toMatchObject({ code: Code.Canceled });
+  expect((await node.listFiles({})).files).toEqual([]);
+});
+
+/** A method of NodeService that a test answers by itself. */
+function method(name: string, more: Partial<Method>): Method {
+  const call = () => {
+    throw new Error('not called');
+  };
+  return { path: `/peerster.v1.NodeService/${name}`, requestStream: false, responseStream: false, call, ...more };
+}
+
+function clientOf(served: Method): Client<typeof NodeService> {
+  const transport = connect((port) => serveCalls(port, new Map([[served.path, served]])));
+  return createClient(NodeService, transport);
+}
+
+describe('streams behind messages', () => {
+  test('a slow reader holds the source back', async () => {
+    let made = 0;
+    const read = method('ReadFile', {
+      responseStream: true,
+      call: async function* () {
+        for (; made < 100; made++) yield ReadFileResponse.encode({ data: Uint8Array.of(made) }).finish();
+      },
+    });
+    const client = clientOf(read);
+    for await (const { data } of client.readFile({})) expect(made).toBeLessThanOrEqual((data[0] as number) + 1);
+    expect(made).toBe(100);
+  });
+
+  test('a caller who leaves ends the method, and its generator cleans up', async () => {
+    const ended: boolean[] = [];
+    const read = method('ReadFile', {
+      responseStream: true,
+      call: async function* (_, { signal }) {
+        try {
+          for (;;) yield new Uint8Array();
+        } finally {
+          ended.push(signal.aborted);
+        }
+      },
+    });
+    const client = clientOf(read);
+    const leaving = new AbortController();
+    const reading = (async () => {
+      for await (const { data } of client.readFile({}, { signal: leaving.signal }))
+        if (data.length === 0) leaving.abort();
+    })();
+    await expect(reading).rejects.toMatchObject({ code: Code.Canceled });
+    await expect.poll(() => ended).toEqual([true]);
+  });
+
+  test('an error of the requests is what the caller gets', async () => {
+    const share = method('ShareFile', {
+      requestStream: true,
+      call: async function* (requests) {
+        for await (const request of requests as AsyncIterable<Uint8Array>) void request;
+        yield new Uint8Array();
+      },
+    });
+    const client = clientOf(share);
+    async function* unreadable() {
+      yield { content: { case: 'name' as const, value: 'gone.txt' } };
+      throw new Error('the file is gone');
+    }
+    await expect(client.shareFile(unreadable())).rejects.toThrow('the file is gone');
+  });
+
+  test('a call that is not answered in time fails, and its method ends', async () => {
+    let signal: AbortSignal | undefined;
+    const never = method('GetStatus', {
+      call: async function* (_, call) {
+        signal = call.signal;
+        yield await new Promise<never>(() => {});
+      },
+    });
+    const client = clientOf(never);
+    await expect(client.getStatus({}, { timeoutMs: 50 })).rejects.toMatchObject({ code: Code.DeadlineExceeded });
+    await expect.poll(() => signal?.aborted).toBe(true);
+  });
+
+  test('all calls end when the worker breaks, and later ones fail at once', async () => {
+    const broken = new AbortController();
+    const client = createClient(
+      NodeService,
+      connect(() => {}, broken.signal),
+    );
+    const [waiting, reason] = [client.getStatus({}), new ConnectError('the emulator has stopped', Code.Internal)];
+    broken.abort(reason);
+    await expect(waiting).rejects.toBe(reason);
+    await expect(client.getStatus({})).rejects.toBe(reason);
+  });
+});
