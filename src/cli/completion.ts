@@ -147,8 +147,8 @@ const VALUES: Readonly<Record<string, () => Promise<readonly string[]>>> = {
   topology: async () => Object.keys((await import('../testbed/scenario/topology/registry.js')).GENERATORS),
   rule: async () => Object.keys((await import('../core/dissemination/spreading-rules.js')).SPREADING_RULES),
   rules: async () => ['tree,mongering'],
-  level: async () => (await import('../node/logging/logger.js')).LOG_LEVELS,
-  format: async () => (await import('../node/logging/logger.js')).LOG_FORMATS,
+  level: async () => (await import('../node/logging/log-options.js')).LOG_LEVELS,
+  format: async () => (await import('../node/logging/log-options.js')).LOG_FORMATS,
   method: async () => (await import('./call.js')).listMethods().map(({ name }) => name),
 };
 

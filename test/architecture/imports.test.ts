@@ -1,109 +1,163 @@
+// Enforces the dependency rules in ARCHITECTURE.md. Type-only and dynamic imports count as imports. The Go client is
+// not checked here because the Go compiler rejects import cycles.
 import { describe, expect, test } from 'vitest';
-import { type Import, importsOf, sourcesIn } from './sources.js';
+import { type Edge, importsOf, pythonImportsIn, sourcesIn } from './sources.js';
 
-/** The rooms of src from the bottom up: each may import itself and what stands below it, types included. */
-const ROOMS = ['core', 'wire', 'node', 'scenario', 'network', 'checker', 'report', 'experiment', 'cli'];
-/** Generated from proto/, imports nothing. */
-const GENERATED = 'gen';
-const VERSION = 'version.ts';
-/** What the package exports: a node as an object, and the words that a rule of one's own is written in. */
-const PACKAGE = 'index.ts';
+/**
+ * Path prefixes, from the lowest layer to the highest. A module may import itself and the modules of lower layers.
+ * Modules in the same layer may not import each other.
+ */
+type Layers = readonly (readonly string[])[];
 
-/** Inside the core each folder imports only what stands on a lower floor, or itself. */
-const CORE_FLOORS = [
-  /^((protocol|hashing)\/.*|collections\.ts)$/,
-  /^(rumors|peers)\/.*$/,
-  /^(dissemination|unicast|files|search)\/.*$/,
-  /^node\/.*$/,
-  /^node\.ts$/,
+const LAYERS: Layers = [
+  ['src/version.ts'],
+  ['src/core/'],
+  ['src/wire/'],
+  ['src/node/'],
+  ['src/gen/'],
+  ['clients/typescript/'],
+  ['src/api/'],
+  ['src/testbed/'],
+  ['src/coursework/', 'src/web/'],
+  ['src/cli/', 'src/index.ts'],
 ];
-/** On these floors files may import one another: they are words and data, not subsystems. */
-const SHARED_FLOORS = new Set([0, 1]);
 
-const room = (path: string): string => path.split('/')[1] as string;
-const edge = ({ from, to }: Pick<Import, 'from' | 'to'>): string => `${from} imports ${to}`;
-const imports = sourcesIn('src')
-  .filter(({ path }) => room(path) !== 'gen')
-  .flatMap(importsOf);
-const inside = imports.filter(({ to }) => to.startsWith('src/'));
-const outside = imports.filter(({ to }) => !to.startsWith('src/') && !to.startsWith('.'));
+const TESTBED_LAYERS: Layers = [
+  ['scenario/'],
+  ['strategies/', 'supervisor/'],
+  ['engines/'],
+  ['external/', 'recording/'],
+  ['checker/'],
+  ['report/'],
+  ['runner/'],
+  ['server/', 'deploy/'],
+];
 
-function isAllowedRoom({ from, to }: Pick<Import, 'from' | 'to'>): boolean {
-  if (room(from) === PACKAGE || room(to) === VERSION || room(from) === room(to)) return true;
-  const [above, below] = [ROOMS.indexOf(room(from)), ROOMS.indexOf(room(to))];
-  return room(to) === GENERATED ? above >= ROOMS.indexOf('node') : below >= 0 && below < above;
+const CORE_LAYERS: Layers = [
+  ['collections.ts'],
+  ['protocol/'],
+  ['hashing/'],
+  ['peers/'],
+  ['rumors/'],
+  ['dissemination/', 'unicast/', 'files/', 'search/'],
+  ['node/'],
+  ['node.ts'],
+];
+
+/** The only packages that the core and the codec may import. These packages do no I/O and run in browsers. */
+const PURE_PACKAGES = ['@noble/hashes/'];
+
+const imports = [...sourcesIn('src'), ...sourcesIn('clients/typescript')].flatMap(importsOf);
+const isFile = (path: string): boolean => /^(src|clients|test|scripts|bench|studies|examples)\//.test(path);
+const fileImports = imports.filter(({ to }) => isFile(to));
+const packageImports = imports.filter(({ to }) => !isFile(to));
+const format = ({ from, to }: Edge): string => `${from} imports ${to}`;
+
+/** Returns the imports within `directory` that point upward or sideways, or that involve a file in no layer. */
+function findViolations(edges: readonly Edge[], layers: Layers, directory = ''): readonly string[] {
+  const modules = layers.flatMap((names, level) => names.map((name) => ({ prefix: directory + name, level })));
+  const moduleOf = (path: string) => modules.find(({ prefix }) => path.startsWith(prefix));
+  return edges
+    .filter(({ from, to }) => from.startsWith(directory) && to.startsWith(directory))
+    .filter(({ from, to }) => {
+      const [importer, imported] = [moduleOf(from), moduleOf(to)];
+      if (importer === undefined || imported === undefined) return true;
+      return importer !== imported && imported.level >= importer.level;
+    })
+    .map(format);
 }
 
-function floor(path: string): number {
-  return CORE_FLOORS.findIndex((files) => files.test(path.slice('src/core/'.length)));
+/** Returns one cycle for each back edge of a depth-first search. */
+function findCycles(edges: readonly Edge[]): readonly string[] {
+  const visited = new Set<string>();
+  const cycles: string[] = [];
+  function visit(file: string, stack: readonly string[]): void {
+    if (stack.includes(file)) cycles.push([...stack.slice(stack.indexOf(file)), file].join(' -> '));
+    if (visited.has(file)) return;
+    visited.add(file);
+    for (const { from, to } of edges) if (from === file) visit(to, [...stack, file]);
+  }
+  for (const { from } of edges) visit(from, []);
+  return cycles;
 }
 
-function isAllowedInCore({ from, to }: Pick<Import, 'from' | 'to'>): boolean {
-  const [above, below] = [floor(from), floor(to)];
-  if (below !== above) return below < above;
-  return SHARED_FLOORS.has(above) || from.split('/')[2] === to.split('/')[2];
-}
-
-/** All that is loaded with a file, packages included. */
-function loadedWith(file: string): ReadonlySet<string> {
+/** Returns the files and packages that are loaded together with a file. */
+function loadedWith(file: string): readonly string[] {
   const loaded = new Set([file]);
   for (const path of loaded)
     for (const { from, to, typeOnly, isLate } of imports) if (from === path && !typeOnly && !isLate) loaded.add(to);
-  return loaded;
+  return [...loaded];
 }
 
-test('a node loads the libraries for browsers only when one comes', () => {
-  const isForBrowsers = (name: string) => name.startsWith('@connectrpc/');
-  expect([...loadedWith('src/cli/node/command.ts')].filter(isForBrowsers)).toEqual([]);
-  expect([...loadedWith('src/api/gateway/api-handler.ts')].some(isForBrowsers)).toBe(true);
+describe('layers', () => {
+  test('the scan finds imports in the core, in .tsx files and in the TypeScript client', () => {
+    expect(fileImports.map(format)).toEqual(
+      expect.arrayContaining([
+        'src/core/rumors/log.ts imports src/core/protocol/bounds.ts',
+        'src/web/main.tsx imports src/web/app.tsx',
+        'clients/typescript/src/connect.ts imports src/gen/peerster/v1/node.ts',
+      ]),
+    );
+  });
+
+  test('top-level modules import only lower layers', () => {
+    expect(findViolations(fileImports, LAYERS)).toEqual([]);
+  });
+
+  test('testbed modules import only lower layers', () => {
+    expect(findViolations(fileImports, TESTBED_LAYERS, 'src/testbed/')).toEqual([]);
+  });
+
+  test('core modules import only lower layers', () => {
+    expect(findViolations(fileImports, CORE_LAYERS, 'src/core/')).toEqual([]);
+  });
+
+  test('the TypeScript client imports nothing from src except generated code', () => {
+    const clientImports = fileImports.filter(({ from }) => from.startsWith('clients/'));
+    expect(clientImports.filter(({ to }) => !/^(clients|src\/gen)\//.test(to)).map(format)).toEqual([]);
+  });
+
+  test.each([
+    ['upward', 'src/core/node.ts', 'src/wire/codec.ts'],
+    ['sideways', 'src/web/app.tsx', 'src/coursework/grader/pages.ts'],
+    ['out of the layers', 'src/cli/main.ts', 'test/support/seeds.ts'],
+  ])('an import that points %s is reported', (_direction, from, to) => {
+    expect(findViolations([{ from, to }], LAYERS)).toEqual([format({ from, to })]);
+  });
 });
 
-describe('imports go one way', () => {
-  test('the imports of the sources were read at all', () => {
-    expect(inside.length).toBeGreaterThan(50);
-    expect(inside.map(edge)).toContain('src/core/rumors/log.ts imports src/core/protocol/bounds.ts');
+describe('import cycles', () => {
+  test('src and the TypeScript client have no import cycle', () => {
+    expect(findCycles(fileImports)).toEqual([]);
   });
 
-  test('every room of src is known here', () => {
-    const known = [...ROOMS, PACKAGE, VERSION];
-    expect([...new Set(inside.map(({ from }) => room(from)))].filter((name) => !known.includes(name))).toEqual([]);
+  test('the Python packages have no import cycle', () => {
+    const edges = pythonImportsIn('clients/python/src');
+    expect(edges.length).toBeGreaterThan(100);
+    expect(findCycles(edges)).toEqual([]);
   });
 
-  test('no room imports one that stands above it', () => {
-    expect(inside.filter((one) => !isAllowedRoom(one)).map(edge)).toEqual([]);
+  test('a cycle is reported with its files', () => {
+    const edges = ['ab', 'bc', 'cb'].map(([from = '', to = '']) => ({ from, to }));
+    expect(findCycles(edges)).toEqual(['b -> c -> b']);
+  });
+});
+
+describe('package imports', () => {
+  test('the core and the codec import no Node.js module and only pure packages', () => {
+    const found = packageImports.filter(({ from }) => /^src\/(core|wire)\//.test(from));
+    expect(found.filter(({ to }) => !PURE_PACKAGES.some((name) => to.startsWith(name))).map(format)).toEqual([]);
   });
 
-  test('inside the core: node → subsystems → data → vocabulary, and no subsystem imports another', () => {
-    const core = inside.filter(({ from, to }) => room(from) === 'core' && room(to) === 'core');
-    expect(core.filter(({ from }) => floor(from) < 0).map(({ from }) => from)).toEqual([]);
-    expect(core.filter((one) => !isAllowedInCore(one)).map(edge)).toEqual([]);
+  test('scenarios import no sockets, processes or servers', () => {
+    const found = packageImports.filter(({ from }) => from.startsWith('src/testbed/scenario/'));
+    const forbidden = ['node:dgram', 'node:child_process', 'nice-grpc'];
+    expect(found.filter(({ to }) => forbidden.includes(to)).map(format)).toEqual([]);
   });
 
-  test('core and wire import no package and nothing of Node', () => {
-    expect(outside.filter(({ from }) => room(from) === 'core' || room(from) === 'wire').map(edge)).toEqual([]);
-  });
-
-  test('the scenario is plain data: it knows no sockets and no servers', () => {
-    const machines = ['node:dgram', 'node:child_process', 'nice-grpc'];
-    expect(outside.filter(({ from, to }) => room(from) === 'scenario' && machines.includes(to)).map(edge)).toEqual([]);
-  });
-
-  // The page is made with the program that serves it, and shares what runs in a browser.
-  test('clients but the page import nothing of src but generated code: they know a node only by its API', () => {
-    const clients = sourcesIn('clients')
-      .flatMap(importsOf)
-      .filter(({ from }) => !from.startsWith('src/web/'));
-    expect(clients.filter(({ to }) => to.startsWith('src/') && !to.startsWith('src/gen/')).map(edge)).toEqual([]);
-  });
-
-  test('a forbidden edge would be seen', () => {
-    expect(isAllowedRoom({ from: 'src/core/node.ts', to: 'src/wire/codec.ts' })).toBe(false);
-    expect(
-      isAllowedRoom({ from: 'src/testbed/scenario/checks/scenario.ts', to: 'src/testbed/engines/engine.ts' }),
-    ).toBe(false);
-    expect(isAllowedInCore({ from: 'src/core/rumors/rumors.ts', to: 'src/core/dissemination/session.ts' })).toBe(false);
-    expect(
-      isAllowedInCore({ from: 'src/core/unicast/routing-table.ts', to: 'src/core/dissemination/session.ts' }),
-    ).toBe(false);
+  test('a node loads the HTTP gateway libraries lazily', () => {
+    const isGatewayLibrary = (name: string) => name.startsWith('@connectrpc/');
+    expect(loadedWith('src/cli/node/command.ts').filter(isGatewayLibrary)).toEqual([]);
+    expect(loadedWith('src/api/gateway/api-handler.ts').some(isGatewayLibrary)).toBe(true);
   });
 });

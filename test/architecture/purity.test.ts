@@ -19,7 +19,8 @@ const PURE = [
   .concat(sourcesIn('src/testbed/engines').filter(({ path }) => path.endsWith('/digest.ts')))
   // The emulator plays the log on disk; these belong to a real one.
   .concat(sourcesIn('src/node/storage/log').filter(({ path }) => !/\/(backup|folder-disk|compact-log)\.ts$/.test(path)))
-  .filter(({ path }) => !path.endsWith('.d.ts'));
+  // program-nodes.ts connects external programs to the emulator.
+  .filter(({ path }) => !/\/(program-nodes\.ts|.*\.d\.ts)$/.test(path));
 
 /** What would tie the protocol to a clock, to dice, to a machine or to a turn of somebody's event loop. */
 const FORBIDDEN =

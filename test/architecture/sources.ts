@@ -1,5 +1,5 @@
-import { readdirSync, readFileSync } from 'node:fs';
-import { dirname, join, relative } from 'node:path';
+import { existsSync, readdirSync, readFileSync } from 'node:fs';
+import { dirname, join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 
 export const ROOT = fileURLToPath(new URL('../..', import.meta.url));
@@ -12,19 +12,22 @@ export interface Source {
   readonly code: string;
 }
 
-export interface Import {
+export interface Edge {
   readonly from: string;
-  /** As written where it is a package; from the root of the repository where it is a file. */
+  /** A package name as written, or a file path relative to the repository root. */
   readonly to: string;
+}
+
+export interface Import extends Edge {
   readonly typeOnly: boolean;
   /** By `import()`: it is loaded when the program comes there. */
   readonly isLate: boolean;
 }
 
-/** Every TypeScript source below a folder. */
+/** Returns every .ts and .tsx file below a directory. */
 export function sourcesIn(folder: string): readonly Source[] {
   return readdirSync(join(ROOT, folder), { recursive: true, encoding: 'utf8' })
-    .filter((name) => name.endsWith('.ts') && !name.includes('node_modules'))
+    .filter((name) => /\.tsx?$/.test(name) && !name.includes('node_modules'))
     .sort()
     .map((name) => {
       const text = readFileSync(join(ROOT, folder, name), 'utf8');
@@ -44,8 +47,28 @@ export function importsOf({ path, text }: Source): readonly Import[] {
   }));
 }
 
+/** Returns the imports between the Python modules below a directory, including those under `if TYPE_CHECKING`. */
+export function pythonImportsIn(directory: string): readonly Edge[] {
+  const modules = readdirSync(join(ROOT, directory), { recursive: true, encoding: 'utf8' })
+    .filter((name) => name.endsWith('.py'))
+    .map((name) => join(directory, name));
+  const findModule = (path: string) => modules.find((file) => file === `${path}.py` || file === `${path}/__init__.py`);
+  const statement = /^ *(?:from (\.?)([\w.]*) import (\w+)|import ([\w.]+))/gm;
+  return modules.flatMap((from) => {
+    const code = readFileSync(join(ROOT, from), 'utf8').replace(/""".*?"""/gs, '');
+    return [...code.matchAll(statement)].flatMap(([, dot, source, name = '', whole = '']) => {
+      const path = join(dot ? dirname(from) : directory, ...(source ?? whole).split('.'));
+      // `from package import name` imports a submodule if one has that name.
+      const to = findModule(join(path, name)) ?? findModule(path);
+      return to === undefined ? [] : [{ from, to }];
+    });
+  });
+}
+
 function resolve(from: string, to: string): string {
-  return to.startsWith('.') ? relative(ROOT, join(ROOT, dirname(from), to)).replace(/\.js$/, '.ts') : to;
+  if (!to.startsWith('.')) return to;
+  const path = join(dirname(from), to).replace(/\.js$/, '.ts');
+  return existsSync(join(ROOT, `${path}x`)) ? `${path}x` : path;
 }
 
 /** Comments out, strings kept, so that `//` in a string is no comment. */

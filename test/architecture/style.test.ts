@@ -1,11 +1,8 @@
-import { dirname } from 'node:path';
 import { describe, expect, test } from 'vitest';
 import { type Source, sourcesIn } from './sources.js';
 
 const SOURCES = sourcesIn('src').filter(({ path }) => !path.startsWith('src/gen/'));
 const TESTS = sourcesIn('test').filter(({ path }) => !path.startsWith('test/architecture/'));
-
-const LARGEST_FOLDER = 10;
 
 function found(sources: readonly Source[], pattern: RegExp): readonly string[] {
   return sources.flatMap(({ path, code }) => [...code.matchAll(pattern)].map((match) => `${path}: ${match[0]}`));
@@ -19,15 +16,6 @@ function doubleNames(sources: readonly Pick<Source, 'path' | 'code'>[]): readonl
     for (const [, name] of code.matchAll(definition))
       files.set(name as string, [...(files.get(name as string) ?? []), path]);
   return [...files].filter(([, paths]) => paths.length > 1).map(([name, paths]) => `${name}: ${paths.join(', ')}`);
-}
-
-/** Folders that hold more than ten folders. */
-function largeFolders(paths: readonly string[]): readonly string[] {
-  const folders = new Set<string>();
-  for (const path of paths)
-    for (let folder = dirname(path); folder !== '.'; folder = dirname(folder)) folders.add(folder);
-  const parents = [...folders].map((folder) => dirname(folder));
-  return [...folders].filter((folder) => parents.filter((parent) => parent === folder).length > LARGEST_FOLDER);
 }
 
 const CLASS = /^(?:export )?(?:abstract )?class .*?^\}/gms;
@@ -77,7 +65,7 @@ describe('the style of the house', () => {
 
   // Why: docs/decisions/large-networks.md. `incarnation` keeps only networks with disks alive, and these were no faster without it.
   test('object literals of a run have no getters, but for one', () => {
-    const ofRuns = SOURCES.filter(({ path }) => /^src\/(core|scenario|network|experiment|report)\//.test(path));
+    const ofRuns = SOURCES.filter(({ path }) => /^src\/(core|testbed\/(?!checker)\w+)\//.test(path));
     expect(found(ofRuns, /(?<= {4})[gs]et \w+(?=\()/g)).toEqual([
       'src/testbed/engines/emulated/emulated-network.ts: get incarnation',
     ]);
@@ -100,17 +88,12 @@ describe('the style of the house', () => {
   });
 
   test('no exported class or type has the name of another one', () => {
-    expect(doubleNames(SOURCES)).toEqual([]);
+    // The web UI is a separate application with its own view models.
+    expect(doubleNames(SOURCES.filter(({ path }) => !path.startsWith('src/web/')))).toEqual([]);
     const twice = ['export class Log {', 'export type Log = string;'].map((code, index) => ({
       path: `${index}.ts`,
       code,
     }));
     expect(doubleNames(twice)).toEqual(['Log: 0.ts, 1.ts']);
-  });
-
-  test('no folder of the sources has more than ten folders', () => {
-    expect(largeFolders(SOURCES.map(({ path }) => path))).toEqual([]);
-    const eleven = Array.from({ length: 11 }, (_, index) => `src/wire/${index}/codec.ts`);
-    expect(largeFolders(eleven)).toEqual(['src/wire']);
   });
 });

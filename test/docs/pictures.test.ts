@@ -4,7 +4,7 @@ import { expect, test } from 'vitest';
 import { ROOT } from '../architecture/sources.js';
 
 const SCRIPTS = readdirSync(join(ROOT, 'scripts'), { recursive: true, encoding: 'utf8' })
-  .filter((name) => name.endsWith('.mjs') && name !== 'pictures.mjs')
+  .filter((name) => name.endsWith('.mjs') && name !== 'media/pictures.mjs')
   .map((name) => [name, readFileSync(join(ROOT, 'scripts', name), 'utf8')] as const)
   .filter(([, text]) => text.includes('loadCharts('));
 

@@ -14,6 +14,7 @@ import {
 import type { EngineOptions } from '../../src/testbed/engines/options.js';
 import { ProcessNetwork } from '../../src/testbed/engines/processes/process-network.js';
 import { FreePorts } from '../../src/testbed/external/build/external-programs.js';
+import { createLauncher } from '../../src/testbed/external/external-node-launcher.js';
 import type { Network } from '../../src/testbed/runner/network.js';
 import { runAll } from '../../src/testbed/runner/run-all.js';
 import { DEFAULT_PROGRAM_LIMITS, type ExternalProgram } from '../../src/testbed/scenario/programs/external-program.js';
@@ -36,7 +37,7 @@ const { NETWORK_ENGINE_PROCESSES: engine } = NetworkEngine;
 const seconds = (count: number) => ({ seconds: BigInt(count), nanos: 0 });
 
 const open = (program: ExternalProgram) => (options: EngineOptions) =>
-  ProcessNetwork.open({ ...options, programs: [{ nodes: ['*'], program }] });
+  ProcessNetwork.open({ ...options, programs: [{ nodes: ['*'], program }] }, createLauncher);
 
 /** The Go node of the tests, or ours where there is no Go: a process of Node takes thirty times as long to start, and a client is one for each message. */
 const EXTERNAL: ExternalProgram = isMissing('go', 'version') ? PEERSTER_AS_EXTERNAL : goExternal(buildGoNode());

@@ -1,8 +1,7 @@
 import { readFileSync } from 'node:fs';
 import { describe, expect, test } from 'vitest';
 import { PeersterError } from '../../src/core/protocol/errors.js';
-import type { ProgramEvent } from '../../src/testbed/external/stdio/program-node.js';
-import type { ProgramPool } from '../../src/testbed/external/stdio/program-pool.js';
+import type { ProgramEvent, ProgramStarter } from '../../src/testbed/engines/stdio-protocol.js';
 import type { ScenarioRun } from '../../src/testbed/report/results.js';
 import {
   describeEntry,
@@ -164,7 +163,7 @@ describe('programs that answer by lines of JSON', () => {
       'nodes: 2\ntopology: line\nspreading: simple\ntimeline: { at: 0, say: { from: n1, text: a } }\nwithin: 1 s';
     const scenario = parseNetworkFile(withPrograms(network, `${NODE} --fault ids-start-at-0`), 'file');
     const story = withProgramPool([scenario], (programStarter) =>
-      tellStory(scenario, { seed: 1, invariants: false, programStarter: programStarter as ProgramPool }),
+      tellStory(scenario, { seed: 1, invariants: false, programStarter: programStarter as ProgramStarter }),
     );
     expect(await story).toBeUndefined();
   });

@@ -2,6 +2,7 @@ import { readFileSync } from 'node:fs';
 import { beforeAll, describe, expect, onTestFinished, test } from 'vitest';
 import type { EngineOptions } from '../../src/testbed/engines/options.js';
 import { ProcessNetwork } from '../../src/testbed/engines/processes/process-network.js';
+import { createLauncher } from '../../src/testbed/external/external-node-launcher.js';
 import { SupervisorClient } from '../../src/testbed/supervisor/process-handle.js';
 import { PROGRAM } from '../support/build.js';
 import { descendantsOf, HAS_PROC, running } from '../support/process-tree.js';
@@ -17,7 +18,7 @@ let others: readonly number[] = [];
 beforeAll(() => void (others = descendantsOf(process.pid)));
 const startedHere = () => descendantsOf(process.pid).filter((pid) => !others.includes(pid));
 
-const open = (options: EngineOptions) => ProcessNetwork.open(withShortPeriods(options));
+const open = (options: EngineOptions) => ProcessNetwork.open(withShortPeriods(options), createLauncher);
 
 describe('a network of processes', () => {
   // The sockets are those of the local network, the nodes those of the attached one. That such a process is told its settings: test/testbed/engines/processes/processes.test.ts.

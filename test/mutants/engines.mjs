@@ -106,4 +106,16 @@ export const ENGINES = [
     'time >= this.start + SLOTS',
     'time > this.start + SLOTS',
   ],
+  [
+    'lost-own-rumor-hides-all-later-ones',
+    'inference/inferred-node.ts',
+    'if (isOwn && this.isOverdue(now)) this.nextToReport',
+    'if (isOwn && now < 0) this.nextToReport',
+  ],
+  [
+    'text-that-a-program-refuses-is-published',
+    'emulated/program-nodes.ts',
+    'if (refusal !== undefined) throw new',
+    'if (refusal === null) throw new',
+  ],
 ];

@@ -29,12 +29,6 @@ export const TESTBED = [
     '',
   ],
   [
-    'lost-own-rumor-hides-all-later-ones',
-    'external/inference/inferred-node.ts',
-    'if (isOwn && this.isOverdue(now)) this.nextToReport',
-    'if (isOwn && now < 0) this.nextToReport',
-  ],
-  [
     'acknowledged-text-must-be-stored-at-once',
     'external/maelstrom.ts',
     'this.hold(number, now, now + STORING_TIME);',
@@ -51,12 +45,6 @@ export const TESTBED = [
     'supervisor/supervised-process.ts',
     'lines[0] = this.unfinished + lines[0];',
     '',
-  ],
-  [
-    'text-that-a-program-refuses-is-published',
-    'external/stdio/program-nodes.ts',
-    'if (refusal !== undefined) throw new',
-    'if (refusal === null) throw new',
   ],
   [
     'parameter-that-is-chosen-removes-the-others',

@@ -2,7 +2,7 @@ import type { MetricsAddress } from '../../api/metrics/metrics-server.js';
 import { checkBindHost, readOrigins } from '../../api/server/bind.js';
 import { formatJsonLine, lineFields } from '../../node/logging/json-line.js';
 import { LineWriter } from '../../node/logging/line-writer.js';
-import type { LogLevel } from '../../node/logging/logger.js';
+import type { LogLevel } from '../../node/logging/log-options.js';
 import { whenAborted } from '../../node/when-aborted.js';
 import { NETWORK_PORT, type NetworkServer, serveNetworks } from '../../testbed/server/serve-networks.js';
 import { showRecipes } from '../external-programs.js';

@@ -1,5 +1,6 @@
 import { serveWeb, type WebServer } from '../../api/gateway/web-server.js';
 import { detailsOf } from '../../api/messages/event-messages.js';
+import type { NodeMetricsServer } from '../../api/metrics/serve-node-metrics.js';
 import { type ServeOptions, serveNode } from '../../api/serve-node.js';
 import { checkBindHost, reasonOf } from '../../api/server/bind.js';
 import type { ListeningServer } from '../../api/server/listen.js';
@@ -12,7 +13,6 @@ import { formatJsonLine, lineFields } from '../../node/logging/json-line.js';
 import { LineFormatter, PRINTED_KINDS } from '../../node/logging/line-formatter.js';
 import { LineWriter } from '../../node/logging/line-writer.js';
 import { Logger } from '../../node/logging/logger.js';
-import type { NodeMetricsServer } from '../../node/metrics/node-metrics.js';
 import { openUdpNode, type UdpNodeOptions } from '../../node/udp/open-udp-node.js';
 import type { UdpNode } from '../../node/udp/udp-node.js';
 import { whenAborted } from '../../node/when-aborted.js';
@@ -129,7 +129,7 @@ class NodeProgram {
       writeEvents(node, options.output, outputs.lineWriter);
       node.onEvent(loggedKinds(outputs.logger), createEventLogger(outputs.logger));
       if (options.metrics !== undefined) {
-        const { serveNodeMetrics } = await import('../../node/metrics/node-metrics.js'); // only here: it is large
+        const { serveNodeMetrics } = await import('../../api/metrics/serve-node-metrics.js'); // only here: it is large
         metrics = await serveNodeMetrics(node, options.metrics, () => attachable?.standsStill === true);
       }
       const ended = Promise.race([this.stopped, whenAborted(node.closing), whenAborted(failed)]);

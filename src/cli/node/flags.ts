@@ -6,7 +6,7 @@ import { type MetricsAddress, parseMetricsAddress } from '../../api/metrics/metr
 import { type BindOptions, readOrigins } from '../../api/server/bind.js';
 import { checkRuleName, isRuleName } from '../../core/dissemination/spreading-rules.js';
 import { checkSettingsOfRule, SETTING_NAMES } from '../../core/protocol/settings.js';
-import { LOG_FORMATS, LOG_LEVELS, type LogFormat, type LogLevel } from '../../node/logging/logger.js';
+import { LOG_FORMATS, LOG_LEVELS, type LogFormat, type LogLevel } from '../../node/logging/log-options.js';
 import { SYNC_MODES } from '../../node/storage/log/log-disk.js';
 import type { Retention } from '../../node/storage/log/log-store.js';
 import type { UdpNodeOptions } from '../../node/udp/open-udp-node.js';

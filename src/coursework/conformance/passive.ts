@@ -1,6 +1,8 @@
 // What every line and every datagram of a node must be like, whatever is checked: looked at in passing.
+
 import { BOUNDS } from '../../core/protocol/bounds.js';
 import type { Packet } from '../../core/protocol/packet.js';
+import { nestedMessages, outOfOrder } from '../../testbed/checker/traffic/field-order.js';
 import { type Bundle, decode, encode } from '../../wire/codec.js';
 import { type ExplainedField, explain } from '../../wire/explain.js';
 import { SCHEMA } from '../../wire/explain-schema.js';
@@ -87,24 +89,6 @@ export function wireViolations(bytes: Uint8Array): readonly (readonly [Requireme
   const absent = fields.flatMap(missingFields)[0];
   if (absent !== undefined) return [['W6', absent]];
   return hasLongVarints(bytes, fields) ? [['W14', 'the shortest form of each number']] : [];
-}
-
-/** The messages in a list of fields, with their fields. */
-function nestedMessages(
-  fields: readonly ExplainedField[],
-): { name: keyof typeof SCHEMA; fields: readonly ExplainedField[] }[] {
-  return fields.flatMap(({ value }) =>
-    'message' in value ? [{ name: value.message, fields: value.fields }, ...nestedMessages(value.fields)] : [],
-  );
-}
-
-/** Which field follows one of a higher number, in words; undefined: none does. */
-export function outOfOrder(fields: readonly ExplainedField[]): string | undefined {
-  for (const inner of [fields, ...nestedMessages(fields).map((message) => message.fields)]) {
-    const late = inner.find(({ number }, i) => number < (inner[i - 1]?.number ?? 0));
-    if (late !== undefined) return `field ${late.number}${late.name === null ? '' : ` (${late.name})`} comes too late`;
-  }
-  return undefined;
 }
 
 /** Fields that may be absent: `route` is written by reference nodes only, and of keywords there may be none. */

@@ -1,7 +1,8 @@
 import { formatAddress } from '../../core/protocol/address.js';
 import type { EventKind, NodeEvent } from '../../core/protocol/events.js';
 import { shownName } from '../../core/protocol/names.js';
-import type { LogFacts, Logger } from './logger.js';
+import type { LogFacts } from './log-options.js';
+import type { Logger } from './logger.js';
 
 /** The kinds of events that are logged at the logger's level. Of the packet path only what is dropped: a forged rumor is worth a warning. */
 export function loggedKinds(logger: Logger): ReadonlySet<EventKind> {

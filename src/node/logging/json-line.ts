@@ -1,4 +1,4 @@
-import type { LogLevel } from './logger.js';
+import type { LogLevel } from './log-options.js';
 
 interface LineSubject {
   /** The name of the node that reports something; undefined for a server of networks. */

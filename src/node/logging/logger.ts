@@ -1,18 +1,4 @@
-import type { LineWriter } from './line-writer.js';
-
-export const LOG_LEVELS = ['error', 'warn', 'info', 'debug'] as const;
-export type LogLevel = (typeof LOG_LEVELS)[number];
-export const LOG_FORMATS = ['pretty', 'json'] as const;
-export type LogFormat = (typeof LOG_FORMATS)[number];
-export type LogFacts = Readonly<Record<string, string | number | boolean | undefined>>;
-
-export interface LoggerOptions {
-  /** The node's name, which is in every line. */
-  readonly name: string;
-  readonly level: LogLevel;
-  readonly format: LogFormat;
-  readonly to: LineWriter;
-}
+import { LOG_LEVELS, type LogFacts, type LoggerOptions, type LogLevel, type LogSink } from './log-options.js';
 
 /** Reports something to people: one line and its facts. */
 export type DiagnosticReporter = (
@@ -20,9 +6,6 @@ export type DiagnosticReporter = (
   message: string,
   facts?: Readonly<Record<string, string | number>>,
 ) => void;
-
-/** Writes one line of the log. */
-export type LogSink = (level: LogLevel, message: string, facts: LogFacts) => void;
 
 /**
  * A node's diagnostics for people: never the lines that harnesses grep (`LineFormatter`). winston is loaded when the first line is due,

@@ -2,7 +2,7 @@ import { Writable } from 'node:stream';
 import winston from 'winston';
 import { shownName } from '../../core/protocol/names.js';
 import { formatJsonLine } from './json-line.js';
-import type { LoggerOptions, LogLevel, LogSink } from './logger.js';
+import type { LoggerOptions, LogLevel, LogSink } from './log-options.js';
 
 /** Writes lines of one node's log by winston. */
 export function winstonSink({ name, level, format, to }: LoggerOptions): LogSink {

@@ -1,44 +1,17 @@
-// What a node shows to Prometheus and to probes: its counters, its process, and whether it works.
-import { setImmediate } from 'node:timers/promises';
+// The Prometheus metrics of a node and its process.
 import { collectDefaultMetrics } from 'prom-client';
-import type { CallObserver } from '../../api/method.js';
-import { CallMetrics } from '../../api/metrics/call-metrics.js';
-import {
-  type Health,
-  type MetricsAddress,
-  type MetricsServer,
-  serveMetrics,
-} from '../../api/metrics/metrics-server.js';
 import { DROP_REASONS } from '../../core/protocol/events.js';
 import type { EntryKind } from '../../core/rumors/log.js';
 import { VERSION } from '../../version.js';
 import { COUNTED_KINDS, type PacketCounters } from '../../wire/packet-counters.js';
 import type { NodeControl } from '../control/node-control.js';
-import { MetricRegistry, type Sample } from './metric-registry.js';
-
-/** The metrics of a node and the observer that counts the calls of its API. */
-export interface NodeMetricsServer extends MetricsServer {
-  readonly calls: CallObserver;
-}
-
-/** Serves the metrics and the health of a node. `standsStill`: whether somebody lets it stand still on purpose. Throws INVALID_ADDRESS where it cannot bind. */
-export async function serveNodeMetrics(
-  control: NodeControl,
-  address: MetricsAddress,
-  standsStill?: () => boolean,
-): Promise<NodeMetricsServer> {
-  const metrics = new MetricRegistry();
-  addNodeMetrics(metrics, control);
-  addProcessMetrics(metrics);
-  const calls = new CallMetrics(metrics);
-  return { ...(await serveMetrics(address, metrics, healthOfNode(control, standsStill))), calls };
-}
+import type { MetricRegistry, Sample } from './metric-registry.js';
 
 /**
  * Adds the metrics of a node. None has a label with an origin, a peer or a file: anybody on the network can invent those, and each would be a
  * series of its own for ever.
  */
-function addNodeMetrics(metrics: MetricRegistry, control: NodeControl): void {
+export function addNodeMetrics(metrics: MetricRegistry, control: NodeControl): void {
   addIdentity(metrics, control);
   addTraffic(metrics, control);
   addMessages(metrics, control);
@@ -213,34 +186,6 @@ function addLog(metrics: MetricRegistry, control: NodeControl): void {
 
 /** Seconds: a good solid-state disk takes a tenth of a millisecond, a busy rotating one a second. */
 const SYNC_BUCKETS = [0.0001, 0.00025, 0.0005, 0.001, 0.0025, 0.005, 0.01, 0.025, 0.05, 0.1, 0.25, 0.5, 1, 2.5, 5];
-
-/** Ms by which a timer of the node may be late. A machine that is too busy for that is no reason to start the node again. */
-const LATE = 30_000;
-
-/**
- * The health of a node. It is alive while it takes its turns: an event loop that stands still answers nothing at all, and timers that are long
- * overdue show that the node stands still in a loop that goes on. It is ready once it may issue ids of its own. `standsStill`: whether somebody lets
- * it stand still on purpose.
- */
-export function healthOfNode(control: NodeControl, standsStill = (): boolean => false): Health {
-  return {
-    async livenessProblem() {
-      await setImmediate(); // after the turn in which a suspended process goes on
-      await setImmediate();
-      const overdue = control.clock.now() - control.query(({ nextDeadline }) => nextDeadline);
-      return overdue > LATE && !control.closing.aborted && !standsStill()
-        ? `the node has stood still for ${Math.round(overdue / 1_000)} s`
-        : undefined;
-    },
-    readinessProblem() {
-      if (control.closing.aborted) return 'the node is closing';
-      const isReady = control.query(({ isSettled }) => isSettled);
-      return isReady
-        ? undefined
-        : 'the node may not issue ids yet: it waits for a peer to say which ones it has used before';
-    },
-  };
-}
 
 /** Gauges of the library whose names end as those of counters do; nobody who runs a node needs them. */
 const MISNAMED = ['nodejs_active_handles_total', 'nodejs_active_requests_total', 'nodejs_active_resources_total'];

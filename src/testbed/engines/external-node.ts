@@ -19,8 +19,8 @@ import type { Route } from '../../core/unicast/routing-table.js';
 import { type ParsedLine, parseLine } from '../../node/logging/line-reader.js';
 import { parseAddress } from '../../node/udp/addresses/address.js';
 import { countedKind, PacketCounters } from '../../wire/packet-counters.js';
-import type { ExternalState } from '../external/inference/inferred-node.js';
 import type { ClientCall, ClientPlaceholder } from '../scenario/programs/commands.js';
+import type { ExternalState } from './inference/inferred-node.js';
 import type { Time } from './time.js';
 
 /** What is known of an instance of an external node from its beginning on. */

@@ -2,8 +2,6 @@ import { isRuleName, SPREADING_RULES } from '../../core/dissemination/spreading-
 import { PeersterError } from '../../core/protocol/errors.js';
 import { Random } from '../../core/protocol/random.js';
 import { type Settings, settings } from '../../core/protocol/settings.js';
-import type { ProgramPool } from '../external/stdio/program-pool.js';
-import type { TurnObserver } from '../external/stdio/turn-log.js';
 import type { AttachedNode } from '../scenario/attached-node.js';
 import type { DiskBehaviour } from '../scenario/disk-behaviour.js';
 import type { ActiveFaults } from '../scenario/faults/active-faults.js';
@@ -15,6 +13,7 @@ import type { Links } from '../scenario/topology/links.js';
 import type { Digest } from './digest.js';
 import type { Engine } from './engine.js';
 import type { TrafficObserverFactory } from './network-observer.js';
+import type { ProgramStarter, TurnObserver } from './stdio-protocol.js';
 import type { EventLoop, SlicingOptions } from './time-slicing.js';
 
 /** Checks of every turn of an emulated network. */
@@ -48,7 +47,7 @@ export interface EngineOptions {
   /** The external programs of nodes, also of those that join later. Later entries win, and a node's own one wins over all. */
   readonly programs?: readonly ProgramAssignment[] | undefined;
   /** Starts the programs of emulated nodes, in several networks one after another. By default the network has its own. */
-  readonly programStarter?: ProgramPool | undefined;
+  readonly programStarter?: ProgramStarter | undefined;
   readonly audit?: Audit | undefined;
   /** Runs the slices of virtual time. Only on the emulated engine. */
   readonly loop?: EventLoop | undefined;

@@ -1,8 +1,10 @@
 // Starts programs of others as nodes on sockets: their ports, their process, their client, and the wait until they answer.
+
 import { setTimeout } from 'node:timers/promises';
 import { PeersterError } from '../../core/protocol/errors.js';
 import { parseAddress } from '../../node/udp/addresses/address.js';
 import { type ExternalNodeFacts, type ExternalNodePlace, ExternalNodeRecord } from '../engines/external-node.js';
+import type { ExternalNodeLauncher } from '../engines/processes/process-network.js';
 import type { NodeInit } from '../engines/sockets/node-instance.js';
 import {
   type ClientCall,
@@ -13,7 +15,7 @@ import {
 } from '../scenario/programs/commands.js';
 import { courseOf, type ExternalProgram } from '../scenario/programs/external-program.js';
 import { programFailed, type SupervisorClient } from '../supervisor/process-handle.js';
-import { areFree, type ExternalPrograms, isPortOpen, MOST_STARTS, surroundingsOf } from './build/external-programs.js';
+import { areFree, ExternalPrograms, isPortOpen, MOST_STARTS, surroundingsOf } from './build/external-programs.js';
 import { HttpInstance } from './http-node.js';
 import { launchMaelstrom } from './maelstrom.js';
 import { SupervisedInstance } from './supervised-instance.js';
@@ -23,8 +25,14 @@ const HOST = '127.0.0.1';
 /** ms between two checks whether the ports of a node are open. */
 const POLL_INTERVAL = 25;
 
+/** Creates the launcher with which the `processes` engine starts external nodes. */
+export function createLauncher(supervisor: SupervisorClient): ExternalNodeLauncher {
+  const programs = new ExternalPrograms(undefined, supervisor);
+  return { launch: (init, program) => launchExternalNode(init, program, programs), close: () => programs.close() };
+}
+
 /** Starts an external node. Resolves once it is ready. Throws PROGRAM_FAILED, INVALID_REQUEST, UNSUPPORTED; nothing is left of it then. */
-export async function launchExternalNode(
+async function launchExternalNode(
   init: NodeInit,
   given: ExternalProgram,
   programs: ExternalPrograms,

@@ -5,10 +5,10 @@ import type { Rumor } from '../../core/protocol/packet.js';
 import { checkText } from '../../core/protocol/validity.js';
 import { type JsonMessage, parseJsonPacket, rumorsOf } from '../../wire/json-packets.js';
 import type { ExternalNodeFacts } from '../engines/external-node.js';
+import { HeldTexts, type TextKey, type TextTable } from '../engines/inference/held-texts.js';
 import type { NodeInit } from '../engines/sockets/node-instance.js';
 import type { ClientCall, ClientPlaceholder } from '../scenario/programs/commands.js';
 import { programFailed } from '../supervisor/process-handle.js';
-import { HeldTexts, type TextKey, type TextTable } from './inference/held-texts.js';
 import { SupervisedInstance } from './supervised-instance.js';
 
 /** ms between two requests for what a node has processed, and how many times as long as the last answer took: the list grows all the time. */

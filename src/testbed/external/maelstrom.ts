@@ -12,6 +12,7 @@ import { UdpPeer } from '../../node/udp/addresses/address-book.js';
 import { timeoutSignal } from '../../node/udp/system-clock.js';
 import { UdpSocket } from '../../node/udp/udp-socket.js';
 import type { ExternalNodePlace } from '../engines/external-node.js';
+import { HeldTexts } from '../engines/inference/held-texts.js';
 import type { NodeInit } from '../engines/sockets/node-instance.js';
 import { findBroadcastNumbers } from '../scenario/courses/maelstrom.js';
 import { parseMessagesCommand } from '../scenario/programs/commands.js';
@@ -19,7 +20,6 @@ import type { ExternalProgram } from '../scenario/programs/external-program.js';
 import { makePipes, type ProcessHandle, programFailed } from '../supervisor/process-handle.js';
 import { LineSplitter } from '../supervisor/supervised-process.js';
 import { type ExternalPrograms, surroundingsOf } from './build/external-programs.js';
-import { HeldTexts } from './inference/held-texts.js';
 import { SupervisedInstance } from './supervised-instance.js';
 
 /** Starts a node that speaks Maelstrom's protocol. Resolves once it is ready. Throws PROGRAM_FAILED, INVALID_REQUEST; nothing is left of it then. */

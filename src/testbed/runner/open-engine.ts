@@ -1,14 +1,14 @@
 // The engines: virtual time, sockets in this process, processes, and nodes that run already. Each is loaded when it is asked for.
 import { PeersterError } from '../../core/protocol/errors.js';
-import { checkHeap } from '../engines/emulated/check-heap.js';
+import type { OpenedPrograms } from '../engines/emulated/program-nodes.js';
 import type { Engine } from '../engines/engine.js';
 import type { EngineOptions } from '../engines/options.js';
 import { runInSlices } from '../engines/time-slicing.js';
-import type { OpenedPrograms } from '../external/stdio/program-nodes.js';
 import { RELIABLE_DISK } from '../scenario/disk-behaviour.js';
 import { checkCompany, checkEngine } from '../scenario/programs/program-check.js';
 import { hasExternalNodes } from '../scenario/scenario.js';
 import type { EngineKind } from '../scenario/scenario-node.js';
+import { checkHeap } from './check-heap.js';
 
 type Open = (options: EngineOptions) => Engine | Promise<Engine>;
 
@@ -33,7 +33,8 @@ const ENGINES: Readonly<Record<EngineKind, () => Promise<Open>>> = {
   },
   processes: async () => {
     const { ProcessNetwork } = await import('../engines/processes/process-network.js');
-    return (options) => ProcessNetwork.open(options);
+    const { createLauncher } = await import('../external/external-node-launcher.js');
+    return (options) => ProcessNetwork.open(options, createLauncher);
   },
   attached: async () => {
     const { AttachedNetwork } = await import('../engines/attached/attached-network.js');
@@ -76,6 +77,6 @@ async function openProgramsOf(options: EngineOptions): Promise<OpenedPrograms> {
       'UNSUPPORTED',
       'invariants are checked inside of nodes of this program, which external programs are not; leave out --invariants',
     );
-  const { openPrograms } = await import('../external/stdio/program-nodes.js');
+  const { openPrograms } = await import('../external/stdio/open-programs.js');
   return openPrograms(options);
 }

@@ -18,7 +18,7 @@ import { ConvergenceQuestion } from './missing-reasons.js';
 import { type NodeState, neighbourLists } from './model/changes.js';
 import type { RumorRecord } from './model/rumors.js';
 import { ReportPanel } from './report-panel.js';
-import { QualityForm, SelectionPanel } from './selection-panel.js';
+import { NODE_STATES, QualityForm, SelectionPanel } from './selection-panel.js';
 import { type NetworkSession } from './session.js';
 import { RumorPanel } from './spread-panel.js';
 
@@ -232,14 +232,6 @@ function NodeRow({ session: { model, selection }, node, state, links }: NodeRowP
     </tr>
   );
 }
-
-/** The states of nodes in words. */
-export const NODE_STATES: Readonly<Record<NodeState, string>> = {
-  up: 'Up',
-  paused: 'Paused',
-  down: 'Crashed',
-  gone: 'Removed',
-};
 
 /** Most nodes that are added at once. */
 const MOST = 100;

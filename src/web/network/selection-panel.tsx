@@ -16,8 +16,8 @@ import {
   unlinkNodes,
 } from './commands.js';
 import { isCut } from './effects.js';
+import type { NodeState } from './model/changes.js';
 import { linkEnds, linkKey, neighboursOf } from './model/changes.js';
-import { NODE_STATES } from './panels.js';
 import { type NetworkSession } from './session.js';
 
 /** What the user has selected, with what can be done to it. */
@@ -256,3 +256,11 @@ export function QualityForm({ session, between }: QualityFormProps) {
     </CommandForm>
   );
 }
+
+/** The states of nodes in words. */
+export const NODE_STATES: Readonly<Record<NodeState, string>> = {
+  up: 'Up',
+  paused: 'Paused',
+  down: 'Crashed',
+  gone: 'Removed',
+};

@@ -4,7 +4,8 @@ import { afterEach, beforeEach, describe, expect, test } from 'vitest';
 import { rumor } from '../../../src/core/protocol/packet.js';
 import { createEventLogger, loggedKinds } from '../../../src/node/logging/event-logger.js';
 import { LineWriter } from '../../../src/node/logging/line-writer.js';
-import { type LogFormat, Logger, type LogLevel } from '../../../src/node/logging/logger.js';
+import type { LogFormat, LogLevel } from '../../../src/node/logging/log-options.js';
+import { Logger } from '../../../src/node/logging/logger.js';
 import { folderForEachTest } from '../../support/test-folder.js';
 
 describe('the log of a node', () => {

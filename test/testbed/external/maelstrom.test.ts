@@ -1,8 +1,8 @@
 import { afterEach, describe, expect, test } from 'vitest';
 import type { Peer } from '../../../src/core/protocol/peer.js';
 import { ExternalNodeRecord } from '../../../src/testbed/engines/external-node.js';
+import { type TextHolder, TextTable } from '../../../src/testbed/engines/inference/held-texts.js';
 import type { NodeInit } from '../../../src/testbed/engines/sockets/node-instance.js';
-import { type TextHolder, TextTable } from '../../../src/testbed/external/inference/held-texts.js';
 import { BroadcastSet, MaelstromInstance } from '../../../src/testbed/external/maelstrom.js';
 
 const NAMES = ['n1', 'n2', 'n3'];

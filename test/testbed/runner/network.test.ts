@@ -1,7 +1,7 @@
 import { describe, expect, test } from 'vitest';
 import { PeersterError } from '../../../src/core/protocol/errors.js';
 import { Random } from '../../../src/core/protocol/random.js';
-import type { ProgramAnswer, ProgramEvent } from '../../../src/testbed/external/stdio/program-node.js';
+import type { ProgramAnswer, ProgramEvent } from '../../../src/testbed/engines/stdio-protocol.js';
 import { openNetwork } from '../../../src/testbed/runner/open-network.js';
 import { NodeDraw } from '../../../src/testbed/runner/timeline-player.js';
 import type { EngineKind } from '../../../src/testbed/scenario/scenario-node.js';

@@ -7,14 +7,11 @@ import ssl
 from collections.abc import Mapping
 from dataclasses import dataclass
 from pathlib import Path
-from typing import TYPE_CHECKING
+from typing import Protocol
 
 import grpc
 
 from peerster.errors import PeersterError
-
-if TYPE_CHECKING:
-    from peerster._program import Process
 
 Folder = str | os.PathLike[str]
 
@@ -30,7 +27,14 @@ class Credentials:
     token: str = ""
 
 
-def choose_credentials(process: Process | None, channel: object | None, tls: Folder | None, token: str | None) -> Credentials:
+class _LocalServer(Protocol):
+    """A server process that this client started."""
+
+    @property
+    def credentials(self) -> Credentials: ...
+
+
+def choose_credentials(process: _LocalServer | None, channel: object | None, tls: Folder | None, token: str | None) -> Credentials:
     """Those of a client: as the program says that it has started, else as the client's options say. Raises PeersterError."""
     if process is not None:
         return process.credentials

@@ -2,12 +2,12 @@
 import type { DropReason } from '../../../core/protocol/events.js';
 import type { Packet, SearchRequest, UnicastPacket } from '../../../core/protocol/packet.js';
 import { validatePacket } from '../../../core/protocol/validity.js';
-import { outOfOrder } from '../../../coursework/conformance/passive.js';
 import { FIELD_OF } from '../../../wire/codec.js';
 import { explain } from '../../../wire/explain.js';
 import type { ObservedDatagram } from '../../engines/network-observer.js';
 import type { TrafficRequirement } from '../../scenario/traffic-requirements.js';
 import { CheckOfState, KEEP, RecordTable, type Seen, type TrafficCheck } from './checker-state.js';
+import { outOfOrder } from './field-order.js';
 
 /** Requirements by the reason for which a datagram cannot be read. A kind that is not known here may be that of a later course. */
 const VIOLATIONS: Partial<Record<DropReason, readonly [TrafficRequirement, what: string]>> = {

@@ -8,10 +8,10 @@ import type { Packet } from '../../../core/protocol/packet.js';
 import type { Settings } from '../../../core/protocol/settings.js';
 import { type Bundle, encode } from '../../../wire/codec.js';
 import { PacketCounters } from '../../../wire/packet-counters.js';
-import type { ProgramNode } from '../../external/stdio/program-node.js';
 import type { NodeState, ScenarioNode } from '../../scenario/scenario-node.js';
 import { settingsOf } from '../options.js';
 import type { MemoryDisk } from './disks.js';
+import type { ProgramNode } from './program-node.js';
 import type { VirtualNode } from './virtual-node.js';
 
 /** A packet as an object, or its bytes. */

@@ -15,7 +15,6 @@ import { type Bundle, countRumors, encode, encodedSize } from '../../../wire/cod
 import { DecodeCache } from '../../../wire/decode-cache.js';
 import { isDataPacket, receiveDatagram, TurnQueue } from '../../../wire/endpoint.js';
 import { countedKind, type PacketCounters } from '../../../wire/packet-counters.js';
-import type { OpenedPrograms } from '../../external/stdio/program-nodes.js';
 import type { DatagramFormat } from '../../scenario/courses/course.js';
 import { datagramKind } from '../../scenario/courses/peerster.js';
 import { DROP, exactMs, type LinkBehaviour } from '../../scenario/links/link-rule.js';
@@ -28,6 +27,7 @@ import { EmulatedNodes, encodeDatagram, NEVER } from './emulated-node.js';
 import { Invariants } from './invariants.js';
 import { LinkTable } from './links.js';
 import { LogDisks } from './log-disks.js';
+import type { OpenedPrograms } from './program-nodes.js';
 import { TimingWheel } from './timing-wheel.js';
 
 /** A wake-up is only the number of its node: half of all events are such, and an object for each would take a tenth of the time. */

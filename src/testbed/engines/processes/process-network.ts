@@ -2,9 +2,7 @@
 import { availableParallelism } from 'node:os';
 import { connect } from '../../../../clients/typescript/src/connect.js';
 import type { RouteCredentials } from '../../../api/node-route.js';
-import { ExternalPrograms } from '../../external/build/external-programs.js';
-import { launchExternalNode } from '../../external/external-node-launcher.js';
-import { programFor } from '../../scenario/programs/external-program.js';
+import { type ExternalProgram, programFor } from '../../scenario/programs/external-program.js';
 import { findBuiltProgram, formatChangedSettings } from '../../supervisor/built-program.js';
 import { nodeEnded, type ProcessHandle, Semaphore, SupervisorClient } from '../../supervisor/process-handle.js';
 import type { OutputLine } from '../../supervisor/protocol.js';
@@ -23,17 +21,31 @@ const STARTING_PER_CORE = 2;
 /** A connection to its UIPort. Measured: 18 MiB of its own when idle; traffic doubles that. */
 const RESOURCES_PER_NODE = { descriptors: 1, memory: 40 * 2 ** 20 };
 
+/** Starts the external nodes of one network. testbed/external implements this interface. */
+export interface ExternalNodeLauncher {
+  /** Starts a node that runs `program`, and resolves when the node is ready. */
+  launch(init: NodeInit, program: ExternalProgram): Promise<NodeInstance>;
+  /** Removes the builds and the working directories of the nodes. */
+  close(): Promise<void>;
+}
+
+/** Creates a launcher whose processes run under the given supervisor. */
+export type LauncherFactory = (supervisor: SupervisorClient) => ExternalNodeLauncher;
+
 /** Many nodes, each the program in a process of its own. None outlives this process, however it ends. */
 export class ProcessNetwork extends RealNetwork {
   readonly kind = 'processes';
   private readonly program = findBuiltProgram();
   private readonly supervisor: SupervisorClient;
-  /** Those of external nodes. Made for the first of them. */
-  private externalPrograms: ExternalPrograms | undefined;
+  /** Created when the first external node starts. */
+  private launcher: ExternalNodeLauncher | undefined;
   private readonly nodeToken = this.options.hasPrivateNodes === true ? this.folders.createToken() : undefined;
   private readonly startSemaphore = new Semaphore(STARTING_PER_CORE * availableParallelism());
 
-  private constructor(options: EngineOptions) {
+  private constructor(
+    options: EngineOptions,
+    private readonly createLauncher: LauncherFactory,
+  ) {
     super(options);
     this.supervisor = SupervisorClient.open(this.program);
     this.supervisor.removeAtExit(this.folders.temporary);
@@ -43,9 +55,9 @@ export class ProcessNetwork extends RealNetwork {
    * Throws INVALID_NAME, INVALID_SETTING (also for more than fits this machine), and UNSUPPORTED where there is no built program; nothing
    * is left running then.
    */
-  static async open(options: EngineOptions): Promise<ProcessNetwork> {
+  static async open(options: EngineOptions, createLauncher: LauncherFactory): Promise<ProcessNetwork> {
     checkCapacity(options.links, RESOURCES_PER_NODE, readSystemLimits());
-    const network = new ProcessNetwork(options);
+    const network = new ProcessNetwork(options, createLauncher);
     await network.start();
     return network;
   }
@@ -57,8 +69,8 @@ export class ProcessNetwork extends RealNetwork {
   protected startNode(init: NodeInit): Promise<NodeInstance> {
     const program = programFor(init, this.options.programs);
     if (program !== undefined) {
-      const programs = (this.externalPrograms ??= new ExternalPrograms(undefined, this.supervisor));
-      return this.startSemaphore.run(() => launchExternalNode(init, program, programs));
+      const launcher = (this.launcher ??= this.createLauncher(this.supervisor));
+      return this.startSemaphore.run(() => launcher.launch(init, program));
     }
     const argv = [
       process.execPath,
@@ -74,7 +86,7 @@ export class ProcessNetwork extends RealNetwork {
 
   protected override async release(): Promise<void> {
     await this.supervisor.close();
-    await this.externalPrograms?.close();
+    await this.launcher?.close();
   }
 }
 

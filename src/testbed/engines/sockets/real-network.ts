@@ -12,13 +12,13 @@ import type { Want } from '../../../core/protocol/packet.js';
 import type { NodeControl } from '../../../node/control/node-control.js';
 import { makeTemporaryFolder, toFolderName } from '../../../node/storage/partial-files.js';
 import { parseAddress } from '../../../node/udp/addresses/address.js';
-import { TrafficInference } from '../../external/inference/traffic-inference.js';
 import type { SocketAddress } from '../../scenario/courses/course.js';
 import { courseOfAll } from '../../scenario/programs/external-program.js';
 import type { EngineKind, NodeState, RestartMemory, ScenarioNode } from '../../scenario/scenario-node.js';
 import { toTopology } from '../../scenario/topology/links.js';
 import { type Engine, lostMemory, type Neighbours } from '../engine.js';
 import type { ExternalNode } from '../external-node.js';
+import { TrafficInference } from '../inference/traffic-inference.js';
 import { type NetworkObserver, NetworkObservers, type NodeChange, type ObservedNodes } from '../network-observer.js';
 import { type EngineOptions, resolveNode, ruleOf, settingsOf } from '../options.js';
 import {

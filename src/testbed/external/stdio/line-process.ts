@@ -4,10 +4,16 @@ import { closeSync, constants, openSync, readSync, rmSync, writeSync } from 'nod
 import { StringDecoder } from 'node:string_decoder';
 import { PeersterError } from '../../../core/protocol/errors.js';
 import { visible } from '../../../node/logging/line-formatter.js';
+import type {
+  ProgramAction,
+  ProgramAnswer,
+  ProgramEvent,
+  ProgramProcess,
+  StartEvent,
+} from '../../engines/stdio-protocol.js';
 import type { ProgramLimits } from '../../scenario/programs/external-program.js';
 import { programFailed } from '../../supervisor/process-handle.js';
 import type { ProcessPipePaths } from '../../supervisor/protocol.js';
-import type { ProgramAction, ProgramAnswer, ProgramEvent, ProgramProcess, StartEvent } from './program-node.js';
 import type { TurnWatchdog } from './turn-watcher.js';
 
 /** Actions in one turn. */

@@ -5,13 +5,13 @@ import { mkdtempSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { readProcFile } from '../../../node/proc-file.js';
+import type { ProgramProcess, ProgramStarter } from '../../engines/stdio-protocol.js';
 import { parseLinesCommand } from '../../scenario/programs/commands.js';
 import type { ExternalProgram } from '../../scenario/programs/external-program.js';
 import { makePipesAtOnce } from '../../supervisor/process-handle.js';
 import type { ProcessPipePaths } from '../../supervisor/protocol.js';
 import { ExternalPrograms, surroundingsOf } from '../build/external-programs.js';
 import { LinePipes, LineProcess } from './line-process.js';
-import type { ProgramProcess } from './program-node.js';
 import { TurnWatchdog } from './turn-watcher.js';
 
 /** Pairs of pipes that are made at a time. */
@@ -21,7 +21,7 @@ const PIPES_AT_ONCE = 32;
 const ENVIRONMENT = ['PYTHONHASHSEED=0'];
 
 /** The programs of emulated networks: builds them once, starts them, and keeps the processes that can be used again. */
-export class ProgramPool {
+export class ProgramPool implements ProgramStarter {
   private readonly programs = new ExternalPrograms();
   private readonly pipesFolder = mkdtempSync(join(tmpdir(), 'peerster-lines-'));
   private readonly watchdog = new TurnWatchdog(this.pipesFolder);

@@ -1,17 +1,9 @@
 import { PeersterError } from '../../../core/protocol/errors.js';
+import type { ProgramEvent, TurnObserver } from '../../engines/stdio-protocol.js';
 import { shorten, toLine } from './line-process.js';
-import type { ProgramEvent } from './program-node.js';
 
 /** Characters that are kept of all turns of a run: later turns are not compared. */
 const MOST_CHARACTERS = 256 * 2 ** 20;
-
-/** Gets every turn of the external programs in a run. */
-export interface TurnObserver {
-  /** `node`: its name. `lines`: what the program answered. May throw PROGRAM_FAILED, which ends the node. */
-  add(node: string, event: ProgramEvent, lines: readonly string[]): void;
-  /** A node has failed in answer to an event. */
-  fail?(node: string, event: ProgramEvent, error: Error): void;
-}
 
 /** The turns of all programs in a run, in their order. The same run is compared with it turn by turn. */
 export class TurnLog implements TurnObserver {

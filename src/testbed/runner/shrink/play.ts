@@ -6,8 +6,7 @@ import { Random } from '../../../core/protocol/random.js';
 import { checkAssertion, type Pair, pairsOf, type RecordedRun } from '../../checker/result.js';
 import { BrokenInvariant } from '../../engines/emulated/invariants.js';
 import type { NetworkObserver, NodeChange, RunObserverFactory } from '../../engines/network-observer.js';
-import type { ProgramPool } from '../../external/stdio/program-pool.js';
-import type { TurnObserver } from '../../external/stdio/turn-log.js';
+import type { ProgramStarter, TurnObserver } from '../../engines/stdio-protocol.js';
 import type { RumorRecord } from '../../recording/recorder.js';
 import type { CheckedReport } from '../../report/results.js';
 import { type Assertion, type Deadline, deadlineOf, EVERYTHING, isBounded } from '../../scenario/assertion.js';
@@ -133,7 +132,7 @@ export interface PlayOptions {
   /** Called with the network before it runs. */
   readonly onOpen?: (network: Network) => void;
   /** Has the processes of external programs. */
-  readonly programStarter?: ProgramPool | undefined;
+  readonly programStarter?: ProgramStarter | undefined;
   /** Gets their turns. */
   readonly turns?: TurnObserver | undefined;
   readonly observers?: readonly RunObserverFactory[];

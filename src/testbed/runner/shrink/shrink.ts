@@ -4,7 +4,7 @@ import { PeersterError } from '../../../core/protocol/errors.js';
 import { Random } from '../../../core/protocol/random.js';
 import { timeoutSignal } from '../../../node/udp/system-clock.js';
 import { formatSeconds } from '../../checker/format.js';
-import type { ProgramEvent } from '../../external/stdio/program-node.js';
+import type { ProgramEvent } from '../../engines/stdio-protocol.js';
 import { TurnLog } from '../../external/stdio/turn-log.js';
 import type { RumorRecord } from '../../recording/recorder.js';
 import { ActiveFaults } from '../../scenario/faults/active-faults.js';

@@ -9,13 +9,12 @@ import { describeDatagram } from '../../../wire/explain-text.js';
 import type { DetectedViolation } from '../../checker/traffic/checker-state.js';
 import { EmulatedNetwork } from '../../engines/emulated/emulated-network.js';
 import { NodeAddresses } from '../../engines/emulated/node-addresses.js';
+import { ProgramNode } from '../../engines/emulated/program-node.js';
+import { NO_PROGRAMS } from '../../engines/emulated/program-nodes.js';
 import type { RunObserverFactory } from '../../engines/network-observer.js';
+import type { ProgramEvent, ProgramStarter, StartEvent, TurnObserver } from '../../engines/stdio-protocol.js';
 import { EVENT_LOOP } from '../../engines/time-slicing.js';
 import { shorten, toLine } from '../../external/stdio/line-process.js';
-import { type ProgramEvent, ProgramNode, type StartEvent } from '../../external/stdio/program-node.js';
-import { NO_PROGRAMS } from '../../external/stdio/program-nodes.js';
-import type { ProgramPool } from '../../external/stdio/program-pool.js';
-import type { TurnObserver } from '../../external/stdio/turn-log.js';
 import { sequencePicture } from '../../report/charts/sequence.js';
 import { COURSE_2018, datagramKind } from '../../scenario/courses/peerster.js';
 import { DROP } from '../../scenario/links/link-rule.js';
@@ -96,7 +95,7 @@ const addresses = new NodeAddresses();
  */
 export async function tellStory(
   scenario: Scenario,
-  options: PlayOptions & { readonly programStarter: ProgramPool },
+  options: PlayOptions & { readonly programStarter: ProgramStarter },
 ): Promise<Story | undefined> {
   const instances: Instance[] = [];
   const lost: StoryStep[] = [];
@@ -159,7 +158,7 @@ class StoryTeller {
   constructor(
     private readonly scenario: Scenario,
     private readonly seed: number,
-    private readonly pool: ProgramPool,
+    private readonly pool: ProgramStarter,
     private readonly lost: readonly StoryStep[],
     private readonly violation: DetectedViolation | undefined,
   ) {

@@ -4,7 +4,7 @@ import { useCallback, useEffect, useRef } from 'preact/hooks';
 import { useFrames } from '../../ui/hooks.js';
 import type { NetworkSession } from '../session.js';
 import type { Point } from './camera.js';
-import { Handles } from './handles.js';
+import { Handles, type Press } from './handles.js';
 import { NetworkDrawing } from './network-drawing.js';
 import { nodeSize } from './scene.js';
 
@@ -12,13 +12,6 @@ import { nodeSize } from './scene.js';
 const STEP = { pan: 60, zoom: 1.25 };
 /** Pixels that a finger may slip in a press. */
 const SLIP = 5;
-
-/** What a press on the picture does. */
-export interface Press {
-  onNode(node: number): void;
-  /** With its key. */
-  onLink(link: string): void;
-}
 
 /** The picture of a network: its nodes and links can be pressed, and moved. The list of nodes says the same in words. */
 export function GraphView({ session, press }: { readonly session: NetworkSession; readonly press: Press }) {

@@ -4,7 +4,6 @@ import { useFrames, useSampled } from '../../ui/hooks.js';
 import { linkEnds } from '../model/changes.js';
 import type { NetworkSession } from '../session.js';
 import type { Point } from './camera.js';
-import type { Press } from './graph-view.js';
 import { distanceToLine, Memory, type NetworkDrawing } from './network-drawing.js';
 import { nodeSize } from './scene.js';
 
@@ -163,4 +162,11 @@ function crosses([a, b]: readonly [Point, Point], area: Area): boolean {
 
 function overlap(a: Area, b: Area): boolean {
   return Math.abs(a.x - b.x) < (a.width + b.width) / 2 && Math.abs(a.y - b.y) < (a.height + b.height) / 2;
+}
+
+/** What a press on the picture does. */
+export interface Press {
+  onNode(node: number): void;
+  /** With its key. */
+  onLink(link: string): void;
 }

@@ -1,7 +1,7 @@
 import { afterEach, beforeEach, describe, expect, test, vi } from 'vitest';
+import { NamedTimers } from '../../../../src/testbed/engines/emulated/program-node.js';
+import { ProgramInstance } from '../../../../src/testbed/engines/emulated/program-nodes.js';
 import { LineProcess, readAction } from '../../../../src/testbed/external/stdio/line-process.js';
-import { NamedTimers } from '../../../../src/testbed/external/stdio/program-node.js';
-import { ProgramInstance } from '../../../../src/testbed/external/stdio/program-nodes.js';
 import { TurnLog } from '../../../../src/testbed/external/stdio/turn-log.js';
 import { SHARED, TurnWatcher } from '../../../../src/testbed/external/stdio/turn-watcher.js';
 import { DEFAULT_PROGRAM_LIMITS } from '../../../../src/testbed/scenario/programs/external-program.js';

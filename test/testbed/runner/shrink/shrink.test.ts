@@ -1,7 +1,7 @@
 import { describe, expect, test } from 'vitest';
 import { PeersterError } from '../../../../src/core/protocol/errors.js';
 import { Digest } from '../../../../src/testbed/engines/digest.js';
-import type { ProgramAnswer, ProgramEvent } from '../../../../src/testbed/external/stdio/program-node.js';
+import type { ProgramAnswer, ProgramEvent } from '../../../../src/testbed/engines/stdio-protocol.js';
 import { type Failure, playScenario } from '../../../../src/testbed/runner/shrink/play.js';
 import {
   bridgeLinks,

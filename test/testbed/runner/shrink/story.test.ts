@@ -1,11 +1,7 @@
 import { expect, test } from 'vitest';
 import { PeersterError } from '../../../../src/core/protocol/errors.js';
 import { rumor, status } from '../../../../src/core/protocol/packet.js';
-import type {
-  ProgramAnswer,
-  ProgramEvent,
-  ProgramProcess,
-} from '../../../../src/testbed/external/stdio/program-node.js';
+import type { ProgramAnswer, ProgramEvent, ProgramProcess } from '../../../../src/testbed/engines/stdio-protocol.js';
 import { type Story, tellStory } from '../../../../src/testbed/runner/shrink/story.js';
 import type { Scenario } from '../../../../src/testbed/scenario/scenario.js';
 import { decode, encode } from '../../../../src/wire/codec.js';

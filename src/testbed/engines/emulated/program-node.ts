@@ -2,25 +2,9 @@
 import type { Node } from '../../../core/node.js';
 import type { Peer } from '../../../core/protocol/context.js';
 import { PeersterError } from '../../../core/protocol/errors.js';
-import type { Settings } from '../../../core/protocol/settings.js';
-import type { NodeAddresses } from '../../engines/emulated/node-addresses.js';
 import type { DatagramFormat } from '../../scenario/courses/course.js';
-
-/** What a program does in one turn, and the lines that say so. */
-export interface ProgramAnswer {
-  readonly actions: readonly ProgramAction[];
-  readonly lines: readonly string[];
-}
-
-/** A running program that answers events, each in one call that blocks this process. */
-export interface ProgramProcess {
-  /** Hands it its first event, or waits on for a moment. Returns whether it has begun to answer, and `answer` will have the rest. */
-  begin(event: StartEvent): boolean;
-  /** Hands it an event and returns what it does. Throws PROGRAM_FAILED where it has ended, or broke the rules of docs/lines.md; it is over then. */
-  answer(event: ProgramEvent): ProgramAnswer;
-  /** Its node is over. */
-  end(): void;
-}
+import type { ProgramAction, ProgramEvent, ProgramProcess, StartEvent } from '../stdio-protocol.js';
+import type { NodeAddresses } from './node-addresses.js';
 
 /** What a node of a program does to its surroundings. */
 export interface ProgramNodeHost {
@@ -55,7 +39,7 @@ export class ProgramNode implements Pick<Node, 'vectorVersion' | 'nextDeadline' 
   private second = 0;
 
   constructor(
-    private readonly process: ProgramProcess,
+    private readonly program: ProgramProcess,
     private readonly host: ProgramNodeHost,
     private readonly facts: StartFacts,
     neighbours: Iterable<Peer>,
@@ -80,7 +64,7 @@ export class ProgramNode implements Pick<Node, 'vectorVersion' | 'nextDeadline' 
   start(): boolean {
     const peers = this.neighbours.map(({ port }) => this.host.addresses.textOf(port));
     const event = { event: 'start', now: this.now, ...this.facts, peers } as const;
-    const hasBegun = this.process.begin(event);
+    const hasBegun = this.program.begin(event);
     if (hasBegun) this.take(event);
     return hasBegun;
   }
@@ -116,14 +100,14 @@ export class ProgramNode implements Pick<Node, 'vectorVersion' | 'nextDeadline' 
   end(): void {
     if (this.isOver) return;
     this.isOver = true;
-    this.process.end();
+    this.program.end();
   }
 
   /** One turn of the program. Returns the reason of an error action. */
   private take(event: ProgramEvent): string | undefined {
     if (this.isOver) return undefined;
     try {
-      const { lines, actions } = this.process.answer(event);
+      const { lines, actions } = this.program.answer(event);
       this.host.onAnswer?.(event, lines);
       return this.apply(actions);
     } catch (error) {
@@ -201,35 +185,3 @@ export class NamedTimers {
     return first;
   }
 }
-
-/** An event for the program of a node. `now`: ms of the network's time. Addresses are `host:port`. docs/lines.md has them as lines. */
-export type ProgramEvent = { readonly now: number } & (
-  | {
-      readonly event: 'start';
-      readonly name: string;
-      readonly address: string;
-      readonly peers: readonly string[];
-      readonly seed: number;
-      readonly simple: boolean;
-      readonly settings: Settings;
-    }
-  | { readonly event: 'datagram'; readonly from: string; readonly data: Uint8Array }
-  | { readonly event: 'timer'; readonly timer: string }
-  /** `dest`: of a private message. */
-  | { readonly event: 'send'; readonly text: string; readonly dest?: string }
-  | { readonly event: 'peer'; readonly add: string }
-  | { readonly event: 'peer'; readonly remove: string }
-);
-
-export type StartEvent = ProgramEvent & { readonly event: 'start' };
-
-/** What a program does in answer to an event. */
-export type ProgramAction =
-  | { readonly kind: 'send'; readonly data: Uint8Array; readonly to: string }
-  /** `after`: ms; undefined cancels the timer. */
-  | { readonly kind: 'timer'; readonly timer: string; readonly after: number | undefined }
-  | { readonly kind: 'print'; readonly text: string }
-  /** Why a user's command was refused. */
-  | { readonly kind: 'error'; readonly reason: string }
-  /** The program can take another start event later. */
-  | { readonly kind: 'reusable' };

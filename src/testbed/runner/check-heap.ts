@@ -1,5 +1,5 @@
 import { getHeapStatistics } from 'node:v8';
-import { invalidSetting } from '../../../core/protocol/errors.js';
+import { invalidSetting } from '../../core/protocol/errors.js';
 
 /** Bytes of an emulated node with one rumor: with less the process mostly collects garbage, and with as much it need not. Measured: docs/benchmarks.md. */
 const LEAST_NODE_BYTES = 4_500;

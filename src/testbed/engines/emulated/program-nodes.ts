@@ -1,20 +1,19 @@
 // The nodes of an emulated network that are programs: they start, crash and come back with the others, each as one instance of its program.
+
 import type { NodeOptions } from '../../../core/node.js';
 import type { Peer } from '../../../core/protocol/context.js';
 import { PeersterError } from '../../../core/protocol/errors.js';
 import type { NodeEvent } from '../../../core/protocol/events.js';
-import type { NodeAddresses } from '../../engines/emulated/node-addresses.js';
-import type { VirtualTime } from '../../engines/emulated/virtual-time.js';
-import type { Neighbours, PrintedLine } from '../../engines/engine.js';
-import { ExternalNode, type ExternalNodeFacts, ExternalNodeRecord } from '../../engines/external-node.js';
-import type { DatagramObserver, NetworkObservers, PacketObserver } from '../../engines/network-observer.js';
-import type { EngineOptions } from '../../engines/options.js';
 import type { ClientCall, ClientPlaceholder } from '../../scenario/programs/commands.js';
-import { courseOf, type ExternalProgram, programFor } from '../../scenario/programs/external-program.js';
+import { courseOf, type ExternalProgram } from '../../scenario/programs/external-program.js';
+import type { Neighbours, PrintedLine } from '../engine.js';
+import { ExternalNode, type ExternalNodeFacts, ExternalNodeRecord } from '../external-node.js';
 import { TrafficInference } from '../inference/traffic-inference.js';
-import { type ProgramEvent, ProgramNode, type ProgramNodeHost } from './program-node.js';
-import { ProgramPool } from './program-pool.js';
-import type { TurnObserver } from './turn-log.js';
+import type { DatagramObserver, NetworkObservers, PacketObserver } from '../network-observer.js';
+import type { ProgramEvent, ProgramStarter, TurnObserver } from '../stdio-protocol.js';
+import type { NodeAddresses } from './node-addresses.js';
+import { ProgramNode, type ProgramNodeHost } from './program-node.js';
+import type { VirtualTime } from './virtual-time.js';
 
 /** What lets external programs be nodes of an emulated network. */
 export interface OpenedPrograms {
@@ -26,29 +25,6 @@ export interface OpenedPrograms {
   readonly prepareProgram: (program: ExternalProgram) => Promise<void>;
   /** Ends the programs that belong to this network alone. */
   readonly closePrograms: () => Promise<void>;
-}
-
-/** Builds and starts the programs of a network. Throws PROGRAM_FAILED, INVALID_REQUEST; nothing is left of them then. */
-export async function openPrograms(options: EngineOptions): Promise<OpenedPrograms> {
-  const { nodes, programs = [], programStarter } = options;
-  const starter = programStarter ?? new ProgramPool();
-  const closePrograms = async (): Promise<void> => {
-    if (programStarter === undefined) await starter.close();
-  };
-  const chosen = nodes.flatMap((node) => programFor(node, programs) ?? []);
-  const all = new Set([...programs.map(({ program }) => program), ...chosen]); // nodes that join later may have one that no node has yet
-  try {
-    for (const program of all) await starter.prepare(program, chosen.filter((each) => each === program).length);
-    return {
-      createProgramNodes: (network, packetObservers) =>
-        new ProgramNodes(network, starter, packetObservers, options.audit?.turns),
-      prepareProgram: (program) => starter.prepare(program, 1),
-      closePrograms,
-    };
-  } catch (error) {
-    await closePrograms();
-    throw error;
-  }
 }
 
 /** The nodes of an emulated network that are external programs, as it uses them. */
@@ -98,7 +74,7 @@ export class ProgramNodes {
 
   constructor(
     private readonly network: ProgramNetwork,
-    private readonly starter: ProgramPool,
+    private readonly starter: ProgramStarter,
     packetObservers: readonly PacketObserver[],
     private readonly turns: TurnObserver | undefined,
   ) {

@@ -13,15 +13,10 @@ import {
 import { NO_PEER, type Peer } from '../../../core/protocol/peer.js';
 import { type Bundle, decode, unbundle } from '../../../wire/codec.js';
 import { countedKind } from '../../../wire/packet-counters.js';
-import type { Engine } from '../../engines/engine.js';
-import type { ExternalNodeRecord } from '../../engines/external-node.js';
-import type {
-  DatagramObserver,
-  NetworkObservers,
-  ObservedDatagram,
-  PacketObserver,
-} from '../../engines/network-observer.js';
-import type { UdpProxy } from '../../engines/sockets/proxy/udp-proxy.js';
+import type { Engine } from '../engine.js';
+import type { ExternalNodeRecord } from '../external-node.js';
+import type { DatagramObserver, NetworkObservers, ObservedDatagram, PacketObserver } from '../network-observer.js';
+import type { UdpProxy } from '../sockets/proxy/udp-proxy.js';
 import { type HeldTexts, PrintedTexts, type TextHolder, TextTable } from './held-texts.js';
 import { type Arrival, type ExternalState, InferredNode } from './inferred-node.js';
 

@@ -4,18 +4,18 @@ import { readFileSync } from 'node:fs';
 import { connect } from 'node:net';
 import { describe, expect, onTestFinished, test } from 'vitest';
 import { parseMetricsAddress } from '../../../src/api/metrics/metrics-server.js';
+import { healthOfNode, type NodeMetricsServer, serveNodeMetrics } from '../../../src/api/metrics/serve-node-metrics.js';
 import { rumor } from '../../../src/core/protocol/packet.js';
 import type { NodeControl, ObservedDisk, StorageControl } from '../../../src/node/control/node-control.js';
-import { healthOfNode, type NodeMetricsServer, serveNodeMetrics } from '../../../src/node/metrics/node-metrics.js';
 import type { UdpNodeOptions } from '../../../src/node/udp/open-udp-node.js';
 import type { UdpNode } from '../../../src/node/udp/udp-node.js';
 import { encode } from '../../../src/wire/codec.js';
-import { startUdpNode } from '../../api/embedded-node/test-nodes.js';
-import { FakeControl } from '../../api/fake-control.js';
-import { callError, startTestServer, stepReader } from '../../api/test-server.js';
 import { ROOT } from '../../architecture/sources.js';
 import { countSeries, type ReadMetric, readExposition, valueOf } from '../../support/exposition.js';
 import { refusal } from '../../support/refusal.js';
+import { startUdpNode } from '../embedded-node/test-nodes.js';
+import { FakeControl } from '../fake-control.js';
+import { callError, startTestServer, stepReader } from '../test-server.js';
 
 const FREE_PORT = parseMetricsAddress('0', '-metrics');
 

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
-import { PrintedTexts, TextTable } from '../../../../src/testbed/external/inference/held-texts.js';
-import { UNKNOWN_NODE } from '../../../../src/testbed/external/inference/inferred-node.js';
+import { PrintedTexts, TextTable } from '../../../../src/testbed/engines/inference/held-texts.js';
+import { UNKNOWN_NODE } from '../../../../src/testbed/engines/inference/inferred-node.js';
 
 /** Nodes of one network, which print `HAVE text`. `accepted`: what they report. */
 function nodes(...names: readonly string[]) {

@@ -13,9 +13,9 @@ import {
   want,
 } from '../../../../src/core/protocol/packet.js';
 import { ExternalNodeRecord } from '../../../../src/testbed/engines/external-node.js';
+import type { ExternalState } from '../../../../src/testbed/engines/inference/inferred-node.js';
+import { TrafficInference } from '../../../../src/testbed/engines/inference/traffic-inference.js';
 import { type DatagramObserver, NetworkObservers } from '../../../../src/testbed/engines/network-observer.js';
-import type { ExternalState } from '../../../../src/testbed/external/inference/inferred-node.js';
-import { TrafficInference } from '../../../../src/testbed/external/inference/traffic-inference.js';
 import { encode } from '../../../../src/wire/codec.js';
 
 const NAMES = ['ann', 'bob', 'cat'];

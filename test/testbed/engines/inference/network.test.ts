@@ -2,14 +2,14 @@ import { expect, test } from 'vitest';
 import { Random } from '../../../../src/core/protocol/random.js';
 import type { Engine } from '../../../../src/testbed/engines/engine.js';
 import { ExternalNodeRecord } from '../../../../src/testbed/engines/external-node.js';
+import type { ExternalState } from '../../../../src/testbed/engines/inference/inferred-node.js';
+import { TrafficInference } from '../../../../src/testbed/engines/inference/traffic-inference.js';
 import { LocalNetwork } from '../../../../src/testbed/engines/local/local-network.js';
 import { NetworkObservers } from '../../../../src/testbed/engines/network-observer.js';
 import type { EngineOptions } from '../../../../src/testbed/engines/options.js';
 import type { RealNetwork } from '../../../../src/testbed/engines/sockets/real-network.js';
-import type { ExternalState } from '../../../../src/testbed/external/inference/inferred-node.js';
-import { TrafficInference } from '../../../../src/testbed/external/inference/traffic-inference.js';
 import { ActiveFaults } from '../../../../src/testbed/scenario/faults/active-faults.js';
-import { openTestEngine, TIMEOUT, withShortPeriods } from '../../engines/test-engine.js';
+import { openTestEngine, TIMEOUT, withShortPeriods } from '../test-engine.js';
 
 /** A rumor that a node came to hold. */
 interface Acceptance {

@@ -1,0 +1,18 @@
+import type { LineWriter } from './line-writer.js';
+
+export const LOG_LEVELS = ['error', 'warn', 'info', 'debug'] as const;
+export type LogLevel = (typeof LOG_LEVELS)[number];
+export const LOG_FORMATS = ['pretty', 'json'] as const;
+export type LogFormat = (typeof LOG_FORMATS)[number];
+export type LogFacts = Readonly<Record<string, string | number | boolean | undefined>>;
+
+export interface LoggerOptions {
+  /** The node's name, which is in every line. */
+  readonly name: string;
+  readonly level: LogLevel;
+  readonly format: LogFormat;
+  readonly to: LineWriter;
+}
+
+/** Writes one line of the log. */
+export type LogSink = (level: LogLevel, message: string, facts: LogFacts) => void;

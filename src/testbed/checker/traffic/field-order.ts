@@ -1,0 +1,20 @@
+import type { ExplainedField } from '../../../wire/explain.js';
+import type { SCHEMA } from '../../../wire/explain-schema.js';
+
+/** Returns every message that is nested in the fields, at any depth. */
+export function nestedMessages(
+  fields: readonly ExplainedField[],
+): { name: keyof typeof SCHEMA; fields: readonly ExplainedField[] }[] {
+  return fields.flatMap(({ value }) =>
+    'message' in value ? [{ name: value.message, fields: value.fields }, ...nestedMessages(value.fields)] : [],
+  );
+}
+
+/** Describes the first field that follows a field with a higher number. Returns undefined if the order is correct. */
+export function outOfOrder(fields: readonly ExplainedField[]): string | undefined {
+  for (const inner of [fields, ...nestedMessages(fields).map((message) => message.fields)]) {
+    const late = inner.find(({ number }, i) => number < (inner[i - 1]?.number ?? 0));
+    if (late !== undefined) return `field ${late.number}${late.name === null ? '' : ` (${late.name})`} comes too late`;
+  }
+  return undefined;
+}

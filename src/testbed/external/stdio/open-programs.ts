@@ -1,0 +1,33 @@
+import { type OpenedPrograms, ProgramNodes } from '../../engines/emulated/program-nodes.js';
+import type { EngineOptions } from '../../engines/options.js';
+import { programFor } from '../../scenario/programs/external-program.js';
+import { ProgramPool } from './program-pool.js';
+
+/**
+ * Builds and starts the stdio programs of an emulated network.
+ *
+ * @throws PROGRAM_FAILED or INVALID_REQUEST. The processes that this call started are stopped first.
+ */
+export async function openPrograms(options: EngineOptions): Promise<OpenedPrograms> {
+  const { nodes, programs = [] } = options;
+  let ownPool: ProgramPool | undefined;
+  const starter = options.programStarter ?? (ownPool = new ProgramPool());
+  const closePrograms = async (): Promise<void> => {
+    // A starter that the caller provided outlives this network.
+    await ownPool?.close();
+  };
+  const chosen = nodes.flatMap((node) => programFor(node, programs) ?? []);
+  const all = new Set([...programs.map(({ program }) => program), ...chosen]); // nodes that join later may have one that no node has yet
+  try {
+    for (const program of all) await starter.prepare(program, chosen.filter((each) => each === program).length);
+    return {
+      createProgramNodes: (network, packetObservers) =>
+        new ProgramNodes(network, starter, packetObservers, options.audit?.turns),
+      prepareProgram: (program) => starter.prepare(program, 1),
+      closePrograms,
+    };
+  } catch (error) {
+    await closePrograms();
+    throw error;
+  }
+}
