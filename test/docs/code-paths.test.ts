@@ -13,8 +13,8 @@ function isRight(line: string): boolean {
   return definition.test(readFileSync(join(ROOT, file), 'utf8'));
 }
 
-test('the ways through the code in ARCHITECTURE.md lead to functions that there are', () => {
-  const [, section = ''] = readFileSync(join(ROOT, 'ARCHITECTURE.md'), 'utf8').split(/^## Ways through the code$/m);
+test('every step of the message path in ARCHITECTURE.md names an existing function', () => {
+  const [, section = ''] = readFileSync(join(ROOT, 'ARCHITECTURE.md'), 'utf8').split(/^## The path of one message$/m);
   const lines = section.split(/^## /m)[0]?.match(/^\d+\. .*$/gm) ?? [];
   expect(lines).not.toEqual([]);
   expect(lines.filter((line) => !isRight(line))).toEqual([]);
