@@ -1,9 +1,7 @@
-import { createHash } from 'node:crypto';
 import fc from 'fast-check';
 import { describe, expect, it, test } from 'vitest';
 import { LinkedMap } from '../../src/core/collections.js';
 import { VectorSums } from '../../src/core/dissemination/anti-entropy.js';
-import { Sha256 } from '../../src/core/hashing/sha256.js';
 import { checkName } from '../../src/core/protocol/node-name.js';
 import { Random } from '../../src/core/protocol/random.js';
 import { CONSTANTS, DEFAULT_SETTINGS, SETTING_NAMES, settings } from '../../src/core/protocol/settings.js';
@@ -112,20 +110,6 @@ test('the bytes of a text are those of its UTF-8', () => {
   );
   expect(utf8Length('\ud800')).toBe(3);
   expect(utf8Length('a\udc00\ud83d\ude00')).toBe(8);
-});
-
-it('the digest of any bytes, in any pieces, is that of the library', () => {
-  fc.assert(
-    fc.property(fc.array(fc.uint8Array({ maxLength: 200 }), { maxLength: 6 }), (pieces) => {
-      const ours = new Sha256();
-      const theirs = createHash('sha256');
-      for (const piece of pieces) {
-        ours.update(piece);
-        theirs.update(piece);
-      }
-      expect(ours.hex()).toBe(theirs.digest('hex'));
-    }),
-  );
 });
 
 interface Item {

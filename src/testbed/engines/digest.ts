@@ -1,10 +1,11 @@
-import { Sha256 } from '../../core/hashing/sha256.js';
+import { toHex } from '../../core/hashing/hash.js';
+import { sha256 } from '../../core/hashing/sha256.js';
 import type { NodeEvent } from '../../core/protocol/events.js';
 import { DROP } from '../scenario/links/link-rule.js';
 
 /** SHA-256 over all packets and events of a run, content included: the same run has the same digest. */
 export class Digest {
-  private readonly hash = new Sha256();
+  private readonly hash = sha256.create();
   private readonly text = new TextEncoder();
 
   /** `delay`: ms, or DROP. */
@@ -24,7 +25,7 @@ export class Digest {
 
   /** The digest of everything so far. */
   hex(): string {
-    return this.hash.copy().hex();
+    return toHex(this.hash.clone().digest());
   }
 
   private write(line: string): void {

@@ -1,6 +1,6 @@
 // What an emulated network gives its nodes: peers without memory of their own, and signatures that cost no time.
 import { areEqual } from '../../../core/hashing/hash.js';
-import { Sha256, sha256 } from '../../../core/hashing/sha256.js';
+import { sha256 } from '../../../core/hashing/sha256.js';
 import type { Peer, PeerList } from '../../../core/protocol/context.js';
 import type { Rumor } from '../../../core/protocol/packet.js';
 import type { RumorSignature, SigningOptions } from '../../../core/rumors/signatures.js';
@@ -122,7 +122,7 @@ export class EmulatedSignatures {
 
   private sign(bytes: Uint8Array, key: Uint8Array): Uint8Array {
     const signature = new Uint8Array(64);
-    const digest = new Sha256().update(this.secret).update(key).update(bytes).digest();
+    const digest = sha256.create().update(this.secret).update(key).update(bytes).digest();
     signature.set(digest);
     signature.set(digest, 32);
     return signature;
