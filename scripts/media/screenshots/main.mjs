@@ -7,7 +7,7 @@ import { mkdirSync, writeFileSync } from 'node:fs';
 import { createInterface } from 'node:readline';
 import { fileURLToPath } from 'node:url';
 import { launchBrowser } from '../../lib/browser.mjs';
-import { readPng, writeMovingPng } from './png.mjs';
+import { encodeAnimatedPng } from './png.mjs';
 import { VIEWS } from './views.mjs';
 
 process.chdir(fileURLToPath(new URL('../../..', import.meta.url)));
@@ -37,12 +37,12 @@ async function film({ size, play }, colorScheme) {
     const page = await browser.newPage({ viewport: size, colorScheme });
     const [pictures, delays] = [[], []];
     const shoot = async (delay) => {
-      pictures.push(readPng(await page.screenshot()));
+      pictures.push(await page.screenshot());
       delays.push(delay);
     };
     await play({ page, url, shoot, api: (...call) => request(url, ...call) });
     await page.close();
-    return writeMovingPng(pictures, delays);
+    return encodeAnimatedPng(pictures, delays);
   } finally {
     server.kill('SIGKILL');
   }
