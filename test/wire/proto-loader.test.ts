@@ -1,0 +1,66 @@
+// Compares the hand-written UDP codec with @grpc/proto-loader, which parses gossip.proto at run time and uses protobuf.js.
+// It shares no code with the codec or with ts-proto. See docs/decisions/codec.md.
+import { join } from 'node:path';
+import { loadSync, type MessageTypeDefinition } from '@grpc/proto-loader';
+import * as fc from 'fast-check';
+import { describe, expect, it } from 'vitest';
+import { type Dialect, type Packet } from '../../src/core/protocol/packet.js';
+import { type Bundle, decode, encode } from '../../src/wire/codec.js';
+import { ROOT } from '../architecture/sources.js';
+import { replay, seeds } from '../support/seeds.js';
+import { anyPacket, dialect } from './support/arbitrary.js';
+import { generatedOf } from './support/generated.js';
+import { fromHex } from './support/hex.js';
+import { extensionVectors } from './support/vectors.js';
+
+const PACKETS_PER_SEED = 300;
+
+const definitions = loadSync(join(ROOT, 'proto/peerster/v1/gossip.proto'), { longs: String, arrays: true });
+const GossipPacket = definitions['peerster.v1.GossipPacket'] as MessageTypeDefinition<unknown, unknown>;
+
+/** Converts a ts-proto message to proto-loader's form: Buffers, 64-bit integers as strings, and no undefined fields. */
+function toLoaderValue(value: unknown): unknown {
+  if (typeof value === 'bigint') return String(value);
+  if (value instanceof Uint8Array) return Buffer.from(value);
+  if (Array.isArray(value)) return value.map(toLoaderValue);
+  if (typeof value !== 'object' || value === null) return value;
+  const fields = Object.entries(value).filter(([, field]) => field !== undefined);
+  return Object.fromEntries(fields.map(([name, field]) => [name, toLoaderValue(field)]));
+}
+
+function expectLoaderToDecode(packet: Packet | Bundle, form: Dialect): void {
+  const decoded = GossipPacket.deserialize(Buffer.from(encode(packet, form)));
+  expect(decoded).toEqual(toLoaderValue(generatedOf(packet, form)));
+}
+
+function expectCodecToDecode(packet: Packet | Bundle, form: Dialect): void {
+  const datagram = GossipPacket.serialize(toLoaderValue(generatedOf(packet, form)));
+  expect(decode(new Uint8Array(datagram), form)).toEqual(packet);
+}
+
+/** Checks random packets in both dialects. A failure reports the seed, the shrunk packet and the replay command. */
+function checkRandomPackets(check: (packet: Packet | Bundle, form: Dialect) => void): void {
+  for (const seed of seeds(3)) {
+    const result = fc.check(fc.property(anyPacket, dialect, check), { seed, numRuns: PACKETS_PER_SEED });
+    if (result.failed)
+      throw new Error(`${fc.defaultReportMessage(result)}\n${replay(seed)}`, { cause: result.errorInstance });
+  }
+}
+
+describe('the UDP codec and @grpc/proto-loader', () => {
+  it('proto-loader decodes every field that the codec encodes', () => {
+    checkRandomPackets(expectLoaderToDecode);
+  });
+
+  it('the codec decodes every field that proto-loader encodes', () => {
+    checkRandomPackets(expectCodecToDecode);
+  });
+
+  // The random packets contain no signatures and no address validation fields.
+  it.each(extensionVectors)('both decode the extension vector $name', (vector) => {
+    const packet = decode(fromHex(vector.hex), 'course');
+    if (typeof packet === 'string') throw new Error(`the codec dropped the vector: ${packet}`);
+    expectLoaderToDecode(packet, 'course');
+    expectCodecToDecode(packet, 'course');
+  });
+});
