@@ -1,7 +1,8 @@
 import { createConnectTransport } from '@connectrpc/connect-web';
 import type { Browser, Page } from 'playwright-core';
+import { toDuration } from '../../clients/typescript/src/durations.js';
 import { launchBrowser } from '../../scripts/lib/browser.mjs';
-import { Api, toDuration } from '../../src/web/api/api.js';
+import { Api } from '../../src/web/api/api.js';
 import {
   drawNothing,
   measureFrames,

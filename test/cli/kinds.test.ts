@@ -37,9 +37,10 @@ import {
 } from '../../src/testbed/scenario/yaml/parts/timeline.js';
 import { formatNetworkFile } from '../../src/testbed/scenario/yaml/write/network-file.js';
 import { makeTestFolder } from '../support/test-folder.js';
-import { durationOf, openTestServer, type TestServer } from '../testbed/server/test-server.js';
+import { openTestServer, type TestServer } from '../testbed/server/test-server.js';
 import { FakeIo, run } from './fake-io.js';
 import './loaded-commands.js';
+import { toDuration } from '../../clients/typescript/src/durations.js';
 
 /**
  * Every kind of fault, selection, action and assertion, with values that are made from its definition: from a network file, over the API and by
@@ -128,9 +129,9 @@ async function play(text: string, act: (network: string) => Promise<unknown> = a
   const { networks } = server;
   const { network } = await networks.createNetwork({ shape: { $case: 'file', value: text }, digest: true });
   const name = network?.name as string;
-  await networks.advance({ network: name, duration: durationOf(AT) });
+  await networks.advance({ network: name, duration: toDuration(AT) });
   await act(name);
-  await networks.advance({ network: name, duration: durationOf(2_000 - AT) });
+  await networks.advance({ network: name, duration: toDuration(2_000 - AT) });
   const { faults } = await networks.listFaults({ network: name });
   const { digest, result } = await networks.getReport({ network: name });
   await networks.deleteNetwork({ network: name });
@@ -282,14 +283,14 @@ const NOTATIONS: readonly (readonly [kind: FaultKind, text: string, message: unk
   [
     'slow',
     '30 ms',
-    { delay: durationOf(30), packetsPerSecond: 0 },
+    { delay: toDuration(30), packetsPerSecond: 0 },
     { delay: 30, packetsPerSecond: 0, queuePackets: 1_000 },
   ],
   ['bandwidth', '2000', { bytesPerSecond: 2_000n }, { bytesPerSecond: 2_000, queueBytes: 65_536 }],
   [
     'delay',
     '0.4 ms',
-    { distribution: { $case: 'constant', value: durationOf(0.4) } },
+    { distribution: { $case: 'constant', value: toDuration(0.4) } },
     { distribution: 'constant', ms: 0.4 },
   ],
   ['cut', '', {}, {}],

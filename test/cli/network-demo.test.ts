@@ -1,4 +1,5 @@
 import { describe, expect, test } from 'vitest';
+import { toDuration } from '../../clients/typescript/src/durations.js';
 import { Node } from '../../clients/typescript/src/node.js';
 import {
   describeDemoNetwork as describeNetwork,
@@ -10,7 +11,7 @@ import {
 import { programName } from '../../src/cli/output/format-values.js';
 import { Board } from '../../src/testbed/report/terminal/board.js';
 import { type Display, plainDisplay } from '../../src/testbed/report/terminal/display.js';
-import { durationOf, startTestNetwork } from '../testbed/server/test-server.js';
+import { startTestNetwork } from '../testbed/server/test-server.js';
 
 const nodesOf = (count: number) =>
   Array.from({ length: count }, (_, node) => ({
@@ -103,7 +104,7 @@ describe('the commands at the end', () => {
 test('a private message is no row of the board: it would never reach all nodes', async () => {
   const { node, address } = await startTestNetwork('line', 2);
   await node('n2').sendMessage({ text: 'here I am' });
-  await node('n1').awaitRumors({ origins: [{ origin: 'n2', lastId: 1 }], timeout: durationOf(20_000) });
+  await node('n1').awaitRumors({ origins: [{ origin: 'n2', lastId: 1 }], timeout: toDuration(20_000) });
   await node('n1').sendMessage({ text: 'for you alone', destination: 'n2' });
   await node('n1').sendMessage({ text: 'for all' });
   const nodes = Node.connect(address, { node: '*' });

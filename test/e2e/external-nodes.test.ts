@@ -4,6 +4,7 @@ import { existsSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'no
 import { basename, join } from 'node:path';
 import { createChannel, createClient } from 'nice-grpc';
 import { afterAll, beforeAll, describe, expect, onTestFinished, test, vi } from 'vitest';
+import { toDuration } from '../../clients/typescript/src/durations.js';
 import { MessageKind } from '../../src/gen/peerster/v1/node.js';
 import {
   NetworkEngine,
@@ -34,7 +35,7 @@ import { TestProcesses } from './test-processes.js';
 import { buildGoNode, isMissing } from './tools.js';
 
 const { NETWORK_ENGINE_PROCESSES: engine } = NetworkEngine;
-const seconds = (count: number) => ({ seconds: BigInt(count), nanos: 0 });
+const seconds = (count: number) => toDuration(count * 1_000);
 
 const open = (program: ExternalProgram) => (options: EngineOptions) =>
   ProcessNetwork.open({ ...options, programs: [{ nodes: ['*'], program }] }, createLauncher);

@@ -2,12 +2,13 @@ import { create, type MessageInitShape } from '@bufbuild/protobuf';
 import { Code } from '@connectrpc/connect';
 import { createGrpcTransport } from '@connectrpc/connect-node';
 import { describe, expect, test } from 'vitest';
+import { toDuration } from '../../clients/typescript/src/durations.js';
 import {
   type CreateNetworkRequestSchema,
   NetworkEngine,
   ReplaySchema,
 } from '../../src/gen/web/peerster/v1alpha/network_pb.js';
-import { Api, toDuration } from '../../src/web/api/api.js';
+import { Api } from '../../src/web/api/api.js';
 import { decodeReplay, encodeReplay, playReplay } from '../../src/web/network/replay.js';
 import { startTestServer } from '../testbed/server/test-server.js';
 

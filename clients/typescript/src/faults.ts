@@ -1,5 +1,5 @@
 import { type DeepPartial, DelayFault, Fault, type NodeSelection } from '../../../src/gen/peerster/v1alpha/network.js';
-import { toDuration } from './values.js';
+import { toDuration } from './durations.js';
 
 /** What goes wrong with links and nodes, for `Network.addFaults`. Whatever is not here is `network.Fault.fromPartial`. */
 

@@ -16,10 +16,11 @@ import {
 } from '../../../src/gen/peerster/v1alpha/network.js';
 import type { ServerConnection } from './connect.js';
 import type { Credentials } from './credentials.js';
+import { fromDuration, toDuration } from './durations.js';
 import { named, partition } from './faults.js';
 import { connectLate } from './late-connection.js';
 import { Node, type Until } from './node.js';
-import { fromDuration, fromVector, pagesOf, readAll, toDuration, toVector, type Vector } from './values.js';
+import { fromVector, pagesOf, readAll, toVector, type Vector } from './values.js';
 import type { WatchOptions } from './watch.js';
 
 /** How long something may take in the network's time, ms. */

@@ -18,8 +18,9 @@ import {
   type TraceEvent,
 } from '../../../src/gen/peerster/v1/node.js';
 import type { Connection, ConnectOptions, NodeSelection, ServerConnection } from './connect.js';
+import { toDuration } from './durations.js';
 import { connectLate } from './late-connection.js';
-import { fromVector, pagesOf, readAll, toDuration, toVector, type Vector } from './values.js';
+import { fromVector, pagesOf, readAll, toVector, type Vector } from './values.js';
 import { Subscription, type WatchOptions, watch } from './watch.js';
 
 /**

@@ -1,17 +1,5 @@
-// What stands otherwise in messages than in programs: durations, vectors, and lists in pages.
-import type { Duration } from '../../../src/gen/google/protobuf/duration.js';
+// What stands otherwise in messages than in programs: vectors, and lists in pages.
 import type { OriginStatus } from '../../../src/gen/peerster/v1/node.js';
-
-export function toDuration(ms: number): Duration {
-  const all = Math.min(ms, 315_576_000_000_000); // 10,000 years: the most that it may have
-  const seconds = Math.floor(all / 1_000);
-  return { seconds: BigInt(seconds), nanos: Math.round((all - seconds * 1_000) * 1e6) };
-}
-
-/** ms. */
-export function fromDuration(duration: Duration | undefined): number {
-  return duration === undefined ? 0 : Number(duration.seconds) * 1_000 + duration.nanos / 1e6;
-}
 
 /** For each origin the last id up to which everything is held. */
 export type Vector = Readonly<Record<string, number>>;

@@ -9,8 +9,8 @@ import {
   type WatchRumorsResponse,
 } from '../../../src/gen/peerster/v1/node.js';
 import type { Connection } from './connect.js';
+import { toDuration } from './durations.js';
 import { CallError, CLIENT_CLOSED } from './errors.js';
-import { toDuration } from './values.js';
 
 export interface WatchOptions {
   /** Where to begin; now if unset. */

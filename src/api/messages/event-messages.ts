@@ -1,3 +1,4 @@
+import { toTimestamp } from '../../../clients/typescript/src/durations.js';
 import { formatAddress } from '../../core/protocol/address.js';
 import { invalidRequest } from '../../core/protocol/errors.js';
 import {
@@ -15,7 +16,6 @@ import {
   type SearchMatch,
   TraceEvent,
 } from '../../gen/peerster/v1/node.js';
-import { toTimestamp } from './durations.js';
 import { toEnum } from './enums.js';
 
 /** The API's number for each kind of event. */

@@ -1,8 +1,8 @@
+import { toTimestamp } from '../../../clients/typescript/src/durations.js';
 import { formatAddress } from '../../core/protocol/address.js';
 import { invalidRequest } from '../../core/protocol/errors.js';
 import type { Entry, EntryKind } from '../../core/rumors/log.js';
 import { type MessageFilter, MessageKind, type NodeMessage } from '../../gen/peerster/v1/node.js';
-import { toTimestamp } from './durations.js';
 import { toWord } from './enums.js';
 
 const KINDS: Readonly<Record<EntryKind, MessageKind>> = {

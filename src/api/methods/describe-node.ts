@@ -1,3 +1,4 @@
+import { toTimestamp } from '../../../clients/typescript/src/durations.js';
 import { toHex } from '../../core/hashing/hash.js';
 import { DROP_REASONS } from '../../core/protocol/events.js';
 import { CONSTANTS, SETTING_NAMES, type Settings } from '../../core/protocol/settings.js';
@@ -12,7 +13,6 @@ import {
 } from '../../gen/peerster/v1/node.js';
 import type { NodeControl, ReadonlyNodeControl, StorageControl } from '../../node/control/node-control.js';
 import { COUNTED_KINDS, type PacketCounters } from '../../wire/packet-counters.js';
-import { toTimestamp } from '../messages/durations.js';
 import { toEnum } from '../messages/enums.js';
 import { toOriginStatus } from '../messages/event-messages.js';
 import { writeNext } from '../messages/next.js';

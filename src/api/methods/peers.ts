@@ -1,8 +1,8 @@
+import { toTimestamp } from '../../../clients/typescript/src/durations.js';
 import type { PeerInfo } from '../../core/node.js';
 import { formatAddress } from '../../core/protocol/address.js';
 import { PeersterError } from '../../core/protocol/errors.js';
 import { type Peer, PeerDialect } from '../../gen/peerster/v1/node.js';
-import { toTimestamp } from '../messages/durations.js';
 import { pageOf } from '../messages/pages.js';
 import type { NodeMethod, ReadonlyServiceContext, ServiceContext } from '../service-context.js';
 

@@ -1,6 +1,7 @@
 // `peerster messages`, `send` and `watch`: the texts of a node. `peerster peers` and `peerster routes`: whom it knows.
 import { randomUUID } from 'node:crypto';
 import { Argument, Option } from 'commander';
+import { fromTimestamp } from '../../../clients/typescript/src/durations.js';
 import { CallError } from '../../../clients/typescript/src/errors.js';
 import type { Node } from '../../../clients/typescript/src/node.js';
 import { toEnum, toWord } from '../../api/messages/enums.js';
@@ -102,7 +103,7 @@ function formatMessage(message: NodeMessage): string {
 /** The time of day, UTC, to the millisecond. */
 function formatTimeOfDay({ acceptTime }: NodeMessage): string {
   if (acceptTime === undefined) return '-';
-  return new Date(Number(acceptTime.seconds) * 1_000 + acceptTime.nanos / 1e6).toISOString().slice(11, 23);
+  return new Date(fromTimestamp(acceptTime)).toISOString().slice(11, 23);
 }
 
 interface SendFlags extends NodeClientFlags {
@@ -266,7 +267,7 @@ function peerCells({ address, configured, lastHeardTime, dialect }: Peer): strin
 
 function formatAge(time: Peer['lastHeardTime']): string {
   if (time === undefined) return 'never';
-  const seconds = (Date.now() - (Number(time.seconds) * 1_000 + time.nanos / 1e6)) / 1_000;
+  const seconds = (Date.now() - fromTimestamp(time)) / 1_000;
   return `${Math.max(0, seconds).toFixed(1)} s ago`;
 }
 

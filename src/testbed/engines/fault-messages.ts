@@ -1,4 +1,5 @@
-import { toDuration, toMilliseconds } from '../../api/messages/durations.js';
+import { toDuration } from '../../../clients/typescript/src/durations.js';
+import { toMilliseconds } from '../../api/messages/durations.js';
 import { toWord } from '../../api/messages/enums.js';
 import { invalidRequest } from '../../core/protocol/errors.js';
 import type { Duration } from '../../gen/google/protobuf/duration.js';

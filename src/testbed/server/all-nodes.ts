@@ -2,8 +2,9 @@
 // takes in those that join, and its `next` has that of every node, so that a reader goes on after a restart of its own.
 import { setTimeout } from 'node:timers/promises';
 import type { CallContext } from 'nice-grpc-common';
+import { fromTimestamp } from '../../../clients/typescript/src/durations.js';
 import { Seen } from '../../../clients/typescript/src/watch.js';
-import { fromTimestamp, toMilliseconds } from '../../api/messages/durations.js';
+import { toMilliseconds } from '../../api/messages/durations.js';
 import { toOriginStatus } from '../../api/messages/event-messages.js';
 import { matchesFilter, toEntryFilter } from '../../api/messages/log-messages.js';
 import { findNext } from '../../api/messages/next.js';

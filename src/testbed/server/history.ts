@@ -1,4 +1,4 @@
-import { toDuration } from '../../api/messages/durations.js';
+import { toDuration } from '../../../clients/typescript/src/durations.js';
 import { toEnum } from '../../api/messages/enums.js';
 import { toEvent } from '../../api/messages/event-messages.js';
 import type { EventKind, NodeEvent } from '../../core/protocol/events.js';

@@ -1,7 +1,8 @@
 // Networks that outlive their server: how one stands is written after each command, and made again from that.
 import { randomUUID } from 'node:crypto';
 import type { CallContext } from 'nice-grpc-common';
-import { toDuration, toMilliseconds } from '../../api/messages/durations.js';
+import { toDuration } from '../../../clients/typescript/src/durations.js';
+import { toMilliseconds } from '../../api/messages/durations.js';
 import type { Handlers } from '../../api/method.js';
 import { PeersterError } from '../../core/protocol/errors.js';
 import * as api from '../../gen/peerster/v1alpha/network.js';

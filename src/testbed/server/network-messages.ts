@@ -1,7 +1,8 @@
 // Networks, faults and timelines as messages of the API, in both directions. Fields and names come from the definitions in src/testbed/scenario.
 
+import { toDuration, toTimestamp } from '../../../clients/typescript/src/durations.js';
 import { apiError } from '../../api/api-error.js';
-import { toDuration, toMilliseconds, toTimestamp } from '../../api/messages/durations.js';
+import { toMilliseconds } from '../../api/messages/durations.js';
 import { toEnum } from '../../api/messages/enums.js';
 import { checkRuleName, isRuleName } from '../../core/dissemination/spreading-rules.js';
 import { invalidRequest, PeersterError } from '../../core/protocol/errors.js';

@@ -1,8 +1,8 @@
 import { type CallContext, Metadata } from 'nice-grpc-common';
+import { toDuration } from '../../../clients/typescript/src/durations.js';
 import { apiError } from '../../api/api-error.js';
 import { beforeDeadline, decodePercent } from '../../api/call-context.js';
 import { healthService } from '../../api/health-service.js';
-import { toDuration } from '../../api/messages/durations.js';
 import { pageOf } from '../../api/messages/pages.js';
 import { type AnswerOptions, answered, clientOf, type Handlers, type Method, methodsOf } from '../../api/method.js';
 import { describeSettings } from '../../api/methods/describe-node.js';

@@ -1,7 +1,8 @@
 // The stream of what happens in a network: chosen by the reader, in order, and summed up where there is more than anybody reads.
 import { setImmediate } from 'node:timers/promises';
+import { toDuration } from '../../../clients/typescript/src/durations.js';
 import { apiError } from '../../api/api-error.js';
-import { toDuration, toMilliseconds } from '../../api/messages/durations.js';
+import { toMilliseconds } from '../../api/messages/durations.js';
 import { toEventKinds } from '../../api/messages/event-messages.js';
 import { readNext, type StartPosition, writeNext } from '../../api/messages/next.js';
 import { invalidRequest } from '../../core/protocol/errors.js';

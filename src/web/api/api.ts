@@ -1,4 +1,3 @@
-import type { Duration } from '@bufbuild/protobuf/wkt';
 import { type Client, Code, ConnectError, createClient, type Transport } from '@connectrpc/connect';
 import { NodeService } from '../../gen/web/peerster/v1/node_pb.js';
 import { NetworkService } from '../../gen/web/peerster/v1alpha/network_pb.js';
@@ -95,17 +94,4 @@ export function isFinal(error: unknown): boolean {
 /** The error of a call that nobody answers. */
 export function noAnswer(): ConnectError {
   return new ConnectError('the server does not answer', Code.Unavailable);
-}
-
-/** ms; undefined stays undefined. */
-export function toMs(duration: Duration): number;
-export function toMs(duration: Duration | undefined): number | undefined;
-export function toMs(duration: Duration | undefined): number | undefined {
-  return duration && Number(duration.seconds) * 1_000 + duration.nanos / 1e6;
-}
-
-/** Of ms, for a request. */
-export function toDuration(ms: number): { readonly seconds: bigint; readonly nanos: number } {
-  const seconds = Math.floor(ms / 1_000);
-  return { seconds: BigInt(seconds), nanos: Math.round((ms - seconds * 1_000) * 1e6) };
 }

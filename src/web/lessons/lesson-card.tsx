@@ -1,5 +1,6 @@
 import { useEffect } from 'preact/hooks';
-import { type Api, toMs } from '../api/api.js';
+import { fromDuration } from '../../../clients/typescript/src/durations.js';
+import { type Api } from '../api/api.js';
 import { linkTo } from '../route.js';
 import { storedSignal } from '../ui/browser.js';
 import { CommandButton, Failure, useCommand } from '../ui/controls.js';
@@ -17,7 +18,7 @@ export function LessonCard({ story }: { readonly story: Story }) {
   const answering = useCommand(); // of all buttons: a step has one answer
   useEffect(() => story.look(), [story, model.now, model.version.value]);
   useEffect(() => void story.begin().catch(() => {}), [story, model.about.value]); // the next report of the standing time tries again
-  const hasPast = (toMs(model.about.value?.time) ?? 0) >= (lesson.past ?? Number.POSITIVE_INFINITY);
+  const hasPast = fromDuration(model.about.value?.time) >= (lesson.past ?? Number.POSITIVE_INFINITY);
   useEffect(() => void (hasPast && story.findLies().catch(() => {})), [story, hasPast]); // the view says that the connection is lost
   useEffect(() => {
     if (isAtEnd && !reachedLessons.value.includes(lesson.id))

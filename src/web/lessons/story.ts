@@ -1,5 +1,5 @@
 import { signal } from '@preact/signals';
-import { toDuration, toMs } from '../api/api.js';
+import { fromDuration, toDuration } from '../../../clients/typescript/src/durations.js';
 import type { NetworkModel } from '../network/model/network-model.js';
 import type { KnownTexts, NetworkSession } from '../network/session.js';
 
@@ -121,7 +121,7 @@ export class Story {
   async begin(): Promise<void> {
     const { api, name: network, model } = this.session;
     const { speed, past } = this.lesson;
-    if (model.about.value?.speed !== 0 || toMs(model.about.value.time) !== 0) return;
+    if (model.about.value?.speed !== 0 || fromDuration(model.about.value.time) !== 0) return;
     if (past !== undefined) await api.networks.advance({ network, duration: toDuration(past) });
     await api.networks.setSpeed({ network, speed });
   }

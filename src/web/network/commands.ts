@@ -1,3 +1,4 @@
+import { fromDuration, toDuration } from '../../../clients/typescript/src/durations.js';
 import {
   type Fault,
   type LinkSelection,
@@ -6,7 +7,7 @@ import {
 } from '../../gen/web/peerster/v1alpha/network_pb.js';
 import { formatShare } from '../../testbed/checker/format.js';
 import { bisect } from '../../testbed/scenario/topology/measures.js';
-import { type Api, toDuration, toMs } from '../api/api.js';
+import { type Api } from '../api/api.js';
 import { wait } from '../ui/browser.js';
 import {
   afterAdding,
@@ -182,7 +183,7 @@ export function readQuality(network: KnownNetwork, between: Between): LinkQualit
   for (const { kind } of findFaults(network, between)) {
     if (kind.case === 'loss') loss = kind.value;
     else if (kind.case === 'delay' && kind.value.distribution.case === 'constant')
-      delay = toMs(kind.value.distribution.value);
+      delay = fromDuration(kind.value.distribution.value);
   }
   return { loss, delay };
 }

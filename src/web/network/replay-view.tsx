@@ -1,8 +1,9 @@
 import { fromBinary, toBinary } from '@bufbuild/protobuf';
 import { useSignal } from '@preact/signals';
 import { useEffect } from 'preact/hooks';
+import { fromDuration } from '../../../clients/typescript/src/durations.js';
 import { type Replay, ReplaySchema } from '../../gen/web/peerster/v1alpha/network_pb.js';
-import { type Api, toMs } from '../api/api.js';
+import { type Api } from '../api/api.js';
 import { ALL_NETWORKS } from '../route.js';
 import { CommandButton, CopyButton, Failure, useCommand } from '../ui/controls.js';
 import { formatTime } from '../ui/text.js';
@@ -46,7 +47,7 @@ function Question({ replay, onAgreed }: { readonly replay: Replay; readonly onAg
   return (
     <>
       <p>
-        This link creates an emulated network on {location.host} and plays {formatTime(toMs(replay.end) ?? 0)} of it
+        This link creates an emulated network on {location.host} and plays {formatTime(fromDuration(replay.end))} of it
         with {replay.commands.filter(({ command }) => command.case !== 'settle').length} commands.
       </p>
       <button type="button" onClick={onAgreed}>
@@ -78,7 +79,7 @@ function PlayingReplay({ api, replay }: { readonly api: Api; readonly replay: Re
 
 function describeReplay({ isSame, broken }: PlayedReplay, { end, digest }: Replay): string {
   const failure = broken.length === 0 ? '' : ` Broken: ${broken.join('; ')}.`;
-  const what = `This is the run of the link up to ${formatTime(toMs(end) ?? 0)}, where its time stands still.${failure}`;
+  const what = `This is the run of the link up to ${formatTime(fromDuration(end))}, where its time stands still.${failure}`;
   if (isSame === undefined) return what;
   if (isSame) return `${what} It is the same run: its digest is ${digest.slice(0, 12)}…, too.`;
   return `${what} It went another way, though: its digest is not that of the link. Another version of Peerster may have made that.`;
@@ -125,7 +126,7 @@ function LinkFacts({ link: { address, replay, omitted } }: { readonly link: Made
       </p>
       {replay.digest !== '' && (
         <p>
-          Digest at {formatTime(toMs(replay.end) ?? 0)}: <code>{replay.digest}</code>
+          Digest at {formatTime(fromDuration(replay.end))}: <code>{replay.digest}</code>
         </p>
       )}
       {omitted.length > 0 && (

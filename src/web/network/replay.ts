@@ -1,6 +1,7 @@
+import { fromDuration, toDuration } from '../../../clients/typescript/src/durations.js';
 import { readAll } from '../../../clients/typescript/src/values.js';
 import { NetworkEngine, type Replay } from '../../gen/web/peerster/v1alpha/network_pb.js';
-import { type Api, toDuration, toMs } from '../api/api.js';
+import { type Api } from '../api/api.js';
 
 /** Parts in which the run is played, so that its progress can be shown. */
 const PARTS = 20;
@@ -51,7 +52,7 @@ async function play(
   await keepEvents(networks, name);
   if (replay.commands.length > 0)
     await networks.playTimeline({ network: name, entries: replay.commands, checkWhenDue: true });
-  const end = toMs(replay.end) ?? 0;
+  const end = fromDuration(replay.end);
   let from = 0;
   for (let part = 1; part <= PARTS; part++) {
     const to = part < PARTS ? Math.floor((end * part) / PARTS) : end; // which may be no whole ms

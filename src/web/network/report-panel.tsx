@@ -1,6 +1,6 @@
+import { fromDuration } from '../../../clients/typescript/src/durations.js';
 import { NetworkEngine, type NetworkReport, Outcome } from '../../gen/web/peerster/v1alpha/network_pb.js';
 import { formatShare } from '../../testbed/checker/format.js';
-import { toMs } from '../api/api.js';
 import { Details, Failure, Table } from '../ui/controls.js';
 import { usePoll } from '../ui/hooks.js';
 import { formatTime } from '../ui/text.js';
@@ -71,7 +71,7 @@ function toRows(report: NetworkReport): readonly ReportRow[] {
     { name: 'Delivered', value: formatShare(1 - residue), bound: '' },
     timeRow(report, 0.5, 'Half of it after'),
     timeRow(report, 0.95, '95 % of it after'),
-    { ...timeRow(report, 1, 'All of it after'), bound: formatTime(toMs(lowerBoundTime) ?? 0) },
+    { ...timeRow(report, 1, 'All of it after'), bound: formatTime(fromDuration(lowerBoundTime)) },
     { name: 'Links on the longest way', value: String(maxHops), bound: String(lowerBoundHops) },
     { ...costRow('Copies for each delivery', report.rumorsPerDelivery, 2), bound: '1' },
     costRow('Datagrams for each delivery', report.packetsPerDelivery, 1),
@@ -82,7 +82,8 @@ function toRows(report: NetworkReport): readonly ReportRow[] {
 }
 
 function timeRow({ coverage }: NetworkReport, share: number, name: string): ReportRow {
-  const ms = toMs(coverage.find((time) => time.share === share)?.time);
+  const reached = coverage.find((time) => time.share === share)?.time;
+  const ms = reached && fromDuration(reached);
   return { name, value: ms === undefined ? 'not yet' : formatTime(ms), bound: '' };
 }
 

@@ -1,7 +1,7 @@
 import { useSignal } from '@preact/signals';
 import { useEffect } from 'preact/hooks';
+import { fromDuration, toDuration } from '../../../clients/typescript/src/durations.js';
 import { NetworkEngine } from '../../gen/web/peerster/v1alpha/network_pb.js';
-import { toDuration, toMs } from '../api/api.js';
 import { CommandButton, Failure, Icon, useCommand } from '../ui/controls.js';
 import { isKeyTaken, useSampled } from '../ui/hooks.js';
 import { formatTime } from '../ui/text.js';
@@ -201,5 +201,5 @@ export async function advance(session: NetworkSession, ms: number): Promise<void
   if (model.about.value?.speed !== 0) await setSpeed(session, 0);
   model.playback.goLive();
   const { time } = await api.networks.advance({ network: name, duration: toDuration(ms) });
-  model.playback.onTime(toMs(time) ?? 0, 0);
+  model.playback.onTime(fromDuration(time), 0);
 }

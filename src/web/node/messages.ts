@@ -1,12 +1,13 @@
 import { type Client, Code, ConnectError } from '@connectrpc/connect';
 import { type ReadonlySignal, type Signal, signal } from '@preact/signals';
+import { toDuration } from '../../../clients/typescript/src/durations.js';
 import {
   MessageKind,
   type NodeMessage,
   type NodeService,
   type WatchRumorsResponse,
 } from '../../gen/web/peerster/v1/node_pb.js';
-import { type ConnectionState, describeError, isFinal, noAnswer, toDuration } from '../api/api.js';
+import { type ConnectionState, describeError, isFinal, noAnswer } from '../api/api.js';
 import { ChangeSignal, type Release, readStored, wait, writeStored } from '../ui/browser.js';
 
 /** Private messages that are read at first: the last ones of all conversations. Older ones are read with their conversation. */

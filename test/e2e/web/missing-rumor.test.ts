@@ -1,6 +1,7 @@
 import { createConnectTransport } from '@connectrpc/connect-web';
 import { expect } from 'vitest';
-import { Api, toDuration } from '../../../src/web/api/api.js';
+import { toDuration } from '../../../clients/typescript/src/durations.js';
+import { Api } from '../../../src/web/api/api.js';
 import { test } from './browser.js';
 
 const NETWORK = 'lab';

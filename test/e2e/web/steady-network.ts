@@ -6,6 +6,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import type { MessageInitShape } from '@bufbuild/protobuf';
 import type { ConnectRouter } from '@connectrpc/connect';
 import { connectNodeAdapter } from '@connectrpc/connect-node';
+import { toDuration } from '../../../clients/typescript/src/durations.js';
 import { NodeService } from '../../../src/gen/web/peerster/v1/node_pb.js';
 import {
   type NetworkEventSchema,
@@ -14,7 +15,6 @@ import {
   NodeState,
   type WatchNetworkResponseSchema,
 } from '../../../src/gen/web/peerster/v1alpha/network_pb.js';
-import { toDuration } from '../../../src/web/api/api.js';
 
 type Event = MessageInitShape<typeof NetworkEventSchema>;
 

@@ -1,5 +1,6 @@
 import { Status } from 'nice-grpc';
 import { expect, test } from 'vitest';
+import { toDuration } from '../../../clients/typescript/src/durations.js';
 import {
   type CreateNetworkRequest,
   type Fault,
@@ -7,7 +8,7 @@ import {
   TimelineEntry,
 } from '../../../src/gen/peerster/v1alpha/network.js';
 import { callError } from '../../api/test-server.js';
-import { durationOf, networkRequest, startTestNetwork, startTestServer } from './test-server.js';
+import { networkRequest, startTestNetwork, startTestServer } from './test-server.js';
 
 const LOCAL = { engine: NetworkEngine.NETWORK_ENGINE_LOCAL };
 const PROCESSES = { engine: NetworkEngine.NETWORK_ENGINE_PROCESSES };
@@ -85,7 +86,7 @@ test.each<[string, Partial<Fault>, string, string]>([
     {
       kind: {
         $case: 'delay',
-        value: { distribution: { $case: 'uniform', value: { min: durationOf(9), max: durationOf(2) } } },
+        value: { distribution: { $case: 'uniform', value: { min: toDuration(9), max: toDuration(2) } } },
       },
     },
     'INVALID_REQUEST',
@@ -99,7 +100,7 @@ test.each<[string, Partial<Fault>, string, string]>([
   ],
   [
     'a duration of nothing',
-    { kind: { $case: 'loss', value: 1 }, duration: durationOf(0) },
+    { kind: { $case: 'loss', value: 1 }, duration: toDuration(0) },
     'INVALID_REQUEST',
     'leave it out for one that lasts',
   ],
@@ -144,8 +145,8 @@ test.each<[string, Partial<Fault>, string, string]>([
 
 test('a timeline that contradicts itself is refused as a whole, by the entry that does', async () => {
   const { networks } = await startTestNetwork('ring', 5);
-  const crash = { at: durationOf(1_000), command: { $case: 'crash' as const, value: { names: ['n1'] } } };
-  const restart = { at: durationOf(500), command: { $case: 'restart' as const, value: { nodes: { names: ['n1'] } } } };
+  const crash = { at: toDuration(1_000), command: { $case: 'crash' as const, value: { names: ['n1'] } } };
+  const restart = { at: toDuration(500), command: { $case: 'restart' as const, value: { nodes: { names: ['n1'] } } } };
   expect(await callError(networks.playTimeline({ entries: [crash, restart] }))).toMatchObject({
     reason: 'INVALID_REQUEST',
     message: 'entry 2 of the timeline, at 500 ms: restart n1: it is up from the beginning; crash it first',
@@ -171,7 +172,7 @@ test('a timeline that contradicts itself is refused as a whole, by the entry tha
     reason: 'INVALID_REQUEST',
     message: expect.stringContaining('only a replay can settle') as string,
   });
-  expect(await callError(networks.playTimeline({ entries: [{ at: durationOf(1) }] }))).toMatchObject({
+  expect(await callError(networks.playTimeline({ entries: [{ at: toDuration(1) }] }))).toMatchObject({
     message: expect.stringContaining('give it a command'),
   });
   expect((await networks.getNetwork({})).network?.planned).toBe(0);

@@ -1,7 +1,8 @@
 import { expect, test } from 'vitest';
+import { fromDuration, toDuration } from '../../../clients/typescript/src/durations.js';
 import { NodeMemory } from '../../../src/gen/peerster/v1alpha/network.js';
 import { callError } from '../../api/test-server.js';
-import { durationOf, startTestNetwork, type TestServer } from './test-server.js';
+import { startTestNetwork, type TestServer } from './test-server.js';
 
 /** Names of the nodes that hold a rumor of n1. */
 async function holdersOf({ node }: TestServer, names: readonly string[], id: number): Promise<string[]> {
@@ -11,8 +12,7 @@ async function holdersOf({ node }: TestServer, names: readonly string[], id: num
 
 /** Ms of the network's time. */
 async function timeOf({ networks }: TestServer): Promise<number> {
-  const { seconds = 0n, nanos = 0 } = (await networks.getNetwork({})).network?.time ?? {};
-  return Number(seconds) * 1_000 + nanos / 1e6;
+  return fromDuration((await networks.getNetwork({})).network?.time);
 }
 
 test.each(['tree', 'mongering'])(
@@ -20,7 +20,7 @@ test.each(['tree', 'mongering'])(
   async (spreading) => {
     const server = await startTestNetwork('complete', 5, {
       spreading,
-      links: { delay: { distribution: { $case: 'constant', value: durationOf(10) } }, loss: 0 },
+      links: { delay: { distribution: { $case: 'constant', value: toDuration(10) } }, loss: 0 },
     });
     const { node } = server;
     await node('n1').sendMessage({ text: 'first', copies: 5 });
@@ -36,7 +36,7 @@ test('at the end of its time the error says how many hold the text, and a repeat
   const { networks, node } = server;
   await node('n1').sendMessage({ text: 'first', copies: 3 });
   await networks.crashNodes({ nodes: { names: ['n3'] } });
-  const request = { text: 'second', copies: 3, requestId: 'r', timeout: durationOf(5_000) };
+  const request = { text: 'second', copies: 3, requestId: 'r', timeout: toDuration(5_000) };
   expect(await callError(node('n1').sendMessage(request))).toMatchObject({
     reason: 'TIMED_OUT',
     message: '2 of 3 nodes hold the text so far; a repeat with the same request_id goes on waiting',
@@ -72,7 +72,7 @@ test('a node that has lost its memory gives no id of before to a text with copie
     await networks.crashNodes({ nodes: { names: ['n1'] } });
     await networks.restartNodes({ nodes: { names: ['n1'] }, memory: NodeMemory.NODE_MEMORY_LOST });
   }
-  await networks.awaitConverged({ timeout: durationOf(60_000) });
+  await networks.awaitConverged({ timeout: toDuration(60_000) });
   for (const name of ['n1', 'n2', 'n3', 'n4'])
     expect((await node(name).listMessages({})).messages.map(({ text }) => text).sort()).toEqual(texts.sort());
 });

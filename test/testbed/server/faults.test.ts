@@ -1,17 +1,18 @@
 import { expect, test } from 'vitest';
+import { toDuration } from '../../../clients/typescript/src/durations.js';
 import { callError } from '../../api/test-server.js';
-import { durationOf, networkRequest, startTestNetwork, startTestServer } from './test-server.js';
+import { networkRequest, startTestNetwork, startTestServer } from './test-server.js';
 
 test('a fault with a duration heals by itself', async () => {
   const { networks } = await startTestNetwork('ring', 6);
   const kind = { $case: 'loss', value: 0.5 } as const;
   const quarter = 90 * 86_400_000;
-  await networks.addFaults({ faults: [1_000, quarter].map((ms) => ({ kind, duration: durationOf(ms) })) });
-  await networks.advance({ duration: durationOf(400) });
+  await networks.addFaults({ faults: [1_000, quarter].map((ms) => ({ kind, duration: toDuration(ms) })) });
+  await networks.advance({ duration: toDuration(400) });
   const inForce = async () => (await networks.listFaults({})).faults.map(({ duration }) => duration);
-  expect(await inForce()).toEqual([durationOf(600), durationOf(quarter - 400)]);
-  await networks.advance({ duration: durationOf(600) });
-  expect(await inForce()).toEqual([durationOf(quarter - 1_000)]);
+  expect(await inForce()).toEqual([toDuration(600), toDuration(quarter - 400)]);
+  await networks.advance({ duration: toDuration(600) });
+  expect(await inForce()).toEqual([toDuration(quarter - 1_000)]);
 });
 
 test('faults are put in force all together or not at all', async () => {

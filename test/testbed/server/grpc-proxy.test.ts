@@ -1,6 +1,7 @@
 import { Client, credentials, Metadata as RawMetadata, type ServiceError } from '@grpc/grpc-js';
 import { createClient, Metadata } from 'nice-grpc';
 import { expect, test } from 'vitest';
+import { toDuration } from '../../../clients/typescript/src/durations.js';
 import { HealthDefinition } from '../../../src/gen/grpc/health/v1/health.js';
 import { AwaitRumorsRequest } from '../../../src/gen/peerster/v1/node.js';
 import { NodeMemory } from '../../../src/gen/peerster/v1alpha/network.js';
@@ -10,7 +11,7 @@ import { EMPTY_SCENARIO } from '../../../src/testbed/scenario/scenario.js';
 import { shareAndDisconnect } from '../../api/sharing.js';
 import { callError, collect, messagesOf, stepReader } from '../../api/test-server.js';
 import { isEqual, seededBytes } from '../../support/bytes.js';
-import { durationOf, startTestServer, type TestServer } from './test-server.js';
+import { startTestServer, type TestServer } from './test-server.js';
 
 /** Nodes with UIPorts of their own that are reached by these alone, as those of other processes are. */
 async function remote(more: (engine: Engine) => Partial<Engine> = () => ({})): Promise<TestServer> {
@@ -26,7 +27,7 @@ test('calls, streams and errors of a node elsewhere come through as they are', a
   expect((await watch.next()).event?.$case).toBe('subscribed');
   expect(await node('n1').sendMessage({ text: 'hello' })).toMatchObject({ origin: 'n1', id: 1 });
   expect(await collect(watch, 1)).toMatchObject([{ origin: 'n1', text: 'hello' }]);
-  const late = node('n2').awaitRumors({ origins: [{ origin: 'nobody', lastId: 3 }], timeout: durationOf(10) });
+  const late = node('n2').awaitRumors({ origins: [{ origin: 'nobody', lastId: 3 }], timeout: toDuration(10) });
   expect(await callError(late)).toMatchObject({
     reason: 'TIMED_OUT',
     message: 'still missing: ids 1 to 3 of nobody',
@@ -133,7 +134,7 @@ test('what has just been handed to a node elsewhere is awaited, though its proce
     return { vector: (at) => (isTold ? vector(at) : []), nextId: (at, origin) => (isTold ? nextId(at, origin) : 1) };
   });
   await node('n1').sendMessage({ text: 'hello' });
-  const waiting = networks.awaitConverged({ timeout: durationOf(20_000) });
+  const waiting = networks.awaitConverged({ timeout: toDuration(20_000) });
   await node('n2').awaitRumors({ origins: [{ origin: 'n1', lastId: 1 }] });
   isTold = true;
   await node('n2').sendMessage({ text: 'told' });

@@ -2,6 +2,7 @@
 import { mkdirSync, readdirSync, readFileSync, renameSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, onTestFinished, test, vi } from 'vitest';
+import { toDuration } from '../../../clients/typescript/src/durations.js';
 import { Network } from '../../../clients/typescript/src/network.js';
 import { LocalNodeRoute } from '../../../src/api/node-route.js';
 import type { NodeMessage, WatchRumorsRequest } from '../../../src/gen/peerster/v1/node.js';
@@ -13,7 +14,6 @@ import { Numberings } from '../../../src/testbed/server/numberings.js';
 import { collect, stepReader } from '../../api/test-server.js';
 import { newFolder } from '../../support/test-folder.js';
 import {
-  durationOf,
   type NodeClient,
   networkRequest,
   openTestServer,
@@ -56,15 +56,15 @@ test('all nodes together are watched in one stream, whose reader goes on after a
 
 test('an emulated network runs until any node has something for the reader of all, also the last delivery, and no further', async () => {
   const { node, networks } = await startTestNetwork('line', 3);
-  let { next } = await node('*').listMessages({ wait: durationOf(1_000) }); // nothing comes
+  let { next } = await node('*').listMessages({ wait: toDuration(1_000) }); // nothing comes
   await node('n1').sendMessage({ text: 'a' });
   const times: unknown[] = [];
   for (const count of [1, 2, 3]) {
-    expect((await node('*').listMessages({ pageToken: next, wait: durationOf(9_000) })).nextPageToken).toBe(next);
+    expect((await node('*').listMessages({ pageToken: next, wait: toDuration(9_000) })).nextPageToken).toBe(next);
     times.push((await networks.getNetwork({})).network?.time);
     next = (await read(node('*'), count, { beginning: true, runNetwork: false })).at(-1)?.next ?? '';
   }
-  expect(times[0]).toEqual(durationOf(1_000));
+  expect(times[0]).toEqual(toDuration(1_000));
 });
 
 test('a reader of all nodes for whom an emulated network runs is not held up by what it has seen', async () => {
@@ -80,7 +80,7 @@ test('a reader of all nodes for whom an emulated network runs is not held up by 
   for (let pageToken = 'unread'; pageToken !== ''; ) {
     const { value } = await responses.next();
     expect(value?.event?.$case).toBe('progress'); // at once, and not after the usual ten seconds
-    pageToken = (await node('*').listMessages({ pageToken: value?.next ?? '', wait: durationOf(1_000) })).nextPageToken;
+    pageToken = (await node('*').listMessages({ pageToken: value?.next ?? '', wait: toDuration(1_000) })).nextPageToken;
   }
   await responses.return?.();
 });
@@ -127,7 +127,7 @@ test.each([
     const { node, networks } = await startTestNetwork('line', 3);
     const n3 = { names: ['n3'], all: false };
     for (const name of ['n1', 'n3']) await node(name).sendMessage({ text: `old from ${name}` });
-    await networks.awaitConverged({ timeout: durationOf(60_000) });
+    await networks.awaitConverged({ timeout: toDuration(60_000) });
     await networks.crashNodes({ nodes: n3 });
     const first = node('*').watchRumors({})[Symbol.asyncIterator]();
     const { next = '' } = (await first.next()).value ?? {};
@@ -135,7 +135,7 @@ test.each([
     const stream = stepReader(node('*').watchRumors({ runNetwork: true, next }));
     expect((await stream.next()).event?.$case).toBe('subscribed');
     await networks.restartNodes({ nodes: n3, memory });
-    if (later > 0) await networks.advance({ duration: durationOf(later) });
+    if (later > 0) await networks.advance({ duration: toDuration(later) });
     await node('n1').sendMessage({ text: 'new' });
     expect(deliveries(await collect(stream, 3))).toEqual(['new at n1', 'new at n2', 'new at n3']);
   },
@@ -323,7 +323,7 @@ test('while a network comes back, nothing crosses its cuts, or reaches a node th
   await first.networks.addFaults({ faults: [{ kind: { $case: 'loss', value: 1 }, selection }] });
   await first.node('n1').sendMessage({ text: 'secret', copies: 2 });
   const second = await replace(first, dataFolder);
-  await expect(second.networks.awaitConverged({ timeout: durationOf(50) })).rejects.toThrow('n3 lacks');
+  await expect(second.networks.awaitConverged({ timeout: toDuration(50) })).rejects.toThrow('n3 lacks');
   await second.node('n1').sendMessage({ text: 'another' });
   await second.node('n2').awaitRumors({ origins: [{ origin: 'n1', lastId: 2 }] }); // so they gossip again
   expect((await second.node('n3').listMessages({})).messages).toEqual([]);
@@ -338,8 +338,8 @@ test('what has changed by itself is kept, too: faults that ended, nodes that a t
   const n2 = { names: ['n2'], all: false };
   await first.networks.addFaults({
     faults: [
-      { id: 'short', duration: durationOf(100), kind: { $case: 'loss', value: 1 } },
-      { id: 'long', duration: durationOf(60_000), kind: { $case: 'loss', value: 0.1 } },
+      { id: 'short', duration: toDuration(100), kind: { $case: 'loss', value: 1 } },
+      { id: 'long', duration: toDuration(60_000), kind: { $case: 'loss', value: 0.1 } },
       { id: 'cut', selection: { groups: [n2, { names: [], all: true }] }, kind: { $case: 'cut', value: {} } },
       { id: 'of the removed', selection: { senders: { names: ['n2*'] } }, kind: { $case: 'loss', value: 0.5 } },
     ],

@@ -1,13 +1,14 @@
 import { existsSync, readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, onTestFinished, test, vi } from 'vitest';
+import { toDuration } from '../../../clients/typescript/src/durations.js';
 import { NetworkEventKind, NodeMemory } from '../../../src/gen/peerster/v1alpha/network.js';
 import { EMPTY_SCENARIO } from '../../../src/testbed/scenario/scenario.js';
 import { writeSentRules } from '../../../src/testbed/server/sent-rules.js';
 import { callError } from '../../api/test-server.js';
 import { ROOT } from '../../architecture/sources.js';
 import { makeTestFolder } from '../../support/test-folder.js';
-import { durationOf, networkRequest, startTestNetwork, startTestServer } from './test-server.js';
+import { networkRequest, startTestNetwork, startTestServer } from './test-server.js';
 
 test('a graph may be given link by link, with settings for some nodes and nodes in addition', async () => {
   const { networks, node } = await startTestServer();
@@ -77,10 +78,10 @@ test('a network file plays while time passes', async () => {
     shape: { $case: 'file', value: file },
   });
   expect(made).toMatchObject({ name: 'played', seed: 5n, nodes: 5 });
-  await networks.advance({ duration: durationOf(2_900) });
+  await networks.advance({ duration: toDuration(2_900) });
   expect((await networks.getNetwork({})).network?.planned).toBe(1);
   expect((await node('n2').listMessages({})).messages).toEqual([]);
-  await networks.advance({ duration: durationOf(200) });
+  await networks.advance({ duration: toDuration(200) });
   expect((await node('n2').listMessages({})).messages).toMatchObject([{ text: 'planned' }]);
   const bad = { shape: { $case: 'file' as const, value: 'nodes: 5\ntopology: rnig\n' } };
   expect((await callError(networks.createNetwork(bad))).message).toMatch(/^file:\d+:\d+: there is no topology "rnig"/);
@@ -117,7 +118,7 @@ test('nodes crash, come back with or without what they held, pause, go on, come 
   await networks.restartNodes({ nodes: { names: ['n3'] }, memory: NodeMemory.NODE_MEMORY_LOST });
   const held = async (name: string) => (await node(name).listMessages({})).messages.length;
   expect([await held('n2'), await held('n3')]).toEqual([1, 0]);
-  await networks.awaitConverged({ timeout: durationOf(60_000) });
+  await networks.awaitConverged({ timeout: toDuration(60_000) });
   expect(await held('n3')).toBe(1);
   expect(
     (await networks.addNodes({ nodes: [{ neighbours: ['n1', 'late'] }, { name: 'late' }] })).nodes.map(
@@ -130,7 +131,7 @@ test('nodes crash, come back with or without what they held, pause, go on, come 
     message: 'n5 has been removed from the network',
   });
   expect(await callError(networks.addNodes({ nodes: [{ name: 'n5' }] }))).toMatchObject({ reason: 'NAME_TAKEN' });
-  await networks.awaitConverged({ timeout: durationOf(60_000) });
+  await networks.awaitConverged({ timeout: toDuration(60_000) });
   expect(await held('late')).toBe(1);
 });
 
@@ -169,28 +170,28 @@ test('a link that is there already stays as it is', async () => {
 
 test('RunUntil runs to a vector, to an event, to convergence, or to its limit', async () => {
   const { networks, node } = await startTestNetwork('line', 6, { links: { delay: delayed(10, 10), loss: 0 } });
-  await networks.advance({ duration: durationOf(1_000) });
+  await networks.advance({ duration: toDuration(1_000) });
   await node('n1').sendMessage({ text: 'hello' });
   const origins = [{ origin: 'n1', lastId: 1 }];
   const atThird = await networks.runUntil({
     condition: { $case: 'vector', value: { nodes: { names: ['n3'] }, origins } },
   });
-  expect(atThird).toEqual({ conditionMet: true, time: durationOf(1_020) });
+  expect(atThird).toEqual({ conditionMet: true, time: toDuration(1_020) });
   const accepted = { filter: { nodes: ['n5'], kinds: [NetworkEventKind.NETWORK_EVENT_KIND_ACCEPTED] } };
   expect(await networks.runUntil({ condition: { $case: 'event', value: accepted } })).toEqual({
     conditionMet: true,
-    time: durationOf(1_040),
+    time: toDuration(1_040),
   });
   const never = { $case: 'vector' as const, value: { origins: [{ origin: 'n1', lastId: 2 }] } };
-  expect(await networks.runUntil({ condition: never, limit: durationOf(100) })).toEqual({
+  expect(await networks.runUntil({ condition: never, limit: toDuration(100) })).toEqual({
     conditionMet: false,
-    time: durationOf(1_140),
+    time: toDuration(1_140),
   });
   expect(await networks.runUntil({ condition: { $case: 'converged', value: true } })).toEqual({
     conditionMet: true,
-    time: durationOf(1_140),
+    time: toDuration(1_140),
   });
-  expect(await networks.runUntil({ limit: durationOf(60) })).toEqual({ conditionMet: false, time: durationOf(1_200) });
+  expect(await networks.runUntil({ limit: toDuration(60) })).toEqual({ conditionMet: false, time: toDuration(1_200) });
 });
 
 test('RunUntil looks again at a node that held a vector and has lost its memory since', async () => {
@@ -210,7 +211,7 @@ test('RunUntil looks again at a node that held a vector and has lost its memory 
   ];
   await networks.createNetwork({ shape: { $case: 'file', value: file.join('\n') } });
   const condition = { $case: 'vector' as const, value: { origins: [{ origin: 'n1', lastId: 1 }] } };
-  expect(await networks.runUntil({ condition, limit: durationOf(1_500) })).toMatchObject({ conditionMet: false });
+  expect(await networks.runUntil({ condition, limit: toDuration(1_500) })).toMatchObject({ conditionMet: false });
   expect(await networks.runUntil({ condition })).toMatchObject({ conditionMet: true });
 });
 
@@ -225,8 +226,8 @@ test('a wait ends with CLOSED when its network is deleted, and with the call whe
   const { networks, node, faults } = await startTestNetwork('line', 2);
   const leaving = new AbortController();
   await networks.setSpeed({ speed: 1 });
-  const left = networks.advance({ duration: durationOf(3_600_000) }, { signal: leaving.signal });
-  const waiting = callError(networks.advance({ duration: durationOf(3_600_000) }));
+  const left = networks.advance({ duration: toDuration(3_600_000) }, { signal: leaving.signal });
+  const waiting = callError(networks.advance({ duration: toDuration(3_600_000) }));
   const atNode = callError(node('n1').awaitRumors({ origins: [{ origin: 'x', lastId: 1 }] }));
   await networks.getNetwork({});
   leaving.abort();
@@ -257,7 +258,7 @@ test('a network file may name files that come along, and no others', async () =>
 });
 
 function delayed(min: number, max: number) {
-  return { distribution: { $case: 'uniform' as const, value: { min: durationOf(min), max: durationOf(max) } } };
+  return { distribution: { $case: 'uniform' as const, value: { min: toDuration(min), max: toDuration(max) } } };
 }
 
 /** So many that other calls find them being set up. */
@@ -385,10 +386,10 @@ test('Explain names what did not come, and not what follows it, where the rule t
     shape: { $case: 'file', value: FILE.replace('6', '2').replace('ring', 'line') },
     files,
   });
-  await networks.addFaults({ faults: [{ kind: { $case: 'loss', value: 1 }, duration: durationOf(100) }] });
+  await networks.addFaults({ faults: [{ kind: { $case: 'loss', value: 1 }, duration: toDuration(100) }] });
   for (const text of ['lost', 'early']) {
     await node('n1').sendMessage({ text });
-    await networks.advance({ duration: durationOf(200) });
+    await networks.advance({ duration: toDuration(200) });
   }
   expect((await networks.explain({})).text).toBe(
     'n2 lacks rumor 1 of n1: neighbour n1 holds it, and anti-entropy is off',

@@ -1,12 +1,13 @@
 import { createClient, Metadata, Status } from 'nice-grpc';
 import { expect, test } from 'vitest';
+import { toDuration } from '../../../clients/typescript/src/durations.js';
 import { HealthDefinition } from '../../../src/gen/grpc/health/v1/health.js';
 import { NetworkEngine } from '../../../src/gen/peerster/v1alpha/network.js';
 import { openNetwork } from '../../../src/testbed/runner/open-network.js';
 import { EMPTY_SCENARIO } from '../../../src/testbed/scenario/scenario.js';
 import { KeptLines } from '../../../src/testbed/server/kept-lines.js';
 import { callError, messagesOf, stepReader } from '../../api/test-server.js';
-import { durationOf, networkRequest, startTestNetwork, startTestServer } from './test-server.js';
+import { networkRequest, startTestNetwork, startTestServer } from './test-server.js';
 
 /** HealthCheckResponse.ServingStatus. */
 const SERVING = 1;
@@ -107,7 +108,7 @@ test.each([
   await node('n1').sendMessage({ text: 'from 127.0.0.1:1 to all' });
   await networks.awaitConverged({});
   const rumorLines = async () => {
-    await networks.advance({ duration: durationOf(100) });
+    await networks.advance({ duration: toDuration(100) });
     return (await networks.listLines({ node: 'n3' })).lines.filter((line) => line.startsWith('RUMOR'));
   };
   await expect.poll(rumorLines).toEqual([]);

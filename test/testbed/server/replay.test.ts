@@ -1,5 +1,6 @@
 import { type ClientError, Status } from 'nice-grpc';
 import { expect, onTestFailed, test } from 'vitest';
+import { toDuration } from '../../../clients/typescript/src/durations.js';
 import { Random } from '../../../src/core/protocol/random.js';
 import {
   type CreateNetworkRequest,
@@ -10,7 +11,6 @@ import {
 import { callError } from '../../api/test-server.js';
 import { replay as howToRepeat, seeds } from '../../support/seeds.js';
 import {
-  durationOf,
   LINES_NODE,
   lineOf,
   networkRequest,
@@ -37,13 +37,13 @@ function command({ networks, node }: TestServer, random: Random): Promise<unknow
   const pick = <T>(...all: T[]): T => all[random.below(all.length)] as T;
   const [a, b] = [pick('n1', 'n2', 'n3', 'late'), pick('n4', 'n5', 'n6')];
   const nodes = pick({ names: [a] }, { names: ['n1..n4'] }, { names: ['l*'] }, { all: true, count: 2 });
-  const time = () => durationOf(pick(0, 100, 100, 200));
+  const time = () => toDuration(pick(0, 100, 100, 200));
   const kind = pick<Fault['kind']>({ $case: 'cut', value: {} }, { $case: 'loss', value: 0.5 });
   const fault = {
     id: pick('', '', 'named'),
     selection: { senders: nodes },
     kind,
-    duration: pick(undefined, durationOf(100)),
+    duration: pick(undefined, toDuration(100)),
   };
   const restart = { nodes, memory: pick(NodeMemory.NODE_MEMORY_KEPT, NodeMemory.NODE_MEMORY_LOST) };
   const added = {
@@ -67,7 +67,7 @@ function command({ networks, node }: TestServer, random: Random): Promise<unknow
     () => networks.healFaults({}),
     () => node(b).awaitRumors({ origins: [{ origin: a, lastId: 1 + random.below(4) }], timeout: time() }),
     () => node(a).listMessages({}),
-    () => networks.awaitConverged({ timeout: durationOf(150) }),
+    () => networks.awaitConverged({ timeout: toDuration(150) }),
     () => networks.addNodes({ nodes: [added] }),
     () => networks.removeNodes({ nodes: { names: ['late'] } }),
     () => networks[pick('addLinks', 'removeLinks')]({ links: [{ a, b }] }),
@@ -107,17 +107,17 @@ test('faults of a caller and those that are planned leave one another alone', as
   const fault = { kind: { $case: 'loss', value: 0.5 } } as const;
   await networks.createNetwork({ shape: { $case: 'file', value: FILE }, digest: true });
   await networks.playTimeline({
-    entries: [{ at: durationOf(100), command: { $case: 'fault', value: { ...fault, duration: durationOf(600) } } }],
+    entries: [{ at: toDuration(100), command: { $case: 'fault', value: { ...fault, duration: toDuration(600) } } }],
   });
   expect(await callError(networks.healFaults({ ids: ['loss-2'] }))).toMatchObject({ reason: 'UNKNOWN_FAULT' });
   await networks.playTimeline({
-    entries: [{ at: durationOf(700), command: { $case: 'fault', value: fault } }],
+    entries: [{ at: toDuration(700), command: { $case: 'fault', value: fault } }],
     checkWhenDue: true,
   });
   expect((await networks.addFaults({ faults: [fault] })).ids).toEqual(['loss-5']); // the links, the file and each timeline have one
-  await networks.advance({ duration: durationOf(600) });
+  await networks.advance({ duration: toDuration(600) });
   expect((await networks.healFaults({})).ids).toEqual(['loss-5', 'loss-3', 'loss-2']);
-  await networks.advance({ duration: durationOf(600) });
+  await networks.advance({ duration: toDuration(600) });
   await playAgain(networks);
 });
 
@@ -125,11 +125,11 @@ test.each([false, true])(
   'a planned fault ends before the next one begins, also between two ms; when due: %s',
   async (checkWhenDue) => {
     const { networks } = await startTestNetwork('ring', 4, { digest: true, seed: undefined });
-    const value = { id: 'same', kind: { $case: 'loss', value: 0.5 }, duration: durationOf(100) } as const;
-    await networks.advance({ duration: durationOf(0.25) });
-    const entries = [0, 100].map((at) => ({ at: durationOf(at), command: { $case: 'fault', value } as const }));
+    const value = { id: 'same', kind: { $case: 'loss', value: 0.5 }, duration: toDuration(100) } as const;
+    await networks.advance({ duration: toDuration(0.25) });
+    const entries = [0, 100].map((at) => ({ at: toDuration(at), command: { $case: 'fault', value } as const }));
     await networks.playTimeline({ entries, checkWhenDue });
-    await networks.advance({ duration: durationOf(1_500) });
+    await networks.advance({ duration: toDuration(1_500) });
     await playAgain(networks);
   },
 );
@@ -139,16 +139,16 @@ test('a timeline heals the faults that it has found, also where one has ended si
   const loss = (id: string, ms?: number) => ({
     id,
     kind: { $case: 'loss', value: 0.5 } as const,
-    duration: ms === undefined ? ms : durationOf(ms),
+    duration: ms === undefined ? ms : toDuration(ms),
   });
-  const heal = { at: durationOf(200), command: { $case: 'heal', value: {} } } as const;
+  const heal = { at: toDuration(200), command: { $case: 'heal', value: {} } } as const;
   expect((await networks.playTimeline({ entries: [heal] })).end).toEqual(heal.at); // it has found none
   await networks.addFaults({ faults: [loss('short', 100), loss('again', 400)] });
   await networks.playTimeline({
-    entries: [heal, { at: durationOf(300), command: { $case: 'fault', value: loss('again') } }],
+    entries: [heal, { at: toDuration(300), command: { $case: 'fault', value: loss('again') } }],
   });
   await networks.addFaults({ faults: [loss('later')] });
-  await networks.advance({ duration: durationOf(500) });
+  await networks.advance({ duration: toDuration(500) });
   expect((await networks.listFaults({})).faults.map(({ id }) => id)).toEqual(['later', 'again']);
   await playAgain(networks);
   await networks.playTimeline({
@@ -162,9 +162,9 @@ test('in a replay a command comes after what a wait has let happen in the first 
   const { networks } = await startTestServer();
   const file = 'nodes: 2\ntopology: line\nwarmUp: 0\nlinks: { delay: 10 ms }\nworkload: { once: 0 }\n';
   await networks.createNetwork({ shape: { $case: 'file', value: file }, seed: 1n, digest: true });
-  await networks.advance({ duration: durationOf(0) }); // a text is due, and no event
+  await networks.advance({ duration: toDuration(0) }); // a text is due, and no event
   await networks.crashNodes({ nodes: { names: ['n1'] } });
-  await networks.advance({ duration: durationOf(2_000) });
+  await networks.advance({ duration: toDuration(2_000) });
   await playAgain(networks, (await networks.getNetwork({})).network?.failure);
 });
 
@@ -172,11 +172,11 @@ test('the end of a planned fault leaves alone another one that has its id by the
   const { networks } = await startTestNetwork('ring', 4, { digest: true });
   const fault = { id: 'same', kind: { $case: 'loss', value: 0.5 } } as const;
   await networks.playTimeline({
-    entries: [{ command: { $case: 'fault', value: { ...fault, duration: durationOf(100) } } }],
+    entries: [{ command: { $case: 'fault', value: { ...fault, duration: toDuration(100) } } }],
   });
   await networks.healFaults({});
   await networks.addFaults({ faults: [fault] });
-  await networks.advance({ duration: durationOf(2_000) });
+  await networks.advance({ duration: toDuration(2_000) });
   expect((await networks.listFaults({})).faults).toMatchObject([fault]);
   await playAgain(networks);
 });
@@ -184,8 +184,8 @@ test('the end of a planned fault leaves alone another one that has its id by the
 test('no time passes for a planned text that waits for its node', async () => {
   const { networks } = await startTestServer();
   await networks.createNetwork({ shape: { $case: 'file', value: FILE.replace('warmUp: 100 ms', 'warmUp: 0 s') } });
-  await networks.advance({ duration: durationOf(1) });
-  expect((await networks.getNetwork({})).network?.time).toEqual(durationOf(1));
+  await networks.advance({ duration: toDuration(1) });
+  expect((await networks.getNetwork({})).network?.time).toEqual(toDuration(1));
 });
 
 test('a replay has a fault that was planned for now before a message that was sent after it', async () => {
@@ -194,14 +194,14 @@ test('a replay has a fault that was planned for now before a message that was se
     entries: [{ command: { $case: 'fault', value: { kind: { $case: 'cut', value: {} } } } }],
   });
   await node('n1').sendMessage({ text: 'too late' });
-  await networks.advance({ duration: durationOf(1_000) });
+  await networks.advance({ duration: toDuration(1_000) });
   await playAgain(networks);
 });
 
 const INSTANT = { loss: 0, delay: undefined };
 const FINE = {
   loss: 0,
-  delay: { distribution: { $case: 'uniform' as const, value: { min: durationOf(0.3), max: durationOf(1.7) } } },
+  delay: { distribution: { $case: 'uniform' as const, value: { min: toDuration(0.3), max: toDuration(1.7) } } },
 };
 
 test.each<[string, number, Partial<CreateNetworkRequest>]>([
@@ -211,17 +211,17 @@ test.each<[string, number, Partial<CreateNetworkRequest>]>([
 ])('a replay has a command after the message that had spread before it: %s', async (_name, start, request) => {
   const { networks, node } = await startTestServer();
   await networks.createNetwork({ ...request, digest: true });
-  await networks.advance({ duration: durationOf(start) });
+  await networks.advance({ duration: toDuration(start) });
   await node('n1').sendMessage({ text: 'a' });
   await networks.awaitConverged({});
   await playAgain(networks);
   await networks.crashNodes({ nodes: { names: ['n1', 'n2'] } });
   await networks.restartNodes({ nodes: { names: ['n2'] } });
   await node('n2').sendMessage({ text: 'b' });
-  await networks.advance({ duration: durationOf(0) });
+  await networks.advance({ duration: toDuration(0) });
   await networks.crashNodes({ nodes: { names: ['n2'] } });
   await playAgain(networks);
-  await networks.advance({ duration: durationOf(5_000) });
+  await networks.advance({ duration: toDuration(5_000) });
   await playAgain(networks);
 });
 
@@ -240,13 +240,13 @@ test.each<[string, Partial<CreateNetworkRequest>]>([
 ])('a replay has a message at the time at which it was published at %s', async (_name, request) => {
   const { networks, node } = await startTestServer({ programs: { allowsPrograms: true } });
   await networks.createNetwork({ ...request, digest: true });
-  await networks.advance({ duration: durationOf(100) });
+  await networks.advance({ duration: toDuration(100) });
   await node('n1').sendMessage({ text: 'a', requestId: 'once' });
   await node('n1').sendMessage({ text: 'a', requestId: 'once' });
-  await networks.advance({ duration: durationOf(1_000) });
+  await networks.advance({ duration: toDuration(1_000) });
   const { replay } = await networks.getReplay({});
   expect(replay?.commands).toEqual([
-    { at: durationOf(100), command: { $case: 'say', value: { node: 'n1', text: 'a' } } },
+    { at: toDuration(100), command: { $case: 'say', value: { node: 'n1', text: 'a' } } },
   ]);
   await playAgain(networks);
 });

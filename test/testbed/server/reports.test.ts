@@ -1,7 +1,7 @@
 import { readFileSync } from 'node:fs';
 import { expect, test } from 'vitest';
+import { fromDuration, toDuration } from '../../../clients/typescript/src/durations.js';
 import { parseMetricsAddress } from '../../../src/api/metrics/metrics-server.js';
-import type { Duration } from '../../../src/gen/google/protobuf/duration.js';
 import { NetworkEngine, Outcome, type RumorArrival } from '../../../src/gen/peerster/v1alpha/network.js';
 import { latestEnd } from '../../../src/testbed/scenario/scenario.js';
 import { parseNetworkFile } from '../../../src/testbed/scenario/yaml/network-file.js';
@@ -10,9 +10,7 @@ import { serveNetworks } from '../../../src/testbed/server/serve-networks.js';
 import { callError } from '../../api/test-server.js';
 import { ROOT } from '../../architecture/sources.js';
 import { countSeries, type ReadMetric, readExposition, valueOf } from '../../support/exposition.js';
-import { durationOf, networkRequest, startTestNetwork, startTestServer } from './test-server.js';
-
-const toMs = ({ seconds, nanos }: Duration): number => Number(seconds) * 1_000 + nanos / 1_000_000;
+import { networkRequest, startTestNetwork, startTestServer } from './test-server.js';
 
 /** Checks that each arrival is one hop after that of a neighbour, and none before its lower bound. */
 function expectTree(arrivals: readonly RumorArrival[], source: string): void {
@@ -26,32 +24,32 @@ function expectTree(arrivals: readonly RumorArrival[], source: string): void {
     earliestTime: first.earliestTime,
   });
   for (const { sender, time, hops, earliestTime } of arrivals) {
-    const [came, bound] = [toMs(time as Duration), toMs(earliestTime as Duration)];
+    const [came, bound] = [fromDuration(time), fromDuration(earliestTime)];
     expect(came).toBeGreaterThanOrEqual(bound);
     const deliverer = byName.get(sender);
     if (deliverer === undefined) continue;
     expect(hops).toBe(deliverer.hops + 1);
-    expect(came).toBeGreaterThanOrEqual(toMs(deliverer.time as Duration));
+    expect(came).toBeGreaterThanOrEqual(fromDuration(deliverer.time));
   }
 }
 
 test('a rumor shows its way through a network: from whom each node has it, since when, and when it could have had it', async () => {
   const { networks, node } = await startTestServer();
   const delay = {
-    distribution: { $case: 'uniform', value: { min: durationOf(20.5), max: durationOf(50.25) } },
+    distribution: { $case: 'uniform', value: { min: toDuration(20.5), max: toDuration(50.25) } },
   } as const;
   await networks.createNetwork(networkRequest('regular:4', 40, { links: { delay, loss: 0.1 } }));
-  await networks.advance({ duration: durationOf(1_234) });
+  await networks.advance({ duration: toDuration(1_234) });
   await node('n3').sendMessage({ text: 'hello' });
   expect(
     (await networks.getRumor({ origin: 'n3', id: 1 })).arrivals.filter(({ time }) => time !== undefined),
   ).toHaveLength(1);
   await networks.awaitConverged({});
   const { rumor, arrivals } = await networks.getRumor({ origin: 'n3', id: 1 });
-  expect(rumor).toMatchObject({ node: 'n3', text: 'hello', holders: 40, publishTime: durationOf(1_234) });
+  expect(rumor).toMatchObject({ node: 'n3', text: 'hello', holders: 40, publishTime: toDuration(1_234) });
   expect(arrivals).toHaveLength(40);
   expectTree(arrivals, 'n3');
-  expect(Math.max(...arrivals.map(({ earliestTime }) => toMs(earliestTime as Duration)))).toBeGreaterThan(1_234 + 40);
+  expect(Math.max(...arrivals.map(({ earliestTime }) => fromDuration(earliestTime)))).toBeGreaterThan(1_234 + 40);
 });
 
 test('a node that no link leads to has no earliest time, and a node that is gone is not listed', async () => {
@@ -59,7 +57,7 @@ test('a node that no link leads to has no earliest time, and a node that is gone
   await networks.removeLinks({ links: [{ a: 'n2', b: 'n3' }] });
   await networks.removeNodes({ nodes: { names: ['n4'] } });
   await node('n1').sendMessage({ text: 'hello' });
-  await networks.advance({ duration: durationOf(5_000) });
+  await networks.advance({ duration: toDuration(5_000) });
   const { arrivals } = await networks.getRumor({ origin: 'n1', id: 1 });
   expect(
     arrivals.map(({ node: name, time, earliestTime }) => [name, time !== undefined, earliestTime !== undefined]),
@@ -97,7 +95,7 @@ test('a message from the warm-up of a file is recorded like any other', async ()
     shape: { $case: 'file', value: 'nodes: 3\ntopology: line\nlinks: { delay: 900 ms }\nwarmUp: 1 s' },
   });
   await node('n1').sendMessage({ text: 'early' });
-  await networks.advance({ duration: durationOf(5_000) });
+  await networks.advance({ duration: toDuration(5_000) });
   const { rumor, arrivals } = await networks.getRumor({ origin: 'n1', id: 1 });
   expect(rumor).toMatchObject({ node: 'n1', text: 'early', holders: 3 });
   expect(arrivals.map(({ time }) => time !== undefined)).toEqual([true, true, true]);
@@ -125,7 +123,7 @@ test('a served run has the digest that network run prints', async () => {
   const value = readFileSync(`${ROOT}/examples/networks/${file}`, 'utf8');
   await networks.createNetwork({ shape: { $case: 'file', value }, seed: 1n, digest: true });
   const scenario = parseNetworkFile(value, file);
-  await networks.advance({ duration: durationOf(scenario.warmUp + latestEnd(scenario)) });
+  await networks.advance({ duration: toDuration(scenario.warmUp + latestEnd(scenario)) });
   const { digest } = await networks.getReport({});
   expect(digest).toBe(digests[file]);
   await networks.crashNodes({ nodes: { all: true, count: 1 } });
@@ -185,11 +183,11 @@ test('a broken requirement comes with its node, its time, the datagrams that sho
         requirement: 'G1',
         statement: 'ids start at 1',
         node: 'n1',
-        time: durationOf(1_500),
+        time: toDuration(1_500),
         description: 'sent id 0',
         count: 2,
-        evidence: [{ time: durationOf(1_400), sender: 'n1', receiver: 'n2', summary: 'Rumor', bytes: '1200' }],
-        printed: [{ time: durationOf(1_490), text: 'MONGERING with 127.0.0.1:5000' }],
+        evidence: [{ time: toDuration(1_400), sender: 'n1', receiver: 'n2', summary: 'Rumor', bytes: '1200' }],
+        printed: [{ time: toDuration(1_490), text: 'MONGERING with 127.0.0.1:5000' }],
       },
     ],
     checked: { G1: 3n },
@@ -212,7 +210,7 @@ test('the metrics of a server of networks add up all its networks, also those th
   const { networks, node, scrape } = await startObserved();
   await networks.createNetwork(networkRequest('ring', 5, { name: 'first' }));
   await node('n1').sendMessage({ text: 'hello' });
-  await networks.advance({ duration: durationOf(5_000) });
+  await networks.advance({ duration: toDuration(5_000) });
   const running = await scrape();
   expect(valueOf(running, 'peerster_networks', EMULATED)).toBe(1);
   expect(valueOf(running, 'peerster_network_nodes', { ...EMULATED, state: 'up' })).toBe(5);
@@ -224,7 +222,7 @@ test('the metrics of a server of networks add up all its networks, also those th
 
   await networks.deleteNetwork({ network: 'first' });
   await networks.createNetwork(networkRequest('line', 2, { name: 'second' }));
-  await networks.advance({ duration: durationOf(5_000) });
+  await networks.advance({ duration: toDuration(5_000) });
   const later = await scrape();
   expect(valueOf(later, 'peerster_network_nodes', { ...EMULATED, state: 'up' })).toBe(2);
   expect(valueOf(later, 'peerster_network_time_seconds_total', EMULATED)).toBeGreaterThanOrEqual(seconds + 5);
@@ -238,7 +236,7 @@ test('a metric that counts does not fall when the warm-up of a network ends', as
   await networks.createNetwork({ shape: { $case: 'file', value: 'nodes: 3\ntopology: line\nwarmUp: 1 s\n' } });
   const counts: number[] = [];
   for (const ms of [900, 101]) {
-    await networks.advance({ duration: durationOf(ms) });
+    await networks.advance({ duration: toDuration(ms) });
     counts.push(valueOf(await scrape(), 'peerster_network_datagrams_total', EMULATED) as number);
   }
   expect(counts[0]).toBeGreaterThan(0);

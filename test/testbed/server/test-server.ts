@@ -104,8 +104,3 @@ export function lineOf(
   const engine = NetworkEngine.NETWORK_ENGINE_UNSPECIFIED;
   return networkRequest('line', 2, { engine, program: ExternalProgram.fromPartial(program), ...more });
 }
-
-/** The duration of so many ms. */
-export function durationOf(milliseconds: number): { seconds: bigint; nanos: number } {
-  return { seconds: BigInt(Math.floor(milliseconds / 1_000)), nanos: (milliseconds % 1_000) * 1_000_000 };
-}

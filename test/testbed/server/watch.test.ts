@@ -1,4 +1,5 @@
 import { expect, test } from 'vitest';
+import { toDuration } from '../../../clients/typescript/src/durations.js';
 import { EventKind } from '../../../src/gen/peerster/v1/node.js';
 import {
   NetworkEventKind as Kind,
@@ -7,7 +8,7 @@ import {
   type WatchNetworkResponse,
 } from '../../../src/gen/peerster/v1alpha/network.js';
 import { callError, stepReader } from '../../api/test-server.js';
-import { durationOf, startTestNetwork } from './test-server.js';
+import { startTestNetwork } from './test-server.js';
 
 function eventsOf({ item }: WatchNetworkResponse): readonly NetworkEvent[] {
   return item?.$case === 'events' ? item.value.events : [];
@@ -56,7 +57,7 @@ test('a watch from the beginning shows where the past ends', async () => {
   const { networks } = await startTestNetwork('line', 2);
   const fromNow = new AbortController();
   await stepReader(networks.watchNetwork({}, { signal: fromNow.signal })).next();
-  await networks.advance({ duration: durationOf(3_000) });
+  await networks.advance({ duration: toDuration(3_000) });
   const watch = stepReader(networks.watchNetwork({ beginning: true }));
   const past: WatchNetworkResponse[] = [await watch.next()];
   while (past.length < 2 || eventsOf(past.at(-1) as WatchNetworkResponse).length > 0) past.push(await watch.next());
@@ -70,12 +71,12 @@ test('a watch that was cut goes on where it was, without a gap and without a rep
   const cut = new AbortController();
   const first = stepReader(networks.watchNetwork({}, { signal: cut.signal }));
   await first.next();
-  await networks.advance({ duration: durationOf(2_000) });
+  await networks.advance({ duration: toDuration(2_000) });
   const response = await first.next();
   const seen = eventsOf(response);
   expect(seen.length).toBeGreaterThan(0);
   cut.abort();
-  await networks.advance({ duration: durationOf(2_000) });
+  await networks.advance({ duration: toDuration(2_000) });
   const again = stepReader(networks.watchNetwork({ next: response.next }));
   expect((await again.next()).item).toEqual({ $case: 'subscribed', value: { restarted: false, virtualTime: true } });
   const after = await collect(again, 5);
@@ -84,7 +85,7 @@ test('a watch that was cut goes on where it was, without a gap and without a rep
 
 test('packets and traces are filtered by node and by kind', async () => {
   const { networks, node } = await startTestNetwork('line', 3, {
-    links: { delay: { distribution: { $case: 'constant', value: durationOf(25) } }, loss: 0 },
+    links: { delay: { distribution: { $case: 'constant', value: toDuration(25) } }, loss: 0 },
   });
   const packets = stepReader(
     networks.watchNetwork({ filter: { nodes: ['n3'], kinds: [Kind.NETWORK_EVENT_KIND_PACKET] } }),
@@ -96,12 +97,12 @@ test('packets and traces are filtered by node and by kind', async () => {
   );
   await Promise.all([packets.next(), traces.next()]);
   await node('n1').sendMessage({ text: 'traced' });
-  await networks.advance({ duration: durationOf(3_000) });
+  await networks.advance({ duration: toDuration(3_000) });
   const seen = await collect(packets, 4);
   expect(
     seen.every(({ node: from, what }) => what?.$case === 'packet' && [from, what.value.receiver].includes('n3')),
   ).toBe(true);
-  expect(seen.map(({ what }) => what?.$case === 'packet' && what.value.delay)).toEqual(seen.map(() => durationOf(25)));
+  expect(seen.map(({ what }) => what?.$case === 'packet' && what.value.delay)).toEqual(seen.map(() => toDuration(25)));
   const [trace] = await collect(traces, 1);
   expect(trace).toMatchObject({
     node: 'n2',
@@ -113,7 +114,7 @@ test('who reads too slowly is told how many events it missed, and a position tha
   const { networks } = await startTestNetwork('complete', 60);
   const all = stepReader(networks.watchNetwork({}));
   const { next } = await all.next();
-  await networks.advance({ duration: durationOf(1_200_000) });
+  await networks.advance({ duration: toDuration(1_200_000) });
   const gone = stepReader(networks.watchNetwork({ next }));
   const { reason, facts } = await callError(gone.next());
   expect([reason, Number(facts['oldest']) > 0]).toEqual(['POSITION_GONE', true]);
@@ -125,17 +126,17 @@ test('who reads too slowly is told how many events it missed, and a position tha
 
 test('sums per interval stand for events in a network too large to read', async () => {
   const { networks, node } = await startTestNetwork('regular:4', 200);
-  const watch = stepReader(networks.watchNetwork({ aggregateInterval: durationOf(1_000) }));
+  const watch = stepReader(networks.watchNetwork({ aggregateInterval: toDuration(1_000) }));
   await watch.next();
   await node('n1').sendMessage({ text: 'counted' });
   await networks.crashNodes({ nodes: { names: ['n200'] } });
-  await networks.advance({ duration: durationOf(3_000) });
+  await networks.advance({ duration: toDuration(3_000) });
   const sums = [await watch.next(), await watch.next()].map(({ item }) =>
     item?.$case === 'aggregate' ? item.value : undefined,
   );
   expect(sums[0]).toMatchObject({
-    begin: durationOf(0),
-    end: durationOf(1_000),
+    begin: toDuration(0),
+    end: toDuration(1_000),
     published: 1n,
     changes: 1n,
     nodesUp: 199,
@@ -146,14 +147,14 @@ test('sums per interval stand for events in a network too large to read', async 
       .filter(({ kind }) => kind === 'rumor' || kind === 'bundle')
       .map(({ packets }) => Number(packets)) ?? [];
   expect(withRumors.reduce((sum, packets) => sum + packets, 0)).toBeGreaterThan(198);
-  expect(sums[1]).toMatchObject({ begin: durationOf(1_000), end: durationOf(2_000), published: 0n });
+  expect(sums[1]).toMatchObject({ begin: toDuration(1_000), end: toDuration(2_000), published: 0n });
 });
 
 test('a watch ends with CLOSED when its network is deleted', async () => {
   const { networks } = await startTestNetwork('line', 2);
   const watches = [
     stepReader(networks.watchNetwork({})),
-    stepReader(networks.watchNetwork({ aggregateInterval: durationOf(10) })),
+    stepReader(networks.watchNetwork({ aggregateInterval: toDuration(10) })),
   ];
   for (const watch of watches) await watch.next();
   const ends = watches.map((watch) => callError(watch.rest()));

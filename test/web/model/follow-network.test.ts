@@ -3,6 +3,7 @@ import { Code, ConnectError, createRouterTransport, type ServiceImpl } from '@co
 import { signal } from '@preact/signals';
 import fc from 'fast-check';
 import { afterEach, beforeEach, describe, expect, test, vi } from 'vitest';
+import { toDuration } from '../../../clients/typescript/src/durations.js';
 import {
   type NetworkEventSchema,
   type NetworkLinkSchema,
@@ -12,7 +13,7 @@ import {
   NodeState,
   type WatchNetworkResponseSchema,
 } from '../../../src/gen/web/peerster/v1alpha/network_pb.js';
-import { Api, toDuration } from '../../../src/web/api/api.js';
+import { Api } from '../../../src/web/api/api.js';
 import { NetworkFollower } from '../../../src/web/network/model/follow-network.js';
 import { NetworkModel } from '../../../src/web/network/model/network-model.js';
 import { PACKET_FIELDS } from '../../../src/web/network/model/packet-history.js';

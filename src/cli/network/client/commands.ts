@@ -1,9 +1,10 @@
 // What the commands for a served network do: they call its server, and print what it answers, in words or as JSON.
 import { Status } from 'nice-grpc';
 import { connectToServer, type ServerConnection } from '../../../../clients/typescript/src/connect.js';
+import { fromDuration, toDuration } from '../../../../clients/typescript/src/durations.js';
 import { CallError, isUnanswered } from '../../../../clients/typescript/src/errors.js';
 import { named } from '../../../../clients/typescript/src/faults.js';
-import { fromDuration, pagesOf, readAll, toDuration } from '../../../../clients/typescript/src/values.js';
+import { pagesOf, readAll } from '../../../../clients/typescript/src/values.js';
 import { toEnum, toWord } from '../../../api/messages/enums.js';
 import { shownName } from '../../../core/protocol/names.js';
 import type { Duration } from '../../../gen/google/protobuf/duration.js';

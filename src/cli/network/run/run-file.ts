@@ -3,7 +3,7 @@
 // builds the programs, and an isolated one plays them.
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { toDuration } from '../../../api/messages/durations.js';
+import { toDuration } from '../../../../clients/typescript/src/durations.js';
 import { isRuleName } from '../../../core/dissemination/spreading-rules.js';
 import { PeersterError } from '../../../core/protocol/errors.js';
 import { Random } from '../../../core/protocol/random.js';

@@ -3,7 +3,8 @@
 import { randomUUID } from 'node:crypto';
 import { hostname, userInfo } from 'node:os';
 import { setTimeout } from 'node:timers/promises';
-import { fromTimestamp, toMilliseconds } from '../../../api/messages/durations.js';
+import { fromTimestamp } from '../../../../clients/typescript/src/durations.js';
+import { toMilliseconds } from '../../../api/messages/durations.js';
 import type { RouteCredentials } from '../../../api/node-route.js';
 import { formatAddress } from '../../../core/protocol/address.js';
 import type { Peer } from '../../../core/protocol/context.js';

@@ -3,8 +3,8 @@
 import { setTimeout } from 'node:timers/promises';
 import { type Connection, connect, connectToService } from '../../../../clients/typescript/src/connect.js';
 import { type Credentials, readToken } from '../../../../clients/typescript/src/credentials.js';
+import { fromTimestamp, toDuration } from '../../../../clients/typescript/src/durations.js';
 import { CallError, isUnanswered } from '../../../../clients/typescript/src/errors.js';
-import { fromTimestamp, toDuration } from '../../../api/messages/durations.js';
 import { toEnum } from '../../../api/messages/enums.js';
 import { invalidSetting, PeersterError } from '../../../core/protocol/errors.js';
 import type { Node } from '../../../gen/peerster/v1/node.js';

@@ -2,8 +2,8 @@
 import { EventEmitter, once, setMaxListeners } from 'node:events';
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { Connection } from '../../../../clients/typescript/src/connect.js';
+import { fromTimestamp } from '../../../../clients/typescript/src/durations.js';
 import { watch } from '../../../../clients/typescript/src/watch.js';
-import { fromTimestamp } from '../../../api/messages/durations.js';
 import { API_KINDS, toVerdict } from '../../../api/messages/event-messages.js';
 import { PeersterError } from '../../../core/protocol/errors.js';
 import {

@@ -1,6 +1,6 @@
 // The methods that only read: nodes, links, lines, rumors, the report and the replay of a network.
 
-import { toDuration } from '../../../api/messages/durations.js';
+import { toDuration } from '../../../../clients/typescript/src/durations.js';
 import { toEnum } from '../../../api/messages/enums.js';
 import {
   type PageBounds,

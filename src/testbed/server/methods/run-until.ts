@@ -1,7 +1,8 @@
 // The methods by which callers wait: for a time, a condition, or convergence. And Explain, which shows what is missing where that does not come.
 
+import { toDuration } from '../../../../clients/typescript/src/durations.js';
 import { beforeDeadline } from '../../../api/call-context.js';
-import { toDuration, toMilliseconds } from '../../../api/messages/durations.js';
+import { toMilliseconds } from '../../../api/messages/durations.js';
 import { toEnum } from '../../../api/messages/enums.js';
 import { invalidRequest, PeersterError } from '../../../core/protocol/errors.js';
 import type { OriginStatus } from '../../../gen/peerster/v1/node.js';

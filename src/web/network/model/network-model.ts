@@ -1,4 +1,5 @@
 import { batch, signal } from '@preact/signals';
+import { fromDuration } from '../../../../clients/typescript/src/durations.js';
 import {
   NodeChange as ApiChange,
   NodeState as ApiState,
@@ -7,7 +8,6 @@ import {
   type Network,
   type NetworkEvent,
 } from '../../../gen/web/peerster/v1alpha/network_pb.js';
-import { toMs } from '../../api/api.js';
 import { ChangeHistory, linkKey, type NodeChange, type NodeState, NodeTable, type Shape } from './changes.js';
 import { type PacketColour, PacketHistory } from './packet-history.js';
 import { Playback } from './playback.js';
@@ -105,7 +105,7 @@ export class NetworkModel {
     if (network !== undefined) this.setAbout(network);
     const states: NodeState[] = [];
     for (const { name, state } of nodes) states[this.nodes.intern(name)] = STATES[state];
-    this.changes.setPresent(toMs(network?.time) ?? 0, {
+    this.changes.setPresent(fromDuration(network?.time), {
       states: Array.from(states, (state) => state ?? 'gone'),
       links: new Set(links.map(({ a, b }) => linkKey(this.nodes.intern(a), this.nodes.intern(b)))),
       faults: new Set(faults.map(({ id }) => id)),
@@ -115,7 +115,7 @@ export class NetworkModel {
 
   setAbout(network: Network): void {
     this.about.value = network;
-    this.playback.onTime(toMs(network.time) ?? 0, network.speed);
+    this.playback.onTime(fromDuration(network.time), network.speed);
   }
 
   setFaults(faults: readonly Fault[]): void {
@@ -133,7 +133,7 @@ export class NetworkModel {
 
   /** Takes an event. Of one about a fault the description must be known. */
   add({ time, node: name, what }: NetworkEvent): void {
-    const at = toMs(time) ?? 0;
+    const at = fromDuration(time);
     this.lastEventAt = at;
     const node = name === '' ? -1 : this.nodes.intern(name);
     this.playback.onEvent(at);
@@ -144,7 +144,7 @@ export class NetworkModel {
         from: node,
         to: this.nodes.intern(receiver),
         at,
-        duration: toMs(delay) ?? 0,
+        duration: fromDuration(delay),
         colour,
         isLost: lost,
       });

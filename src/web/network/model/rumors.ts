@@ -1,5 +1,5 @@
+import { fromDuration } from '../../../../clients/typescript/src/durations.js';
 import type { GetRumorResponse, NetworkRumor } from '../../../gen/web/peerster/v1alpha/network_pb.js';
-import { toMs } from '../../api/api.js';
 import type { NodeState, NodeTable } from './changes.js';
 
 /** A time for which a node held a rumor, until it lost its memory. */
@@ -133,7 +133,7 @@ export class RumorRecords {
     const record = this.intern(origin, id);
     record.text = text || record.text;
     record.source = nodes.find(node);
-    record.publishedAt = toMs(publishTime) ?? Number.NaN;
+    record.publishedAt = publishTime === undefined ? Number.NaN : fromDuration(publishTime);
     record.reportedHolders = holders;
     this.sorted = undefined;
     return record;
@@ -146,8 +146,8 @@ export class RumorRecords {
     record.earliest = new Float64Array(nodes.size + arrivals.length).fill(Number.NaN);
     for (const { node: name, sender, time, earliestTime } of arrivals) {
       const node = nodes.intern(name);
-      record.earliest[node] = toMs(earliestTime) ?? Number.NaN;
-      if (time !== undefined) record.arrive(node, toMs(time), sender === '' ? -1 : nodes.intern(sender));
+      record.earliest[node] = earliestTime === undefined ? Number.NaN : fromDuration(earliestTime);
+      if (time !== undefined) record.arrive(node, fromDuration(time), sender === '' ? -1 : nodes.intern(sender));
     }
     record.isComplete = true;
   }

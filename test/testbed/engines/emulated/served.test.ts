@@ -1,5 +1,6 @@
 import { Status } from 'nice-grpc';
 import { expect, test } from 'vitest';
+import { toDuration } from '../../../../clients/typescript/src/durations.js';
 import { EmulatedNetwork } from '../../../../src/testbed/engines/emulated/emulated-network.js';
 import { callError, messagesOf, startTestServer, stepReader } from '../../../api/test-server.js';
 import { IDEAL_LINKS, openTestEngine } from '../test-engine.js';
@@ -9,7 +10,7 @@ const open = () => openTestEngine((options) => EmulatedNetwork.open(options), { 
 
 const clientOf = async (network: EmulatedNetwork, node: number) =>
   (await startTestServer(network.control(node))).client;
-const seconds = (count: number) => ({ seconds: BigInt(count), nanos: 0 });
+const seconds = (count: number) => toDuration(count * 1_000);
 const all = { origins: [{ origin: 'n0', lastId: 1 }] };
 
 test('a timeout is one of virtual ms, and exact', async () => {

@@ -1,6 +1,7 @@
 // The side of the node: `peerster node -faults` serves its own API together with AttachmentService, by which a run takes it, one run at a time.
 import { setMaxListeners } from 'node:events';
-import { toDuration, toMilliseconds, toTimestamp } from '../../../../api/messages/durations.js';
+import { toDuration, toTimestamp } from '../../../../../clients/typescript/src/durations.js';
+import { toMilliseconds } from '../../../../api/messages/durations.js';
 import { toEnum, toWord } from '../../../../api/messages/enums.js';
 import { type CallObserver, type Handlers, type MethodShape, methodsOf } from '../../../../api/method.js';
 import { describeNode } from '../../../../api/methods/describe-node.js';
