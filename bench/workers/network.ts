@@ -1,6 +1,7 @@
 import { mkdtempSync } from 'node:fs';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
+import { freePorts } from '../../scripts/lib/free-ports.mjs';
 import type { SPREADING_RULES } from '../../src/core/dissemination/spreading-rules.js';
 import { Random } from '../../src/core/protocol/random.js';
 import type { Settings } from '../../src/core/protocol/settings.js';
@@ -8,7 +9,6 @@ import { openUdpNode } from '../../src/node/udp/open-udp-node.js';
 import type { UdpNode } from '../../src/node/udp/udp-node.js';
 import { neighbours } from '../../src/testbed/scenario/topology/links.js';
 import { makeTopology } from '../../src/testbed/scenario/topology/registry.js';
-import { openUdpSocket } from '../harness/udp-socket.js';
 
 export interface BenchNetworkOptions {
   readonly nodes: number;
@@ -33,6 +33,7 @@ const HOST = '127.0.0.1';
 export async function openNetwork(options: BenchNetworkOptions): Promise<UdpNode[]> {
   const { nodes, extensions, signatures = 0, spreading = 'mongering', seed, data = false, keepsKeys = false } = options;
   const links = linksOf(options);
+  // Nodes contact their initial peers on start-up, so all addresses must be known in advance.
   const ports = await freePorts(nodes);
   const address = (index: number): string => `${HOST}:${ports[index]}`;
   const settings: Partial<Settings> = { extensions, signatures };
@@ -87,12 +88,4 @@ export function waitForEntries(nodes: readonly UdpNode[], entries: number, ms: n
     );
     if (lacking.size === 0) done(true);
   });
-}
-
-/** Nodes greet the peers that they start with, so addresses must be known before any is open. */
-async function freePorts(count: number): Promise<number[]> {
-  const sockets = await Promise.all(Array.from({ length: count }, openUdpSocket));
-  const ports = sockets.map((socket) => socket.address().port);
-  await Promise.all(sockets.map((socket) => new Promise<void>((resolve) => socket.close(() => resolve()))));
-  return ports;
 }

@@ -4,12 +4,12 @@ import { spawn, spawnSync } from 'node:child_process';
 import { createSocket } from 'node:dgram';
 import { once } from 'node:events';
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
-import { createServer } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { createInterface } from 'node:readline';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { fileURLToPath } from 'node:url';
+import { freePorts } from '../lib/free-ports.mjs';
 import { loadCharts, toPicture } from './pictures.mjs';
 
 process.chdir(fileURLToPath(new URL('../..', import.meta.url)));
@@ -114,7 +114,7 @@ async function startPrometheus(nodes) {
   );
   const job = `{ job_name: peerster, static_configs: [${targets}] }`;
   writeFileSync(join(folder, 'prometheus.yml'), `global: { scrape_interval: 1s }\nscrape_configs: [${job}]\n`);
-  const port = await freePort();
+  const [port] = await freePorts(1);
   const flags = [
     `--config.file=${folder}/prometheus.yml`,
     `--storage.tsdb.path=${folder}/data`,
@@ -122,14 +122,6 @@ async function startPrometheus(nodes) {
   ];
   children.push(spawn('prometheus', [...flags, '--log.level=error'], { stdio: ['ignore', 'inherit', 'inherit'] }));
   return `http://127.0.0.1:${port}`;
-}
-
-async function freePort() {
-  const server = createServer().listen(0, '127.0.0.1');
-  await once(server, 'listening');
-  const { port } = server.address();
-  await once(server.close(), 'close');
-  return port;
 }
 
 /** Publishes texts at all nodes in turn. Returns the way to stop. */

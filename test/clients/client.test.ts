@@ -13,6 +13,7 @@ import { Network } from '../../clients/typescript/src/network.js';
 import { Node } from '../../clients/typescript/src/node.js';
 import { describeFailure } from '../../clients/typescript/src/testing/describe-failure.js';
 import { Seen, watch } from '../../clients/typescript/src/watch.js';
+import { freePorts } from '../../scripts/lib/free-ports.mjs';
 import {
   MessageKind,
   NodeMessage,
@@ -41,10 +42,7 @@ test('whoever waits while a client is closed gets an error, and so does whoever 
 }, 8_000); // after 10 s a ping would end them
 
 test('a call to a port at which nobody listens is unanswered', async () => {
-  const server = createServer().listen(0, '127.0.0.1');
-  await once(server, 'listening');
-  const { port } = server.address() as { port: number };
-  await new Promise((resolve) => void server.close(resolve));
+  const [port] = await freePorts(1);
   const connection = connect(`127.0.0.1:${port}`);
   const error = await connection.node.getStatus({}).catch((failure: CallError) => failure);
   connection.close();

@@ -3,11 +3,12 @@ import { chmodSync, cpSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeF
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, test } from 'vitest';
+import { freePorts } from '../../scripts/lib/free-ports.mjs';
 import { CHAPTERS } from '../../src/coursework/conformance/requirement.js';
 import { ROOT } from '../architecture/sources.js';
 import { PROGRAM } from '../support/build.js';
 import { sampleOf } from '../support/thorough.js';
-import { freePorts, TestProcess } from './test-processes.js';
+import { TestProcess } from './test-processes.js';
 import { isMissing } from './tools.js';
 
 /** The last, whose node has all of the others in it. */

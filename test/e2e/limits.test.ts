@@ -6,6 +6,7 @@ import { join } from 'node:path';
 import { text } from 'node:stream/consumers';
 import { afterEach, beforeEach, expect, test } from 'vitest';
 import { type Connection, connect } from '../../clients/typescript/src/connect.js';
+import { freePorts } from '../../scripts/lib/free-ports.mjs';
 import { positionOf } from '../../src/api/messages/next.js';
 import { rumor } from '../../src/core/protocol/packet.js';
 import type { SendMessageResponse } from '../../src/gen/peerster/v1/node.js';
@@ -14,7 +15,7 @@ import { PROGRAM } from '../support/build.js';
 import { runCommand } from '../support/run-command.js';
 import { folderForEachTest } from '../support/test-folder.js';
 import { thoroughly } from '../support/thorough.js';
-import { freePorts, TestProcesses } from './test-processes.js';
+import { TestProcesses } from './test-processes.js';
 
 const programs = new TestProcesses();
 let folder: string;

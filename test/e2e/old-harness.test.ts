@@ -16,12 +16,12 @@ import {
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, test } from 'vitest';
+import { freePorts } from '../../scripts/lib/free-ports.mjs';
 import { PROGRAM } from '../support/build.js';
 import { courseMetahash, seededBytes } from '../support/bytes.js';
 import { HAS_PROC } from '../support/process-tree.js';
 import { runCommand } from '../support/run-command.js';
 import { IS_THOROUGH } from '../support/thorough.js';
-import { freePorts } from './test-processes.js';
 
 /** The two lines that docs/harnesses.md tells its readers to write. */
 function readWrapper(command: 'node' | 'client'): string {

@@ -1,7 +1,6 @@
 import { type ChildProcess, spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { closeSync, mkdtempSync, openSync, readFileSync, rmSync } from 'node:fs';
-import { createServer, type Server } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
@@ -188,17 +187,4 @@ export class TestProcesses {
       ...this.local.splice(0).map((program) => program.stop()),
     ]);
   }
-}
-
-/** Ports that are free on 127.0.0.1, for TCP and most likely for UDP. The system gives none of them to others who let it choose. */
-export async function freePorts(count: number): Promise<readonly number[]> {
-  const servers = await Promise.all(Array.from({ length: count }, listenSomewhere));
-  const ports = servers.map((server) => (server.address() as { port: number }).port);
-  await Promise.all(servers.map((server) => once(server.close(), 'close')));
-  return ports;
-}
-
-async function listenSomewhere(): Promise<Server> {
-  const server = createServer().listen(11_000 + Math.floor(Math.random() * 20_000), '127.0.0.1');
-  return once(server, 'listening').then(() => server, listenSomewhere); // that port is taken
 }

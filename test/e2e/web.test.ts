@@ -1,10 +1,11 @@
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterEach, describe, expect, test } from 'vitest';
+import { freePorts } from '../../scripts/lib/free-ports.mjs';
 import { ROOT } from '../architecture/sources.js';
 import { runCommand } from '../support/run-command.js';
 import { makeTestFolder } from '../support/test-folder.js';
-import { freePorts, TestProcesses } from './test-processes.js';
+import { TestProcesses } from './test-processes.js';
 import { isMissing } from './tools.js';
 
 const programs = new TestProcesses();

@@ -4,11 +4,11 @@ import { spawn } from 'node:child_process';
 import { randomBytes } from 'node:crypto';
 import { once } from 'node:events';
 import { closeSync, mkdirSync, mkdtempSync, openSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
-import { createServer } from 'node:net';
 import { availableParallelism, hostname, tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { run } from '../../check/run.mjs';
+import { freePorts } from '../../lib/free-ports.mjs';
 import { installMissing } from '../containers/install.mjs';
 
 const PACKAGES = { slurmctld: 'slurmctld', slurmd: 'slurmd', sbatch: 'slurm-client', munged: 'munge' };
@@ -40,7 +40,7 @@ export async function withSlurm(use) {
 
 async function writeConfig(folder) {
   for (const name of ['state', 'spool']) mkdirSync(join(folder, name));
-  const [controllerPort, nodePort] = await Promise.all([freePort(), freePort()]);
+  const [controllerPort, nodePort] = await freePorts(2);
   const values = { folder, host: hostname().split('.')[0], controllerPort, nodePort, cores: availableParallelism() };
   const template = readFileSync('scripts/verify/cluster/slurm.conf', 'utf8');
   const path = join(folder, 'slurm.conf');
@@ -62,15 +62,6 @@ function mungeFiles(folder) {
     'seed-file': 'munge.seed',
   };
   return Object.entries(files).map(([option, name]) => `--${option}=${join(folder, name)}`);
-}
-
-async function freePort() {
-  const server = createServer().listen(0, '127.0.0.1');
-  await once(server, 'listening');
-  const { port } = server.address();
-  server.close();
-  await once(server, 'close');
-  return port;
 }
 
 async function awaitSuccess(program, argv, env) {

@@ -2,9 +2,9 @@
 import { expect, test } from 'vitest';
 import { Network } from '../../../clients/typescript/src/network.js';
 import { Program } from '../../../clients/typescript/src/testing/index.js';
+import { freePorts } from '../../../scripts/lib/free-ports.mjs';
 import type { NodeMessage } from '../../../src/gen/peerster/v1/node.js';
 import { NetworkEngine } from '../../../src/gen/peerster/v1alpha/network.js';
-import { freePorts } from '../../e2e/test-processes.js';
 import { newFolder } from '../../support/test-folder.js';
 
 const topology = (name: string, nodes: number) => ({ $case: 'topology', value: { name, nodes } }) as const;

@@ -1,12 +1,13 @@
 import { join } from 'node:path';
 import { afterAll, test } from 'vitest';
 import { type Connection, connect } from '../../../clients/typescript/src/connect.js';
+import { freePorts } from '../../../scripts/lib/free-ports.mjs';
 import { positionOf } from '../../../src/api/messages/next.js';
 import { Random } from '../../../src/core/protocol/random.js';
 import type { NodeMessage } from '../../../src/gen/peerster/v1/node.js';
 import { seeds } from '../../support/seeds.js';
 import { makeTestFolder } from '../../support/test-folder.js';
-import { freePorts, TestProcesses } from '../test-processes.js';
+import { TestProcesses } from '../test-processes.js';
 import { IN_FLIGHT, KilledNode } from './killed-node.js';
 
 /** How often the node of each seed is killed: `make kills` asks for more. */

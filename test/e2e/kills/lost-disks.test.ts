@@ -3,9 +3,10 @@ import { join } from 'node:path';
 import { afterAll, expect, test } from 'vitest';
 import { type Connection, connect } from '../../../clients/typescript/src/connect.js';
 import { Node } from '../../../clients/typescript/src/node.js';
+import { freePorts } from '../../../scripts/lib/free-ports.mjs';
 import type { SendMessageResponse } from '../../../src/gen/peerster/v1/node.js';
 import { makeTestFolder } from '../../support/test-folder.js';
-import { freePorts, TestProcesses } from '../test-processes.js';
+import { TestProcesses } from '../test-processes.js';
 
 /** How many disks are lost: `make kills` asks for 200. */
 const DISKS = 2 * Number(process.env['PEERSTER_KILLS'] || 2);
