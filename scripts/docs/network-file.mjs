@@ -80,8 +80,8 @@ function wordFor({ type, pattern = '', enum: values, const: only, ...rest }) {
   if (values !== undefined) return values.map((value) => `\`${value}\``).join(', ');
   if (only === 0) return ''; // of a duration
   if (only !== undefined) return `\`${only}\``;
-  if (pattern.includes('KiB')) return 'bytes';
-  if (pattern.includes('ms|s|min|h')) return /-/.test(pattern) ? 'range' : 'duration';
+  if (pattern.includes('KiB')) return /-/.test(pattern) ? 'range' : 'bytes';
+  if (pattern.includes('|ms|')) return /-/.test(pattern) ? 'range' : 'duration';
   if (pattern !== '') return 'range';
   if (type === 'number' || type === 'integer') return bounds({ type, ...rest });
   return (
@@ -148,8 +148,9 @@ timeline:
 assert: [inOrder, noneLost, { delivered: { within: 5 s } }]
 \`\`\`
 
-- **A duration** has its unit: \`20 ms\`, \`1.5 s\`, \`2 min\`, \`1 h\`; only 0 needs none. A range is \`20-50 ms\`.
-- **A share** is \`0.2\` or \`20%\`. Bytes are a number or \`64 KiB\`, \`200 MiB\`, \`1.5 GiB\`.
+- **A duration** needs a [unit](units.md) unless it is 0: \`20 ms\`, \`1.5 s\`, \`2 min\`. A range is \`20-50 ms\`.
+- **A size** is a number of bytes or has a [unit](units.md): \`65536\`, \`1 MB\` (decimal), \`1.5 GiB\` (binary).
+- **A share** is \`0.2\` or \`20%\`.
 - **Times count from the end of the warm-up.** During it nodes start and learn their peers; reports leave it out.
 - **Nodes** are given by name, or by patterns in which \`*\` stands for any characters and \`?\` for one. \`30%\` is a random share of them: \`{ at: 5 s, crash: 30% }\` draws from those that are up.
 - **Aliases** (\`*name\`) repeat the value behind their anchor (\`&name\`), also where \`--set\` or \`--vary\` has changed it; an alias keeps its value where a whole map with the anchor inside is replaced. A pattern that begins with \`*\` needs quotes.

@@ -112,6 +112,7 @@ export async function settingsReference() {
 ## Settings
 
 Every constant of the protocol. GetNode tells those in force.
+Settings in ms or bytes also accept a [unit](units.md), for example \`ackTimeout=1.5s\` or \`bundleBytes=8KiB\`.
 
 | name | default | unit | bounds | |
 | --- | --: | --- | --- | --- |

@@ -8,6 +8,7 @@ import { toCallError } from '../../clients/typescript/src/errors.js';
 import { REGISTRY, readRequest } from '../api/gateway/json.js';
 import { DETAILS_KEY } from '../api/status.js';
 import { suggestSpelling } from '../core/protocol/spelling.js';
+import { DURATION_UNITS, parseQuantity } from '../core/units.js';
 import { DESCRIPTOR_SET } from '../gen/descriptors.js';
 import { commanderCommand, readCredentials } from './commander-command.js';
 import { type Io, readArgument, UsageError, withUsageErrors } from './io.js';
@@ -39,7 +40,7 @@ export const callCommand = commanderCommand((io) =>
       'the request in proto3 JSON; a stream of requests has one per line; "-" reads standard input',
       '{}',
     )
-    .option('--timeout <seconds>', 'deadline of the call')
+    .option('--timeout <seconds>', 'deadline of the call, in seconds or with a unit (500ms)')
     .action(async (method: string | undefined, json: string, flags: CallFlags) => {
       if (method === undefined) io.out(listMethods().map(formatMethod).join(''));
       else await callMethod(findMethod(method), await readArgument(json, io, 'the request'), flags, io);
@@ -96,8 +97,11 @@ function readRequests(method: DescMethod, json: string, { network = '' }: CallFl
 
 function deadlineOf({ timeout }: CallFlags): { deadline?: number } {
   if (timeout === undefined) return {};
-  const ms = Number(timeout) * 1_000;
-  if (!(ms > 0)) throw new UsageError(`--timeout is "${timeout}"; it must be a number of seconds above 0`);
+  const ms = parseQuantity(timeout, DURATION_UNITS, 's');
+  if (ms === undefined || ms === 0)
+    throw new UsageError(
+      `--timeout is "${timeout}"; it must be a number of seconds above 0 or a duration, for example 500ms`,
+    );
   return { deadline: Date.now() + ms };
 }
 

@@ -2,6 +2,7 @@ import { CommanderError, InvalidArgumentError, Option, type Command as Parser } 
 import type { Credentials } from '../../clients/typescript/src/credentials.js';
 import { formatAddress } from '../core/protocol/address.js';
 import { PeersterError } from '../core/protocol/errors.js';
+import { DURATION_UNITS, parseQuantity } from '../core/units.js';
 import { printable } from '../node/logging/line-formatter.js';
 import { parseAddress } from '../node/udp/addresses/address.js';
 import type { DelayRange } from '../testbed/scenario/faults/fault.js';
@@ -202,11 +203,17 @@ export function parseDelayRange(text: string): DelayRange {
   return range;
 }
 
+/** Parses a time limit of up to one day and returns it in seconds. A bare number is a number of seconds. */
+export function parseTimeLimit(text: string): number {
+  const ms = parseQuantity(text, DURATION_UNITS, 's');
+  if (ms !== undefined && ms > 0 && ms <= 86_400_000) return ms / 1_000;
+  throw new InvalidArgumentError('It must be above 0 and at most one day, for example 30 (seconds) or 2min.');
+}
+
 /** ms of a duration with its unit, as 500ms or 2s. Throws UsageError. */
 export function parseMs(text: string, label: string): number {
   const ms = parseText(duration, text);
-  if (ms === undefined)
-    throw new UsageError(`${label} is "${text}"; it must be a duration with its unit, as 500ms, 2s or 1min`);
+  if (ms === undefined) throw new UsageError(`${label} is "${text}"; it must be ${duration.title}`);
   return ms;
 }
 

@@ -34,7 +34,7 @@ const TESTBED_LAYERS: Layers = [
 ];
 
 const CORE_LAYERS: Layers = [
-  ['collections.ts'],
+  ['collections.ts', 'units.ts'],
   ['protocol/'],
   ['hashing/'],
   ['peers/'],

@@ -243,7 +243,7 @@ describe('the verbs of a server of networks', () => {
     [
       'a delay that goes backwards',
       ['fault', 'delay', '80-20'],
-      /delay: "80-20" must be a duration or a range of them with its unit, the shorter first/,
+      /delay: "80-20" must be a duration or an ascending range with a unit/,
     ],
     [
       'a negative share',
@@ -261,7 +261,7 @@ describe('the verbs of a server of networks', () => {
       /delay: "9+ h" must be a number of ms from 0/,
     ],
     ['two selections', ['fault', 'cut', '--on', 'a', '--into', 'b'], /--on, --into and --out-of exclude one another/],
-    ['a time without a unit', ['advance', '2'], /the time is "2"; it must be a duration with its unit, as 500ms/],
+    ['a time without a unit', ['advance', '2'], /the time is "2"; it must be a duration with a unit/],
     [
       'a condition that is none',
       ['run-until', 'sunset'],

@@ -128,7 +128,7 @@ describe('peerster network run', () => {
     expect(io.stderr).toBe(
       [
         `${path}:3:9: links has no "dely"; did you mean delay?`,
-        `${path}:4:9: 3 must be a duration with its unit, as 20 ms, 1.5 s or 2 min`,
+        `${path}:4:9: 3 must be a duration with a unit (ns, us, ms, s, min, h, d), for example 20 ms or 1.5 s`,
         `peerster network: ${path} has 2 problems; docs/network-file.md says what can be written`,
         '',
       ].join('\n'),

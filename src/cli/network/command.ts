@@ -3,7 +3,7 @@ import { Argument, InvalidArgumentError, Option, Command as Parser } from 'comma
 import { type MetricsAddress, parseMetricsAddress } from '../../api/metrics/metrics-server.js';
 import { PLATFORMS, type Platform } from '../../testbed/deploy/rendered-network.js';
 import { ENGINE_KINDS } from '../../testbed/scenario/scenario-node.js';
-import { addText, commanderCommand, integerParser } from '../commander-command.js';
+import { addText, commanderCommand, integerParser, parseTimeLimit } from '../commander-command.js';
 import { type Command, type Io, UsageError } from '../io.js';
 import { networkClientParsers } from './client/parsers.js';
 import type { BothRuns, DiffFlags } from './diff.js';
@@ -115,7 +115,12 @@ function upParser(io: Io): Parser {
       integerParser(0, 65_535),
       0,
     )
-    .option('--within <seconds>', 'time limit for a message to reach all nodes', integerParser(1, 86_400), 30)
+    .option(
+      '--within <seconds>',
+      'time limit for a message to reach all nodes, in seconds or with a unit (2min)',
+      parseTimeLimit,
+      30,
+    )
     .option('--once', 'run the demo at full speed in plain lines, then exit')
     .option('--plain', 'print lines instead of pictures, as without a terminal or with NO_COLOR')
     .option('--record <file>', 'write the pictures to this file as an animated SVG, then exit')

@@ -6,6 +6,7 @@ import { type MetricsAddress, parseMetricsAddress } from '../../api/metrics/metr
 import { type BindOptions, readOrigins } from '../../api/server/bind.js';
 import { checkRuleName, isRuleName } from '../../core/dissemination/spreading-rules.js';
 import { checkSettingsOfRule, SETTING_NAMES } from '../../core/protocol/settings.js';
+import { DURATION_UNITS, parseQuantity, SIZE_UNITS, type Units } from '../../core/units.js';
 import { LOG_FORMATS, LOG_LEVELS, type LogFormat, type LogLevel } from '../../node/logging/log-options.js';
 import { SYNC_MODES } from '../../node/storage/log/log-disk.js';
 import type { Retention } from '../../node/storage/log/log-store.js';
@@ -92,7 +93,7 @@ export const NODE_FLAGS: readonly Flag[] = [
   {
     name: 'retention-size',
     value: 'SIZE',
-    about: 'bytes that the log in -data may take, as 500MB or 10GB; the oldest messages go (default: no limit)',
+    about: 'bytes that the log in -data may take, as 500MB or 10GiB; the oldest messages go (default: no limit)',
   },
   {
     name: 'retention-age',
@@ -178,28 +179,22 @@ Exit status: 0 after SIGTERM, Ctrl-C or Shutdown; 1 if it cannot start (a busy
 port, an impossible address); 2 for bad flags.
 `;
 
-const BYTES: Readonly<Record<string, number>> = { kB: 1e3, KB: 1e3, MB: 1e6, GB: 1e9, TB: 1e12 };
-const MS: Readonly<Record<string, number>> = { m: 60_000, h: 3_600_000, d: 86_400_000 };
-
 /** What the flags for retention say; undefined: no limit. `dashes`: how the command's flags begin. Throws UsageError. */
 export function parseRetention(dashes: '-' | '--', size: string | undefined, age: string | undefined): Retention {
   return {
-    bytes: parseAmount(`${dashes}retention-size`, size, BYTES, 'a size as 500MB or 10GB'),
-    age: parseAmount(`${dashes}retention-age`, age, MS, 'a time as 12h or 30d'),
+    bytes: parseLimit(`${dashes}retention-size`, size, SIZE_UNITS, '500MB or 10GiB'),
+    age: parseLimit(`${dashes}retention-age`, age, DURATION_UNITS, '12h or 30d'),
   };
 }
 
-function parseAmount(
-  flag: string,
-  text: string | undefined,
-  units: Readonly<Record<string, number>>,
-  what: string,
-): number | undefined {
+/** Parses a retention limit. The unit is required, because a forgotten unit would delete most of the log. */
+function parseLimit(flag: string, text: string | undefined, units: Units, examples: string): number | undefined {
   if (text === undefined) return undefined;
-  const [, amount, name = ''] = /^(\d+(?:\.\d+)?)([a-z]+)$/i.exec(text) ?? [];
-  const unit = units[name];
-  if (unit === undefined || Number(amount) === 0) throw new UsageError(`${flag} is "${text}"; it must be ${what}`);
-  return Number(amount) * unit;
+  const limit = parseQuantity(text, units);
+  if (limit !== undefined && limit > 0) return limit;
+  throw new UsageError(
+    `${flag} is "${text}"; it must be a positive number with a unit (${units.names}), for example ${examples}`,
+  );
 }
 
 /** The arguments of `peerster node`, checked as far as possible without opening anything. */
@@ -344,10 +339,10 @@ function parseOptionalNumber(name: string, values: FlagValues, max: number): num
 
 function parseSeconds(name: string, values: FlagValues): number {
   const text = values.text(name) as string;
-  const seconds = Number(text);
-  if (!/^\d+(\.\d+)?$/.test(text) || seconds > 3_600)
-    throw new UsageError(`-${name} is "${text}"; it must be 0 to 3600 seconds`);
-  return seconds * 1_000;
+  const ms = parseQuantity(text, DURATION_UNITS, 's');
+  if (ms === undefined || ms > 3_600_000)
+    throw new UsageError(`-${name} is "${text}"; it must be 0 to 3600 seconds, for example 10 or 500ms`);
+  return Number(ms.toPrecision(12)); // removes the floating-point error of the unit conversion
 }
 
 function parseSettings(lists: readonly string[]): Record<string, number> {

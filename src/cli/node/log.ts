@@ -64,7 +64,7 @@ const COMPACT: Subcommand = {
   about:
     'Writes the log of a node anew, without what is outdated. The node must not be running. The old log goes when the new one is complete.',
   options: [
-    ['--retention-size <size>', 'remove the oldest messages until the log is no larger, as 500MB or 10GB'],
+    ['--retention-size <size>', 'remove the oldest messages until the log is no larger, as 500MB or 10GiB'],
     ['--retention-age <time>', 'remove messages that are older, as 12h or 30d'],
     ['--skip-damaged', 'leave out what is damaged, and keep all else'],
   ],

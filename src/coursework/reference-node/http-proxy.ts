@@ -3,6 +3,7 @@
 import { createServer, type IncomingMessage, type Server, type ServerResponse } from 'node:http';
 import { buffer } from 'node:stream/consumers';
 import { invalidRequest, PeersterError } from '../../core/protocol/errors.js';
+import { DURATION_UNITS } from '../../core/units.js';
 import { LONGEST_TIMER } from '../../node/udp/system-clock.js';
 import type { JsonMessage } from '../../wire/json-packets.js';
 import type { JsonNode } from './json-node.js';
@@ -114,16 +115,6 @@ function watch({ watchers }: JsonNode, request: IncomingMessage, response: Serve
   request.on('close', () => watchers.delete(write));
 }
 
-const UNITS: Readonly<Record<string, number>> = {
-  h: 3_600_000,
-  m: 60_000,
-  s: 1_000,
-  ms: 1,
-  us: 1e-3,
-  µs: 1e-3,
-  ns: 1e-6,
-};
-
 /** Ms of a duration as Go writes it, `1m30s` or ns, at most what a timer can wait: some 24 days. Throws INVALID_REQUEST. */
 export function parseGoDuration(text: string | number): number {
   if (typeof text === 'number') return Math.min(text / 1e6, LONGEST_TIMER);
@@ -131,7 +122,10 @@ export function parseGoDuration(text: string | number): number {
   const isRead = text === '0' || (parts.length > 0 && parts.map(([part]) => part).join('') === text);
   if (!isRead)
     throw new PeersterError('INVALID_REQUEST', `"${text}" is no duration as Go writes it: 10s, 3m20s, 500ms`);
-  const ms = parts.reduce((sum, [, count, unit]) => sum + Number(count) * (UNITS[unit as string] as number), 0);
+  const ms = parts.reduce(
+    (sum, [, count, unit]) => sum + Number(count) * (DURATION_UNITS.factors.get(unit as string) as number),
+    0,
+  );
   return Math.min(ms, LONGEST_TIMER);
 }
 

@@ -1,3 +1,4 @@
+import { DURATION_UNITS } from '../../core/units.js';
 import { checkTraceForm } from './foreign-forms.js';
 import type { MovementPath, Waypoint } from './mobility/plan-mobility.js';
 import {
@@ -15,10 +16,6 @@ import type { TimelineEntry } from './timeline/timeline-entry.js';
 interface TraceRow extends TextRow {
   readonly at: number;
 }
-
-const MS_PER_UNIT: ReadonlyMap<string, number> = new Map(
-  Object.entries({ ms: 1, s: 1_000, min: 60_000, h: 3_600_000 }),
-);
 
 /** ms since 1970: later times are no times of a run. */
 const LEAST_WALL_TIME = 1e11;
@@ -51,7 +48,7 @@ function parseTraceRows(
     earliest.at < LEAST_WALL_TIME
   )
     throw lineError(earliest.line, `the time ${earliest.at} seems to be in seconds since 1970; ${advice}`);
-  if (timed.length > 0 && !MS_PER_UNIT.has(unit ?? ''))
+  if (timed.length > 0 && !DURATION_UNITS.factors.has(unit ?? ''))
     addNote(`its times, ${timed[0]?.at} to ${timed.at(-1)?.at}, are taken for ms; ${advice}`);
   return sinceStart(timed, addNote, clock);
 }
@@ -73,11 +70,8 @@ function sinceStart(rows: TraceRow[], addNote: AddNote, clock: WallClock): Trace
 }
 
 function checkHeader(header: TextRow, unit: string | undefined, columns: readonly string[]): void {
-  if (unit !== undefined && !MS_PER_UNIT.has(unit))
-    throw lineError(
-      header.line,
-      `"${header.text}": "${unit}" is no unit of time; there are ${[...MS_PER_UNIT.keys()].join(', ')}`,
-    );
+  if (unit !== undefined && !DURATION_UNITS.factors.has(unit))
+    throw lineError(header.line, `"${header.text}": "${unit}" is no unit of time; there are ${DURATION_UNITS.names}`);
   if (header.fields.slice(1).map(wordsOf).join() !== columns.join())
     throw lineError(
       header.line,
@@ -87,7 +81,7 @@ function checkHeader(header: TextRow, unit: string | undefined, columns: readonl
 
 function readTime(row: TextRow, unit: string | undefined, advice: string): number {
   const time = parseNumberField(row, 0, 'the time');
-  const msPerUnit = MS_PER_UNIT.get(unit ?? '');
+  const msPerUnit = DURATION_UNITS.factors.get(unit ?? '');
   const ms = msPerUnit === undefined || msPerUnit === 1 ? time : Math.round(time * msPerUnit);
   if (!Number.isSafeInteger(ms) || ms < 0)
     throw lineError(row.line, `the time is ${time}; it must be whole ms from 0; ${advice}`);

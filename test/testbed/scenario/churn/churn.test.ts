@@ -219,9 +219,8 @@ describe('churn by a trace', () => {
     ],
     [
       'time_weeks node state\n1 n1 down',
-      'line 1: "time_weeks node state": "weeks" is no unit of time; there are ms, s, min, h',
+      'line 1: "time_weeks node state": "weeks" is no unit of time; there are ns, us, ms, s, min, h, d',
     ],
-    ['time_\u00b5s node state\n1 n1 down', '"us" is no unit of time; there are ms, s, min, h'],
     ['20 1 2\n40 2 3', 'this is a list of contacts, each with its time'],
     ['0 5 5 9 8 8\n0 7 7', /^this is BonnMotion, which is not read; write lines as "time_s node state"$/],
     ['time state node\n1 n1 down', 'the columns must be time, node, state, in this order'],

@@ -42,7 +42,7 @@ timeline:
     expect(problemsOf(text)).toEqual([
       '2: "2 h" must be a number of ms from 0 to 3600000',
       '4: 2000000000000 must be a whole number of bytes from 1 to 1000000000000',
-      '4: 0 must be a number of bytes from 1 on, as 65536, 64 KiB, 200 MiB or 1.5 GiB',
+      '4: 0 must be a positive size in bytes or with a unit (B, kB, MB, GB, TB, KiB, MiB, GiB, TiB), for example 65536, 1 MB or 1.5 GiB',
       '5: "1-2 h" must be a number of ms from 0 to 3600000',
       '7: 5000000000 must be a whole number from 0 to 1000000000',
     ]);
@@ -52,10 +52,10 @@ timeline:
     [
       'a duration without a unit',
       `${SMALL}warmUp: 500`,
-      '6: 500 must be a duration with its unit, as 20 ms, 1.5 s or 2 min',
+      '6: 500 must be a duration with a unit (ns, us, ms, s, min, h, d), for example 20 ms or 1.5 s',
     ],
-    ['a negative delay', `${SMALL}links: {delay: -5 ms}`, /"-5 ms" must be a duration or a range of them/],
-    ['a range the wrong way round', `${SMALL}links: {delay: 50-20 ms}`, /"50-20 ms" must be .* the shorter first/],
+    ['a negative delay', `${SMALL}links: {delay: -5 ms}`, /"-5 ms" must be a duration or an ascending range/],
+    ['a range the wrong way round', `${SMALL}links: {delay: 50-20 ms}`, /"50-20 ms" must be .* an ascending range/],
     [
       'a fault that lasts no time',
       `${SMALL}timeline: [{at: 0, cut: , for: 0}]`,

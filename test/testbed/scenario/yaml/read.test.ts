@@ -452,8 +452,8 @@ describe('external programs in a network file', () => {
     ['a limit without a unit', `programs:\n  ${NODE}\n  limits: {start: 5}`, /^5: 5 must be a duration/],
     [
       'a limit that is no number of bytes',
-      `programs:\n  ${NODE}\n  limits: {memory: 5 MB}`,
-      /^5: "5 MB" must be a number of bytes/,
+      `programs:\n  ${NODE}\n  limits: {memory: 5 Mb}`,
+      /^5: "5 Mb" must be a positive size/,
     ],
     [
       'a rule that nobody takes',

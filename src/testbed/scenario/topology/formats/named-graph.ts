@@ -1,5 +1,6 @@
 import { invalidRequest, type PeersterError } from '../../../../core/protocol/errors.js';
 import { checkName } from '../../../../core/protocol/node-name.js';
+import { DURATION_UNITS } from '../../../../core/units.js';
 import { errorOf } from '../../checks/problem.js';
 import { exactMs } from '../../links/link-rule.js';
 import { type AddNote, lineError, splitWords } from '../../text-rows.js';
@@ -167,7 +168,8 @@ const QUANTITIES: readonly Quantity[] = [
     property: 'delay',
     title: 'delay',
     name: /^(?:link )?(?:delay|latency)(?: (.+))?$/i,
-    units: new Map(Object.entries({ ms: 1, s: 1_000, us: 0.001 })),
+    // Only seconds and smaller units, because an attribute named `delay_min` is a minimum, not a delay in minutes.
+    units: new Map([...DURATION_UNITS.factors].filter(([, ms]) => ms <= 1_000)),
     usualUnit: 'ms',
   },
   {

@@ -2,13 +2,15 @@ import { invalidSetting } from '../../../../core/protocol/errors.js';
 import { CONSTANTS, type Constant, type SettingName } from '../../../../core/protocol/settings.js';
 import { number, parseText, type ScalarShape, scalar } from './scalars.js';
 import type { JsonSchema } from './shape.js';
-import { duration, fraction } from './units.js';
+import { bytes, duration, fraction } from './units.js';
 
 /** The value of a setting: a number, also with a unit where it has one. */
 export function settingValue(name: SettingName): ScalarShape<number> {
   const { unit, min, max }: Constant = CONSTANTS[name];
   if (unit === 'ms')
     return numberOr(duration, min, max, `a number of ms or a duration as 1.5 s, from ${min} to ${max} ms`);
+  if (unit === 'bytes')
+    return numberOr(bytes, min, max, `a size from ${min} to ${max} bytes, for example 1400 or 8 KiB`);
   if (unit === 'probability' || unit === 'fraction')
     return numberOr(fraction, min, max, `a share, as 0.2 or 20%, from ${min} to ${max}`);
   return number(min, max);

@@ -1,38 +1,39 @@
+import {
+  DURATION_UNITS,
+  parseQuantity,
+  parseRange,
+  quantityPattern,
+  rangePattern,
+  SIZE_UNITS,
+} from '../../../../core/units.js';
 import { exactMs } from '../../links/link-rule.js';
 import { quantity, type ScalarShape } from './scalars.js';
 import type { JsonSchema } from './shape.js';
 
-const UNITS: Readonly<Record<string, number>> = { ms: 1, s: 1_000, min: 60_000, h: 3_600_000 };
-const DURATION = String.raw`(\d+(?:\.\d+)?) ?(ms|s|min|h)`;
-const RANGE = String.raw`(\d+(?:\.\d+)?)(?: ?(ms|s|min|h))? ?- ?${DURATION}`;
-
 type Range = { readonly min: number; readonly max: number };
 
-/** ms, rounded by `round`. 0 needs no unit. */
+/** A duration in milliseconds, rounded by `round`. Zero needs no unit. */
 function durationIn(round: (exact: number) => number): ScalarShape<number> {
   return quantity(
-    'a duration with its unit, as 20 ms, 1.5 s or 2 min',
-    { anyOf: [{ type: 'string', pattern: `^${DURATION}$` }, { const: 0 }] },
+    `a duration with a unit (${DURATION_UNITS.names}), for example 20 ms or 1.5 s`,
+    { anyOf: [{ type: 'string', pattern: quantityPattern(DURATION_UNITS) }, { const: 0 }] },
     (value) => {
       if (value === 0) return 0;
-      const match = typeof value === 'string' ? new RegExp(`^${DURATION}$`).exec(value) : null;
-      return match === null ? undefined : round(toMs(match[1], match[2]));
+      const ms = typeof value === 'string' ? parseQuantity(value, DURATION_UNITS) : undefined;
+      return ms === undefined ? undefined : round(ms);
     },
   );
 }
 
-/** The shorter first. One duration is both ends. */
+/** An ascending range of durations. A single duration is used for both ends. */
 function rangeIn(round: (exact: number) => number): ScalarShape<Range> {
   const one = durationIn(round);
   return quantity(
-    'a duration or a range of them with its unit, the shorter first, as 20 ms or 20-50 ms; the units are ms, s, min and h',
-    { anyOf: [...(one.schema.anyOf as readonly object[]), { type: 'string', pattern: `^${RANGE}$` }] },
+    `a duration or an ascending range with a unit (${DURATION_UNITS.names}), for example 20 ms or 20-50 ms`,
+    { anyOf: [...(one.schema.anyOf as readonly object[]), { type: 'string', pattern: rangePattern(DURATION_UNITS) }] },
     (value) => {
-      const match = typeof value === 'string' ? new RegExp(`^${RANGE}$`).exec(value) : null;
-      const [min, max] =
-        match === null
-          ? [one.parse(value), one.parse(value)]
-          : [round(toMs(match[1], match[2] ?? match[4])), round(toMs(match[3], match[4]))];
+      const ends = typeof value === 'string' ? parseRange(value, DURATION_UNITS) : undefined;
+      const [min, max] = ends?.map(round) ?? [one.parse(value), one.parse(value)];
       return min !== undefined && max !== undefined && min <= max ? { min, max } : undefined;
     },
   );
@@ -44,10 +45,6 @@ export const durationRange = rangeIn(wholeMs);
 /** Of links: ms, exact to a µs. */
 export const linkTime = durationIn(exactMs);
 export const linkTimeRange = rangeIn(exactMs);
-
-function toMs(amount: string | undefined, unit: string | undefined): number {
-  return Number(amount) * (UNITS[unit as string] as number);
-}
 
 /** The nearest whole ms, as networks count them. What takes time at all takes 1 at least. */
 export function wholeMs(exact: number): number {
@@ -85,28 +82,41 @@ export function numberRange(
   });
 }
 
-/** Bytes, both ends included, as 40 or 20-100. */
-export const byteRange = numberRange(
-  'bytes or a range of them, the fewer first, as 40 or 20-100',
-  { type: 'integer', minimum: 1 },
-  String.raw`\d+`,
-  (value) => Number.isSafeInteger(value) && value >= 1,
-);
+function isByteCount(value: unknown): value is number {
+  return Number.isSafeInteger(value) && (value as number) >= 1;
+}
 
-export const BYTES: Readonly<Record<string, number>> = { KiB: 2 ** 10, MiB: 2 ** 20, GiB: 2 ** 30 };
-
-/** Whole bytes, with a unit or without. */
+/** A positive size, rounded to whole bytes. A bare number is a number of bytes. */
 export const bytes: ScalarShape<number> = quantity(
-  'a number of bytes from 1 on, as 65536, 64 KiB, 200 MiB or 1.5 GiB',
+  `a positive size in bytes or with a unit (${SIZE_UNITS.names}), for example 65536, 1 MB or 1.5 GiB`,
   {
     anyOf: [
       { type: 'integer', minimum: 1 },
-      { type: 'string', pattern: String.raw`^\d+(\.\d+)? ?(KiB|MiB|GiB)$` },
+      { type: 'string', pattern: quantityPattern(SIZE_UNITS) },
     ],
   },
   (value) => {
-    const match = typeof value === 'string' ? /^(\d+(?:\.\d+)?) ?(KiB|MiB|GiB)$/.exec(value) : null;
-    const count = match === null ? value : Math.round(Number(match[1]) * (BYTES[match[2] as string] as number));
-    return Number.isSafeInteger(count) && (count as number) >= 1 ? (count as number) : undefined;
+    const count = typeof value === 'string' ? Math.round(parseQuantity(value, SIZE_UNITS) ?? Number.NaN) : value;
+    return isByteCount(count) ? count : undefined;
+  },
+);
+
+const BARE_RANGE = String.raw`^\d+ ?- ?\d+$`;
+
+/** An ascending, inclusive range of sizes. A single size is used for both ends. */
+export const byteRange: ScalarShape<Range> = quantity(
+  `a size or an ascending range in bytes or with a unit (${SIZE_UNITS.names}), for example 40, 20-100 or 1-2 kB`,
+  {
+    anyOf: [
+      ...(bytes.schema.anyOf as readonly object[]),
+      { type: 'string', pattern: BARE_RANGE },
+      { type: 'string', pattern: rangePattern(SIZE_UNITS) },
+    ],
+  },
+  (value) => {
+    const text = typeof value === 'string' ? value : '';
+    const ends = parseRange(new RegExp(BARE_RANGE).test(text) ? `${text} B` : text, SIZE_UNITS);
+    const [min, max] = ends?.map(Math.round) ?? [bytes.parse(value), bytes.parse(value)];
+    return isByteCount(min) && isByteCount(max) && min <= max ? { min, max } : undefined;
   },
 );

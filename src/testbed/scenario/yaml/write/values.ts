@@ -1,5 +1,5 @@
+import { BINARY_UNITS } from '../../../../core/units.js';
 import type { NodePatterns } from '../../node-patterns.js';
-import { BYTES } from '../shape/units.js';
 
 /** A duration with its unit: `20 ms`, `1.5 s`. */
 export function writeDuration(ms: number): string | 0 {
@@ -20,7 +20,7 @@ export function writeRange({ min, max }: { readonly min: number; readonly max: n
 /** Bytes with the largest unit of which they are a whole number; undefined: any number. */
 export function writeSize(bytes: number): string | number | undefined {
   if (bytes === Number.POSITIVE_INFINITY) return undefined;
-  const [unit, size] = Object.entries(BYTES).findLast(([, each]) => bytes > 0 && bytes % each === 0) ?? [];
+  const [unit, size] = Object.entries(BINARY_UNITS).findLast(([, each]) => bytes > 0 && bytes % each === 0) ?? [];
   return size === undefined ? bytes : `${bytes / size} ${unit}`;
 }
 

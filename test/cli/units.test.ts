@@ -1,0 +1,134 @@
+// Checks that flags, settings, network files, grading files and the JSON schemas agree on every unit.
+import { readFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { Ajv2020 } from 'ajv/dist/2020.js';
+import { describe, expect, test } from 'vitest';
+import { parse } from 'yaml';
+import { parseDelayRange, parseMs, parseTimeLimit } from '../../src/cli/commander-command.js';
+import { parseFlags } from '../../src/cli/go-flags.js';
+import { NODE_FLAGS, parseNodeArguments, parseRetention } from '../../src/cli/node/flags.js';
+import { DURATION_UNITS, SIZE_UNITS } from '../../src/core/units.js';
+import { describesLink } from '../../src/testbed/scenario/topology/formats/named-graph.js';
+import { parseChurnTrace } from '../../src/testbed/scenario/traces.js';
+import { parseSetting } from '../../src/testbed/scenario/yaml/shape/setting-value.js';
+import { byteRange } from '../../src/testbed/scenario/yaml/shape/units.js';
+import { ROOT } from '../architecture/sources.js';
+import { grading } from '../coursework/grader/submissions.js';
+import { problemsOf, read } from '../testbed/scenario/yaml/files.js';
+
+/** Each unit with the amount that equals 8,192 bytes. */
+const SIZES = {
+  B: '8192',
+  kB: '8.192',
+  KB: '8.192',
+  MB: '0.008192',
+  GB: '0.000008192',
+  TB: '0.000000008192',
+  KiB: '8',
+  MiB: '0.0078125',
+  GiB: '0.00000762939453125',
+  TiB: '0.000000007450580596923828125',
+};
+
+/** Each unit with the amount that equals 54 seconds. */
+const DURATIONS = {
+  ns: '54000000000',
+  us: '54000000',
+  '\u00b5s': '54000000',
+  '\u03bcs': '54000000',
+  ms: '54000',
+  s: '54',
+  m: '0.9',
+  min: '0.9',
+  h: '0.015',
+  d: '0.000625',
+};
+
+/** Returns every value with and without a space before the unit. */
+function spellings(amounts: Record<string, string>): string[] {
+  return Object.entries(amounts).flatMap(([unit, amount]) => [`${amount}${unit}`, `${amount} ${unit}`]);
+}
+
+function readSchema(name: string) {
+  return JSON.parse(readFileSync(join(ROOT, `docs/${name}.schema.json`), 'utf8')) as object;
+}
+
+const ajv = new Ajv2020({ strict: false }).addSchema(readSchema('network'), 'network.schema.json');
+const matchesNetworkSchema = ajv.compile({ $ref: 'network.schema.json' });
+const matchesGradingSchema = ajv.compile(readSchema('grading'));
+
+function networkFile(size: string, time: string): string {
+  const workload = `workload: { once: ${time}, size: ${size} }`;
+  return `{ nodes: 3, topology: ring, ${workload}, settings: { bundleBytes: ${size} }, assert: [noneLost] }`;
+}
+
+function gradingFile(size: string, time: string): string {
+  return `networks: [{ name: ring, points: 1, network: ${networkFile(size, time)} }]`;
+}
+
+/** Expects both file types and their schemas to accept the values as 8,192 bytes and 54 seconds. */
+function expectFilesToAccept(size: string, time: string): void {
+  const { workload, settings } = read(networkFile('8192', '54000 ms'));
+  expect(read(networkFile(size, time))).toMatchObject({ workload, settings });
+  expect(grading(gradingFile(size, time)).networks[0]?.scenario).toMatchObject({ workload, settings });
+  expect(matchesNetworkSchema(parse(networkFile(size, time)))).toBe(true);
+  expect(matchesGradingSchema(parse(gradingFile(size, time)))).toBe(true);
+}
+
+describe('units', () => {
+  test('the test cases and docs/units.md cover every unit', () => {
+    expect(new Set(Object.keys(SIZES))).toEqual(new Set(SIZE_UNITS.factors.keys()));
+    expect(new Set(Object.keys(DURATIONS))).toEqual(new Set(DURATION_UNITS.factors.keys()));
+    const page = readFileSync(join(ROOT, 'docs/units.md'), 'utf8');
+    for (const unit of `${SIZE_UNITS.names}, ${DURATION_UNITS.names}`.split(', '))
+      expect(page).toContain(`\`${unit}\``);
+  });
+
+  test.each(spellings(SIZES))('flags, settings and files read %s as 8,192 bytes', (size) => {
+    expect(parseRetention('-', size, undefined).bytes).toBeCloseTo(8_192);
+    expect(parseSetting('bundleBytes', size)).toBe(8_192);
+    expectFilesToAccept(size, '54 s');
+  });
+
+  test.each(spellings(DURATIONS))('flags, settings and files read %s as 54 seconds', (time) => {
+    expect(parseRetention('-', undefined, time).age).toBeCloseTo(54_000);
+    expect(parseNodeArguments(parseFlags(NODE_FLAGS, [`-rtimer=${time}`], {})).settings['routeRumors']).toBe(54_000);
+    expect(parseMs(time, '--for')).toBe(54_000);
+    expect(parseTimeLimit(time)).toBeCloseTo(54);
+    expect(parseDelayRange(time)).toEqual({ min: 54_000, max: 54_000 });
+    expect(parseSetting('antiEntropy', time)).toBe(54_000);
+    expectFilesToAccept('8192', time);
+  });
+
+  test.each(['1Kb', '1kib', '1 constructor', '1s', 'kB', '-1kB'])(
+    'flags, files and schemas reject the size %s',
+    (size) => {
+      expect(() => parseRetention('-', size, undefined)).toThrow('(B, kB, MB, GB, TB, KiB, MiB, GiB, TiB)');
+      expect(() => parseSetting('bundleBytes', size)).toThrow('must be a size');
+      expect(problemsOf(networkFile(size, '1 s'))).toHaveLength(2);
+      expect(matchesNetworkSchema(parse(networkFile(size, '1 s')))).toBe(false);
+    },
+  );
+
+  test.each(['500', '0MB'])('-retention-size rejects %s instead of deleting the log', (size) => {
+    expect(() => parseRetention('-', size, undefined)).toThrow('must be a positive number with a unit');
+  });
+
+  test.each([
+    ['20-100', { min: 20, max: 100 }],
+    ['1-2 kB', { min: 1_000, max: 2_000 }],
+    ['500 B - 1 KiB', { min: 500, max: 1_024 }],
+    ['1 KiB-1 kB', undefined],
+    ['0-5', undefined],
+  ])('the size range %s is read as %j', (text, range) => {
+    expect(byteRange.parse(text)).toEqual(range);
+  });
+
+  test('a trace header accepts the same time units', () => {
+    expect(parseChurnTrace('time_us node state\n2000 n1 down')).toEqual(parseChurnTrace('2 n1 down'));
+  });
+
+  test('the graph attribute delay_min is not read as a delay in minutes', () => {
+    expect(['delay_us', 'delay_s', 'delay_min'].map(describesLink)).toEqual([true, true, false]);
+  });
+});
