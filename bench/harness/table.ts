@@ -1,3 +1,4 @@
+import { formatNumber } from '../../src/core/format.js';
 import type { RowResult } from './results.js';
 
 /** A Markdown table that is aligned as plain text too. */
@@ -32,10 +33,4 @@ function formatThreshold({ threshold, unit }: RowResult): string {
 
 function withUnit(value: number, unit: string, write: (value: number) => string = formatNumber): string {
   return unit === '×' ? `${write(value)}×` : `${write(value)}${unit.startsWith('/') ? '' : ' '}${unit}`;
-}
-
-/** Three significant digits, and no exponent. */
-function formatNumber(value: number): string {
-  if (Math.abs(value) >= 100) return Math.round(value).toLocaleString('en-GB');
-  return String(Number(value.toPrecision(3)));
 }

@@ -35,7 +35,7 @@ const TESTBED_LAYERS: Layers = [
 
 const CORE_LAYERS: Layers = [
   ['collections.ts', 'units.ts'],
-  ['protocol/'],
+  ['format.ts', 'protocol/'],
   ['hashing/'],
   ['peers/'],
   ['rumors/'],

@@ -1,5 +1,6 @@
 import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
+import { toHex } from '../../src/core/hashing/hash.js';
 import { type Dialect, type Packet, searchReply, searchResult, simple } from '../../src/core/protocol/packet.js';
 import { GossipPacket } from '../../src/gen/peerster/v1/gossip.js';
 import { type Bundle, decode, encode, encodedSize } from '../../src/wire/codec.js';
@@ -7,7 +8,7 @@ import { type ExplainedField, explain } from '../../src/wire/explain.js';
 import { anyPacket, dialect } from './support/arbitrary.js';
 import { generatedOf } from './support/generated.js';
 import { goValueOf } from './support/go-value.js';
-import { fromHex, toHex } from './support/hex.js';
+import { fromHex } from './support/hex.js';
 import { decodeVectors, dialectOf, encodeVectors, extensionVectors } from './support/vectors.js';
 
 /** Checks any packet in either dialect. */

@@ -1,10 +1,11 @@
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
+import { toHex } from '../../src/core/hashing/hash.js';
 import { BOUNDS } from '../../src/core/protocol/bounds.js';
 import { ALL_ORIGINS, LISTED_ORIGINS, rumor, status, want } from '../../src/core/protocol/packet.js';
 import { bundle, decode, encode, encodedSize } from '../../src/wire/codec.js';
 import { DecodeCache } from '../../src/wire/decode-cache.js';
-import { field, fromHex, toHex } from './support/hex.js';
+import { field, fromHex } from './support/hex.js';
 
 const read = (hex: string) => decode(fromHex(hex.replaceAll(' ', '')), 'course');
 const hello = rumor('A', 1, 'Hello');

@@ -1,4 +1,5 @@
 import { expect, test } from 'vitest';
+import { toHex } from '../../src/core/hashing/hash.js';
 import type { Node } from '../../src/core/node.js';
 import {
   Ability,
@@ -20,7 +21,7 @@ import { type Bundle, decode, encode, encodedSize, unbundle } from '../../src/wi
 import { SendQueue, sendBatch } from '../../src/wire/endpoint.js';
 import { PacketCounters } from '../../src/wire/packet-counters.js';
 import { MemoryNetwork } from '../support/memory-network.js';
-import { fromHex, toHex } from './support/hex.js';
+import { fromHex } from './support/hex.js';
 
 /** Nobody is a stranger, and the node says nothing by itself. */
 const QUIET = { antiEntropy: 0, strangerFactor: 0 };

@@ -1,5 +1,6 @@
 import { readFileSync } from 'node:fs';
 import { describe, expect, it } from 'vitest';
+import { toHex } from '../../src/core/hashing/hash.js';
 import { privateMessage, rumor, searchRequest, status } from '../../src/core/protocol/packet.js';
 import { Random } from '../../src/core/protocol/random.js';
 import { decode, encode } from '../../src/wire/codec.js';
@@ -7,7 +8,7 @@ import { explain } from '../../src/wire/explain.js';
 import { SCHEMA } from '../../src/wire/explain-schema.js';
 import { formatExplanation } from '../../src/wire/explain-text.js';
 import { dropsOf, NodeHarness, peer } from '../core/node-harness.js';
-import { field, fromHex, toHex } from './support/hex.js';
+import { field, fromHex } from './support/hex.js';
 import { mutate } from './support/mutate.js';
 import { datagrams } from './support/vectors.js';
 

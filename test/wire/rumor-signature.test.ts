@@ -1,4 +1,5 @@
 import { describe, expect, test } from 'vitest';
+import { toHex } from '../../src/core/hashing/hash.js';
 import { sha256 } from '../../src/core/hashing/sha256.js';
 import { type Rumor, rumor } from '../../src/core/protocol/packet.js';
 import { verifyEd25519 } from '../../src/node/ed25519.js';
@@ -12,7 +13,7 @@ import {
   writeLinkedRumor,
   writeSignedRumor,
 } from '../../src/wire/rumor-signatures.js';
-import { fromHex, toHex } from './support/hex.js';
+import { fromHex } from './support/hex.js';
 import { extensionVectors } from './support/vectors.js';
 
 /** A rumor of docs/extension-vectors.json. */

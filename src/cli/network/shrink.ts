@@ -1,8 +1,8 @@
 import { closeSync, existsSync, openSync, realpathSync, rmSync } from 'node:fs';
 import { dirname, relative, resolve } from 'node:path';
+import { formatCount } from '../../core/format.js';
 import { printable } from '../../node/logging/line-formatter.js';
 import { formatSeconds } from '../../testbed/checker/format.js';
-import { formatCount } from '../../testbed/report/format.js';
 import type { ShrinkSearch } from '../../testbed/runner/shrink/search.js';
 import type { LostMoment } from '../../testbed/runner/shrink/shrink.js';
 import { type ShrinkResult, shrink, sizeOf } from '../../testbed/runner/shrink/shrink.js';

@@ -5,10 +5,10 @@ import { setTimeout } from 'node:timers/promises';
 import { connectToServer, type ServerConnection } from '../../../clients/typescript/src/connect.js';
 import { CallError } from '../../../clients/typescript/src/errors.js';
 import { Node } from '../../../clients/typescript/src/node.js';
+import { formatPercent } from '../../core/format.js';
 import { Random } from '../../core/protocol/random.js';
 import { MessageKind } from '../../gen/peerster/v1/node.js';
 import { whenAborted } from '../../node/when-aborted.js';
-import { formatShare } from '../../testbed/checker/format.js';
 import { Board, type RumorRow } from '../../testbed/report/terminal/board.js';
 import {
   combineDisplays,
@@ -465,7 +465,7 @@ type DescribedFlags = Required<Pick<UpFlags, 'engine' | 'nodes' | 'topology' | '
 
 /** Describes a network as text. */
 export function describeDemoNetwork({ engine, nodes, topology, delay, loss, seed }: DescribedFlags): DemoDescription {
-  const links = [...formatDelay(delay), ...(loss === 0 ? [] : [`${formatShare(loss)} of datagrams lost`])];
+  const links = [...formatDelay(delay), ...(loss === 0 ? [] : [`${formatPercent(loss)} of datagrams lost`])];
   const title = [`Peerster: ${nodes} nodes`, topology, ...links, `seed ${seed}`].join(', ');
   return { title, sentence: `${nodes} ${NODE_KINDS[engine]}, linked as ${withArticle(topology)}` };
 }

@@ -5,6 +5,7 @@ import { basename } from 'node:path';
 import { Readable } from 'node:stream';
 import { pipeline } from 'node:stream/promises';
 import type { Node } from '../../../clients/typescript/src/node.js';
+import { formatBytes } from '../../core/format.js';
 import { shownName } from '../../core/protocol/names.js';
 import {
   type DownloadProgress,
@@ -16,7 +17,7 @@ import {
 import { commanderCommand } from '../commander-command.js';
 import { parseInteger } from '../go-flags.js';
 import { type Io, standardInput, UsageError } from '../io.js';
-import { formatBytes, formatJsonMessage, formatProgressBar, ProgressLine, printList } from '../output/format-values.js';
+import { formatJsonMessage, formatProgressBar, ProgressLine, printList } from '../output/format-values.js';
 import { JSON_OPTION, type NodeClientFlags, nodeClientParser, withNode } from './node-client-parser.js';
 
 const LIST_EXAMPLES = ['peerster files', 'peerster files --json | jq -r .metahash'];

@@ -1,11 +1,11 @@
 import { existsSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { Command as Parser } from 'commander';
+import { formatCount } from '../../core/format.js';
 import { toHex } from '../../core/hashing/hash.js';
 import { checkName } from '../../core/protocol/node-name.js';
 import { publicKeyOf } from '../../node/ed25519.js';
 import { formatKey, openKeyFile, readKeyList } from '../../node/open-signing.js';
-import { formatCount } from '../../testbed/report/format.js';
 import { commanderCommand } from '../commander-command.js';
 import { type Io, withUsageErrors } from '../io.js';
 

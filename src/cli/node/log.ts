@@ -4,6 +4,7 @@ import { closeSync, existsSync, readdirSync, rmSync, statSync } from 'node:fs';
 import { join } from 'node:path';
 import { Command as Parser } from 'commander';
 import { toMessage } from '../../api/messages/log-messages.js';
+import { formatBytes, formatCount, formatNumber } from '../../core/format.js';
 import { PeersterError } from '../../core/protocol/errors.js';
 import { ensureFolder } from '../../node/storage/ensure-folder.js';
 import { isBackup, restoreBackup, verifyBackup, writeBackup } from '../../node/storage/log/backup.js';
@@ -20,11 +21,10 @@ import {
 import type { StoredMessage } from '../../node/storage/log/records.js';
 import { listSegments, segmentName } from '../../node/storage/log/segment.js';
 import { openLocked } from '../../node/storage/open-locked.js';
-import { formatCount, formatNumber } from '../../testbed/report/format.js';
 import { commanderCommand } from '../commander-command.js';
 import type { Io } from '../io.js';
 import { formatMessageJson } from '../node-client/messages.js';
-import { formatBytes, formatTable } from '../output/format-values.js';
+import { formatTable } from '../output/format-values.js';
 import { parseRetention } from './flags.js';
 
 interface Subcommand {

@@ -1,20 +1,11 @@
 import type { PortAccess } from '../../api/access/port-access.js';
+import { formatBytes, formatNumber } from '../../core/format.js';
 import { shownName } from '../../core/protocol/names.js';
 import { printable } from '../../node/logging/line-formatter.js';
-import { formatNumber } from '../../testbed/report/format.js';
 import { formatShellWord } from '../../testbed/scenario/programs/commands.js';
 import type { Io } from '../io.js';
 
-const UNITS = ['bytes', 'KiB', 'MiB', 'GiB'] as const;
 const BAR_LEVELS = '▁▂▃▄▅▆▇█';
-
-/** `3.5 MiB`. */
-export function formatBytes(bytes: number): string {
-  let unit = 0;
-  let value = bytes;
-  for (; value >= 1_024 && unit < UNITS.length - 1; unit++) value /= 1_024;
-  return `${unit === 0 ? value : value.toFixed(1)} ${UNITS[unit]}`;
-}
 
 /** A number rounded to a whole one, as `12,345`. */
 export function formatWhole(value: number): string {
@@ -24,12 +15,6 @@ export function formatWhole(value: number): string {
 /** A whole number as `12,345`, any other as `1.50`. */
 export function formatDecimal(value: number): string {
   return Number.isFinite(value) && !Number.isInteger(value) ? value.toFixed(2) : formatNumber(value);
-}
-
-/** `99.9 %`. Never rounded up to 100 %, nor down to 0. */
-export function formatPercent(share: number): string {
-  if (share > 0 && share < 0.001) return `${Number((share * 100).toPrecision(2))} %`;
-  return `${(Math.floor(share * 1_000) / 10).toFixed(share === 1 ? 0 : 1)} %`;
 }
 
 /** `45 s`, `12 min`, `3 h 20 min`. */

@@ -1,5 +1,6 @@
 // Files and datagrams for checks, made without the core: else a fault of ours would judge others.
-import { createHash } from 'node:crypto';
+
+import { sha256 } from '../../core/hashing/sha256.js';
 import { Random } from '../../core/protocol/random.js';
 
 const CHUNK = 8_192;
@@ -18,7 +19,7 @@ export class ChunkedFile {
     this.chunks = Array.from({ length: Math.ceil(bytes.length / CHUNK) }, (_, i) =>
       bytes.subarray(i * CHUNK, (i + 1) * CHUNK),
     );
-    this.hashes = this.chunks.map(sha256);
+    this.hashes = this.chunks.map((chunk) => sha256(chunk));
     this.metafile = new Uint8Array(Buffer.concat(this.hashes));
     this.metahash = sha256(this.metafile);
   }
@@ -54,10 +55,6 @@ export const SHARED_FILES = Object.fromEntries(
 
 export function areEqual(one: Uint8Array, other: Uint8Array): boolean {
   return Buffer.compare(one, other) === 0;
-}
-
-function sha256(bytes: Uint8Array): Uint8Array {
-  return new Uint8Array(createHash('sha256').update(bytes).digest());
 }
 
 // Protobuf fields written by hand, for datagrams that no codec writes. Lengths and numbers are below 128.

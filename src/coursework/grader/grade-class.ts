@@ -1,6 +1,7 @@
 // The grades of a class: one for each submission, and what many of them have in common. A network counts by its runs, a requirement by its checks.
 import { dirname } from 'node:path';
-import { formatSeconds, formatShare } from '../../testbed/checker/format.js';
+import { formatPercent } from '../../core/format.js';
+import { formatSeconds } from '../../testbed/checker/format.js';
 import { type EvidenceItem, evidenceItems, type Violation } from '../../testbed/checker/result.js';
 import type { ScenarioRun } from '../../testbed/report/results.js';
 import type { Network } from '../../testbed/runner/network.js';
@@ -503,7 +504,7 @@ function explainRuns(runs: readonly NetworkRun[], scenario: Scenario): string {
   const [first] = imperfect as [NetworkRun];
   const arrived = arrivedIn(first);
   const details = [
-    `${formatShare(arrived)} of the texts arrived${arrived > 0 && arrived < 1 ? ' (by chance another run may lose more or fewer)' : ''}`,
+    `${formatPercent(arrived)} of the texts arrived${arrived > 0 && arrived < 1 ? ' (by chance another run may lose more or fewer)' : ''}`,
     ...wrongIn(first, scenario).map(({ assertion }) => `"${assertion}" was not kept`),
     ...(first.result.failures.length > 0 ? ['a program failed'] : []),
   ].join(', ');

@@ -1,7 +1,9 @@
 // The pages of a graded class: one of all, and one for each student, which shows the first flaw to mend.
+
+import { formatCount } from '../../core/format.js';
 import { distribution } from '../../testbed/recording/statistics.js';
 import { histogramChart } from '../../testbed/report/charts/coverage.js';
-import { escapeMarkup, formatCount } from '../../testbed/report/format.js';
+import { escapeMarkup } from '../../testbed/report/format.js';
 import { htmlPage, htmlTable, type Section, type SortableRow, sortableTable } from '../../testbed/report/html/page.js';
 import { evidenceTable } from '../../testbed/report/html/sections.js';
 import type { TextFile } from '../../testbed/scenario/yaml/shape/shape.js';

@@ -3,11 +3,6 @@ export function formatSeconds(ms: number, digits = 3): string {
   return `${(ms / 1_000).toFixed(digits)} s`;
 }
 
-/** A share from 0 to 1 with three digits, as `12.5 %`. */
-export function formatShare(share: number): string {
-  return `${Number((share * 100).toPrecision(3))} %`;
-}
-
 /** The first `most` bytes in hex. */
 export function formatHex(bytes: Uint8Array, most: number): string {
   return (

@@ -1,11 +1,12 @@
 // Why a rumor is missing at a node: who holds it, and what is in its way from there, as values and as sentences.
+
+import { formatPercent } from '../../core/format.js';
 import { type ConvergenceTarget, isRunning } from '../engines/convergence.js';
 import { countNetwork, type Engine } from '../engines/engine.js';
 import type { Recorder } from '../recording/recorder.js';
 import type { ActiveFault } from '../scenario/faults/active-faults.js';
 import { lossShareOf } from '../scenario/faults/fault.js';
 import { formatNames } from '../scenario/node-patterns.js';
-import { formatShare } from './format.js';
 
 /** A rumor that a node does not hold and another one does, or several of one origin: `first` to `last`. */
 export interface MissingRumor {
@@ -298,7 +299,7 @@ export function formatObstacle(obstacle: Obstacle, nameOf: NameOf): string {
     case 'cut':
       return `nothing gets from ${nameOf(obstacle.from)} to ${nameOf(obstacle.to)}${formatFaults(obstacle.faults)}`;
     case 'lossy':
-      return `${formatShare(obstacle.share)} of what ${nameOf(obstacle.from)} sends to ${nameOf(obstacle.to)} is lost${formatFaults(obstacle.faults)}`;
+      return `${formatPercent(obstacle.share)} of what ${nameOf(obstacle.from)} sends to ${nameOf(obstacle.to)} is lost${formatFaults(obstacle.faults)}`;
     case 'waiting':
       if (obstacle.due === Number.POSITIVE_INFINITY)
         return `neighbour ${nameOf(obstacle.from)} holds it, and anti-entropy is off`;

@@ -1,5 +1,6 @@
 // What a run is worth: each assertion is held against what was recorded, and with what the monitor observed that makes PASS, FAIL or INVALID, and the reasons.
 
+import { formatPercent } from '../../core/format.js';
 import { describeDatagram } from '../../wire/explain-text.js';
 import type { PrintedLine } from '../engines/engine.js';
 import type { NetworkReport } from '../recording/network-report.js';
@@ -12,7 +13,6 @@ import {
   type Deadline,
   deadlineOf,
   formatMs,
-  formatPercent,
   isBounded,
 } from '../scenario/assertion.js';
 import { isNamed, type NodePatterns } from '../scenario/node-patterns.js';

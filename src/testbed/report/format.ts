@@ -1,20 +1,9 @@
-/** A number with three digits, or a whole one from 100 on; below 0.0001 with its power of ten, as 2e-6. */
-export function formatNumber(value: number): string {
-  if (!Number.isFinite(value)) return '–';
-  if (Math.abs(value) >= 100) return String(Math.round(value)).replace(/\B(?=(\d{3})+$)/g, ','); // toLocaleString takes a hundred times as long
-  const short = Number(value.toPrecision(3));
-  return short !== 0 && Math.abs(short) < 1e-4 ? short.toExponential() : String(short);
-}
+import { formatNumber } from '../../core/format.js';
 
 /** A measured value. Infinity stands for what was never reached, NaN for what is not known. `unit`: with a blank before it where it needs one. */
 export function formatValue(value: number, unit = ''): string {
   if (Number.isNaN(value)) return 'not known';
   return Number.isFinite(value) ? `${formatNumber(value)}${unit}` : 'never';
-}
-
-/** As `1 link`, `12,345 links`. */
-export function formatCount(number: number, noun: string, plural = `${noun}s`): string {
-  return `${formatNumber(number)} ${number === 1 ? noun : plural}`;
 }
 
 const ESCAPES: Readonly<Record<string, string>> = { '&': '&amp;', '<': '&lt;', '>': '&gt;', '"': '&quot;' };

@@ -1,4 +1,6 @@
 // The results of runs, and the verdict on them: FAIL if one failed, INVALID if the machine was not fit in one, else PASS.
+
+import { formatNumber } from '../../core/format.js';
 import type { Outcome, Result } from '../checker/result.js';
 import type { Engine } from '../engines/engine.js';
 import { isOfRule, type Traffic } from '../recording/link-history.js';
@@ -9,7 +11,6 @@ import type { AssertionResult } from '../scenario/assertion.js';
 import type { Scenario } from '../scenario/scenario.js';
 import type { EngineKind } from '../scenario/scenario-node.js';
 import type { CoverageCurve } from './charts/coverage.js';
-import { formatNumber } from './format.js';
 
 /** Runs as far as their reports are concerned. */
 export type Reports = readonly { readonly report: NetworkReport }[];

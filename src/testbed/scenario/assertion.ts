@@ -1,3 +1,4 @@
+import { formatPercent } from '../../core/format.js';
 import type { KindDefinition, KindFields, KindValues } from './kinds.js';
 import type { NodePatterns } from './node-patterns.js';
 
@@ -171,10 +172,4 @@ export function formatMs(value: number): string {
   return value < 10_000
     ? `${value < 100 ? Number(value.toPrecision(3)) : Math.round(value)} ms`
     : `${Number((value / 1_000).toFixed(1))} s`;
-}
-
-/** Rounded down, so that 100 % means all. Below 0.1 % to the nearest two digits, so that 0 % means none. */
-export function formatPercent(share: number): string {
-  if (share < 0.001) return `${Number((share * 100).toPrecision(2))} %`;
-  return `${Number((Math.floor(share * 10_000) / 100).toFixed(2))} %`;
 }

@@ -1,11 +1,11 @@
 import { fromDuration, toDuration } from '../../../clients/typescript/src/durations.js';
+import { formatPercent } from '../../core/format.js';
 import {
   type Fault,
   type LinkSelection,
   NodeMemory,
   type NodeSelection,
 } from '../../gen/web/peerster/v1alpha/network_pb.js';
-import { formatShare } from '../../testbed/checker/format.js';
 import { bisect } from '../../testbed/scenario/topology/measures.js';
 import { type Api } from '../api/api.js';
 import { wait } from '../ui/browser.js';
@@ -228,7 +228,7 @@ function toFaults({ loss, delay }: LinkQuality) {
 
 function describeQuality({ loss, delay }: LinkQuality, between: Between): string {
   const where = between === undefined ? 'on all links' : `between ${between.join(' and ')}`;
-  const lost = `${formatShare(loss)} of what is sent ${where} gets lost: nodes send it again, so messages take longer.`;
+  const lost = `${formatPercent(loss)} of what is sent ${where} gets lost: nodes send it again, so messages take longer.`;
   const late = `What is sent ${where} takes ${delay} ms longer.`;
   if (loss === 0 && delay === 0)
     return `Nothing is lost or delayed ${where} any more, but for what the network began with.`;

@@ -1,11 +1,11 @@
 import type { MessageInitShape } from '@bufbuild/protobuf';
 import { signal } from '@preact/signals';
 import { useRef } from 'preact/hooks';
+import { formatBytes } from '../../core/format.js';
 import { type CreateNetworkRequestSchema, NetworkEngine } from '../../gen/web/peerster/v1alpha/network_pb.js';
 import type { Api } from '../api/api.js';
 import { useCommand } from '../ui/controls.js';
 import { useFileDrop } from '../ui/hooks.js';
-import { formatBytes } from '../ui/text.js';
 import { openNetwork } from './session.js';
 
 const FIRST_TEXT = `nodes: 20

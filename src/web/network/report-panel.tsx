@@ -1,6 +1,6 @@
 import { fromDuration } from '../../../clients/typescript/src/durations.js';
+import { formatPercent } from '../../core/format.js';
 import { NetworkEngine, type NetworkReport, Outcome } from '../../gen/web/peerster/v1alpha/network_pb.js';
-import { formatShare } from '../../testbed/checker/format.js';
 import { Details, Failure, Table } from '../ui/controls.js';
 import { usePoll } from '../ui/hooks.js';
 import { formatTime } from '../ui/text.js';
@@ -68,7 +68,7 @@ function toRows(report: NetworkReport): readonly ReportRow[] {
   const { rumors, residue, maxHops, lowerBoundHops, lowerBoundTime, lost } = report;
   if (rumors === 0n) return [];
   return [
-    { name: 'Delivered', value: formatShare(1 - residue), bound: '' },
+    { name: 'Delivered', value: formatPercent(1 - residue), bound: '' },
     timeRow(report, 0.5, 'Half of it after'),
     timeRow(report, 0.95, '95 % of it after'),
     { ...timeRow(report, 1, 'All of it after'), bound: formatTime(fromDuration(lowerBoundTime)) },

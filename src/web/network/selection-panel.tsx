@@ -1,6 +1,6 @@
 import { useSignal } from '@preact/signals';
 import { useEffect, useRef } from 'preact/hooks';
-import { formatNumber } from '../../testbed/report/format.js';
+import { formatNumber } from '../../core/format.js';
 import { linkTo } from '../route.js';
 import { CommandButton, CommandForm, NumberField, Question } from '../ui/controls.js';
 import {

@@ -1,7 +1,7 @@
 import { useEffect, useMemo } from 'preact/hooks';
+import { formatNumber } from '../../core/format.js';
 import { type CoverageCurve, stepPath } from '../../testbed/report/charts/coverage.js';
 import { createScale, type Scale } from '../../testbed/report/charts/plot.js';
-import { formatNumber } from '../../testbed/report/format.js';
 import { useSampled } from '../ui/hooks.js';
 import type { NodeState } from './model/changes.js';
 import { rateFor } from './model/playback.js';

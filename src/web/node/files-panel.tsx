@@ -2,10 +2,10 @@ import { useSignal } from '@preact/signals';
 import { useEffect } from 'preact/hooks';
 import { readAll } from '../../../clients/typescript/src/values.js';
 import { CHUNK_BYTES } from '../../core/files/blocks.js';
+import { formatBytes } from '../../core/format.js';
 import type { DownloadProgress as Progress } from '../../gen/web/peerster/v1/node_pb.js';
 import { CommandButton, CopyButton, Failure, Table, TextField } from '../ui/controls.js';
 import { useFileDrop, usePoll } from '../ui/hooks.js';
-import { formatBytes } from '../ui/text.js';
 import {
   describeHolders,
   type FileRow,

@@ -1,5 +1,6 @@
 import type { Client } from '@connectrpc/connect';
 import { type ReadonlySignal, type Signal, signal } from '@preact/signals';
+import { formatBytes } from '../../core/format.js';
 import { BOUNDS } from '../../core/protocol/bounds.js';
 import {
   type DownloadProgress,
@@ -11,7 +12,6 @@ import {
 } from '../../gen/web/peerster/v1/node_pb.js';
 import { describeError, type FileTransfer, isLost, type NodeName } from '../api/api.js';
 import { wait } from '../ui/browser.js';
-import { formatBytes } from '../ui/text.js';
 
 /** ms after which a download is asked for again where the connection was lost. */
 const RETRY = 1_000;

@@ -2,10 +2,10 @@
 import { useSignal } from '@preact/signals';
 import type { ComponentChildren, TargetedKeyboardEvent } from 'preact';
 import { useEffect, useRef } from 'preact/hooks';
-import { formatShare } from '../../testbed/checker/format.js';
+import { formatNumber, formatPercent } from '../../core/format.js';
 import type { NetworkReport } from '../../testbed/recording/network-report.js';
 import { createScale } from '../../testbed/report/charts/plot.js';
-import { formatNumber, formatValue } from '../../testbed/report/format.js';
+import { formatValue } from '../../testbed/report/format.js';
 import { decodeReplay, encodeReplay } from '../network/replay.js';
 import { CHART_EDGE, CHART_SIZE, CoverageAxes, curvePath } from '../network/spread-panel.js';
 import { CommandForm, CopyButton, Details, Table } from '../ui/controls.js';
@@ -202,7 +202,7 @@ function FigureTable({ reports }: Pick<Judgement, 'reports'>) {
   const rows = reports.map((report, place) => {
     const arrived =
       report.residue > 0
-        ? `never: ${formatShare(1 - report.residue)} arrive`
+        ? `never: ${formatPercent(1 - report.residue)} arrive`
         : formatValue(report.coverage.at(-1)?.ms ?? 0, ' ms');
     return [['yours', 'tree', 'mongering'][place], arrived, formatNumber(datagramsOf(report))];
   });

@@ -46,14 +46,6 @@ function formatVirtual(date: Date): string {
   return formatTime(date.getTime() - VIRTUAL_BEGINNING);
 }
 
-const BYTE_UNITS = ['bytes', 'KiB', 'MiB', 'GiB'] as const;
-
-/** `3.5 MiB`. */
-export function formatBytes(bytes: number): string {
-  const unit = Math.min(BYTE_UNITS.length - 1, Math.max(0, Math.floor(Math.log2(Math.max(bytes, 1)) / 10)));
-  return `${unit === 0 ? Math.round(bytes) : (bytes / 1_024 ** unit).toFixed(1)} ${BYTE_UNITS[unit]}`;
-}
-
 /** A text with its end left out where it has more than so many characters. */
 export function shorten(text: string, most: number): string {
   const characters = Array.from(text.slice(0, 2 * most + 2)); // a character has at most two units

@@ -1,4 +1,5 @@
 import { describe, expect, it } from 'vitest';
+import { toHex } from '../../../src/core/hashing/hash.js';
 import type { Peer } from '../../../src/core/protocol/context.js';
 import { type Packet, privateMessage } from '../../../src/core/protocol/packet.js';
 import { Random } from '../../../src/core/protocol/random.js';
@@ -8,7 +9,6 @@ import { type Bundle, decode, encode } from '../../../src/wire/codec.js';
 import { Endpoint } from '../../../src/wire/endpoint.js';
 import { PacketCounters } from '../../../src/wire/packet-counters.js';
 import { replay, seeds } from '../../support/seeds.js';
-import { toHex } from '../../wire/support/hex.js';
 import { mutate } from '../../wire/support/mutate.js';
 import { datagrams } from '../../wire/support/vectors.js';
 

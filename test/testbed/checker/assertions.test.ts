@@ -1,5 +1,4 @@
 import { describe, expect, test, vi } from 'vitest';
-import { formatPercent as formatInTable } from '../../../src/cli/output/format-values.js';
 import { status } from '../../../src/core/protocol/packet.js';
 import { Random } from '../../../src/core/protocol/random.js';
 import { settings } from '../../../src/core/protocol/settings.js';
@@ -10,7 +9,7 @@ import type { Engine } from '../../../src/testbed/engines/engine.js';
 import type { ObservedNodes } from '../../../src/testbed/engines/network-observer.js';
 import type { NetworkReport } from '../../../src/testbed/recording/network-report.js';
 import { NO_NODE, Recorder } from '../../../src/testbed/recording/recorder.js';
-import { type Assertion, formatPercent } from '../../../src/testbed/scenario/assertion.js';
+import { type Assertion } from '../../../src/testbed/scenario/assertion.js';
 import { COURSE_2018 } from '../../../src/testbed/scenario/courses/peerster.js';
 import { ActiveFaults } from '../../../src/testbed/scenario/faults/active-faults.js';
 import type { LinkFault } from '../../../src/testbed/scenario/faults/fault.js';
@@ -157,8 +156,4 @@ describe('the monitor of a run', () => {
     );
     expect(silent?.printed.map(({ at }) => at)).toContain(5_000);
   });
-});
-
-test('a small share is not shown as none, in assertions and in tables', () => {
-  expect([formatPercent(0), formatPercent(0.000_047), formatInTable(0.000_47)]).toEqual(['0 %', '0.0047 %', '0.047 %']);
 });

@@ -1,7 +1,7 @@
 import { describe, expect, test } from 'vitest';
+import { formatNumber } from '../../../src/core/format.js';
 import { coverageChart } from '../../../src/testbed/report/charts/coverage.js';
 import { createScale, LabelPlacer, placesAround } from '../../../src/testbed/report/charts/plot.js';
-import { formatNumber } from '../../../src/testbed/report/format.js';
 
 const AREA = { left: 0, right: 200, top: 0, bottom: 100 };
 

@@ -27,7 +27,6 @@ import {
   toFileRows,
   Uploads,
 } from '../../../src/web/node/files.js';
-import { formatBytes } from '../../../src/web/ui/text.js';
 
 describe('the files of a node', () => {
   function file(name: string, chunksHeld: number, chunkCount: number): ApiFile {
@@ -82,17 +81,6 @@ describe('the files of a node', () => {
   test('keywords are separated by blanks and commas', () => {
     expect(readKeywords(' holiday,photos  *.png,')).toEqual(['holiday', 'photos', '*.png']);
     expect(readKeywords(' , ')).toEqual([]);
-  });
-
-  test.each([
-    [0, '0 bytes'],
-    [1_023, '1023 bytes'],
-    [1_024, '1.0 KiB'],
-    [1.5 * 1_024 ** 2, '1.5 MiB'],
-    [5_000 * 1_024 ** 3, '5000.0 GiB'],
-    [0.4, '0 bytes'],
-  ])('%d bytes are %s', (bytes, text) => {
-    expect(formatBytes(bytes)).toBe(text);
   });
 });
 

@@ -1,6 +1,6 @@
+import { toHex } from '../../../src/core/hashing/hash.js';
 import type { Dialect, Packet, SearchResult, Want } from '../../../src/core/protocol/packet.js';
 import type { Bundle } from '../../../src/wire/codec.js';
-import { toHex } from './hex.js';
 
 type GoValue = { [name: string]: unknown };
 

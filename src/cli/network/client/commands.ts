@@ -6,11 +6,11 @@ import { CallError, isUnanswered } from '../../../../clients/typescript/src/erro
 import { named } from '../../../../clients/typescript/src/faults.js';
 import { pagesOf, readAll } from '../../../../clients/typescript/src/values.js';
 import { toEnum, toWord } from '../../../api/messages/enums.js';
+import { formatCount, formatNumber, formatPercent } from '../../../core/format.js';
 import { shownName } from '../../../core/protocol/names.js';
 import type { Duration } from '../../../gen/google/protobuf/duration.js';
 import * as api from '../../../gen/peerster/v1alpha/network.js';
 import { FAULT_DURATIONS, toKindMessage, toLinkSelectionMessage } from '../../../testbed/engines/fault-messages.js';
-import { formatCount, formatNumber } from '../../../testbed/report/format.js';
 import { formatNames } from '../../../testbed/scenario/node-patterns.js';
 import type { EngineKind } from '../../../testbed/scenario/scenario-node.js';
 import { parseFault, parseSelector } from '../../../testbed/scenario/yaml/parts/timeline.js';
@@ -18,7 +18,7 @@ import { YamlFileError } from '../../../testbed/scenario/yaml/yaml-file.js';
 import { toAttachedMessage } from '../../../testbed/server/network-messages.js';
 import { type CredentialFlags, parseMs, readCredentials } from '../../commander-command.js';
 import { ExplainedError, type Io, UsageError } from '../../io.js';
-import { formatDecimal, formatPercent, formatTable, printList } from '../../output/format-values.js';
+import { formatDecimal, formatTable, printList } from '../../output/format-values.js';
 import { parseScenario, readAttachedNodes, readNetworkText } from '../read-network-file.js';
 
 /** The options of all commands for a served network. */

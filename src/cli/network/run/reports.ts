@@ -1,5 +1,7 @@
 // The results of `peerster network run` in each format. The text stands here; JSON, JUnit and HTML are made by the room `report`. What the runs were
 // made of (command and files) goes into each, so that they can be repeated.
+
+import { formatCount, formatNumber, formatPercent } from '../../../core/format.js';
 import { formatSeconds } from '../../../testbed/checker/format.js';
 import type { MachineReport } from '../../../testbed/checker/machine/machine-monitor.js';
 import { evidenceItems, type Violation } from '../../../testbed/checker/result.js';
@@ -20,7 +22,7 @@ import {
   unstartedJson,
   unstartedJunit,
 } from '../../../testbed/report/exports.js';
-import { formatCount, formatNumber, formatValue } from '../../../testbed/report/format.js';
+import { formatValue } from '../../../testbed/report/format.js';
 import { unstartedPage } from '../../../testbed/report/html/page.js';
 import { type Provenance, provenanceInWords } from '../../../testbed/report/provenance.js';
 import {
@@ -40,13 +42,12 @@ import {
   withNever,
 } from '../../../testbed/report/results.js';
 import { brokenAssertions } from '../../../testbed/runner/run-all.js';
-import { formatPercent as formatShare } from '../../../testbed/scenario/assertion.js';
 import { MAELSTROM } from '../../../testbed/scenario/courses/maelstrom.js';
 import { courseOfAll } from '../../../testbed/scenario/programs/external-program.js';
 import type { Scenario } from '../../../testbed/scenario/scenario.js';
 import { notesOf } from '../../../testbed/scenario/spreading.js';
 import { type Io, writeOutput } from '../../io.js';
-import { formatColumns, formatCurve, formatDecimal, formatPercent, formatWhole } from '../../output/format-values.js';
+import { formatColumns, formatCurve, formatDecimal, formatWhole } from '../../output/format-values.js';
 import type { RunFlags } from '../read-network-file.js';
 
 type AllRules = readonly [RuleRuns, ...RuleRuns[]];
@@ -256,7 +257,7 @@ function adviseToAssert(runs: readonly ScenarioRun[]): string[] {
 function formatRate({ passed, failed, invalid, share, low, high }: PassRate): string {
   const more = invalid === 0 ? '' : `, ${invalid} more INVALID`;
   if (share === undefined) return `all ${invalid} INVALID`;
-  return `passed ${passed} of ${passed + failed}${more}; 95 % interval ${formatShare(low)} to ${formatShare(high)}`;
+  return `passed ${passed} of ${passed + failed}${more}; 95 % interval ${formatPercent(low)} to ${formatPercent(high)}`;
 }
 
 function formatChecked(runs: readonly ScenarioRun[]): string[] {
@@ -274,7 +275,7 @@ function formatMachine(runs: readonly ScenarioRun[]): string[] {
   const most = (pick: (machine: MachineReport) => number) => Math.max(...machines.map(pick));
   const late = Math.round(most(({ late: { most: longest } }) => longest));
   const slow = most(({ slowdown: { p90 } }) => p90).toFixed(1);
-  const starved = formatShare(most((machine) => machine.starved));
+  const starved = formatPercent(most((machine) => machine.starved));
   const drops = most(
     ({ drops: { proxy, nodes } }) => proxy + Object.values(nodes).reduce((sum, each) => sum + each, 0),
   );

@@ -1,6 +1,7 @@
 // `peerster network sweep`: plays the runs that a folder still lacks, on as many processes as there are cores, or one part of them, and puts the tables together.
 import { availableParallelism } from 'node:os';
-import { formatCount, formatNumber, formatValue } from '../../../testbed/report/format.js';
+import { formatCount, formatNumber } from '../../../core/format.js';
+import { formatValue } from '../../../testbed/report/format.js';
 import { provenanceOf } from '../../../testbed/report/provenance.js';
 import {
   formatInterval,

@@ -1,4 +1,5 @@
 import { freemem } from 'node:os';
+import { formatNumber } from '../../../core/format.js';
 import { invalidSetting } from '../../../core/protocol/errors.js';
 import { readProcFile } from '../../../node/proc-file.js';
 import { countLinks, type Links } from '../../scenario/topology/links.js';
@@ -44,16 +45,12 @@ export function checkCapacity(links: Links, perNode: Omit<SystemLimits, 'ports'>
   ] as const;
   for (const [resource, needed, left] of needs) {
     if (needed <= left) continue;
-    const network = `${formatCount(nodes)} nodes and ${formatCount(ends / 2)} links on real sockets`;
-    const reason = `need ${formatCount(needed)} ${resource}, and here are ${formatCount(left)}`;
+    const network = `${formatNumber(nodes)} nodes and ${formatNumber(ends / 2)} links on real sockets`;
+    const reason = `need ${formatNumber(needed)} ${resource}, and here are ${formatNumber(left)}`;
     throw invalidSetting(`${network} ${reason}: take fewer, or the emulated engine, which needs none`);
   }
 }
 
 function toMebibytes(bytes: number): number {
   return Math.ceil(bytes / 2 ** 20);
-}
-
-function formatCount(count: number): string {
-  return count.toLocaleString('en-US');
 }

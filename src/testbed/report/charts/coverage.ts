@@ -1,5 +1,5 @@
-import { formatShare } from '../../checker/format.js';
-import { coordinate, escapeMarkup, formatNumber, svgPicture } from '../format.js';
+import { formatNumber, formatPercent } from '../../../core/format.js';
+import { coordinate, escapeMarkup, svgPicture } from '../format.js';
 import { createPlot, createScale, HEIGHT, type LabelPlace, LabelPlacer, type Plot, WIDTH } from './plot.js';
 
 /** Shares from 0 to 1, or values of a measure, at times in ms, all of the same length. */
@@ -59,7 +59,7 @@ export function measureChart(name: string, curve: CoverageCurve, isPower = false
 function coveragePlot({ times }: CoverageCurve): Plot {
   return createPlot(
     { name: 'ms since publication', most: times.at(-1) ?? 0 },
-    { name: 'delivered', most: 1, format: formatShare },
+    { name: 'delivered', most: 1, format: formatPercent },
   );
 }
 

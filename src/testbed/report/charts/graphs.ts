@@ -8,7 +8,8 @@ import {
   type SimulationNodeDatum,
 } from 'd3-force';
 import { type HierarchyPointLink, type HierarchyPointNode, stratify, tree } from 'd3-hierarchy';
-import { coordinate, escapeMarkup, formatNumber, svgPicture } from '../format.js';
+import { formatNumber } from '../../../core/format.js';
+import { coordinate, escapeMarkup, svgPicture } from '../format.js';
 import { LabelPlacer, placesAround } from './plot.js';
 
 /** The delivery of a rumor to a node. `from` is undefined for the node that published it. */

@@ -1,5 +1,7 @@
 // A frame with two axes for SVG pictures, and the ticks on them.
-import { coordinate, escapeMarkup, formatNumber } from '../format.js';
+
+import { formatNumber } from '../../../core/format.js';
+import { coordinate, escapeMarkup } from '../format.js';
 
 /** Pixels. */
 export const WIDTH = 720;

@@ -1,7 +1,8 @@
+import { formatCount } from '../../../core/format.js';
 import { type CoverageCurve, coverageComparison, ruleClass } from '../charts/coverage.js';
 import { infectionTree } from '../charts/graphs.js';
 import { type ComparisonRow, compareRules, curveEnd, formatMeasure, type RuleRuns } from '../comparison.js';
-import { escapeMarkup, formatCount } from '../format.js';
+import { escapeMarkup } from '../format.js';
 import { type Provenance, provenanceInWords } from '../provenance.js';
 import { hasOnlyMeasures, outcomeOf, remarksOnOrder } from '../results.js';
 import { htmlPage, provenanceMarkup, type Section } from './page.js';

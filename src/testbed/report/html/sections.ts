@@ -1,5 +1,7 @@
 // The parts of a report's page, each a heading with tables or pictures, or undefined where there is nothing to show.
-import { formatSeconds, formatShare } from '../../checker/format.js';
+
+import { formatCount, formatNumber, formatPercent } from '../../../core/format.js';
+import { formatSeconds } from '../../checker/format.js';
 import { type EvidenceItem, evidenceItems, type Violation } from '../../checker/result.js';
 import { percentile } from '../../recording/statistics.js';
 import { notesOf } from '../../scenario/spreading.js';
@@ -15,7 +17,7 @@ import {
 } from '../charts/coverage.js';
 import { infectionTree, networkMap } from '../charts/graphs.js';
 import type { RuleRuns } from '../comparison.js';
-import { escapeMarkup, formatCount, formatNumber, formatValue } from '../format.js';
+import { escapeMarkup, formatValue } from '../format.js';
 import { type Provenance, provenanceInWords, type SourceFile } from '../provenance.js';
 import {
   curveOf,
@@ -126,12 +128,12 @@ export function machineSection({ runs }: RuleRuns): Section | undefined {
     ['processors', String(report.cores)],
     ['stood still for at most', `${formatNumber(report.late.most)} ms`],
     ['work took, of its best, in nine of ten measurements', `${report.slowdown.p90.toFixed(1)} times as long`],
-    ['a process waited for a processor', report.pressure === undefined ? 'not known' : formatShare(report.pressure)],
+    ['a process waited for a processor', report.pressure === undefined ? 'not known' : formatPercent(report.pressure)],
     [
       'other programs kept a processor from nodes, in nine of ten measurements at most',
-      `${formatShare(report.starved)} of the time`,
+      `${formatPercent(report.starved)} of the time`,
     ],
-    ['taken by other machines', report.stolen === undefined ? 'not known' : formatShare(report.stolen)],
+    ['taken by other machines', report.stolen === undefined ? 'not known' : formatPercent(report.stolen)],
     ['datagrams lost in full buffers', formatNumber(lost)],
   ];
   const caption =
@@ -176,7 +178,7 @@ function coverageSection({ runs }: RuleRuns): Section {
 function coverageTable(runs: RuleRuns['runs'], bound: number): string {
   const times = runs[0].report.coverage.map(({ share }, at) => {
     const ms = runs.map(({ report }) => report.coverage[at]?.ms ?? Number.POSITIVE_INFINITY).toSorted((a, b) => a - b);
-    return [formatShare(share), ...[0.1, 0.5, 0.9].map((part) => formatValue(percentile(ms, part), ' ms'))];
+    return [formatPercent(share), ...[0.1, 0.5, 0.9].map((part) => formatValue(percentile(ms, part), ' ms'))];
   });
   return htmlTable(['delivered', 'p10', 'median', 'p90'], times, ['lower bound', '', formatValue(bound, ' ms'), '']);
 }
@@ -267,7 +269,7 @@ export function runsSection({ runs: all }: RuleRuns): Section | undefined {
     String(seed),
     result.outcome,
     formatValue(shares.at(-1)?.ms ?? Number.POSITIVE_INFINITY, ' ms'),
-    formatShare(residue),
+    formatPercent(residue),
     formatNumber(perDelivery.packets),
     formatValue(lastHop),
   ]);

@@ -1,8 +1,10 @@
 // The page of a sweep: its settings in a table, and for each measure a chart of medians, with their intervals, over one parameter.
+
+import { formatCount } from '../../../core/format.js';
 import { ruleClass } from '../charts/coverage.js';
 import { createPlot, HEIGHT, type Plot, WIDTH } from '../charts/plot.js';
 import { formatCsv, formatCsvNumber } from '../exports.js';
-import { coordinate, escapeMarkup, formatCount, formatValue, svgPicture } from '../format.js';
+import { coordinate, escapeMarkup, formatValue, svgPicture } from '../format.js';
 import { htmlPage, provenanceMarkup, type Section, type SortableRow, sortableTable } from '../html/page.js';
 import {
   type CombinationMedians,

@@ -3,6 +3,7 @@
 import { createHash } from 'node:crypto';
 import { existsSync, readdirSync, readFileSync, statfsSync } from 'node:fs';
 import { basename, join } from 'node:path';
+import { formatBytes } from '../../../core/format.js';
 import { invalidRequest, PeersterError } from '../../../core/protocol/errors.js';
 import { Random } from '../../../core/protocol/random.js';
 import { CONSTANTS } from '../../../core/protocol/settings.js';
@@ -222,13 +223,9 @@ export class SweepFolder {
     if (free < bytes)
       throw new PeersterError(
         'DISK_FAILED',
-        `the disk of ${this.path} is full: ${toMebibytes(bytes)} MiB are needed, ${toMebibytes(free)} are free`,
+        `the disk of ${this.path} is full: ${formatBytes(bytes)} are needed, ${formatBytes(free)} are free`,
       );
   }
-}
-
-function toMebibytes(bytes: number): string {
-  return (bytes / 2 ** 20).toFixed(1);
 }
 
 function readProvenance(path: string): SweepProvenance | undefined {

@@ -1,6 +1,7 @@
 import { rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import { isRuleName } from '../../../../core/dissemination/spreading-rules.js';
+import { formatCount } from '../../../../core/format.js';
 import { formatAddress } from '../../../../core/protocol/address.js';
 import { type ErrorCode, PeersterError } from '../../../../core/protocol/errors.js';
 import { Random } from '../../../../core/protocol/random.js';
@@ -323,10 +324,6 @@ export class AttachableNode {
     const { name } = this.current.info;
     throw nodeError('INVALID_SETTING', name, `has no spreading rule ${wanted}: start it with -spreading=./${wanted}`);
   }
-}
-
-function formatCount(count: number, noun: string): string {
-  return `${count} ${noun}${count === 1 ? '' : 's'}`;
 }
 
 function fileNameOf(path: string): string {

@@ -1,0 +1,35 @@
+// Formats numbers, sizes and percentages for the command line, reports and the web UI.
+import { BINARY_UNITS } from './units.js';
+
+/** Formats a size in the largest binary unit that fits, for example `3.5 MiB` or `512 bytes`. */
+export function formatBytes(bytes: number): string {
+  let text = `${Math.round(bytes)} bytes`;
+  for (const [unit, size] of Object.entries(BINARY_UNITS))
+    if (bytes >= size) text = `${(bytes / size).toFixed(1)} ${unit}`;
+  return text;
+}
+
+/**
+ * Formats a fraction from 0 to 1 as a percentage with up to two decimals, for example `99.95 %`.
+ *
+ * The value is rounded down, so `100 %` always means all. Values below 0.1% keep two significant digits, so `0 %` always
+ * means none.
+ */
+export function formatPercent(fraction: number): string {
+  if (fraction < 0.001) return `${Number((fraction * 100).toPrecision(2))} %`;
+  // toPrecision removes floating-point error first: 0.57 * 10,000 is 5,699.999999999999.
+  return `${Math.floor(Number((fraction * 10_000).toPrecision(12))) / 100} %`;
+}
+
+/** Formats a number with three significant digits, as an integer from 100 up, and with an exponent below 0.0001. */
+export function formatNumber(value: number): string {
+  if (!Number.isFinite(value)) return '–';
+  if (Math.abs(value) >= 100) return String(Math.round(value)).replace(/\B(?=(\d{3})+$)/g, ','); // toLocaleString takes a hundred times as long
+  const short = Number(value.toPrecision(3));
+  return short !== 0 && Math.abs(short) < 1e-4 ? short.toExponential() : String(short);
+}
+
+/** Formats a count with its noun, for example `1 link` or `12,345 links`. */
+export function formatCount(number: number, noun: string, plural = `${noun}s`): string {
+  return `${formatNumber(number)} ${number === 1 ? noun : plural}`;
+}

@@ -1,0 +1,29 @@
+import { describe, expect, test } from 'vitest';
+import { formatBytes, formatPercent } from '../../src/core/format.js';
+
+describe('formatBytes', () => {
+  test.each([
+    [0, '0 bytes'],
+    [0.4, '0 bytes'],
+    [1_023, '1023 bytes'],
+    [1_024, '1.0 KiB'],
+    [1.5 * 1_024 ** 2, '1.5 MiB'],
+    [5_000 * 1_024 ** 4, '5000.0 TiB'],
+  ])('formats %d bytes as %s', (bytes, text) => {
+    expect(formatBytes(bytes)).toBe(text);
+  });
+});
+
+describe('formatPercent', () => {
+  test('formats every whole percentage exactly', () => {
+    for (let percent = 0; percent <= 100; percent++) expect(formatPercent(percent / 100)).toBe(`${percent} %`);
+  });
+
+  test('does not round an incomplete fraction up to 100 %', () => {
+    expect(formatPercent(0.999_999)).toBe('99.99 %');
+  });
+
+  test('does not round a small fraction down to 0 %', () => {
+    expect(formatPercent(0.000_047)).toBe('0.0047 %');
+  });
+});
