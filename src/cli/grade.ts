@@ -42,6 +42,7 @@ import {
 } from '../coursework/grader/grading-queue.js';
 import { fingerprintOf, ResultStore } from '../coursework/grader/result-store.js';
 import { ensureFolder } from '../node/storage/ensure-folder.js';
+import { alignLeft, truncate } from '../testbed/report/terminal/width.js';
 import { COURSE_2018 } from '../testbed/scenario/courses/peerster.js';
 import { type CourseYear, YEARS } from '../testbed/scenario/courses/years.js';
 import { decodeText } from '../testbed/scenario/decode-text.js';
@@ -427,7 +428,7 @@ class ClassDisplay {
     if (grade.result.failure === undefined) this.seconds.push(grade.result.seconds);
     this.progressLine.clear();
     this.io.out(
-      `${`${place}  ${submission.padEnd(24)} ${points}  ${firstReason(grade) || grade.doubts.join('; ')}`.trimEnd()}\n`,
+      `${`${place}  ${alignLeft(submission, 24)} ${points}  ${firstReason(grade) || grade.doubts.join('; ')}`.trimEnd()}\n`,
     );
     this.update();
   }
@@ -439,7 +440,7 @@ class ClassDisplay {
 
   private update(): void {
     const width = (process.stderr.columns || 80) - 1;
-    this.progressLine.show(this.describe().slice(0, width));
+    this.progressLine.show(truncate(this.describe(), width));
   }
 
   private describe(): string {

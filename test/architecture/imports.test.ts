@@ -155,6 +155,12 @@ describe('package imports', () => {
     expect(found.filter(({ to }) => forbidden.includes(to)).map(format)).toEqual([]);
   });
 
+  test('starting a node or sending a message does not load string-width', () => {
+    const entries = ['main.ts', 'node/command.ts', 'client.ts', 'node-client/messages.ts'];
+    expect(entries.filter((entry) => loadedWith(`src/cli/${entry}`).includes('string-width'))).toEqual([]);
+    expect(loadedWith('src/cli/output/table.ts')).toContain('string-width');
+  });
+
   test('a node loads the HTTP gateway libraries lazily', () => {
     const isGatewayLibrary = (name: string) => name.startsWith('@connectrpc/');
     expect(loadedWith('src/cli/node/command.ts').filter(isGatewayLibrary)).toEqual([]);

@@ -21,7 +21,8 @@ import { notesOf } from '../../testbed/scenario/spreading.js';
 import { formatChange, parseAssignment } from '../../testbed/scenario/yaml/changes/parse-changed-file.js';
 import { showRecipes } from '../external-programs.js';
 import { ExitError, type Io, UsageError, withUsageErrors, writeOutput } from '../io.js';
-import { formatTable, formatWhole, ProgressLine } from '../output/format-values.js';
+import { formatWhole, ProgressLine } from '../output/format-values.js';
+import { formatTable } from '../output/table.js';
 import {
   formatRunCommand,
   type NetworkFileText,

@@ -18,6 +18,7 @@ import {
   terminalScreen,
 } from '../../testbed/report/terminal/display.js';
 import { framesToSvg, recordingScreen, type TimedFrame } from '../../testbed/report/terminal/recording.js';
+import { displayWidth } from '../../testbed/report/terminal/width.js';
 import type { Network } from '../../testbed/runner/network.js';
 import { openNetwork } from '../../testbed/runner/open-network.js';
 import type { DelayRange, LinkFault } from '../../testbed/scenario/faults/fault.js';
@@ -513,7 +514,7 @@ export function formatCommandHints(nodes: readonly ReachableNode[], networkAddre
 /** In two lines where one is too long: a terminal that shows the network cuts it off. */
 function formatCommand(program: string, words: string): string[] {
   const line = `   ${program} ${words}`;
-  return line.length <= 80 ? [line] : [`   ${program} \\`, `     ${words}`];
+  return displayWidth(line) <= 80 ? [line] : [`   ${program} \\`, `     ${words}`];
 }
 
 /** The value of --address with the flags that it needs. */
@@ -528,7 +529,8 @@ function formatPorts(nodes: readonly { readonly name: string; readonly uiAddress
   const lines: string[] = [];
   for (const item of nodes.length > MAX_LISTED ? [...items, '…'] : items) {
     const last = lines.at(-1);
-    if (last !== undefined && last.length + item.length + 2 <= 79) lines[lines.length - 1] = `${last}  ${item}`;
+    if (last !== undefined && displayWidth(last) + displayWidth(item) + 2 <= 79)
+      lines[lines.length - 1] = `${last}  ${item}`;
     else lines.push(last === undefined ? ` UIPorts: ${item}` : `          ${item}`);
   }
   return lines;

@@ -33,7 +33,7 @@ async function listFiles({ json, ...to }: NodeClientFlags, io: Io): Promise<void
   const files = await withNode(to, (node) => node.files());
   if (json) io.out(files.map((file) => formatJsonMessage(NodeFile, file)).join(''));
   else
-    printList(
+    await printList(
       ['NAME', 'SIZE', 'CHUNKS', 'METAHASH'],
       files.map(fileCells),
       'no files yet; share one with peerster share FILE',

@@ -56,7 +56,7 @@ async function printMessages(flags: NodeClientFlags & FilterFlags, io: Io): Prom
       'FROM',
       'TEXT',
     ];
-    if (!flags.json) printList(headings, rows, hintFor(flags), io);
+    if (!flags.json) await printList(headings, rows, hintFor(flags), io);
   });
 }
 
@@ -247,7 +247,7 @@ const NO_PEERS = 'no peers yet; add one with peerster peers add HOST:PORT';
 async function listPeers({ json, ...to }: NodeClientFlags, io: Io): Promise<void> {
   const peers = await withNode(to, (node) => node.peers());
   if (json) io.out(peers.map((peer) => formatJsonMessage(Peer, peer)).join(''));
-  else printList(['ADDRESS', 'KNOWN', 'LAST HEARD', 'DIALECT'], peers.map(peerCells), NO_PEERS, io);
+  else await printList(['ADDRESS', 'KNOWN', 'LAST HEARD', 'DIALECT'], peers.map(peerCells), NO_PEERS, io);
 }
 
 async function addPeer(peer: string, { json, ...to }: NodeClientFlags, io: Io): Promise<void> {
@@ -286,5 +286,5 @@ async function listRoutes({ json, ...to }: NodeClientFlags, io: Io): Promise<voi
   const routes = await withNode(to, (node) => node.routes());
   const rows = routes.map(({ destination, nextHop, id }) => [destination, nextHop, id === 0 ? '-' : String(id)]);
   if (json) io.out(routes.map((route) => formatJsonMessage(Route, route)).join(''));
-  else printList(['DESTINATION', 'NEXT HOP', 'BY RUMOR'], rows, NO_ROUTES, io);
+  else await printList(['DESTINATION', 'NEXT HOP', 'BY RUMOR'], rows, NO_ROUTES, io);
 }

@@ -24,7 +24,7 @@ import { openLocked } from '../../node/storage/open-locked.js';
 import { commanderCommand } from '../commander-command.js';
 import type { Io } from '../io.js';
 import { formatMessageJson } from '../node-client/messages.js';
-import { formatTable } from '../output/format-values.js';
+import { formatTable } from '../output/table.js';
 import { parseRetention } from './flags.js';
 
 interface Subcommand {

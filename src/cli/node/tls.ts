@@ -94,7 +94,7 @@ async function makeClient(folder: string, { to, ...identity }: ClientFlags, io: 
   );
 }
 
-function showCertificates(path: string, io: Io): void {
+async function showCertificates(path: string, io: Io): Promise<void> {
   const folder = open(path);
   const files = (['ca.pem', 'server.pem', 'client.pem'] as const).filter((file) => folder.has(file));
   const rows = files.map((file) => {
@@ -102,7 +102,12 @@ function showCertificates(path: string, io: Io): void {
     const scope = subjectOf(certificate, 'OU') || '-';
     return [file, subjectOf(certificate, 'CN'), scope, dateOf(certificate), hostsOf(certificate).join(' ') || '-'];
   });
-  printList(['FILE', 'NAME', 'SCOPE', 'VALID UNTIL', 'HOSTS'], rows, `there are no certificates in ${folder.path}`, io);
+  await printList(
+    ['FILE', 'NAME', 'SCOPE', 'VALID UNTIL', 'HOSTS'],
+    rows,
+    `there are no certificates in ${folder.path}`,
+    io,
+  );
 }
 
 async function renewCertificate(path: string, { host = [], days }: RenewFlags, io: Io): Promise<void> {

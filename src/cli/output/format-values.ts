@@ -1,7 +1,5 @@
 import type { PortAccess } from '../../api/access/port-access.js';
 import { formatBytes, formatNumber } from '../../core/format.js';
-import { shownName } from '../../core/protocol/names.js';
-import { printable } from '../../node/logging/line-formatter.js';
 import { formatShellWord } from '../../testbed/scenario/programs/commands.js';
 import type { Io } from '../io.js';
 
@@ -31,42 +29,17 @@ export function formatCurve(shares: readonly number[]): string {
     .join('');
 }
 
-/** A text table: columns under their headings. What a cell hides is shown: names come from strangers. Only texts stay as they were written, but for control characters. */
-export function formatTable(headings: readonly string[], rows: readonly (readonly string[])[]): string {
-  const cells = [headings, ...rows].map((row) =>
-    row.map((cell, column) => (headings[column] === 'TEXT' ? printable : shownName)(cell)),
-  );
-  const widths = headings.map((_, column) => Math.max(...cells.map((row) => (row[column] ?? '').length)));
-  const lines = cells.map((row) => row.map((cell, column) => cell.padEnd(widths[column] ?? 0)).join('  '));
-  return lines.map((line) => `${line.trimEnd()}\n`).join('');
-}
-
-/** Lines of a table of numbers: the first `names` columns begin at the left, the others end at the right. */
-export function formatColumns(rows: readonly (readonly string[])[], names = 1): string[] {
-  const widths = (rows[0] as readonly string[]).map((_, column) =>
-    Math.max(...rows.map((row) => (row[column] as string).length)),
-  );
-  return rows.map((row) =>
-    row
-      .map(
-        (cell, column) =>
-          (column === 0 ? '' : '   ') +
-          (column < names ? cell.padEnd(widths[column] as number) : cell.padStart(widths[column] as number)),
-      )
-      .join('')
-      .trimEnd(),
-  );
-}
-
 /** Prints a table. In place of an empty one standard error shows what to do next, so that a script reads nothing. */
-export function printList(
+export async function printList(
   headings: readonly string[],
   rows: readonly (readonly string[])[],
   hint: string,
   io: Pick<Io, 'out' | 'err'>,
-): void {
-  if (rows.length === 0) io.err(`${hint}\n`);
-  else io.out(formatTable(headings, rows));
+): Promise<void> {
+  if (rows.length === 0) return io.err(`${hint}\n`);
+  // Loaded on demand, so that commands without a table, such as `peerster send`, do not load string-width.
+  const { formatTable } = await import('./table.js');
+  io.out(formatTable(headings, rows));
 }
 
 /** A message of the API as a line of proto3 JSON. */

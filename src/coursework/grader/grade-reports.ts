@@ -10,6 +10,7 @@ import {
   type JunitCase,
   type JunitSuite,
 } from '../../testbed/report/exports.js';
+import { displayWidth } from '../../testbed/report/terminal/width.js';
 import { type ClassGrades, type Flaw, firstReason, formatPoints, type Grade } from './grade-class.js';
 import { classPage, studentPage } from './pages.js';
 
@@ -57,7 +58,7 @@ export async function writeReports(folder: string, graded: ClassGrades): Promise
   const { default: writeWorkbook } = await import('write-excel-file/node');
   const table = tableOf(graded);
   const columns = (table[0] ?? []).map((_, at) => ({
-    width: Math.min(60, Math.max(...table.map((row) => `${row[at]}  `.length))),
+    width: Math.min(60, Math.max(...table.map((row) => displayWidth(`${row[at]}  `)))),
   }));
   await writeWorkbook(table, { stickyRowsCount: 1, columns }).toFile(join(folder, 'grades.xlsx'));
 }

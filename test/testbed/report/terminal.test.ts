@@ -1,4 +1,5 @@
 import * as fc from 'fast-check';
+import stringWidth from 'string-width';
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import {
   Board,
@@ -263,13 +264,44 @@ describe('picture', () => {
     const board = new Board(names(2));
     board.note(0, rumor('n\u001b[2J', 1, 'a\nb\tc\u0007d\u202e\u200be漢\u0301😀'), 0);
     const row = lines(drawBoard(board, SCENE, 10, SIZE))[5] ?? '';
-    expect(row).toContain('n·[2J:1 a·b·c·d··e···');
+    expect(row).toContain('n·[2J:1 a·b·c·d··e漢\u0301😀');
+  });
+
+  it('aligns the marks under CJK and emoji node names', () => {
+    const board = new Board(['東京', '😀', 'bob']);
+    board.note(0, rumor('東京', 1, '你好，世界'), 0);
+    const [header = '', row = ''] = lines(drawBoard(board, SCENE, 10, SIZE)).slice(4);
+    const columnOf = (line: string, text: string): number => stringWidth(line.slice(0, line.indexOf(text)));
+    expect(row).toContain('東京:1 你好，世界');
+    expect(columnOf(row, '◆')).toBe(columnOf(header, '東京'));
+    expect(columnOf(row, '·')).toBe(columnOf(header, '😀'));
+    expect(columnOf(row, '1/3') + '1/3'.length).toBe(columnOf(header, 'reach') + 'reach'.length);
+  });
+
+  it('keeps lines with wide characters within the screen', () => {
+    const board = new Board(['東京', '大阪']);
+    board.note(0, rumor('東京', 1, '😀'.repeat(50)), 0);
+    const captions = { ...SCENE, title: '網'.repeat(50), footer: ['語'.repeat(50)] };
+    for (const columns of [7, 40, 41])
+      for (const line of lines(drawBoard(board, captions, 10, { columns, rows: 24 })))
+        expect(stringWidth(line)).toBeLessThanOrEqual(columns);
   });
 });
 
 describe('text in columns', () => {
   it('is filled up or ends with an ellipsis', () => {
     expect([fit('abc', 5), fit('abcdef', 5), fit('abc', 3), fit('abc', 0)]).toEqual(['abc  ', 'abcd…', 'abc', '']);
+  });
+
+  it('counts CJK characters and emoji as two columns and never splits them', () => {
+    expect([fit('東京', 5), fit('東京都', 5), fit('東京都', 4), fit('👩‍🔬👩‍🔬👩‍🔬', 5), fit('e\u0301', 2)]).toEqual([
+      '東京 ',
+      '東京…',
+      '東… ',
+      '👩‍🔬👩‍🔬…',
+      'e\u0301 ',
+    ]);
+    expect(wrap('東京 大阪 京都', 9)).toEqual(['東京 大阪', '京都']);
   });
 
   it('is wrapped between words', () => {

@@ -18,7 +18,8 @@ import { YamlFileError } from '../../../testbed/scenario/yaml/yaml-file.js';
 import { toAttachedMessage } from '../../../testbed/server/network-messages.js';
 import { type CredentialFlags, parseMs, readCredentials } from '../../commander-command.js';
 import { ExplainedError, type Io, UsageError } from '../../io.js';
-import { formatDecimal, formatTable, printList } from '../../output/format-values.js';
+import { formatDecimal, printList } from '../../output/format-values.js';
+import { formatTable } from '../../output/table.js';
 import { parseScenario, readAttachedNodes, readNetworkText } from '../read-network-file.js';
 
 /** The options of all commands for a served network. */
@@ -310,7 +311,7 @@ export async function list({ networks, flags, io }: Context): Promise<void> {
     String(each.seed),
   ]);
   const hint = 'no networks yet; create one with peerster network create --topology ring --nodes 10';
-  printList(['NAME', 'ENGINE', 'NODES', 'LINKS', 'TIME', 'FAULTS', 'SEED'], rows, hint, io);
+  await printList(['NAME', 'ENGINE', 'NODES', 'LINKS', 'TIME', 'FAULTS', 'SEED'], rows, hint, io);
 }
 
 /** `speed`: in times real time; 0 where time stands still between calls. */
@@ -347,7 +348,7 @@ async function listNodes({ networks, network, flags, io }: Context): Promise<und
     gossipAddress || '-',
     uiAddress || '-',
   ]);
-  printList(
+  await printList(
     ['NAME', 'STATE', 'LINKS', 'GOSSIPS AT', 'UIPORT'],
     rows,
     'no nodes yet; add some with peerster call AddNodes',

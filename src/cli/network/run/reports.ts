@@ -47,7 +47,8 @@ import { courseOfAll } from '../../../testbed/scenario/programs/external-program
 import type { Scenario } from '../../../testbed/scenario/scenario.js';
 import { notesOf } from '../../../testbed/scenario/spreading.js';
 import { type Io, writeOutput } from '../../io.js';
-import { formatColumns, formatCurve, formatDecimal, formatWhole } from '../../output/format-values.js';
+import { formatCurve, formatDecimal, formatWhole } from '../../output/format-values.js';
+import { formatColumns } from '../../output/table.js';
 import type { RunFlags } from '../read-network-file.js';
 
 type AllRules = readonly [RuleRuns, ...RuleRuns[]];

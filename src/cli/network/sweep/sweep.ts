@@ -47,7 +47,8 @@ import { notesOf } from '../../../testbed/scenario/spreading.js';
 import { formatChange } from '../../../testbed/scenario/yaml/changes/parse-changed-file.js';
 import { findRunningProgram } from '../../../testbed/supervisor/built-program.js';
 import { ExplainedError, type Io, UsageError, withUsageErrors } from '../../io.js';
-import { formatColumns, formatMinutes, ProgressLine } from '../../output/format-values.js';
+import { formatMinutes, ProgressLine } from '../../output/format-values.js';
+import { formatColumns } from '../../output/table.js';
 import {
   checkVariant,
   formatRunCommand,

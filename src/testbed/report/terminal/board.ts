@@ -1,5 +1,6 @@
 // Draws who holds which rumor, as rows of a terminal: first as lines of text with styles, which know nothing of escape codes.
 import { formatSeconds } from '../../checker/format.js';
+import { alignLeft, displayWidth, truncate } from './width.js';
 
 /** A rumor and the nodes that hold it. Times are ms since the board began. */
 export interface RumorRow {
@@ -129,7 +130,7 @@ const FRESH = 700;
 
 /** Lays out the widest node columns that leave room for the label. */
 function layOutColumns(names: readonly string[], width: number): Columns {
-  const widest = Math.max(...names.map((name) => name.length));
+  const widest = Math.max(...names.map((name) => displayWidth(withoutControls(name))));
   const room = Math.max(1, width - REST - LEAST_LABEL);
   const perNode = [Math.max(3, widest), 1].find((each) => each * names.length <= room) ?? 0;
   const nodes = perNode === 0 ? room : perNode * names.length;
@@ -141,7 +142,7 @@ function namesLine(board: Board, sides: readonly number[] | undefined, columns: 
   const rest = span(`${'reach'.padStart(8)}${'to all'.padStart(9)}`, 'dim');
   if (columns.perNode <= 1) return [label, span(fit(`${board.names.length} nodes`, columns.nodes), 'dim'), rest];
   // Names without a gap between them alternate in style.
-  const touch = board.names.filter((name) => name.length >= columns.perNode).length > 1;
+  const touch = board.names.filter((name) => displayWidth(withoutControls(name)) >= columns.perNode).length > 1;
   const names = board.names.flatMap((name, node) =>
     cell(name, touch && node % 2 === 1 ? 'dim' : 'bold', node, sides, columns),
   );
@@ -180,7 +181,7 @@ function cell(
   sides: readonly number[] | undefined,
   columns: Columns,
 ): Span[] {
-  const gap = columns.perNode - mark.length;
+  const gap = columns.perNode - displayWidth(withoutControls(mark));
   if (gap <= 0) return [span(fit(mark, columns.perNode), style)];
   const next = sides?.[node + 1];
   const isCut = next !== undefined && sides?.[node] !== next;
@@ -226,36 +227,39 @@ export function plainText(line: Line): string {
   return line.map(({ text }) => text).join('');
 }
 
-/** The line cut off after `columns` characters. Everything drawn here is one column a character. */
+/** Truncates a line to `columns` terminal columns. */
 function clip(line: Line, columns: number): Line {
   const kept: Span[] = [];
   let room = columns;
   for (const { text, style } of line) {
     if (room <= 0) break;
-    const characters = Array.from(text);
-    kept.push({ text: characters.slice(0, room).join(''), style });
-    room -= characters.length;
+    kept.push({ text: truncate(text, room), style });
+    room -= displayWidth(text);
   }
   return kept;
 }
 
-/** Characters that are not one column wide, or that would move the cursor. */
-const UNEVEN =
-  /[\p{C}\p{M}\p{Zl}\p{Zp}\p{Extended_Pictographic}\p{Script=Han}\p{Script=Hangul}\p{Script=Hiragana}\p{Script=Katakana}\u3000-\u303f\uff00-\uffef]/gu;
+/** Characters that move the cursor or are invisible, except the zero-width joiner, which emoji sequences need. */
+const CONTROL_CHARACTERS = /(?!\u200d)[\p{C}\p{Zl}\p{Zp}]/gu;
 
-/** `text` in exactly `columns` characters, one column each; an ellipsis where something is missing. */
-export function fit(text: string, columns: number): string {
-  const characters = Array.from(text.replace(UNEVEN, '·'));
-  if (characters.length <= columns) return characters.join('') + ' '.repeat(columns - characters.length);
-  return columns <= 0 ? '' : `${characters.slice(0, columns - 1).join('')}…`;
+function withoutControls(text: string): string {
+  return text.replace(CONTROL_CHARACTERS, '·');
 }
 
-/** Words of `text` in lines of at most `columns` characters. */
+/** Pads or truncates the text to exactly `columns` terminal columns. Truncated text ends with an ellipsis. */
+export function fit(text: string, columns: number): string {
+  if (columns <= 0) return '';
+  const safe = withoutControls(text);
+  return alignLeft(truncate(safe, columns) === safe ? safe : `${truncate(safe, columns - 1)}…`, columns);
+}
+
+/** Words of `text` in lines of at most `columns` terminal columns. */
 export function wrap(text: string, columns: number): string[] {
   const lines: string[] = [];
   for (const word of text.split(' ')) {
     const last = lines.at(-1);
-    if (last !== undefined && last.length + 1 + word.length <= columns) lines[lines.length - 1] = `${last} ${word}`;
+    if (last !== undefined && displayWidth(last) + 1 + displayWidth(word) <= columns)
+      lines[lines.length - 1] = `${last} ${word}`;
     else lines.push(word);
   }
   return lines;

@@ -1,6 +1,7 @@
 import { escapeMarkup } from '../format.js';
 import type { Frame, ScreenSize, Style } from './board.js';
 import type { Screen } from './display.js';
+import { displayWidth } from './width.js';
 
 /** A frame and when it was shown, ms since the beginning. */
 export interface TimedFrame {
@@ -50,8 +51,9 @@ function placedTexts(frame: Frame): PlacedText[] {
     let column = 0;
     for (const { text, style } of line) {
       const visible = text.trim();
-      if (visible !== '') found.push({ row, column: column + text.indexOf(visible), text: visible, style });
-      column += Array.from(text).length;
+      if (visible !== '')
+        found.push({ row, column: column + displayWidth(text.slice(0, text.indexOf(visible))), text: visible, style });
+      column += displayWidth(text);
     }
   }
   return found;
@@ -129,7 +131,7 @@ function textGroup(members: readonly TimedText[], end: number, index: number): {
 }
 
 function textElement({ row, column, text, style }: TimedText): string {
-  const length = Array.from(text).length * COLUMN;
+  const length = displayWidth(text) * COLUMN;
   const [x, y] = [MARGIN + column * COLUMN, MARGIN + row * ROW + FONT];
   return `<text x="${x.toFixed(1)}" y="${y}" textLength="${length.toFixed(1)}" class="${style}">${escapeMarkup(text)}</text>`;
 }

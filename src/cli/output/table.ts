@@ -1,0 +1,33 @@
+// Text tables for the terminal. They are separate from format-values.ts because `peerster node` loads that module and
+// must not pay for loading string-width.
+
+import { shownName } from '../../core/protocol/names.js';
+import { printable } from '../../node/logging/line-formatter.js';
+import { alignLeft, alignRight, displayWidth } from '../../testbed/report/terminal/width.js';
+
+/** A text table: columns under their headings. What a cell hides is shown: names come from strangers. Only texts stay as they were written, but for control characters. */
+export function formatTable(headings: readonly string[], rows: readonly (readonly string[])[]): string {
+  const cells = [headings, ...rows].map((row) =>
+    row.map((cell, column) => (headings[column] === 'TEXT' ? printable : shownName)(cell)),
+  );
+  const widths = headings.map((_, column) => Math.max(...cells.map((row) => displayWidth(row[column] ?? ''))));
+  const lines = cells.map((row) => row.map((cell, column) => alignLeft(cell, widths[column] ?? 0)).join('  '));
+  return lines.map((line) => `${line.trimEnd()}\n`).join('');
+}
+
+/** Lines of a table of numbers: the first `names` columns begin at the left, the others end at the right. */
+export function formatColumns(rows: readonly (readonly string[])[], names = 1): string[] {
+  const widths = (rows[0] as readonly string[]).map((_, column) =>
+    Math.max(...rows.map((row) => displayWidth(row[column] as string))),
+  );
+  return rows.map((row) =>
+    row
+      .map(
+        (cell, column) =>
+          (column === 0 ? '' : '   ') +
+          (column < names ? alignLeft(cell, widths[column] as number) : alignRight(cell, widths[column] as number)),
+      )
+      .join('')
+      .trimEnd(),
+  );
+}

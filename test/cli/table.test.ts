@@ -1,0 +1,21 @@
+import { describe, expect, test } from 'vitest';
+import { formatColumns, formatTable } from '../../src/cli/output/table.js';
+
+describe('terminal tables', () => {
+  test('formatTable aligns CJK names and emoji', () => {
+    const rows = [
+      ['東京大学', '1'],
+      ['😀', '2'],
+      ['bob', '3'],
+    ];
+    expect(formatTable(['NAME', 'ID'], rows)).toBe('NAME      ID\n東京大学  1\n😀        2\nbob       3\n');
+  });
+
+  test('formatColumns aligns wide characters on the left and on the right', () => {
+    const rows = [
+      ['規則', '速い'],
+      ['e\u0301', '1'],
+    ];
+    expect(formatColumns(rows)).toEqual(['規則   速い', 'e\u0301         1']);
+  });
+});
