@@ -229,7 +229,7 @@ test('no message of a server names a method to somebody who typed a command', ()
       .map(({ name }) => name)
       .join('|')})\\b`,
   );
-  const folders = ['experiment', 'node', 'network'].map((name) => join(ROOT, 'src', name));
+  const folders = ['api', 'node', 'testbed'].map((name) => join(ROOT, 'src', name));
   const files = folders.flatMap((folder) =>
     readdirSync(folder, { recursive: true, encoding: 'utf8' }).map((file) => join(folder, file)),
   );
