@@ -1,0 +1,68 @@
+// Fails if the package is not one that others can install and import: packs it as it would be published, and asks publint and attw
+// ("are the types wrong?"), and whether everything that belongs into it is there and nothing else.
+//
+//   node scripts/release/check-package.mjs     needs a build
+import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { checkPackage, createPackageFromTarballData } from '@arethetypeswrong/core';
+import { publint } from 'publint';
+import { formatMessage } from 'publint/utils';
+import { packNpm } from './packages/npm.mjs';
+
+/** What others need. */
+const NEEDED = [
+  'dist/peerster.cjs',
+  'dist/index.js',
+  'dist/client.js',
+  'dist/testing.js',
+  'dist/vitest.js',
+  'dist/types/src/index.d.ts',
+  'dist/types/clients/typescript/src/index.d.ts',
+  'dist/types/clients/typescript/src/testing/index.d.ts',
+  'dist/types/clients/typescript/src/testing/vitest.d.ts',
+  'proto/peerster/v1/node.proto',
+  'clients/python/src/gossipnode/__init__.py',
+  'clients/go/gossipnode/run.go',
+  'LICENSE',
+  'README.md',
+];
+/** What is nobody's business but ours. */
+const PRIVATE_PATHS =
+  /^(src|test|clients\/(?!python\/src\/gossipnode|go\/gossipnode)|scripts|node_modules|\.cache)\/|__pycache__|\.tar|\.tgz$/;
+/** The package has modules only (`"type": "module"`), for programs of Node 20: older ways to find one are not served. */
+const CHECKED_RESOLUTIONS = new Set(['node16-esm', 'bundler']);
+
+const folder = mkdtempSync(join(tmpdir(), 'peerster-package-'));
+try {
+  const { path, paths } = await packNpm(folder);
+  const tarball = readFileSync(path);
+  const complaints = [...contentProblems(paths), ...(await publintProblems(tarball)), ...(await attwProblems(tarball))];
+  for (const complaint of complaints) console.error(complaint);
+  process.exitCode = complaints.length > 0 ? 1 : 0;
+} finally {
+  rmSync(folder, { recursive: true });
+}
+
+function contentProblems(paths) {
+  const missing = NEEDED.filter((path) => !paths.includes(path)).map((path) => `npm pack leaves out ${path}`);
+  return [...missing, ...paths.filter((path) => PRIVATE_PATHS.test(path)).map((path) => `npm pack takes in ${path}`)];
+}
+
+async function publintProblems(tarball) {
+  const { messages, pkg } = await publint({ strict: true, pack: { tarball: arrayBufferOf(tarball) } });
+  return messages.map((message) => `publint: ${formatMessage(message, pkg, { color: false })}`);
+}
+
+async function attwProblems(tarball) {
+  const { problems = [], types } = await checkPackage(createPackageFromTarballData(tarball));
+  if (types === false) return ['attw: there are no types'];
+  const ours = problems.filter(
+    ({ resolutionKind }) => resolutionKind === undefined || CHECKED_RESOLUTIONS.has(resolutionKind),
+  );
+  return ours.map(({ kind, ...where }) => `attw: ${kind} ${JSON.stringify(where)}`);
+}
+
+function arrayBufferOf(bytes) {
+  return bytes.buffer.slice(bytes.byteOffset, bytes.byteOffset + bytes.length);
+}

@@ -1,0 +1,56 @@
+// Makes the packages of a release, of what is here now, and uses each as somebody does who has nothing else. All have the version of package.json.
+//
+//   node scripts/release/main.mjs      needs a build; CONTRIBUTING.md says how to publish what is in release/ then
+import { mkdirSync, mkdtempSync, readFileSync, rmSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join, resolve } from 'node:path';
+import { conclude } from '../check/outcomes.mjs';
+import { check, must } from '../check/run.mjs';
+import { goIsMissing } from '../clients/go.mjs';
+import { makeEnvironment, pythonIsMissing } from '../clients/python.mjs';
+import { packGo, tryGoRelease } from './packages/go.mjs';
+import { packNpm, tryNpm } from './packages/npm.mjs';
+import { packPython, tryPython } from './packages/python.mjs';
+
+const { version } = JSON.parse(readFileSync('package.json', 'utf8'));
+const folder = resolve('release');
+const modules = join(folder, 'go');
+
+const missing = pythonIsMissing() ?? goIsMissing();
+if (missing === undefined) await release();
+else {
+  console.error(`A release has packages for Python and Go, too: ${missing}.`);
+  process.exitCode = 1;
+}
+
+async function release() {
+  rmSync(folder, { recursive: true, force: true });
+  mkdirSync(folder);
+  const [npm, wheel] = await Promise.all([
+    packNpm(folder),
+    makeEnvironment().then((bin) => packPython(folder, bin)),
+    packGo(modules, version),
+  ]);
+  console.log(`The packages of ${version} are in release/.`);
+  process.exitCode = (await conclude(await tryAll(npm.path, wheel))).status;
+}
+
+/** Clients find the program as the command that npm has installed. */
+async function tryAll(tarball, wheel) {
+  const prefix = mkdtempSync(join(tmpdir(), 'peerster-command-'));
+  const env = { PATH: `${join(prefix, 'bin')}:${process.env.PATH}` };
+  try {
+    await must('npm', ['install', '--global', '--prefix', prefix, '--no-audit', '--no-fund', tarball]);
+    const hasVersion = check(
+      'the command says its version',
+      'sh',
+      ['-c', `peerster --version | grep -q '^${version} '`],
+      { env },
+    );
+    return (
+      await Promise.all([hasVersion, tryNpm(tarball, env), tryPython(wheel, env), tryGoRelease(modules, version, env)])
+    ).flat();
+  } finally {
+    rmSync(prefix, { recursive: true, force: true });
+  }
+}

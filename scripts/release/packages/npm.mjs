@@ -1,0 +1,26 @@
+// The npm package: the program, the library and the TypeScript client.
+import { join } from 'node:path';
+import { run } from '../../check/run.mjs';
+import { exampleOf, tryInEmptyFolder } from './new-user.mjs';
+
+/** Packs what is built. Resolves to the path of the tarball and the paths in it. */
+export async function packNpm(folder) {
+  const { status, out, said } = await run('npm', ['pack', '--ignore-scripts', '--json', '--pack-destination', folder]);
+  if (status !== 0) throw new Error(`npm pack failed: ${said}`);
+  const [{ filename, files }] = JSON.parse(out);
+  return { path: join(folder, filename), paths: files.map(({ path }) => path) };
+}
+
+/** Installs the tarball in an empty folder, and runs the example of the client's README. Resolves to outcomes. */
+export function tryNpm(tarball, env) {
+  const commands = `
+    npm init -y
+    npm pkg set type=module
+    npm install --no-audit --no-fund '${tarball}'
+    node example.js`;
+  const files = { 'example.js': exampleOf('clients/typescript/README.md', 'ts') };
+  return tryInEmptyFolder('npm: the package in an empty folder, and the example of its README', commands, {
+    files,
+    env,
+  });
+}
