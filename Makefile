@@ -15,7 +15,7 @@ run: run-packages dist/peerster.cjs ## Ten real nodes gossip in a ring, to be wa
 	@node dist/peerster.cjs network up $(ARGS)
 
 .PHONY: build
-build: run-packages dist/peerster.cjs ## The program, one file: dist/peerster.cjs
+build: run-packages dist/peerster.cjs ## Build the program (dist/peerster.cjs) and the library
 
 .PHONY: playground
 playground: run-packages ## The web page with emulated networks in it, one HTML file that needs no server: dist/playground.html
@@ -180,5 +180,5 @@ need-node:
 	@node -e 'var v = process.versions.node; if (parseInt(v, 10) < 20) { console.error("Peerster needs Node.js 20 or newer; this is " + v + "."); process.exit(1) }'
 	@command -v npm >/dev/null 2>&1 || { echo "Peerster needs npm to install its packages, and there is no 'npm' on the PATH." >&2; exit 1; }
 
-dist/peerster.cjs: $(SOURCES) scripts/build/main.mjs scripts/build/code-cache.mjs package.json package-lock.json | run-packages
+dist/peerster.cjs: $(SOURCES) $(wildcard scripts/build/*) package.json package-lock.json | run-packages
 	@node scripts/build/main.mjs

@@ -1,20 +1,34 @@
-// node scripts/build/code-cache.mjs OUT < PROGRAM: writes what V8 compiled of the program while it did what harnesses do a hundred times: start
-// a node, hand it a message, stop it. A process of its own, because a program that fails must not take the build with it.
-import { closeSync, openSync, readFileSync, writeFileSync } from 'node:fs';
-import { createRequire } from 'node:module';
-import { Script } from 'node:vm';
+// Writes the V8 code cache of a program bundle after a typical workload: start a node, send it a message, and stop it.
+// The build runs this script in a child process so that a failing program cannot crash the build.
+//
+//   node scripts/build/code-cache.mjs BUNDLE
+import { closeSync, openSync, renameSync, writeFileSync } from 'node:fs';
+import { fileURLToPath } from 'node:url';
+import { buildSync } from 'esbuild';
 import { freePorts } from '../lib/free-ports.mjs';
 
 await main(process.argv[2]);
 
-async function main(path) {
-  // The source of a function of require, module and exports, compiled exactly as src/cli/launch/program.ts does.
-  const script = new Script(readFileSync(0, 'utf8'), { filename: 'peerster' });
-  const module = { exports: {} };
-  script.runInThisContext()(createRequire(import.meta.url), module, module.exports);
-  await warmUp(module.exports.main);
-  writeFileSync(path, script.createCachedData());
+/** @param {string} bundlePath */
+async function main(bundlePath) {
+  const { codeCachePath, loadBundle } = await importLoader();
+  const bundle = loadBundle(bundlePath);
+  await warmUp(bundle.main);
+  const path = codeCachePath(bundlePath);
+  writeFileSync(`${path}.${process.pid}`, bundle.createCodeCache());
+  renameSync(`${path}.${process.pid}`, path);
   process.exit(0);
+}
+
+/**
+ * Imports the launcher's loader, because a code cache is valid only for exactly the same script.
+ *
+ * @returns {Promise<typeof import('../../src/cli/launch/bundle.js')>}
+ */
+function importLoader() {
+  const entry = fileURLToPath(new URL('../../src/cli/launch/bundle.ts', import.meta.url));
+  const { outputFiles } = buildSync({ entryPoints: [entry], format: 'esm', write: false });
+  return import(`data:text/javascript,${encodeURIComponent(outputFiles[0].text)}`);
 }
 
 async function warmUp(main) {

@@ -1,8 +1,6 @@
-import { copyFileSync } from 'node:fs';
-import { join } from 'node:path';
 import { afterEach, describe, expect, test } from 'vitest';
 import { connect } from '../../clients/typescript/src/connect.js';
-import { PROGRAM } from '../support/build.js';
+import { copyProgram } from '../support/build.js';
 import { runCommand } from '../support/run-command.js';
 import { newFolder } from '../support/test-folder.js';
 import { TestProcesses } from './test-processes.js';
@@ -26,9 +24,8 @@ describe('a node as a process', () => {
     expect(settings).not.toEqual([]);
   });
 
-  test('works from its one file alone, wherever that is, with its flags from the environment', async () => {
-    const copy = join(newFolder(), 'program.cjs');
-    copyFileSync(PROGRAM, copy);
+  test('runs from a copy without source maps or a code cache, with flags from the environment', async () => {
+    const copy = copyProgram(newFolder(), /\.(map|cache)$/);
     const env = {
       PEERSTER_UIPORT: '0',
       PEERSTER_GOSSIPADDR: '127.0.0.1:0',

@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { afterEach, beforeEach, expect, test } from 'vitest';
 import { Random } from '../../src/core/protocol/random.js';
 import { ROOT } from '../architecture/sources.js';
-import { PROGRAM } from '../support/build.js';
+import { copyProgram, PROGRAM } from '../support/build.js';
 import { runCommand } from '../support/run-command.js';
 import { folderForEachTest } from '../support/test-folder.js';
 import { TestProcesses } from './test-processes.js';
@@ -74,7 +74,7 @@ test('a worker that the system kills takes at most its own run with it', async (
 });
 
 test('a folder records by which build it was begun, and refuses another one: it may play the same runs in another way', async () => {
-  const other = join(folder, 'peerster.cjs');
+  const other = copyProgram(folder);
   writeFileSync(other, `${readFileSync(PROGRAM, 'utf8')}\n// changed`);
   const flags = [...sweep, '--runs', '1', '--jobs', '1', '--to', join(folder, 'results')];
   expect(await programs.run(process.execPath, [other, ...flags]).exited).toBe(0);

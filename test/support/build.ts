@@ -1,4 +1,6 @@
 import { spawnSync } from 'node:child_process';
+import { copyFileSync, readdirSync } from 'node:fs';
+import { join } from 'node:path';
 import { ROOT } from '../architecture/sources.js';
 
 /** Vitest's global set-up for tests of the built program: builds it once before them. With PEERSTER_BUILT it has just been built, and others read it. */
@@ -10,3 +12,11 @@ export default function setup(): void {
 
 /** The program that the tests start. */
 export const PROGRAM = `${ROOT}dist/peerster.cjs`;
+
+/** Copies the files of the built program, except those that match `omit`, and returns the path of the new launcher. */
+export function copyProgram(directory: string, omit?: RegExp): string {
+  for (const file of readdirSync(`${ROOT}dist`)) {
+    if (file.startsWith('peerster') && !omit?.test(file)) copyFileSync(`${ROOT}dist/${file}`, join(directory, file));
+  }
+  return join(directory, 'peerster.cjs');
+}

@@ -1,9 +1,18 @@
+// Entry point of the built program, dist/peerster.cjs. See docs/decisions/start-up.md.
 import { writeSync } from 'node:fs';
+import { join } from 'node:path';
 import { tryFastPath } from '../help.js';
 import { systemIo } from '../io.js';
-import { loadProgram } from './program.js';
+import { loadBundle } from './bundle.js';
+import { installStackTraceMapping } from './stack-traces.js';
 
-// For an uncaught error Node would print its source line, and the program is one line of a megabyte.
+/** File name of the program bundle, defined by scripts/build/program.mjs. */
+declare const PEERSTER_BUNDLE: string;
+
+const bundlePath = join(__dirname, PEERSTER_BUNDLE);
+installStackTraceMapping(__filename, bundlePath);
+
+// Node's default handler would print a long line of generated code above the stack trace.
 process.on('uncaughtException', (error) => {
   writeSync(2, `peerster: ${error.stack ?? String(error)}\n`);
   process.exit(1);
@@ -19,7 +28,7 @@ if (status !== undefined) process.exitCode = status;
 else if (isSupervisor(argv)) void supervise();
 // Ends the process even with connections left open.
 else
-  void loadProgram()
+  void loadBundle(bundlePath)
     .main(argv, io)
     .then((exitStatus) => io.written(() => process.exit(exitStatus)));
 

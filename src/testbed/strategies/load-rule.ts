@@ -4,11 +4,12 @@ import type * as inspector from 'node:inspector';
 import { createRequire } from 'node:module';
 import { compileFunction } from 'node:vm';
 import type * as threads from 'node:worker_threads';
-import { isMainThread, Worker } from 'node:worker_threads';
+import { isMainThread } from 'node:worker_threads';
 import type { CreateRule, RuleParameters } from '../../core/dissemination/spreading-rule.js';
 import { checkRule, userRuleFactory } from '../../core/dissemination/user-rule.js';
 import { invalidRequest, PeersterError } from '../../core/protocol/errors.js';
 import { suggestSpelling } from '../../core/protocol/spelling.js';
+import { InlineWorker } from '../inline-worker.js';
 import { parseRuleReference } from '../scenario/rule-reference.js';
 import type { NamedSpreadingRule } from '../scenario/scenario-node.js';
 import { type CompiledModule, compileModule, displayPath, formatRuleError, placeOf } from './compile.js';
@@ -179,9 +180,7 @@ function watchModule(path: string, compiled: CompiledModule): void {
   if (!isMainThread) return;
   if (watched.size === 0) {
     (process as EventEmitter).once(STUCK, endProcess);
-    // The text of the function is all that gets to the thread: this program is one file, which the thread would have to read again.
-    const workerData = { calls, limit: LONGEST_CALL, event: STUCK };
-    new Worker(`(${watchCalls.toString()})(require)`, { eval: true, workerData }).unref();
+    new InlineWorker(watchCalls, { calls, limit: LONGEST_CALL, event: STUCK }).unref();
   }
   watched.set(path, compiled);
 }

@@ -2,18 +2,16 @@
 // for the program.
 import type * as fileSystem from 'node:fs';
 import type * as threads from 'node:worker_threads';
-import { Worker } from 'node:worker_threads';
+import { InlineWorker } from '../../inline-worker.js';
 
 /** Ends the wait for a program that does not end its turn. */
 export class TurnWatchdog {
   private readonly shared = new Int32Array(new SharedArrayBuffer(4 * Object.keys(SHARED).length));
-  private readonly thread: Worker;
+  private readonly thread: InlineWorker;
 
   /** `folder`: has the pipes of each program, `NUMBER.in` and `NUMBER.out`. */
   constructor(folder: string) {
-    // The text of the class is all that gets to the thread: this program is one file, which the thread would have to read again.
-    const code = `new (${TurnWatcher.toString()})(require)`;
-    this.thread = new Worker(code, { eval: true, workerData: { shared: this.shared, folder } });
+    this.thread = new InlineWorker(TurnWatcher, { shared: this.shared, folder });
     this.thread.unref();
   }
 

@@ -1,0 +1,101 @@
+// Builds the program. See docs/decisions/start-up.md.
+//
+//   peerster.cjs                     launcher
+//   peerster-HASH.cjs                bundle
+//   *.cjs.map                        source maps
+//   peerster-HASH.cjs.VERSION.cache  V8 code cache for one Node.js version
+import { spawnSync } from 'node:child_process';
+import { createHash } from 'node:crypto';
+import { readdirSync, renameSync, rmSync, writeFileSync } from 'node:fs';
+import { basename, join } from 'node:path';
+import { fileURLToPath } from 'node:url';
+import { build } from 'esbuild';
+import { toIndexMap } from './source-map.mjs';
+
+const CODE_CACHE_TIMEOUT_MS = 20_000;
+
+/**
+ * @param {string} dist Output directory.
+ * @param {import('esbuild').BuildOptions} options Options shared with the library build.
+ * @returns {Promise<import('esbuild').Metafile[]>}
+ */
+export async function buildProgram(dist, options) {
+  const bundle = await compile('src/cli/main.ts', dist, {
+    ...options,
+    external: ['esbuild'],
+    // A vm.Script cannot use import(), so external packages are loaded with require().
+    supported: { 'dynamic-import': false },
+  });
+  // The hash ties the code cache and the source map to this bundle. V8 itself compares only the length of the source.
+  // It also makes the launcher's content identify the whole program, which reports, sweeps and grades rely on.
+  const bundleName = `peerster-${createHash('sha256').update(bundle.code).digest('hex').slice(0, 12)}.cjs`;
+  const launcher = await compile('src/cli/launch/launcher.ts', dist, {
+    ...options,
+    banner: { js: '#!/usr/bin/env node' },
+    define: { ...options.define, PEERSTER_BUNDLE: JSON.stringify(bundleName) },
+  });
+  writeOutput(join(dist, bundleName), bundle);
+  writeCodeCache(join(dist, bundleName));
+  // The launcher is replaced last, so a process that starts during the build finds a complete program.
+  writeOutput(join(dist, 'peerster.cjs'), launcher, 0o755);
+  for (const file of readdirSync(dist)) {
+    if (file.startsWith('peerster-') && !file.startsWith(bundleName)) rmSync(join(dist, file), { force: true });
+  }
+  return [bundle.metafile, launcher.metafile];
+}
+
+/**
+ * @param {string} entry
+ * @param {string} dist
+ * @param {import('esbuild').BuildOptions} options
+ */
+async function compile(entry, dist, options) {
+  const { outputFiles, metafile } = await build({
+    ...options,
+    entryPoints: [entry],
+    outdir: dist,
+    format: 'cjs',
+    // Identifiers are kept because stack traces show them.
+    minifyWhitespace: true,
+    lineLimit: 500,
+    legalComments: 'none',
+    sourcemap: 'external',
+    sourcesContent: false,
+    metafile: true,
+    write: false,
+  });
+  const [map, code] = outputFiles.map(({ text }) => text);
+  return { code, map, metafile };
+}
+
+/**
+ * @param {string} path
+ * @param {{ code: string, map: string }} output
+ * @param {number} [mode]
+ */
+function writeOutput(path, { code, map }, mode) {
+  writeAtomically(`${path}.map`, toIndexMap(map));
+  writeAtomically(path, `${code}//# sourceMappingURL=${basename(path)}.map\n`, mode);
+}
+
+/**
+ * @param {string} path
+ * @param {string} text
+ * @param {number} [mode]
+ */
+function writeAtomically(path, text, mode) {
+  writeFileSync(`${path}.${process.pid}`, text, { mode });
+  renameSync(`${path}.${process.pid}`, path);
+}
+
+/** @param {string} bundlePath */
+function writeCodeCache(bundlePath) {
+  const script = fileURLToPath(new URL('code-cache.mjs', import.meta.url));
+  const { status, signal, stderr } = spawnSync(process.execPath, [script, bundlePath], {
+    encoding: 'utf8',
+    timeout: CODE_CACHE_TIMEOUT_MS,
+  });
+  if (status === 0) return;
+  const reason = signal === 'SIGTERM' ? 'The trial run timed out. Build again later.' : stderr.slice(-2_000);
+  console.warn(`build: failed to create the code cache, so the program will start slowly.\n${reason}`);
+}

@@ -1,0 +1,41 @@
+// Loads the program bundle with its V8 code cache. See docs/decisions/start-up.md.
+import { readFileSync } from 'node:fs';
+import { createRequire } from 'node:module';
+import { Script } from 'node:vm';
+import type { main } from '../main.js';
+
+export interface LoadedBundle {
+  readonly main: typeof main;
+  /** Serializes the code that V8 has compiled so far. */
+  createCodeCache(): Buffer;
+}
+
+/**
+ * Returns the path of a bundle's code cache. The name includes the Node.js version because V8 crashes on a cache from
+ * another Node.js version that has the same V8 version.
+ */
+export function codeCachePath(bundlePath: string): string {
+  return `${bundlePath}.${process.version}.cache`;
+}
+
+/** Evaluates the bundle as a CommonJS module. Without a matching code cache, the bundle only loads more slowly. */
+export function loadBundle(path: string): LoadedBundle {
+  const cachedData = readCodeCache(path);
+  // The wrapper has its own line so that positions in stack traces match the file.
+  const script = new Script(`(function (require, module, exports) {\n${readFileSync(path, 'utf8')}\n})`, {
+    filename: path,
+    lineOffset: -1,
+    ...(cachedData !== undefined && { cachedData }),
+  });
+  const bundle = { exports: {} as { main: typeof main } };
+  script.runInThisContext()(createRequire(path), bundle, bundle.exports);
+  return { main: bundle.exports.main, createCodeCache: () => script.createCachedData() };
+}
+
+function readCodeCache(bundlePath: string): Buffer | undefined {
+  try {
+    return readFileSync(codeCachePath(bundlePath));
+  } catch {
+    return undefined;
+  }
+}

@@ -1,0 +1,105 @@
+// Rewrites positions in `error.stack` from the built files to the sources, for example `src/core/node.ts:123:5`.
+//
+// Node's --enable-source-maps parses a whole source map when it loads a file, which takes several times as long as
+// starting a node. This module reads a map when a stack is first accessed, and decodes only the sections that the stack
+// refers to. See docs/decisions/start-up.md.
+import { errorMonitor } from 'node:events';
+import { readFileSync } from 'node:fs';
+import { SourceMap, type SourceMapPayload } from 'node:module';
+import type { Worker } from 'node:worker_threads';
+import type { InlineWorker } from '../../testbed/inline-worker.js';
+
+/** Section of an index source map (ECMA-426), as written by scripts/build/source-map.mjs. */
+interface Section {
+  readonly offset: { readonly line: number };
+  readonly map: SourceMapPayload;
+  decoded?: SourceMap;
+}
+
+/** Sections of each source map that has been read, by the path of the built file. */
+const sectionsByFile = new Map<string, readonly Section[]>();
+
+/** Maps the stack frames in the launcher and the bundle. The source map of each file is at its path plus `.map`. */
+export function installStackTraceMapping(launcherPath: string, bundlePath: string): void {
+  // Node's own formatter adds error codes to the first line. Early releases of Node.js 20 do not expose it.
+  // oxlint-disable-next-line typescript/unbound-method -- the formatter does not use `this`
+  const format = Error.prepareStackTrace ?? formatStack;
+  Error.prepareStackTrace = (error, frames) => {
+    const stack: unknown = format(error, frames);
+    return typeof stack === 'string' ? mapFrames(mapFrames(stack, bundlePath), launcherPath) : stack;
+  };
+  process.on('worker', (worker: Worker | InlineWorker) => {
+    if (!('source' in worker)) return;
+    worker.on(errorMonitor, (error: unknown) => {
+      if (error instanceof Error && error.stack !== undefined) {
+        error.stack = mapWorkerFrames(error.stack, worker.source, bundlePath);
+      }
+    });
+  });
+}
+
+function formatStack(error: Error, frames: readonly NodeJS.CallSite[]): string {
+  return [Error.prototype.toString.call(error), ...frames].join('\n    at ');
+}
+
+function mapFrames(stack: string, file: string): string {
+  return replacePositions(stack, file, (line, column) => findSourcePosition(file, line, column));
+}
+
+/** Maps the frames of an inline worker by locating the worker's source text in the bundle. */
+function mapWorkerFrames(stack: string, source: string, bundlePath: string): string {
+  const bundle = readOptionalFile(bundlePath) ?? '';
+  const start = bundle.indexOf(source);
+  if (start < 0) return stack;
+  const precedingLines = bundle.slice(0, start).split('\n');
+  const startColumn = precedingLines.at(-1)?.length ?? 0;
+  return replacePositions(stack, '[worker eval]', (line, column) => {
+    const lineInSource = line - 1; // The source starts on the second line of the worker's script.
+    if (lineInSource < 0 || lineInSource >= source.split('\n').length) return undefined;
+    const columnInBundle = lineInSource === 0 ? startColumn + column : column;
+    return findSourcePosition(bundlePath, precedingLines.length - 1 + lineInSource, columnInBundle);
+  });
+}
+
+/** Replaces each `file:line:column` for which `replace`, given a zero-based line and column, returns a string. */
+function replacePositions(
+  stack: string,
+  file: string,
+  replace: (line: number, column: number) => string | undefined,
+): string {
+  if (!stack.includes(file)) return stack;
+  const pattern = new RegExp(`${file.replace(/[^\w/]/g, '[\\$&]')}:(\\d+):(\\d+)`, 'g');
+  return stack.replace(pattern, (position, line, column) => replace(line - 1, column - 1) ?? position);
+}
+
+/** Returns the source position, relative to the repository root, of a zero-based position in a built file. */
+function findSourcePosition(file: string, line: number, column: number): string | undefined {
+  const section = readSections(file).findLast(({ offset }) => offset.line <= line);
+  if (section === undefined) return undefined;
+  section.decoded ??= new SourceMap(section.map);
+  const entry = section.decoded.findEntry(line - section.offset.line, column);
+  if (!('originalSource' in entry)) return undefined;
+  return `${entry.originalSource.replace(/^\.\.\//, '')}:${entry.originalLine + 1}:${entry.originalColumn + 1}`;
+}
+
+/** Returns no sections if the map is missing or damaged, because accessing `error.stack` must never throw. */
+function readSections(file: string): readonly Section[] {
+  let sections = sectionsByFile.get(file);
+  if (sections === undefined) {
+    try {
+      sections = (JSON.parse(readFileSync(`${file}.map`, 'utf8')) as { sections?: Section[] }).sections ?? [];
+    } catch {
+      sections = [];
+    }
+    sectionsByFile.set(file, sections);
+  }
+  return sections;
+}
+
+function readOptionalFile(path: string): string | undefined {
+  try {
+    return readFileSync(path, 'utf8');
+  } catch {
+    return undefined;
+  }
+}

@@ -1,0 +1,95 @@
+import { readFileSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { afterEach, describe, expect, test } from 'vitest';
+import { ROOT } from '../architecture/sources.js';
+import { copyProgram } from '../support/build.js';
+import { newFolder } from '../support/test-folder.js';
+import { TestProcesses } from './test-processes.js';
+
+const programs = new TestProcesses();
+afterEach(() => programs.killAll());
+
+const NODE_ARGS = ['node', '-UIPort=0', '-gossipAddr=127.0.0.1:0', '-peers=127.0.0.1:9', '-set=antiEntropy=50'];
+const FAIL = `() => { throw new Error('injected'); }`;
+/** Makes the node throw when it sends its first datagram. */
+const FAIL_UDP_SEND = `require('node:dgram').Socket.prototype.send = ${FAIL};`;
+
+/** Returns an environment in which every Node.js process and worker thread runs `code` first. */
+function preload(code: string): Record<string, string> {
+  const path = join(newFolder(), 'preload.cjs');
+  writeFileSync(path, code);
+  return { NODE_OPTIONS: `--require=${path}` };
+}
+
+/** Returns the function name, file and source text of the innermost frame that points into src. */
+function findSourceFrame(stack: string): { name: string; file: string; code: string } {
+  const match = /at (?:(\S+) \()?(src\/\S+\.ts):(\d+):\d+/.exec(stack);
+  if (match === null) throw new Error(`no frame points into src:\n${stack}`);
+  const [, name = '', file = '', line] = match;
+  return { name, file, code: readFileSync(join(ROOT, file), 'utf8').split('\n')[Number(line) - 1] ?? '' };
+}
+
+describe('stack traces of the built program', () => {
+  const udpSendFrame = {
+    name: expect.stringMatching(/^\w*Udp\w+\.\w+$/),
+    file: expect.stringMatching(/^src\/node\/udp\//),
+    code: expect.stringContaining('.send('),
+  };
+
+  test('an uncaught error names the function, source file and line', async () => {
+    const node = programs.start(NODE_ARGS, preload(FAIL_UDP_SEND));
+    expect(await node.exited).toBe(1);
+    expect(node.stderr).toMatch(/^peerster: Error: injected\n/);
+    expect(findSourceFrame(node.stderr)).toEqual(udpSendFrame);
+    expect(node.stderr).not.toMatch(/peerster[-\w]*\.cjs/);
+  });
+
+  test('a stack in the JSON log names the function, source file and line', async () => {
+    const node = programs.start([...NODE_ARGS, '-output=json'], preload(FAIL_UDP_SEND));
+    expect(await node.exited).toBe(1);
+    const { cause } = JSON.parse(node.errorLines.at(-1) ?? '') as { cause: string };
+    expect(findSourceFrame(cause)).toEqual(udpSendFrame);
+  });
+
+  test('a stack in the supervisor process names the source file and line', async () => {
+    // The supervisor handles a failure to spawn, so the stack is printed at the point of failure.
+    const env = preload(`
+      if (process.argv[3] === 'supervisor') {
+        require('node:child_process').spawn = () => { console.trace(); throw new Error('injected'); };
+      }`);
+    const network = programs.start(['network', 'run', 'examples/networks/flood.yaml', '--engine=processes'], env);
+    await network.exited;
+    expect(findSourceFrame(network.stderr)).toMatchObject({
+      file: expect.stringMatching(/^src\/testbed\/supervisor\//),
+      code: expect.stringContaining('spawn('),
+    });
+  });
+
+  test('an error in a worker thread names the source file and line', async () => {
+    const env = preload(`if (!require('node:worker_threads').isMainThread) process.cpuUsage = ${FAIL};`);
+    const node = programs.start([...NODE_ARGS, '-spreading=examples/rules/flood.ts'], env);
+    expect(await node.exited).toBe(1);
+    expect(findSourceFrame(node.stderr)).toMatchObject({
+      file: 'src/testbed/strategies/load-rule.ts',
+      code: expect.stringContaining('process.cpuUsage()'),
+    });
+  });
+
+  test('frames keep their function names if the source maps are missing', async () => {
+    const node = programs.run(copyProgram(newFolder(), /\.map$/), NODE_ARGS, preload(FAIL_UDP_SEND));
+    expect(await node.exited).toBe(1);
+    expect(node.stderr).toMatch(/at \w*Udp\w+\.\w+ \(\S+peerster-\w+\.cjs:\d+:\d+\)/);
+  });
+
+  test('a node starts and stops without reading a source map', async () => {
+    const env = preload(`
+      const fs = require('node:fs');
+      const { readFileSync } = fs;
+      fs.readFileSync = (path, options) => (fs.writeSync(2, 'read ' + path + '\\n'), readFileSync(path, options));`);
+    const node = programs.start([...NODE_ARGS, '-ready'], env);
+    await node.ready();
+    expect(await node.stop()).toBe(0);
+    expect(node.stderr).toMatch(/^read .*\.cache$/m);
+    expect(node.stderr).not.toMatch(/\.map$/m);
+  });
+});
