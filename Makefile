@@ -36,7 +36,6 @@ format: dev-packages ## Put the sources and the protocol definitions into their 
 
 .PHONY: generate
 generate: dev-packages ## Make src/gen and the clients' code again from proto/
-	@node scripts/frozen.mjs note
 	@sh scripts/generate/generate.sh
 	@node scripts/clients/main.mjs generate
 

@@ -5,4 +5,5 @@ lint:
   ignore: [google, grpc]
 breaking:
   use: [FILE]
+  ignore_unstable_packages: true # peerster.v1alpha
   ignore: [google, grpc]

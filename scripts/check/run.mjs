@@ -39,6 +39,7 @@ export async function check(name, program, argv, options) {
   const { status, said } = await run(program, argv, options);
   const seconds = (performance.now() - since) / 1_000;
   console.log(`${status === 0 ? ' ok ' : 'FAIL'}  ${name} (${seconds.toFixed(1)} s)`);
+  for (const note of said.match(/^NOTE .*$/gm) ?? []) console.log(`      ${note}`);
   const skipped = (said.match(/^SKIP .*$/gm) ?? []).map((line) => ({
     name: line.slice('SKIP '.length).trim(),
     status: 'skipped',

@@ -17,7 +17,7 @@ const CHECKS = {
     ...['src', 'test', 'scripts', 'bench', 'studies', 'clients', 'vitest.config.ts'],
   ],
   'lint of the protocol definitions': [bin('buf'), 'lint', 'proto'],
-  'frozen definitions break nothing': ['node', 'scripts/frozen.mjs'],
+  'API is compatible with the latest release': ['node', 'scripts/check/breaking-changes.mjs'],
   'generated code is fresh': ['node', 'scripts/generate/checksums.mjs'],
   'generated references are fresh': ['node', 'scripts/docs/main.mjs', '--check'],
 };

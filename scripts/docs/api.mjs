@@ -99,7 +99,7 @@ export function apiReference() {
     '<!-- Made by `make docs` from proto/peerster and scripts/docs/api-over-http.md. Edit these. -->\n# The API\n',
     'Two services: that of [a node](#a-node), on its UIPort, and that of [networks](#a-network) of nodes. They speak gRPC, and HTTP with JSON',
     '[for browsers and curl](#from-a-browser-and-with-curl).\n',
-    'The package `peerster.v1` is frozen: fields and methods are added, and none is renamed, changed or removed. `peerster.v1alpha` still changes.\n',
+    'From the first release on, the package `peerster.v1` stays backward compatible: fields and methods may be added, but not renamed, changed or removed. `peerster.v1alpha` still changes.\n',
     readFileSync('scripts/docs/api-over-http.md', 'utf8'),
     ...describe().flatMap(chapter),
   ].join('\n');
