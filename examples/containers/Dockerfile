@@ -6,7 +6,7 @@
 ARG BASE=docker.io/library/node:22-slim
 FROM $BASE
 
-COPY LICENSE dist/peerster* dist/page.html /opt/peerster/
+COPY LICENSE dist/peerster* dist/page.html dist/THIRD-PARTY-NOTICES.txt /opt/peerster/
 # Without a shell, which not every base has. A new volume takes its owner from the folder: nobody.
 RUN ["node", "-e", "fs.symlinkSync('/opt/peerster/peerster.cjs', '/usr/local/bin/peerster'); for (const path of ['/data', '/data/tls']) { fs.mkdirSync(path); fs.chownSync(path, 65534, 65534) }"]
 

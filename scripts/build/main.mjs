@@ -3,10 +3,11 @@
 //
 //   node scripts/build/main.mjs --types   adds them everywhere: for `npm pack`
 import { spawnSync } from 'node:child_process';
-import { existsSync, mkdirSync, readFileSync, rmSync } from 'node:fs';
+import { existsSync, mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { build } from 'esbuild';
+import { generateNotices } from './notices.mjs';
 import { buildPage } from './page.mjs';
 import { buildPlayground } from './playground.mjs';
 import { buildProgram } from './program.mjs';
@@ -32,12 +33,15 @@ await main();
 
 async function main() {
   mkdirSync(dist, { recursive: true });
-  await Promise.all([
-    buildProgram(dist, { ...common, define: facts }),
-    library(),
-    buildPage({ entry: 'main.tsx', out: join(dist, 'page.html') }),
-    buildPlayground(join(dist, 'playground.html')),
+  const [metafiles] = await Promise.all([
+    Promise.all([
+      buildProgram(dist, { ...common, define: facts }),
+      buildPage({ entry: 'main.tsx', out: join(dist, 'page.html') }),
+      buildPlayground(join(dist, 'playground.html')),
+    ]),
+    library(), // The library bundles no third-party code.
   ]);
+  writeFileSync(join(dist, 'THIRD-PARTY-NOTICES.txt'), generateNotices(root, metafiles.flat()));
   buildTypes(root, { isNeeded: process.argv.includes('--types') });
 }
 

@@ -5,15 +5,18 @@ import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { build } from 'esbuild';
 
-const source = fileURLToPath(new URL('../../src/web/', import.meta.url));
+const root = fileURLToPath(new URL('../..', import.meta.url));
+const source = join(root, 'src/web');
 
-/** `entry`: the module that starts the page, and `look`: its style, under src/web. */
+/** `entry`: the module that starts the page, and `look`: its style, under src/web. Resolves to the esbuild metafiles. */
 export async function buildPage({ entry, out, look = 'style.css', define = {} }) {
-  const style = await bundle(look);
-  const worker = await bundle('network/graph/layout-worker.ts');
-  const frame = await bundle('rule-editor/frame.ts');
+  /** @type {import('esbuild').Metafile[]} */
+  const metafiles = [];
+  const style = await bundle(look, metafiles);
+  const worker = await bundle('network/graph/layout-worker.ts', metafiles);
+  const frame = await bundle('rule-editor/frame.ts', metafiles);
   const texts = { ...define, LAYOUT_WORKER: JSON.stringify(worker), RULE_FRAME: JSON.stringify(frame) };
-  const script = (await bundle(entry, texts)).replaceAll('</script', '<\\/script');
+  const script = (await bundle(entry, metafiles, texts)).replaceAll('</script', '<\\/script');
   // Only these scripts may run, whatever a message or a file name contains.
   const hashes = [script, frame].map((text) => `'sha256-${createHash('sha256').update(text).digest('base64')}'`);
   const policy = `default-src 'none'; script-src ${hashes.join(' ')}; style-src 'unsafe-inline'; connect-src 'self'; img-src data: blob:; worker-src blob:`;
@@ -22,10 +25,13 @@ export async function buildPage({ entry, out, look = 'style.css', define = {} })
     .replace('<!--head-->', () => head)
     .replace('<!--script-->', () => `<script type="module">${script}</script>`);
   writeFileSync(out, html);
+  return metafiles;
 }
 
-async function bundle(entry, define = {}) {
-  const { outputFiles } = await build({
+async function bundle(entry, metafiles, define = {}) {
+  const { outputFiles, metafile } = await build({
+    absWorkingDir: root,
+    metafile: true,
     entryPoints: [join(source, entry)],
     define,
     write: false,
@@ -40,6 +46,7 @@ async function bundle(entry, define = {}) {
     legalComments: 'none',
     plugins: [withoutJson],
   });
+  metafiles.push(metafile);
   return outputFiles[0].text;
 }
 

@@ -23,13 +23,18 @@ const STAND_INS = {
 /** About nodes in processes, whose other files are loaded late. */
 const ABOUT_PROCESSES = '/external-node-service.js';
 
+/** Writes the playground to `out` and resolves to the esbuild metafiles. */
 export async function buildPlayground(out) {
-  const define = { EMULATOR: JSON.stringify(await bundleEmulator()) };
-  await buildPage({ entry: 'playground/main.tsx', look: 'rule-editor/rule-editor.css', out, define });
+  const { outputFiles, metafile } = await bundleEmulator();
+  const define = { EMULATOR: JSON.stringify(outputFiles[0].text) };
+  const page = await buildPage({ entry: 'playground/main.tsx', look: 'rule-editor/rule-editor.css', out, define });
+  return [metafile, ...page];
 }
 
-async function bundleEmulator() {
-  const { outputFiles } = await build({
+function bundleEmulator() {
+  return build({
+    absWorkingDir: root,
+    metafile: true,
     entryPoints: [join(root, 'src/web/playground/worker/main.ts')],
     bundle: true,
     minify: true,
@@ -43,7 +48,6 @@ async function bundleEmulator() {
     define: { PEERSTER_VERSION: JSON.stringify(version) },
     plugins: [withoutNode],
   });
-  return outputFiles[0].text;
 }
 
 function standIn(file) {

@@ -13,6 +13,8 @@ import { packNpm } from './packages/npm.mjs';
 /** What others need. */
 const NEEDED = [
   'dist/peerster.cjs',
+  'dist/peerster.cjs.map',
+  'dist/THIRD-PARTY-NOTICES.txt',
   'dist/index.js',
   'dist/client.js',
   'dist/testing.js',

@@ -1,6 +1,7 @@
 // The npm package: the program, the library and the TypeScript client.
 import { join } from 'node:path';
 import { run } from '../../check/run.mjs';
+import { pruneDependencies } from '../prune-dependencies.mjs';
 import { exampleOf, tryInEmptyFolder } from './new-user.mjs';
 
 /** Packs what is built. Resolves to the path of the tarball and the paths in it. */
@@ -8,6 +9,7 @@ export async function packNpm(folder) {
   const { status, out, said } = await run('npm', ['pack', '--ignore-scripts', '--json', '--pack-destination', folder]);
   if (status !== 0) throw new Error(`npm pack failed: ${said}`);
   const [{ filename, files }] = JSON.parse(out);
+  await pruneDependencies(join(folder, filename)); // --ignore-scripts skips postpack along with the build in prepack.
   return { path: join(folder, filename), paths: files.map(({ path }) => path) };
 }
 
