@@ -44,6 +44,12 @@ describe('stack traces of the built program', () => {
     expect(node.stderr).not.toMatch(/peerster[-\w]*\.cjs/);
   });
 
+  test('a copy of the program in another directory maps its frames', async () => {
+    const node = programs.run(copyProgram(newFolder()), NODE_ARGS, preload(FAIL_UDP_SEND));
+    expect(await node.exited).toBe(1);
+    expect(findSourceFrame(node.stderr)).toEqual(udpSendFrame);
+  });
+
   test('a stack in the JSON log names the function, source file and line', async () => {
     const node = programs.start([...NODE_ARGS, '-output=json'], preload(FAIL_UDP_SEND));
     expect(await node.exited).toBe(1);
@@ -78,7 +84,7 @@ describe('stack traces of the built program', () => {
   test('frames keep their function names if the source maps are missing', async () => {
     const node = programs.run(copyProgram(newFolder(), /\.map$/), NODE_ARGS, preload(FAIL_UDP_SEND));
     expect(await node.exited).toBe(1);
-    expect(node.stderr).toMatch(/at \w*Udp\w+\.\w+ \(\S+peerster-\w+\.cjs:\d+:\d+\)/);
+    expect(node.stderr).toMatch(/at \w*Udp\w+\.\w+ \(peerster-\w+\.cjs:\d+:\d+\)/);
   });
 
   test('a node starts and stops without reading a source map', async () => {

@@ -1,6 +1,7 @@
 // Loads the program bundle with its V8 code cache. See docs/decisions/start-up.md.
 import { readFileSync } from 'node:fs';
 import { createRequire } from 'node:module';
+import { basename } from 'node:path';
 import { Script } from 'node:vm';
 import type { main } from '../main.js';
 
@@ -23,7 +24,8 @@ export function loadBundle(path: string): LoadedBundle {
   const cachedData = readCodeCache(path);
   // The wrapper has its own line so that positions in stack traces match the file.
   const script = new Script(`(function (require, module, exports) {\n${readFileSync(path, 'utf8')}\n})`, {
-    filename: path,
+    // V8 restores the name from the code cache, so the name must not depend on where the program is installed.
+    filename: basename(path),
     lineOffset: -1,
     ...(cachedData !== undefined && { cachedData }),
   });

@@ -6,8 +6,9 @@
 import { errorMonitor } from 'node:events';
 import { readFileSync } from 'node:fs';
 import { SourceMap, type SourceMapPayload } from 'node:module';
+import { basename } from 'node:path';
 import type { Worker } from 'node:worker_threads';
-import type { InlineWorker } from '../../testbed/inline-worker.js';
+import type { InlineWorker } from '../../node/inline-worker.js';
 
 /** Section of an index source map (ECMA-426), as written by scripts/build/source-map.mjs. */
 interface Section {
@@ -26,7 +27,8 @@ export function installStackTraceMapping(launcherPath: string, bundlePath: strin
   const format = Error.prepareStackTrace ?? formatStack;
   Error.prepareStackTrace = (error, frames) => {
     const stack: unknown = format(error, frames);
-    return typeof stack === 'string' ? mapFrames(mapFrames(stack, bundlePath), launcherPath) : stack;
+    if (typeof stack !== 'string') return stack;
+    return mapFrames(mapFrames(stack, basename(bundlePath), bundlePath), launcherPath, launcherPath);
   };
   process.on('worker', (worker: Worker | InlineWorker) => {
     if (!('source' in worker)) return;
@@ -39,11 +41,13 @@ export function installStackTraceMapping(launcherPath: string, bundlePath: strin
 }
 
 function formatStack(error: Error, frames: readonly NodeJS.CallSite[]): string {
+  // oxlint-disable-next-line typescript/no-base-to-string -- a CallSite has its own toString()
   return [Error.prototype.toString.call(error), ...frames].join('\n    at ');
 }
 
-function mapFrames(stack: string, file: string): string {
-  return replacePositions(stack, file, (line, column) => findSourcePosition(file, line, column));
+/** Maps the frames of a built file that appears in stack traces as `scriptName`. */
+function mapFrames(stack: string, scriptName: string, file: string): string {
+  return replacePositions(stack, scriptName, (line, column) => findSourcePosition(file, line, column));
 }
 
 /** Maps the frames of an inline worker by locating the worker's source text in the bundle. */

@@ -9,7 +9,7 @@ import type { CreateRule, RuleParameters } from '../../core/dissemination/spread
 import { checkRule, userRuleFactory } from '../../core/dissemination/user-rule.js';
 import { invalidRequest, PeersterError } from '../../core/protocol/errors.js';
 import { suggestSpelling } from '../../core/protocol/spelling.js';
-import { InlineWorker } from '../inline-worker.js';
+import { InlineWorker } from '../../node/inline-worker.js';
 import { parseRuleReference } from '../scenario/rule-reference.js';
 import type { NamedSpreadingRule } from '../scenario/scenario-node.js';
 import { type CompiledModule, compileModule, displayPath, formatRuleError, placeOf } from './compile.js';

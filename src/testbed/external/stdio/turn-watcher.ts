@@ -2,7 +2,7 @@
 // for the program.
 import type * as fileSystem from 'node:fs';
 import type * as threads from 'node:worker_threads';
-import { InlineWorker } from '../../inline-worker.js';
+import { InlineWorker } from '../../../node/inline-worker.js';
 
 /** Ends the wait for a program that does not end its turn. */
 export class TurnWatchdog {
