@@ -34,7 +34,8 @@ export function installStackTraceMapping(launcherPath: string, bundlePath: strin
     if (!('source' in worker)) return;
     worker.on(errorMonitor, (error: unknown) => {
       if (error instanceof Error && error.stack !== undefined) {
-        error.stack = mapWorkerFrames(error.stack, worker.source, bundlePath);
+        // On Node.js 22 and later, the stack of an error from a worker is read-only.
+        Reflect.defineProperty(error, 'stack', { value: mapWorkerFrames(error.stack, worker.source, bundlePath) });
       }
     });
   });
