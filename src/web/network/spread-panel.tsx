@@ -1,7 +1,6 @@
 import { useEffect, useMemo } from 'preact/hooks';
 import { formatNumber } from '../../core/format.js';
-import { type CoverageCurve, stepPath } from '../../testbed/report/charts/coverage.js';
-import { createScale, type Scale } from '../../testbed/report/charts/plot.js';
+import { createScale, type Scale, stepPath } from '../ui/chart.js';
 import { useSampled } from '../ui/hooks.js';
 import type { NodeState } from './model/changes.js';
 import { rateFor } from './model/playback.js';
@@ -54,19 +53,25 @@ function useLowerBounds({ model, follower }: NetworkSession, rumor: RumorRecord 
   }, [follower, rumor, revision, isLive]);
 }
 
+/** The fraction of nodes that have a rumor at each time, in milliseconds since publication. */
+interface ArrivalCurve {
+  readonly times: readonly number[];
+  readonly mean: readonly number[];
+}
+
 /** How a rumor spread among the nodes that are up, beside the quickest way over the links if none had a fault. Times are ms since its publication. */
 export interface Coverage {
   readonly nodes: number;
   /** Nodes that are paused or down. */
   readonly others: number;
-  readonly arrivals: CoverageCurve;
+  readonly arrivals: ArrivalCurve;
   /** Undefined until the server was asked for it. */
-  readonly bound: CoverageCurve | undefined;
+  readonly bound: ArrivalCurve | undefined;
 }
 
 export function coverageOf({ arrivals, earliest, publishedAt }: RumorRecord, states: readonly NodeState[]): Coverage {
   const up = states.flatMap((state, node) => (state === 'up' ? [node] : []));
-  const curve = (times: Float64Array): CoverageCurve => {
+  const curve = (times: Float64Array): ArrivalCurve => {
     const ages = up.map((node) => (times[node] ?? Number.NaN) - publishedAt).filter((age) => !Number.isNaN(age));
     return { times: ages.toSorted((a, b) => a - b), mean: ages.map((_, reached) => (reached + 1) / up.length) };
   };
@@ -90,7 +95,7 @@ export function describeCoverage({ nodes, others, arrivals, bound }: Coverage, a
   return `All ${all} have it. The last one got it after ${formatNumber(arrivals.times.at(-1) ?? 0)} ms.${possible}`;
 }
 
-function reachedBy({ times }: CoverageCurve, age: number): number {
+function reachedBy({ times }: ArrivalCurve, age: number): number {
   return times.filter((time) => time <= age).length;
 }
 
@@ -143,8 +148,8 @@ function CoverageChart({ coverage: { nodes, arrivals, bound }, age, onSeek }: Co
 }
 
 /** A curve that stays where it is from its last step to `end`. */
-export function curvePath({ times, mean }: CoverageCurve, x: Scale, y: Scale, end: number): string {
-  return stepPath({ x, y }, [...times, end], [...mean, mean.at(-1) ?? 0]);
+export function curvePath({ times, mean }: ArrivalCurve, x: Scale, y: Scale, end: number): string {
+  return stepPath(x, y, [...times, end], [...mean, mean.at(-1) ?? 0]);
 }
 
 export function CoverageAxes({ x, y }: { readonly x: Scale; readonly y: Scale }) {
