@@ -9,8 +9,9 @@ import { join } from 'node:path';
 import { createInterface } from 'node:readline';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { fileURLToPath } from 'node:url';
+import * as Plot from '@observablehq/plot';
 import { freePorts } from '../lib/free-ports.mjs';
-import { loadCharts, toPicture } from './pictures.mjs';
+import { loadCharts } from './pictures.mjs';
 
 process.chdir(fileURLToPath(new URL('../..', import.meta.url)));
 if (spawnSync('prometheus', ['--version']).status !== 0) {
@@ -34,6 +35,12 @@ const PANELS = [
 /** Seconds: before the cut, of the cut, and after it. Rates need a few seconds of data first. */
 const PHASES = { start: 15, before: 40, cut: 40, after: 60 };
 const MESSAGES_PER_SECOND = 50;
+
+/** Size and margins of a panel, in pixels. */
+const PANEL_LAYOUT = { width: 300, height: 176, marginLeft: 56, marginRight: 12, marginTop: 44, marginBottom: 12 };
+const COLUMNS = 3;
+const SERIES_COLORS = ['ink', 'warm', 'leaf', 'plum', 'rose', 'sand'];
+const MAX_LEGEND_ENTRIES = 5;
 
 const folder = mkdtempSync(join(tmpdir(), 'peerster-dashboard-'));
 const children = [];
@@ -165,66 +172,34 @@ async function fillPanel(url, title, { start, end }) {
   };
 }
 
-/** Pixels of a panel, and panels side by side. */
-const [WIDTH, HEIGHT, COLUMNS] = [300, 176, 3];
-const COLOURS = ['ink', 'warm', 'leaf', 'plum', 'rose', 'sand'];
-
 async function draw(panels, range, cut) {
-  const charts = await loadCharts('charts/plot', 'html/page', 'format');
-  const drawn = panels.map((panel, at) => {
-    const place = `translate(${(at % COLUMNS) * WIDTH} ${Math.floor(at / COLUMNS) * HEIGHT})`;
-    return `<g transform="${place}">${drawPanel(panel, range, cut, charts)}</g>`;
+  const charts = await loadCharts('charts/figure', 'charts/plot', 'charts/theme');
+  return charts.composeFigure(
+    `Five nodes, ${MESSAGES_PER_SECOND} messages per second. Node n5 is disconnected during the shaded period.`,
+    panels.map((panel) => drawPanel(panel, range, cut, charts)),
+    COLUMNS,
+  );
+}
+
+function drawPanel({ title, unit, series }, { start, end }, [cutStart, cutEnd], charts) {
+  const colorOf = (index) => charts.color(SERIES_COLORS[index % SERIES_COLORS.length]);
+  const names = series.slice(0, MAX_LEGEND_ENTRIES).map(({ name }) => name);
+  const corner = { frameAnchor: 'top-left', dx: 12 - PANEL_LAYOUT.marginLeft };
+  const legend = names.map((name, index) => {
+    const dx = corner.dx + names.slice(0, index).reduce((sum, { length }) => sum + 6 * length + 8, 0);
+    return Plot.text([name], { ...corner, dx, dy: -21, fontSize: 10, fill: colorOf(index) });
   });
-  const chart = charts.svgPicture(
-    COLUMNS * WIDTH,
-    Math.ceil(panels.length / COLUMNS) * HEIGHT,
-    'Panels of the dashboard',
-    drawn.join(''),
-  );
-  const looks = COLOURS.map(
-    (colour) => `.${colour}{stroke:var(--${colour});stroke-width:1.5;fill:none}\n.of-${colour}{fill:var(--${colour})}`,
-  );
-  const classes = ['tick', 'axis', 'grid', 'late', ...COLOURS.flatMap((colour) => [colour, `of-${colour}`])];
-  const style = `${charts.STYLE}\n.late{fill:var(--late)}\n${looks.join('\n')}\n`;
-  return toPicture(
-    chart,
-    `Five nodes, ${MESSAGES_PER_SECOND} messages a second. In the shaded time n5 is cut off.`,
-    style,
-    classes,
-  );
-}
-
-function drawPanel({ title, unit, series }, { start, end }, cut, { createScale, escapeMarkup }) {
-  const x = (time) => Math.round(50 + ((WIDTH - 62) * (time - start)) / (end - start));
-  const finite = series.map(({ name, values }) => ({
-    name,
-    points: values.filter(([, value]) => Number.isFinite(value)),
-  }));
-  const y = createScale(
-    1.05 * Math.max(...finite.flatMap(({ points }) => points.map(([, value]) => value))),
-    HEIGHT - 12,
-    44,
-  );
-  const height = (value) => y(value).toFixed(1);
-  const names = finite
-    .slice(0, 5)
-    .map(({ name }, at) => `<tspan class="of-${colourOf(at)}">${escapeMarkup(name)} </tspan>`);
-  return [
-    `<text class="axis" x="12" y="16" style="font-weight:600">${escapeMarkup(title)}</text><text x="12" y="31" style="font-size:10px">${names.join('')}</text>`,
-    `<rect class="late" x="${x(cut[0])}" y="38" width="${x(cut[1]) - x(cut[0])}" height="${HEIGHT - 50}"/>`,
-    ...y.ticks(3).map((value) => {
-      const label = `<text class="tick" text-anchor="end" x="45" y="${height(value)}" dy="4">${formatValue(value, unit)}</text>`;
-      return `<path class="grid" d="M50,${height(value)}H${WIDTH - 12}"/>${label}`;
-    }),
-    ...finite.map(
-      ({ points }, at) =>
-        `<path class="${colourOf(at)}" d="M${points.map(([time, value]) => `${x(time)},${height(value)}`).join('L')}"/>`,
-    ),
-  ].join('');
-}
-
-function colourOf(series) {
-  return COLOURS[series % COLOURS.length];
+  return charts.renderChart(title, {
+    ...PANEL_LAYOUT,
+    x: { axis: null, domain: [start, end] },
+    y: { label: null, zero: true, insetTop: 6, ticks: 3, tickFormat: (value) => formatValue(value, unit) },
+    marks: [
+      Plot.rect([0], { x1: cutStart, x2: cutEnd, fill: charts.color('ink'), fillOpacity: 0.15 }),
+      series.map(({ values }, index) => Plot.line(values, { stroke: colorOf(index) })),
+      Plot.text([title], { ...corner, dy: -38, fontWeight: 600 }),
+      legend,
+    ],
+  });
 }
 
 function formatValue(value, unit) {

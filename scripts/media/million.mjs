@@ -4,18 +4,18 @@
 import { mkdirSync, writeFileSync } from 'node:fs';
 import { fileURLToPath } from 'node:url';
 import { playMillion } from '../../bench/large-run.mjs';
-import { loadCharts, toPicture } from './pictures.mjs';
+import { loadCharts } from './pictures.mjs';
 
 process.chdir(fileURLToPath(new URL('../..', import.meta.url)));
 const { report, cost } = playMillion(`nodes=${process.argv[2] ?? 1_000_000}`);
-const { coverageChart, STYLE } = await loadCharts('charts/coverage', 'html/page');
+const { composeFigure, coverageChart } = await loadCharts('charts/coverage', 'charts/figure');
 const { nodes, curve, completion, lowerBounds, traffic } = report;
 const times = [0, ...curve.shares.map((_, at) => (at + 1) * curve.step)];
 const datagrams = traffic.reduce((sum, { packets }) => sum + packets, 0);
 const title = `One rumor, ${whole(nodes)} nodes: all reached after ${whole(completion)} ms; ${whole(datagrams)} datagrams in ${whole(cost.seconds)} s and ${whole(cost.mebibytes)} MiB`;
 const chart = coverageChart({ times, mean: [0, ...curve.shares] }, lowerBounds.ms);
 mkdirSync('docs/media', { recursive: true });
-writeFileSync('docs/media/million.svg', toPicture(chart, title, STYLE, ['tick', 'base', 'curve', 'bound']));
+writeFileSync('docs/media/million.svg', composeFigure(title, [chart]));
 console.log(title);
 
 function whole(value) {

@@ -22,7 +22,6 @@ import {
   gradeClass,
   type SubmissionResult,
 } from '../coursework/grader/grade-class.js';
-import { writeReports, writeTexts } from '../coursework/grader/grade-reports.js';
 import {
   commandsOf,
   type GivenCommands,
@@ -278,8 +277,12 @@ function readText(path: string): string {
 /** The same as that of `network run` for INVALID. */
 const UNDECIDED_STATUS = 3;
 
+/** Loads the report writers on demand, because they import Observable Plot, which workers and `--help` do not need. */
+const loadReports = () => import('../coursework/grader/grade-reports.js');
+
 /** Writes all reports, and shows where they are and what a teacher should look at. Throws ExitError where a submission has no final grade. */
 async function reportGrades(folder: string, graded: ClassGrades, io: Io): Promise<void> {
+  const { writeReports } = await loadReports();
   await writeReports(folder, graded);
   io.out(
     `\ngrades  ${join(folder, 'grades.csv')}, and grades.xlsx for spreadsheets\npage    ${join(folder, 'index.html')}\n`,
@@ -328,6 +331,7 @@ async function gradeAll(
     .filter(({ known }) => known === undefined || deservesRepetition(known));
   const grades = () => gradeClass(grader.grading, judged());
   io.out(describeWork(remaining.length, candidates.length - remaining.length, jobs));
+  const { writeReports, writeTexts } = await loadReports();
   await writeReports(to, grades());
   const queue = new GradingQueue({
     jobs,

@@ -1,100 +1,78 @@
-// The figure of docs/studies/protocols.md: a panel for each protocol.
-import { loadCharts, toPicture } from '../../scripts/media/pictures.mjs';
+// Draws the figure of docs/studies/protocols.md, with one panel per protocol.
+import * as Plot from '@observablehq/plot';
+import { loadCharts } from '../../scripts/media/pictures.mjs';
 
-const { createPlot, shapeOf, STYLE, svgPicture } = await loadCharts('charts/plot', 'sweep/page', 'html/page', 'format');
+const charts = await loadCharts('charts/axes', 'charts/bars', 'charts/figure', 'charts/plot');
 
-const SIZE = { width: 450, height: 250 };
-const power = (value) => (value === 0 ? '1' : `1e${value}`);
+const LAYOUT = { width: 450, height: 284, marginTop: 42 };
+const LEGEND_WIDTH_PX = 150;
+/** Width of the in-degree bins. Narrower bins would be noisy with only 3,000 samples. */
+const BIN_WIDTH = 4;
 
-/** The figure as SVG. */
+/** Returns the figure as an SVG document. */
 export function drawProtocols({ pull, hyparview, pushSum, sampling }) {
-  const panels = [
-    ['Pull with a counter: k = 1, 2, 3', drawPull(pull)],
-    ['HyParView: in how many active views a node is', drawInDegrees(hyparview.inDegrees)],
-    ['Push-sum: variance of the estimates', drawVariance(pushSum)],
-    ['Peer sampling: in how many views a node is', drawSampling(sampling)],
-  ];
-  const drawn = panels.map(([title, content], at) => {
-    const [left, top] = [(at % 2) * SIZE.width, Math.floor(at / 2) * (SIZE.height + 26)];
-    return `<g transform="translate(${left} ${top})"><text class="axis" x="62" y="8">${title}</text><g transform="translate(0 12)">${content}</g></g>`;
-  });
-  const figure = svgPicture(
-    2 * SIZE.width,
-    2 * (SIZE.height + 26),
-    'Four protocols, measured and published',
-    drawn.join(''),
-  );
-  return toPicture(figure, 'Measured, and published', STYLE, ['tick', 'axis', 'base', 'grid', 'trend', 'dot', 'bar']);
+  const panels = [drawPull(pull), drawInDegrees(hyparview.inDegrees), drawVariance(pushSum), drawSampling(sampling)];
+  return charts.composeFigure('Measured and published results', panels, 2);
+}
+
+function drawPanel(title, options) {
+  return charts.renderChart(title, { ...LAYOUT, ...options, marks: [options.marks, charts.headingMark(title)] });
 }
 
 function drawPull(pull) {
-  const { x, y, axes } = createPlot(
-    { name: 'rumors per node', most: 7 },
-    { name: 'residue', least: -6, most: 0, format: power, isWhole: true },
-    SIZE,
-  );
-  const mark = (place, { traffic, residue }) =>
-    residue === 0
-      ? ''
-      : `<path class="dot" transform="translate(${x(traffic)} ${y(Math.log10(residue))})" d="${shapeOf(place)}"/>`;
-  const all = [pull.map(({ published }) => published), pull].map((figures, place) => {
-    return `<g class="rule${place}">${figures.map((each) => mark(place, each)).join('')}</g>`;
+  // A residue of zero means that the runs were too few to observe a missed node. Such points are omitted.
+  const series = [
+    { label: 'Demers et al. 1987', points: pull.map(({ published }) => published) },
+    { label: 'measured', points: pull.filter(({ residue }) => residue > 0) },
+  ].map((each, index) => ({ ...each, dot: charts.dotStyle(index) }));
+  const residues = series.flatMap(({ points }) => points.map(({ residue }) => residue));
+  return drawPanel('Pull with a counter: k = 1, 2, 3', {
+    x: { label: 'rumors per node', domain: [0, 7], ticks: 7 },
+    y: charts.valueAxis('residue', residues),
+    marks: [
+      series.map(({ points, dot }) => Plot.dot(points, { ...dot, x: 'traffic', y: 'residue' })),
+      charts.legendMarks(series, LEGEND_WIDTH_PX),
+    ],
   });
-  return axes + all.join('') + keys(['Demers et al. 1987', 'measured']);
 }
 
 function drawInDegrees(inDegrees) {
-  const { x, y, axes } = createPlot(
-    { name: 'active views', most: 7, isWhole: true, shift: 0.5 },
-    { name: 'nodes', most: inDegrees.length },
-    SIZE,
-  );
-  const bars = Array.from({ length: 7 }, (_, degree) => {
-    const top = y(inDegrees.filter((each) => each === degree).length);
-    return `<rect class="bar" x="${x(degree) + 4}" width="${x(1) - x(0) - 8}" y="${top}" height="${y(0) - top}"/>`;
-  });
-  return axes + bars.join('');
+  const title = 'HyParView: in-degree distribution';
+  const options = { ...LAYOUT, y: { label: 'nodes' }, marks: [charts.headingMark(title)] };
+  return charts.histogramChart(title, 'active views that contain the node', inDegrees, options);
 }
 
 function drawVariance(curves) {
-  const rounds = curves[0].map((_, round) => round);
-  const measured = rounds.map((round) =>
-    curves.reduce((sum, curve) => sum + Math.log10(curve[round].variance) / curves.length, 0),
-  );
-  const published = rounds.map((round) => measured[0] + round * Math.log10(0.495));
-  const { x, y, axes } = createPlot(
-    { name: 'rounds', most: rounds.length - 1 },
-    { name: 'variance', least: Math.min(...published, ...measured), most: 3, format: power, isWhole: true },
-    SIZE,
-  );
-  const lines = [published, measured].map((values, place) => line(place, rounds, values, { x, y }));
-  return axes + lines.join('') + keys(['0.495 in each round', 'measured']);
+  const geometricMean = (values) => Math.exp(values.reduce((sum, value) => sum + Math.log(value), 0) / values.length);
+  const measured = curves[0].map((_, round) => geometricMean(curves.map((curve) => curve[round].variance)));
+  const published = measured.map((_, round) => measured[0] * 0.495 ** round);
+  const series = [
+    { label: '0.495 per round', points: [...published.entries()] },
+    { label: 'measured', points: [...measured.entries()] },
+  ];
+  return drawPanel('Push-sum: variance of the estimates', {
+    x: { label: 'rounds', ticks: 6 },
+    y: charts.valueAxis('variance', [...published, ...measured]),
+    marks: lineMarks(series),
+  });
 }
 
-/** In steps of 4, as 3,000 nodes are few. */
 function drawSampling(sampling) {
-  const degrees = Array.from({ length: 20 }, (_, step) => 4 * step);
-  const shares = sampling.map(({ inDegrees }) =>
-    degrees.map((from) => inDegrees.filter((each) => each >= from && each < from + 4).length / inDegrees.length),
-  );
-  const all = [
-    degrees.map((from) => [0, 1, 2, 3].reduce((sum, more) => sum + inRandomGraph(from + more), 0)),
-    ...shares,
-  ];
-  const { x, y, axes } = createPlot(
-    { name: 'views', most: 80 },
-    { name: 'share of the nodes', most: Math.max(...all.flat()) },
-    SIZE,
-  );
-  const lines = all.map((values, place) =>
-    line(
-      place,
-      degrees.map((from) => from + 1.5),
-      values,
-      { x, y },
-    ),
-  );
-  return axes + lines.join('') + keys(['random graph', ...sampling.map(({ name }) => name)]);
+  /** Sums the fraction of nodes with each in-degree over bins, and returns one point at the center of each bin. */
+  const toPoints = (fractionOf) =>
+    Array.from({ length: 20 }, (_, bin) => {
+      const degrees = Array.from({ length: BIN_WIDTH }, (_, offset) => bin * BIN_WIDTH + offset);
+      return [bin * BIN_WIDTH + (BIN_WIDTH - 1) / 2, degrees.reduce((sum, degree) => sum + fractionOf(degree), 0)];
+    });
+  const measured = sampling.map(({ name, inDegrees }) => ({
+    label: name,
+    points: toPoints((degree) => inDegrees.filter((each) => each === degree).length / inDegrees.length),
+  }));
+  return drawPanel('Peer sampling: in-degree distribution', {
+    x: { label: 'views that contain the node', domain: [0, 80], ticks: 8 },
+    y: { label: 'fraction of nodes', zero: true, ticks: 5 },
+    marks: lineMarks([{ label: 'random graph', points: toPoints(inRandomGraph) }, ...measured]),
+  });
 }
 
 /** The share of nodes that are chosen so often where each of 1,000 chooses 30: a binomial distribution. */
@@ -104,15 +82,8 @@ function inRandomGraph(degree) {
   return share;
 }
 
-function line(place, across, up, { x, y }) {
-  const points = up.map((value, at) => `${x(across[at]).toFixed(1)},${y(value).toFixed(1)}`);
-  return `<g class="rule${place}"><path class="trend" d="M${points.join('L')}"/></g>`;
-}
-
-function keys(names) {
-  const marks = names.map((name, place) => {
-    const top = 24 + 16 * place;
-    return `<g class="rule${place}"><path class="trend" d="M${SIZE.width - 160},${top}h14"/><path class="dot" transform="translate(${SIZE.width - 153} ${top})" d="${shapeOf(place)}"/></g><text class="tick" x="${SIZE.width - 140}" y="${top + 4}">${name}</text>`;
-  });
-  return marks.join('');
+/** Returns a line for each series, and a legend. */
+function lineMarks(series) {
+  const styled = series.map((each, index) => ({ ...each, line: charts.lineStyle(index) }));
+  return [styled.map(({ points, line }) => Plot.line(points, line)), charts.legendMarks(styled, LEGEND_WIDTH_PX)];
 }

@@ -149,10 +149,13 @@ export const TESTBED = [
   ],
   [
     'tables-have-shares-as-they-were-typed',
-    'report/sweep/page.ts',
+    'report/sweep/csv.ts',
     'cells[all.indexOf(values[place] as string)] as string',
     'all[all.indexOf(values[place] as string)] as string',
   ],
+  ['parameter-axis-is-never-logarithmic', 'report/charts/axes.ts', 'isLog ? log : linear', 'linear'],
+  ['log-axis-drops-zero', 'report/charts/axes.ts', 'if (!all.includes(0)) return', 'return'],
+  ['chart-attributes-are-not-escaped', 'report/charts/plot.ts', "'image/svg+xml'", "'text/html'"],
   [
     'message-of-the-warm-up-is-forgotten',
     'runner/network.ts',

@@ -2,7 +2,7 @@
 
 import { formatCount } from '../../core/format.js';
 import { distribution } from '../../testbed/recording/statistics.js';
-import { histogramChart } from '../../testbed/report/charts/coverage.js';
+import { histogramChart } from '../../testbed/report/charts/bars.js';
 import { escapeMarkup } from '../../testbed/report/format.js';
 import { htmlPage, htmlTable, type Section, type SortableRow, sortableTable } from '../../testbed/report/html/page.js';
 import { evidenceTable } from '../../testbed/report/html/sections.js';

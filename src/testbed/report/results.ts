@@ -249,15 +249,12 @@ export function measureTable(runs: Reports): readonly (readonly string[])[] {
   return [heads, ...Object.entries(summariseMeasures(runs)).map(([name, over]) => [name, ...cellsOf(over)])];
 }
 
-/** Means of the runs, each of which keeps its last values. `powers`: the variance as powers of ten, which is a line where estimates converge. */
-export function measureCurve(runs: Reports, name: string): CoverageCurve & { readonly powers: readonly number[] } {
+/** Averages the statistics of a measure over the runs at each time. A finished run keeps its last values. */
+export function measureCurve(runs: Reports, name: string): CoverageCurve & { readonly variance: readonly number[] } {
   const curves = runs.map(({ report }) => report.measures[name]?.curve ?? []);
   const known = curves.flat().filter((point) => point.mean !== undefined);
   const times = [...new Set(known.map(({ ms }) => ms))].sort((one, other) => one - other);
   const over = (part: keyof Distribution) =>
     times.map((time) => mean(curves.flatMap((curve) => curve.findLast(({ ms }) => ms <= time)?.[part] ?? [])));
-  const variance = over('variance');
-  const least = Math.min(1, ...variance.filter((value) => value > 0)); // 0 has no logarithm
-  const powers = variance.map((value) => Math.log10(Math.max(value, least)));
-  return { times, mean: over('mean'), low: over('p10'), high: over('p90'), powers };
+  return { times, mean: over('mean'), low: over('p10'), high: over('p90'), variance: over('variance') };
 }

@@ -1,4 +1,7 @@
-import { readFileSync } from 'node:fs';
+import { execFileSync } from 'node:child_process';
+import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
 import type { run } from 'axe-core';
 import type { Page } from 'playwright-core';
 import { expect } from 'vitest';
@@ -65,6 +68,30 @@ test('has no fault that axe finds: the first screen, the networks, one of them w
   await page.getByRole('heading', { name: 'n3' }).waitFor();
   expect(await violationsOf(page)).toEqual([]);
   expect(await page.evaluate(() => document.documentElement.scrollWidth <= innerWidth)).toBe(true);
+});
+
+test('run reports, comparison pages and sweep pages have no axe violations', async ({ page, onTestFinished }) => {
+  const directory = mkdtempSync(join(tmpdir(), 'peerster-reports-'));
+  onTestFinished(() => rmSync(directory, { recursive: true }));
+  const network = `${ROOT}docs/studies/spreading.yaml`;
+  const commands = {
+    'run.html': ['run', network, '--html', 'run.html'],
+    'comparison.html': ['run', network, '--compare', 'tree,mongering', '--html', 'comparison.html'],
+    'sweep/sweep.html': [
+      'sweep',
+      network,
+      '--vary=loss=0,5%',
+      '--vary=spreading=tree,mongering',
+      '--runs=1',
+      '--to=sweep',
+    ],
+  };
+  for (const [file, args] of Object.entries(commands)) {
+    execFileSync(process.execPath, [`${ROOT}dist/peerster.cjs`, 'network', ...args], { cwd: directory, stdio: 'pipe' });
+    await page.setContent(readFileSync(join(directory, file), 'utf8'));
+    await page.evaluate(AXE);
+    expect([file, await violationsOf(page)]).toEqual([file, []]);
+  }
 });
 
 const TURNED = 'evil\u202egnp.exe';

@@ -1,7 +1,12 @@
 import { describe, expect, test } from 'vitest';
 import { formatNumber } from '../../../src/core/format.js';
-import { coverageChart } from '../../../src/testbed/report/charts/coverage.js';
-import { createScale, LabelPlacer, placesAround } from '../../../src/testbed/report/charts/plot.js';
+import { barChart, histogramChart } from '../../../src/testbed/report/charts/bars.js';
+import { coverageChart, measureChart } from '../../../src/testbed/report/charts/coverage.js';
+import { composeFigure } from '../../../src/testbed/report/charts/figure.js';
+import { LabelPlacer, placesAround } from '../../../src/testbed/report/charts/labels.js';
+import { medianCharts } from '../../../src/testbed/report/charts/medians.js';
+import { PALETTE } from '../../../src/testbed/report/charts/theme.js';
+import { assertWellFormed, positionsOf, textsOf } from './read-chart.js';
 
 const AREA = { left: 0, right: 200, top: 0, bottom: 100 };
 
@@ -18,38 +23,177 @@ test('a label that would cover others everywhere, or leave the chart, is left ou
   expect(placer.place('far away', 'tick', [{ x: 190, y: 90, anchor: 'start' }])).toBe('');
 });
 
-test('events of one moment have their labels in rows of their own', () => {
-  const marks = Array.from({ length: 12 }, (_, node) => ({
-    at: 500 + node,
-    label: `link east${node} and west${node}`,
-  }));
-  const chart = coverageChart({ times: [0, 1_000], mean: [0, 1] }, 0, marks);
-  const places = [...chart.matchAll(/text-anchor="(\w+)"[^>]* y="([\d.]+)">link/g)].map(
-    ([, side, y]) => `${side} ${y}`,
-  );
-  expect(places).toHaveLength(12);
-  expect(new Set(places).size).toBe(12);
+describe('coverageChart', () => {
+  const curve = { times: [0, 1_000], mean: [0, 1] };
+
+  test('puts the labels of simultaneous events on separate rows', () => {
+    const events = Array.from({ length: 12 }, (_, node) => ({ at: 500, label: `link east${node} and west${node}` }));
+    const rows = positionsOf(coverageChart(curve, Number.NaN, events), '[data-mark="text"] text').map(({ y }) => y);
+    expect(new Set(rows).size).toBe(12);
+  });
+
+  test('omits events that are outside the time axis', () => {
+    const events = [900, 1_100].map((at) => ({ at, label: `crash at ${at}` }));
+    expect(textsOf(coverageChart(curve, 100, events), 'title')).toEqual(['lower bound 100 ms', 'crash at 900']);
+  });
 });
 
-describe('the scale of a chart', () => {
-  test('values lie between its ends in proportion, also where pixels count downwards', () => {
-    const scale = createScale(200, 256, 14);
-    expect([0, 100, 200].map(scale)).toEqual([256, 135, 14]);
+/** Renders one series of medians. Numeric parameter values produce a numeric axis. */
+function renderMedians(parameter: readonly (number | string)[], values: readonly number[] = []): string {
+  const labels = parameter.map(String);
+  const numbers = parameter.every((value) => typeof value === 'number') ? parameter : undefined;
+  const points = labels.map((label, index) => {
+    const value = values[index] ?? 1;
+    return { label, series: 0, value, interval: { low: value, high: value }, tooltip: label };
+  });
+  return medianCharts({ name: 'nodes', labels, numbers }, 'ms', [{ description: 'time', points }])[0] as string;
+}
+
+/** Expects the positions of the medians along an axis, as fractions of the distance from the first to the last. */
+function expectSpacing(chart: string, axis: 'x' | 'y', expected: readonly number[]): void {
+  const pixels = positionsOf(chart, '.median > *').map((position) => position[axis]);
+  const [first, last] = [pixels[0] as number, pixels.at(-1) as number];
+  expect(pixels.map((pixel) => (pixel - first) / (last - first))).toEqual(expected.map((at) => expect.closeTo(at, 2)));
+}
+
+const tickLabels = (chart: string, axis: 'x' | 'y') => textsOf(chart, `[data-mark="${axis}-axis tick label"] text`);
+
+describe('parameter axis', () => {
+  test('spaces values within one order of magnitude linearly', () => {
+    const chart = renderMedians([1, 2, 9]);
+    expectSpacing(chart, 'x', [0, 0.125, 1]);
+    expect(chart).not.toContain('log scale');
   });
 
-  test('marks stand at round values', () => {
-    expect(createScale(1, 0, 100).ticks(5)).toEqual([0, 0.2, 0.4, 0.6, 0.8, 1]);
-    expect(createScale(0.3, 0, 100).ticks(3)).toEqual([0, 0.1, 0.2, 0.3]);
-    expect(createScale(1_234, 0, 100).ticks(5)).toEqual([0, 200, 400, 600, 800, 1_000, 1_200]);
+  test('spaces 8, 16, 64 and 256 logarithmically and labels each value', () => {
+    const chart = renderMedians([8, 16, 64, 256]);
+    expectSpacing(chart, 'x', [0, 0.2, 0.6, 1]);
+    expect(tickLabels(chart, 'x')).toEqual(['8', '16', '64', '256']);
+    expect(chart).toContain('nodes (log scale)');
   });
 
-  test('marks of values below 0 stand at round ones as well', () => {
-    expect(createScale(2, 100, 0, -5).ticks(4)).toEqual([-4, -2, 0, 2]);
-    expect(createScale(2, 70, 0, -5)(-5)).toBe(70);
+  test('keeps evenly spaced values linear even if they span an order of magnitude', () => {
+    expectSpacing(renderMedians([1, 50, 100]), 'x', [0, 0.495, 1]);
   });
 
-  test('a chart of nothing has a scale, too', () => {
-    expect(createScale(0, 0, 100).ticks(1)).toEqual([0, 1]);
+  test('shows zero next to values that span orders of magnitude', () => {
+    const chart = renderMedians([0, 0.001, 0.01, 0.1]);
+    expectSpacing(chart, 'x', [0, 0.207, 0.574, 1]);
+    expect(tickLabels(chart, 'x')).toEqual(['0', '0.001', '0.01', '0.1']);
+  });
+
+  test('omits overlapping labels without moving the points', () => {
+    const chart = renderMedians([100, 101, 500]);
+    expectSpacing(chart, 'x', [0, 0.0025, 1]);
+    expect(tickLabels(chart, 'x')).toEqual(['100', '500']);
+  });
+
+  test('connects numeric values in ascending order', () => {
+    const [, path = ''] = /class="trend".*? d="([^"]*)"/.exec(renderMedians([3, 1, 2])) ?? [];
+    const xs = Array.from(path.matchAll(/[ML]([\d.]+)/g), ([, x]) => Number(x));
+    expect(xs).toHaveLength(3);
+    expect(xs).toEqual(xs.toSorted((a, b) => a - b));
+  });
+
+  test('spaces non-numeric values equally, in the given order, and does not connect them', () => {
+    const chart = renderMedians(['ring', 'line', 'torus']);
+    expectSpacing(chart, 'x', [0, 0.5, 1]);
+    expect(tickLabels(chart, 'x')).toEqual(['ring', 'line', 'torus']);
+    expect(chart).not.toContain('class="trend"');
+  });
+
+  test('rotates crowded non-numeric labels instead of omitting them', () => {
+    const names = Array.from({ length: 10 }, (_, degree) => `preferential:${degree}`);
+    const chart = renderMedians(names);
+    expect(tickLabels(chart, 'x')).toEqual(names);
+    expect(chart).toContain('rotate(-35)');
+  });
+});
+
+describe('value axis', () => {
+  test('is linear and starts at zero for values within two orders of magnitude', () => {
+    const chart = renderMedians([1, 2, 3], [10, 100, 910]);
+    expectSpacing(chart, 'y', [0, 0.1, 1]);
+    expect(tickLabels(chart, 'y')[0]).toBe('0');
+  });
+
+  test('is logarithmic for values that span two orders of magnitude', () => {
+    const chart = renderMedians([1, 2, 3], [10, 100, 10_000]);
+    expectSpacing(chart, 'y', [0, 1 / 3, 1]);
+    expect(tickLabels(chart, 'y')).toEqual(['10', '100', '1,000', '10,000']);
+    expect(chart).toContain('ms (log scale)');
+  });
+
+  test('draws linear growth over a logarithmic parameter axis as a straight line', () => {
+    expectSpacing(renderMedians([8, 16, 64, 256], [80, 160, 640, 2_560]), 'y', [0, 0.2, 0.6, 1]);
+  });
+
+  test('keeps a zero among values that span orders of magnitude', () => {
+    const chart = renderMedians([1, 2, 3], [0, 1e-5, 0.01]);
+    expect(positionsOf(chart, '.median > *')).toHaveLength(3);
+    expect(tickLabels(chart, 'y')).toEqual(['0', '1e-5', '0.0001', '0.001', '0.01']);
+  });
+
+  test('is linear if a value is negative', () => {
+    expectSpacing(renderMedians([1, 2, 3], [-1_000, 1, 1_000]), 'y', [0, 0.5, 1]);
+  });
+
+  test('limits the number of ticks for a variance that falls by 30 orders of magnitude', () => {
+    const chart = measureChart('variance', { times: [0, 1, 2], mean: [1, 1e-15, 1e-30] });
+    expect(tickLabels(chart, 'y')).toEqual(['1e-30', '1e-25', '1e-20', '1e-15', '1e-10', '1e-5', '1']);
+  });
+});
+
+describe('histogramChart', () => {
+  test('counts each integer and puts ticks only on integers', () => {
+    const chart = histogramChart('hops', 'hops', [1, 2, 2]);
+    expect(textsOf(chart, 'title')).toEqual(['0: 0', '1: 1', '2: 2']);
+    expect([tickLabels(chart, 'x'), tickLabels(chart, 'y')]).toEqual([
+      ['0', '1', '2'],
+      ['0', '1', '2'],
+    ]);
+  });
+
+  test('groups a wide range into at most 40 bins', () => {
+    const bins = textsOf(histogramChart('load', 'datagrams', [0, 9, 10, 399]), 'title');
+    expect([bins.length, bins[0], bins[1], bins.at(-1)]).toEqual([40, '0 to 9: 2', '10 to 19: 1', '390 to 399: 1']);
+  });
+});
+
+describe('chart markup', () => {
+  const renderAll = (text: string): string[] => [
+    coverageChart({ times: [0, 10], mean: [0, 1], low: [0, 1], high: [0, 1] }, 5, [{ at: 1, label: text }]),
+    measureChart(text, { times: [0, 10], mean: [1, 1e-6] }),
+    barChart(text, [{ name: text, value: 1 }]),
+    histogramChart(text, text, [1, 2]),
+    renderMedians([text, 'other']),
+  ];
+
+  test('is identical each time the same data is rendered', () => {
+    expect(renderAll('name')).toEqual(renderAll('name'));
+  });
+
+  test('escapes markup and removes control characters in text and attributes', () => {
+    const charts = renderAll('<b a="1">&lt;\u0001');
+    for (const chart of charts) {
+      assertWellFormed(chart);
+      expect(chart).toContain('&lt;b a="1"&gt;&amp;lt;');
+    }
+    assertWellFormed(composeFigure('<b> & co', charts));
+  });
+
+  test('has no invalid coordinates or Plot warnings if there is no data', () => {
+    const empty = { times: [], mean: [] };
+    const charts = [coverageChart(empty, 0), measureChart('x', empty), barChart('x', []), histogramChart('x', 'x', [])];
+    expect(charts.join('')).not.toMatch(/NaN|Infinity|undefined|warning/);
+  });
+
+  test('uses literal light and dark colors in a standalone figure', () => {
+    const figure = composeFigure('title', renderAll('name'));
+    const { light, dark } = PALETTE.ink;
+    expect(figure).not.toContain('var(');
+    expect(figure).toContain(` stroke="${light}"`);
+    expect(figure).toContain(`[stroke="${light}"]{stroke:${dark}}`);
   });
 });
 

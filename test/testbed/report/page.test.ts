@@ -95,7 +95,7 @@ test('the lower bounds stand beside what was measured: six hops of 20 ms, one ru
 test('several runs are told by their mean, their band and each by its seed', async () => {
   const html = pageOf(await play(SCENARIO, 3));
   expect(html).toContain('Mean of 3 runs');
-  expect(html).toContain('class="band"');
+  expect(html).toContain('data-mark="area"');
   for (const seed of [7, 8, 9]) expect(html).toContain(`<tr><td>${seed}</td><td>PASS</td>`);
 });
 
@@ -143,7 +143,8 @@ test('a median says how many runs never have everything', async () => {
 
 test('the page has a curve and an infection tree of each rule, and needs no other file', () => {
   const html = comparisonPage([TREE, { ...MONGERING, title: './<own>.ts' }], provenanceOf('', COMPARED, []));
-  expect(html.match(/<g class="rule[01]">/g)).toHaveLength(2);
+  const curves = html.matchAll(/<g (?=[^>]*data-mark="line")[^>]* stroke="([^"]*)"/g);
+  expect(Array.from(curves, ([, stroke]) => stroke)).toEqual(['var(--ink)', 'var(--leaf)']);
   expect(html.match(/aria-label="The tree along which the rumor spread"/g)).toHaveLength(2);
   expect(html).toContain('lower bound');
   expect(html).not.toMatch(/(src|href)=|url\(|@import|<own>|<nodes>|NaN|Infinity|undefined/);

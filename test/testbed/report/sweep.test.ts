@@ -1,5 +1,6 @@
 import { describe, expect, test } from 'vitest';
 import { Random } from '../../../src/core/protocol/random.js';
+import { mediansCsv } from '../../../src/testbed/report/sweep/csv.js';
 import {
   estimateMedian,
   isPreciseEnough,
@@ -11,8 +12,9 @@ import {
   type SweepResults,
   type SweepRun,
 } from '../../../src/testbed/report/sweep/measures.js';
-import { layOutCharts, mediansCsv, placeValues, sweepPage } from '../../../src/testbed/report/sweep/page.js';
+import { layOutCharts, sweepPage } from '../../../src/testbed/report/sweep/page.js';
 import { cellsOf } from '../../../src/testbed/runner/sweep/sweep-folder.js';
+import { positionsOf } from './read-chart.js';
 
 /** A run in which every measure has the same value. */
 function runOf(value: number, outcome: SweepRun['outcome'] = 'PASS'): SweepRun {
@@ -129,7 +131,7 @@ test('a measure has a picture for each value of a third parameter, with a line f
   const pictures = SWEEP_MEASURES.length * 2;
   expect(count(page, /<figure>/g)).toBe(pictures);
   expect(count(page, /class="trend"/g)).toBe(pictures * 2);
-  expect(count(page, /class="whisker"/g)).toBe(pictures * 2 * 3);
+  expect(positionsOf(page, '.whisker line').length).toBe(pictures * 2 * 3);
 });
 
 test('a page needs no other file, and shows names as they are', () => {
@@ -150,11 +152,11 @@ test('where half of the runs never get there the mark is hollow, and the line ha
 
 test('where no run ever gets there the marks stand at the upper edge, as the page says', () => {
   const heightsOf = (value: number) =>
-    [
-      ...pageOf({ loss: ['0', '5%'] }, () => runOf(value)).matchAll(
-        /class="(?:dot|never)" transform="translate\(\S+ (\S+)\)"/g,
-      ),
-    ].map(([, y]) => y);
+    positionsOf(
+      pageOf({ loss: ['0', '5%'] }, () => runOf(value)),
+      '.median > *, .never > *',
+    ).map(({ y }) => y);
+  expect(heightsOf(100)).not.toEqual([]);
   expect(new Set(heightsOf(Number.POSITIVE_INFINITY))).toEqual(new Set(heightsOf(100)));
 });
 
@@ -211,11 +213,12 @@ test('nothing is drawn where nothing is varied', () => {
   expect(layOutCharts(parameters(['a']))).toBeUndefined();
 });
 
-test('numbers stand to scale unless that puts them onto one another', () => {
-  const [low, middle, high] = placeValues(cellsOf(['0', '5%', '0.2']).cells) as [number, number, number];
-  expect((middle - low) / (high - low)).toBeCloseTo(0.25);
-  const [long, short, medium] = placeValues(cellsOf(['1 s', '500 ms', '750 ms']).cells) as [number, number, number];
-  expect((medium - short) / (long - short)).toBeCloseTo(0.5);
-  const [first, second, third] = placeValues(['10', '100', '10000']) as [number, number, number];
-  expect(second - first).toBeCloseTo(third - second);
+test.each([
+  [['0', '5%', '0.2'], 0.25],
+  [['500 ms', '600 ms', '1 s'], 0.2],
+  [['10', '100', '10000'], 1 / 3],
+])('the sweep page positions the values %j by their magnitude', (values, fraction) => {
+  const page = pageOf({ value: values }, () => runOf(100));
+  const [low, middle, high] = positionsOf(page, '.median > *').map(({ x }) => x) as [number, number, number];
+  expect((middle - low) / (high - low)).toBeCloseTo(fraction);
 });

@@ -3,6 +3,7 @@ import { availableParallelism } from 'node:os';
 import { formatCount, formatNumber } from '../../../core/format.js';
 import { formatValue } from '../../../testbed/report/format.js';
 import { provenanceOf } from '../../../testbed/report/provenance.js';
+import { mediansCsv, runsCsv } from '../../../testbed/report/sweep/csv.js';
 import {
   formatInterval,
   LEAST_RUNS,
@@ -12,7 +13,6 @@ import {
   type SweepResults,
   shownMeasures,
 } from '../../../testbed/report/sweep/measures.js';
-import { mediansCsv, runsCsv, sweepPage } from '../../../testbed/report/sweep/page.js';
 import {
   playJobs,
   playRun,
@@ -85,7 +85,7 @@ export async function sweep(file: string, flags: SweepFlags, io: Io): Promise<vo
   }
   const runs = folder.readRuns();
   const others = describeMissing(folder, runs);
-  if (others === undefined) writeTables(folder, runs, io);
+  if (others === undefined) await writeTables(folder, runs, io);
   else io.out(`${subject}: complete; ${others.summary}\n`);
 }
 
@@ -238,16 +238,16 @@ function describeMissing({ sweep, parts, path }: SweepFolder, finished: Finished
 }
 
 /** Makes one table of all parts. Throws an Error that names what is missing, and the commands that play it; the table has the other runs then. */
-export function merge(path: string, io: Io): void {
+export async function merge(path: string, io: Io): Promise<void> {
   const folder = withUsageErrors(() => SweepFolder.open(path));
   const runs = withUsageErrors(() => folder.readRuns());
-  writeTables(folder, runs, io);
+  await writeTables(folder, runs, io);
   const missing = describeMissing(folder, runs);
   if (missing !== undefined) throw new ExplainedError(missing.summary, missing.commands.join('\n'));
 }
 
 /** Writes the tables and the page of these runs into their folder, and prints the medians. */
-function writeTables(folder: SweepFolder, finished: FinishedRuns, io: Io): void {
+async function writeTables(folder: SweepFolder, finished: FinishedRuns, io: Io): Promise<void> {
   const results = resultsOf(folder.sweep, finished);
   const medians = mediansOf(results);
   const path = folder.write('runs.csv', runsCsv(results));
@@ -255,6 +255,7 @@ function writeTables(folder: SweepFolder, finished: FinishedRuns, io: Io): void 
   io.out(formatMedians(medians));
   const played = results.combinations.reduce((sum, { runs }) => sum + runs.length, 0);
   io.out(`${path}: ${formatCount(played, 'run')}${describeFailures(folder, results)}\n`);
+  const { sweepPage } = await import('../../../testbed/report/sweep/page.js'); // Loads Observable Plot.
   io.out(`${folder.write('sweep.html', sweepPage(medians))}: pictures\n`);
 }
 

@@ -10,7 +10,7 @@ import {
 import { type HierarchyPointLink, type HierarchyPointNode, stratify, tree } from 'd3-hierarchy';
 import { formatNumber } from '../../../core/format.js';
 import { coordinate, escapeMarkup, svgPicture } from '../format.js';
-import { LabelPlacer, placesAround } from './plot.js';
+import { LabelPlacer, placesAround } from './labels.js';
 
 /** The delivery of a rumor to a node. `from` is undefined for the node that published it. */
 export interface Infection {

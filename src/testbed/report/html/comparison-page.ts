@@ -1,6 +1,7 @@
 import { formatCount } from '../../../core/format.js';
-import { type CoverageCurve, coverageComparison, ruleClass } from '../charts/coverage.js';
+import { coverageComparison } from '../charts/coverage.js';
 import { infectionTree } from '../charts/graphs.js';
+import { ruleClass } from '../charts/theme.js';
 import { type ComparisonRow, compareRules, curveEnd, formatMeasure, type RuleRuns } from '../comparison.js';
 import { escapeMarkup } from '../format.js';
 import { type Provenance, provenanceInWords } from '../provenance.js';
@@ -85,7 +86,7 @@ function measureMarkup({ measure, values, bound }: ComparisonRow): string {
 
 function coverageSection(rules: Rules): Section {
   const end = curveEnd(rules);
-  const curves = rules.map(({ runs }) => curveOver(runs, end)) as [CoverageCurve, ...CoverageCurve[]];
+  const curves = rules.map(({ runs }) => curveOver(runs, end));
   const [{ runs, summary }] = rules;
   const keys = rules.map(keyMarkup).join(' &ensp; ');
   const band = runs.length > 1 ? ' Means of the runs; the bands are where four fifths of them lie.' : '';

@@ -1,5 +1,6 @@
 // Reports as one HTML file that needs nothing else: its frame, its tables and its style.
 import type { Scenario } from '../../scenario/scenario.js';
+import { THEME_STYLE } from '../charts/theme.js';
 import { escapeMarkup } from '../format.js';
 
 /** A part of a page. Caption and content are markup, the heading is text. */
@@ -52,10 +53,8 @@ export function unstartedPage({ name }: Scenario, why: string): string {
 }
 
 /** The style sheet of pages and their charts, for light and dark screens and for paper. */
-export const STYLE = `
-:root{color-scheme:light dark;--ground:#fff;--text:#1b2733;--quiet:#5b6875;--line:#e3e8ee;--ink:#1667b0;--pale:#bcd8f1;--warm:#c2571a;--good:#1a7f37;--bad:#c62828;--late:#d6e6f5;--leaf:#2f8f4e;--plum:#8a4fbf;--rose:#b0307a;--sand:#7a6a00}
-@media(prefers-color-scheme:dark){:root{--ground:#14191f;--text:#e3e8ee;--quiet:#98a4b1;--line:#2c343d;--ink:#6cb0f0;--pale:#27496a;--warm:#f0964f;--good:#4cc36b;--bad:#ff6b6b;--late:#25384a;--leaf:#63cf86;--plum:#c79bf2;--rose:#f07fae;--sand:#cdbb4a}}
-.rule0{--rule:var(--ink)}.rule1{--rule:var(--leaf)}.rule2{--rule:var(--plum)}.rule3{--rule:var(--rose)}.rule4{--rule:var(--sand)}.rule5{--rule:var(--quiet)}
+const STYLE = `
+${THEME_STYLE}
 body{background:var(--ground);color:var(--text);font:15px/1.5 system-ui,sans-serif;max-width:780px;margin:2rem auto;padding:0 1rem}
 h1{font-size:1.5rem;margin:0}h2{font-size:1.1rem;margin:2.2rem 0 .3rem}p{margin:.3rem 0}
 .quiet,figcaption{color:var(--quiet);font-size:.9rem}
@@ -65,19 +64,9 @@ th,td{text-align:right;padding:.25rem .6rem;border-bottom:1px solid var(--line)}
 th:first-child,td:first-child{text-align:left;padding-left:0}tr.bound td,td.bound{color:var(--warm)}
 figure{margin:.6rem 0}svg{width:100%;height:auto;font:12px system-ui,sans-serif}
 .scroll{overflow-x:auto}code{font-size:.85rem;overflow-wrap:anywhere}pre{font-size:.85rem;overflow-x:auto}
-.tick{fill:var(--quiet)}.axis{fill:var(--text)}.note{fill:var(--warm);font-size:11px;paint-order:stroke;stroke:var(--ground);stroke-width:3px}
-.base{stroke:var(--quiet);fill:none}.grid,.ring{stroke:var(--line);fill:none}
-.curve{stroke:var(--ink);stroke-width:2;fill:none}.band{fill:var(--pale);opacity:.6}
-.bound{stroke:var(--warm);stroke-width:1.5;stroke-dasharray:5 4;fill:none}.mark{stroke:var(--warm);opacity:.6}
-.bar{fill:var(--ink)}.pale{fill:var(--pale)}.way{stroke:var(--quiet);opacity:.35;fill:none}
+.tick{fill:var(--quiet)}.ring{stroke:var(--line);fill:none}.way{stroke:var(--quiet);opacity:.35;fill:none}
 .node{fill:color-mix(in srgb,var(--ink) var(--age),var(--late));stroke:var(--ink);stroke-width:.5}
 .source{fill:var(--warm)}.missed{fill:none;stroke:var(--bad);stroke-width:2}
-[class^=rule] .curve{stroke:var(--rule)}[class^=rule] .band{fill:var(--rule);opacity:.15}
-.trend{fill:none;stroke:var(--rule);stroke-width:1.8}
-.rule2 .trend{stroke-dasharray:8 3}.rule3 .trend{stroke-dasharray:2 3}.rule4 .trend{stroke-dasharray:8 3 2 3}.rule5 .trend{stroke-dasharray:14 4}
-.dot{fill:var(--rule);stroke:var(--ground);stroke-width:.8}
-.never{fill:var(--ground);stroke:var(--rule);stroke-width:1.5}
-.whisker{fill:none;stroke:var(--rule);stroke-width:1.4}
 .symbol{white-space:nowrap;margin-right:1em}.symbol svg{width:.95em;height:.95em;margin-right:.35em;vertical-align:-.1em}
 .key{white-space:nowrap}.key::before{content:"";display:inline-block;width:1.4em;height:.25em;margin-right:.4em;vertical-align:middle;background:var(--rule)}
 .amount{display:block;height:.35em;min-width:1px;margin:.15em 0 .1em auto;border-radius:2px;background:var(--rule)}

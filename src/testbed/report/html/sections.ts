@@ -7,14 +7,8 @@ import { percentile } from '../../recording/statistics.js';
 import { notesOf } from '../../scenario/spreading.js';
 import type { Measure } from '../../scenario/topology/measures.js';
 import { TRAFFIC_REQUIREMENTS, type TrafficRequirement } from '../../scenario/traffic-requirements.js';
-import {
-  barChart,
-  type CoverageCurve,
-  coverageChart,
-  histogramChart,
-  type Mark,
-  measureChart,
-} from '../charts/coverage.js';
+import { barChart, histogramChart } from '../charts/bars.js';
+import { type ChartEvent, type CoverageCurve, coverageChart, measureChart } from '../charts/coverage.js';
 import { infectionTree, networkMap } from '../charts/graphs.js';
 import type { RuleRuns } from '../comparison.js';
 import { escapeMarkup, formatValue } from '../format.js';
@@ -156,7 +150,7 @@ export function recordedSection({ runs }: RuleRuns): Section | undefined {
   if (rows.length === 0) return undefined;
   const charts = rows.map(([name = '']) => {
     const curve = measureCurve(runs, name);
-    const variance = measureChart(`variance of ${name}`, { times: curve.times, mean: curve.powers }, true);
+    const variance = measureChart(`variance of ${name}`, { times: curve.times, mean: curve.variance });
     return `<figure>${measureChart(name, curve)}</figure><figure>${variance}</figure>`;
   });
   const caption = `The mean of the nodes, with a band where four fifths of them lie, and their variance${runs.length > 1 ? ': means of the runs' : ''}.`;
@@ -165,13 +159,13 @@ export function recordedSection({ runs }: RuleRuns): Section | undefined {
 
 function coverageSection({ runs }: RuleRuns): Section {
   const { rumors, actions } = runs[0].report;
-  const marks: Mark[] = rumors === 1 ? actions.slice(0, 12).map(({ at, what }) => ({ at, label: what })) : [];
+  const events: ChartEvent[] = rumors === 1 ? actions.slice(0, 12).map(({ at, what }) => ({ at, label: what })) : [];
   const bound = meanOf(runs, ({ lowerBounds }) => lowerBounds.ms);
   const band = runs.length > 1 ? ` Mean of ${runs.length} runs; the band is where four fifths of them lie.` : '';
   return {
     heading: 'Coverage',
     caption: `The share of the nodes that have a rumor so long after its publication, over all rumors.${band}`,
-    content: `<figure>${coverageChart(curveOver(runs), bound, marks)}</figure>${coverageTable(runs, bound)}`,
+    content: `<figure>${coverageChart(curveOver(runs), bound, events)}</figure>${coverageTable(runs, bound)}`,
   };
 }
 

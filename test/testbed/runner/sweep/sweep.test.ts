@@ -5,8 +5,8 @@ import fc from 'fast-check';
 import { beforeEach, expect, test } from 'vitest';
 import { makePartialPath } from '../../../../src/node/storage/partial-files.js';
 import { provenanceOf } from '../../../../src/testbed/report/provenance.js';
+import { runsCsv } from '../../../../src/testbed/report/sweep/csv.js';
 import type { SweepRun } from '../../../../src/testbed/report/sweep/measures.js';
-import { runsCsv } from '../../../../src/testbed/report/sweep/page.js';
 import { RunErrors } from '../../../../src/testbed/runner/sweep/play-jobs.js';
 import {
   cellsOf,
