@@ -65,7 +65,18 @@ async function compile(entry, dist, options) {
     write: false,
   });
   const [map, code] = outputFiles.map(({ text }) => text);
-  return { code, map, metafile };
+  return { code: escapeNonAscii(code), map, metafile };
+}
+
+/**
+ * Escapes the non-ASCII characters that esbuild leaves in regular expressions, such as the arrows in Observable Plot. A
+ * single such character makes V8 store the whole bundle with two bytes per character, in every process. Escaping shifts
+ * the source map columns of the affected lines only.
+ *
+ * @param {string} code
+ */
+function escapeNonAscii(code) {
+  return code.replace(/[\u0080-\uffff]/g, (character) => `\\u${character.charCodeAt(0).toString(16).padStart(4, '0')}`);
 }
 
 /**
