@@ -57,7 +57,7 @@ function measuresSection(rules: Rules): Section {
   return {
     heading: 'Time and cost',
     caption: `✓ marks the better value; less is better everywhere.${several}`,
-    content: `<div class="scroll"><table><thead><tr><th></th>${heads}<th scope="col">lower bound</th></tr></thead><tbody>${rows}</tbody></table></div>`,
+    content: `<div class="scroll" tabindex="0"><table><thead><tr><th></th>${heads}<th scope="col">lower bound</th></tr></thead><tbody>${rows}</tbody></table></div>`,
   };
 }
 

@@ -44,7 +44,7 @@ export function htmlTable(
   const head = `<tr>${heads.map((text) => `<th scope="col">${escapeMarkup(text)}</th>`).join('')}</tr>`;
   const last = bounds === undefined ? '' : `<tr class="bound">${cells(bounds)}</tr>`;
   const body = rows.map((row) => `<tr>${cells(row)}</tr>`).join('') + last;
-  return `<div class="scroll"><table><thead>${head}</thead><tbody>${body}</tbody></table></div>`;
+  return `<div class="scroll" tabindex="0"><table><thead>${head}</thead><tbody>${body}</tbody></table></div>`;
 }
 
 /** The page of external programs that do not build or start. */

@@ -43,7 +43,7 @@ function tableSection({ parameters, combinations }: SweepMedians, measures: read
   return {
     heading: 'All medians',
     caption: 'Below each its 95 % confidence interval. The name of a column sorts by it.',
-    content: `<div class="scroll">${sortableTable(columns, rows)}</div>`,
+    content: `<div class="scroll" tabindex="0">${sortableTable(columns, rows)}</div>`,
   };
 }
 
