@@ -46,6 +46,33 @@ describe.skipIf(isMissing('go', 'version'))('a node in Go that answers by lines,
     expect(requirements.filter(({ state }) => state === 'kept').length).toBeGreaterThan(65);
   });
 
+  describe('that stalls for 1.8 s on its first packet while anti-entropy keeps running', () => {
+    /** The anti-entropy interval determines whether an unsolicited Status arrives during the stall. */
+    const INTERVALS_MS = [300, 450, 600, 750, 900, 1_050];
+
+    /** Returns the violated requirements. A single attempt decides, so a repetition cannot hide a race. */
+    async function findViolations(antiEntropy: number, mutant = '', only?: Requirement): Promise<Requirement[]> {
+      const node = `${folder}/Peerster -variant=slow-start -mutant=${mutant}`;
+      const program = { ...DEFAULT_PROGRAM, interface: 'lines', node } as const;
+      const options = { only: only && new Set([only]), jobs: 1, attempts: 1 };
+      const result = await runConformance(harnessOptionsFor(program, { ack: 400, antiEntropy }), options);
+      expect(result.failures).toEqual([]);
+      return result.requirements.filter(({ state }) => state === 'broken').map(({ requirement }) => requirement);
+    }
+
+    test.each(INTERVALS_MS)('passes every check with anti-entropy every %i ms', async (interval) => {
+      expect(await findViolations(interval)).toEqual([]);
+    });
+
+    test.each([
+      ['no-acknowledgement', 'G5'],
+      ['never-asks-for-what-it-lacks', 'G11'],
+    ] as const)('is still reported if it has the fault %s', async (mutant, requirement) => {
+      for (const interval of INTERVALS_MS)
+        expect(await findViolations(interval, mutant, requirement), `${interval} ms`).toEqual([requirement]);
+    });
+  });
+
   test('gets the same result again, to the last line of evidence', async () => {
     const [first, again] = [await judge('-mutant=coin-always-heads'), await judge('-mutant=coin-always-heads')];
     expect(first.requirements.filter(({ state }) => state === 'broken').map(({ requirement }) => requirement)).toEqual([

@@ -120,21 +120,41 @@ const order: Check = {
   },
 };
 
+/**
+ * Runs a series of requests that each expect a prompt Status, and tolerates a node that is still starting.
+ *
+ * A node may take `deadlines.reply` to process its first packet, and its anti-entropy timer may fire in the meantime.
+ * That Status looks like the response to the first request, so the second request can time out before the node has
+ * started. If the series fails during the startup period, it runs once more after that period, and that run decides.
+ */
+async function tolerateSlowStart(harness: Harness, runSeries: () => Promise<void>): Promise<void> {
+  const startupEnd = harness.now + harness.deadlines.reply;
+  try {
+    await runSeries();
+  } catch (error) {
+    if (!(error instanceof ViolationError) || harness.now >= startupEnd) throw error;
+    await harness.wait(startupEnd - harness.now);
+    await runSeries();
+  }
+}
+
 const acknowledgement: Check = {
   requirements: { G5: 'answers every rumor, new or known, with a Status to its sender' },
   async run(harness) {
     const a = harness.peer(0);
-    const ids = [1, 2, 3, 2, 1, 3, 2, 1, 3]; // a Status of anti-entropy may come in the place of an answer, but not of so many
-    for (const [i, id] of ids.entries()) {
-      const mark = a.received.length;
-      a.send(rumor('Ann', id, `text ${id}`));
-      const expected = [
-        'a Status to the sender of a rumor',
-        status([want('Ann', Math.max(...ids.slice(0, i + 1)) + 1)]),
-      ] as const;
-      const { reply, promptReply } = harness.deadlines;
-      await harness.expect('G5', expected, () => a.statuses(mark).length > 0, i === 0 ? reply : promptReply);
-    }
+    const { reply, promptReply } = harness.deadlines;
+    let highestId = 0;
+    await tolerateSlowStart(harness, async () => {
+      // Three new rumors, then six known rumors. Anti-entropy can imitate one response, but not all nine.
+      const ids = [1, 2, 3, 2, 1, 3, 2, 1, 3].map((offset) => highestId + offset);
+      for (const [i, id] of ids.entries()) {
+        const mark = a.received.length;
+        a.send(rumor('Ann', id, `text ${id}`));
+        highestId = Math.max(highestId, id);
+        const expected = ['a Status to the sender of a rumor', status([want('Ann', highestId + 1)])] as const;
+        await harness.expect('G5', expected, () => a.statuses(mark).length > 0, i === 0 ? reply : promptReply);
+      }
+    });
   },
 };
 
@@ -177,18 +197,20 @@ const asking: Check = {
   async run(harness) {
     // A Status of anti-entropy is rarely so quick, and never so often.
     const peers = [0, 0, 1, 2, 0, 1, 2].map((number) => harness.peer(number));
-    for (const [i, peer] of peers.entries()) {
-      const { reply, promptReply } = harness.deadlines;
-      const mark = peer.received.length;
-      peer.send(status([want('Ann', 2)]));
-      await harness.expect(
-        'G11',
-        ['the Status of a node that holds nothing yet', status([])],
-        () => peer.statuses(mark).length > 0,
-        i === 0 ? reply : promptReply,
-      );
-      await harness.wait(BETWEEN);
-    }
+    const { reply, promptReply } = harness.deadlines;
+    await tolerateSlowStart(harness, async () => {
+      for (const [i, peer] of peers.entries()) {
+        const mark = peer.received.length;
+        peer.send(status([want('Ann', 2)]));
+        await harness.expect(
+          'G11',
+          ['the Status of a node that holds nothing yet', status([])],
+          () => peer.statuses(mark).length > 0,
+          i === 0 ? reply : promptReply,
+        );
+        await harness.wait(BETWEEN);
+      }
+    });
   },
 };
 
