@@ -3,6 +3,7 @@ import { existsSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterEach, beforeEach, expect, test } from 'vitest';
 import { Random } from '../../src/core/protocol/random.js';
+import { chooseDefaultSeed } from '../../src/testbed/runner/default-seed.js';
 import { ROOT } from '../architecture/sources.js';
 import { copyProgram, PROGRAM } from '../support/build.js';
 import { runCommand } from '../support/run-command.js';
@@ -40,7 +41,7 @@ test('a part that is killed at a random moment and one that was never begun are 
   const [whole, killed] = [join(folder, 'whole'), join(folder, 'killed')];
   const flags = [...sweep, '--runs', String(RUNS), '--jobs', '1'];
   expect((await programs.runToEnd(...flags, '--to', whole)).status).toBe(0);
-  const seed = Math.floor(Math.random() * 2 ** 32);
+  const seed = chooseDefaultSeed();
   const runs = 1 + new Random(seed).below(RUNS / 5);
   const process = programs.start([...flags, '--to', killed, '--part', `1/${PARTS}`]);
   await expect.poll(() => countSaved(killed, 1) >= runs || process.child.exitCode !== null, { interval: 5 }).toBe(true);

@@ -1,5 +1,5 @@
 // `peerster network up`: starts and serves a network, and plays a demo in it: what is published, cut and healed, and what must have happened before it goes on.
-import { randomInt } from 'node:crypto';
+
 import { writeFileSync } from 'node:fs';
 import { setTimeout } from 'node:timers/promises';
 import { connectToServer, type ServerConnection } from '../../../clients/typescript/src/connect.js';
@@ -19,6 +19,7 @@ import {
 } from '../../testbed/report/terminal/display.js';
 import { framesToSvg, recordingScreen, type TimedFrame } from '../../testbed/report/terminal/recording.js';
 import { displayWidth } from '../../testbed/report/terminal/width.js';
+import { chooseDefaultSeed } from '../../testbed/runner/default-seed.js';
 import type { Network } from '../../testbed/runner/network.js';
 import { openNetwork } from '../../testbed/runner/open-network.js';
 import type { DelayRange, LinkFault } from '../../testbed/scenario/faults/fault.js';
@@ -48,7 +49,7 @@ export async function runUp(given: UpFlags, io: Io): Promise<void> {
   const programs = showRecipes(programChoicesFromFlags(given), io);
   const attached = readAttachedNodes(given, programs);
   const flags = { ...given, engine: chooseEngine(given, programs) };
-  const seed = flags.seed ?? randomInt(2 ** 32);
+  const seed = flags.seed ?? chooseDefaultSeed();
   const random = new Random(seed);
   const delayRange = flags.delay ?? (flags.once ? NO_DELAY : DEFAULT_DELAY);
   const topology = withUsageErrors(() => makeTopology(flags.topology, flags.nodes, random.fork('topology')));

@@ -1,4 +1,3 @@
-import { randomInt } from 'node:crypto';
 import type { CallContext } from 'nice-grpc';
 import { hasAccessControl } from '../../../api/access/scope.js';
 import { toWord } from '../../../api/messages/enums.js';
@@ -8,6 +7,7 @@ import { CreateNetworkRequest, NetworkEngine } from '../../../gen/peerster/v1alp
 import { Digest } from '../../engines/digest.js';
 import { runInSlices } from '../../engines/time-slicing.js';
 import { checkHeap } from '../../runner/check-heap.js';
+import { chooseDefaultSeed } from '../../runner/default-seed.js';
 import { openNetwork } from '../../runner/open-network.js';
 import type { AttachedNode } from '../../scenario/attached-node.js';
 import { sizeProblem } from '../../scenario/checks/scenario.js';
@@ -200,7 +200,7 @@ function* readScenario(request: CreateNetworkRequest, name: string, policy: Prog
   const program = readProgram(request.program, policy);
   const attached = readAttached(request, policy);
   const engine = readEngine(request.engine) ?? defaultEngine(program, attached);
-  const seed = readSeed(request.seed) ?? randomInt(2 ** 48 - 1);
+  const seed = readSeed(request.seed) ?? chooseDefaultSeed();
   const programs = programChoices(engine, program ?? defaultProgramFor(engine, policy));
   return {
     ...EMPTY_SCENARIO,
@@ -276,7 +276,7 @@ function* scenarioFromFile(
     );
   for (const { program: each } of scenario.programs) checkDirectory(each);
   if (scenario.attached.length > 0) policy.checkCaller?.('attaching nodes');
-  const seed = readSeed(request.seed) ?? scenario.seed ?? randomInt(2 ** 48 - 1);
+  const seed = readSeed(request.seed) ?? scenario.seed ?? chooseDefaultSeed();
   const engine = readEngine(request.engine) ?? (request.attached.length > 0 ? 'attached' : scenario.engine);
   checkSize(engine, scenario.nodes.length);
   return {
