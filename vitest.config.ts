@@ -7,6 +7,16 @@ import { plantMutant } from './test/mutants/plant.mjs';
 /** The fault that scripts/verify/mutants/main.mjs wants planted. */
 const mutant = process.env['PEERSTER_MUTANT'];
 
+/**
+ * Retries for real-time tests: the `e2e`, `web` and `clients` projects, and files with `@module-tag real-time`. Only runs
+ * started by scripts/check retry, because only their summary lists flaky tests.
+ */
+const REAL_TIME_RETRIES = process.env['PEERSTER_OUTCOMES'] ? 1 : 0;
+
+// Networks that tests create without a seed use this seed, so a failure is reproducible and a retry repeats the same
+// run. `make test` draws a new value for each run and prints it.
+process.env['PEERSTER_DEFAULT_SEED'] ||= '1';
+
 /** All that runs in workers of vitest alone. */
 const IN_PROCESS = ['test/**/*.test.ts'];
 /** Whole networks under many conditions: they repeat what smaller tests show, and take minutes. `make thorough` has them. */
@@ -53,6 +63,10 @@ export default defineConfig({
     experimental: { fsModuleCache: true },
     // Left to itself it keeps one core free: half of a machine with two.
     maxWorkers: '100%',
+    tags: [
+      { name: 'real-time', description: 'Depends on the wall clock or on other processes.', retry: REAL_TIME_RETRIES },
+      { name: 'virtual-time', description: 'Deterministic, although its project runs in real time.', retry: 0 },
+    ],
     projects: [
       {
         extends: true,
@@ -90,6 +104,7 @@ export default defineConfig({
           exclude: [WEB],
           globalSetup: ['test/support/build.ts'],
           testTimeout: 120_000,
+          retry: REAL_TIME_RETRIES,
           maxWorkers: 3,
           // Those that are played at once wait for others' timeouts most of the time.
           maxConcurrency: 10,
@@ -105,6 +120,7 @@ export default defineConfig({
           include: [WEB],
           globalSetup: ['test/support/build.ts'],
           testTimeout: 120_000,
+          retry: REAL_TIME_RETRIES,
           // To find something in a page costs it milliseconds: asked twenty times a second it would do little else.
           expect: { poll: { timeout: 50_000, interval: 400 } },
           maxWorkers: 1,
@@ -119,6 +135,7 @@ export default defineConfig({
           include: ['test/clients/live/**/*.test.ts'],
           globalSetup: ['test/support/build.ts'],
           testTimeout: 120_000,
+          retry: REAL_TIME_RETRIES,
           sequence: { groupOrder: 4 },
         },
       },

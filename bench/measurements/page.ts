@@ -1,4 +1,4 @@
-import { BROWSER_HINT, findBrowser } from '../../scripts/lib/browser.mjs';
+import { findBrowser, MISSING_BROWSER } from '../../scripts/lib/browser.mjs';
 import { figureRow, type Job, type Measurement } from '../harness/measurement.js';
 import { askOnce } from '../harness/process.js';
 
@@ -6,8 +6,7 @@ import { askOnce } from '../harness/process.js';
 const LARGE = { nodes: 1_000, rate: 2_600, delay: 5_000, age: 30_000 };
 const SMALL = { nodes: 100, rate: 1_000, delay: 100, age: 60_000 };
 
-const lacks = (): string | undefined =>
-  findBrowser() === undefined ? `there is no browser: ${BROWSER_HINT}` : undefined;
+const lacks = (): string | undefined => (findBrowser() === undefined ? MISSING_BROWSER : undefined);
 
 const job = (name: string, load: object): Job => ({
   name,

@@ -1,30 +1,30 @@
-// Runs the checks and the tests, all of them even if one fails, and ends with a list of what failed and the line `N passed, N failed`.
+// Runs all checks and tests, even after a failure. Ends with a summary whose last line is `N passed, N failed`.
 //
 //   node scripts/check/main.mjs all     everything
-//   node scripts/check/main.mjs quick   what takes under a minute
+//   node scripts/check/main.mjs quick   static checks and unit tests (under a minute)
 //
-// Each check counts as one, and each test. What cannot be run on this machine is named in a line that begins with SKIP, and counted; with CI set
-// that is a failure. Failed tests that wait for real time or other programs run once more at the end, by themselves.
+// Each static check counts as one test. See `conclude` in outcomes.mjs for skipped and flaky tests.
 import { mkdirSync, writeFileSync } from 'node:fs';
 import { fileURLToPath } from 'node:url';
 import { testClients } from '../clients/main.mjs';
 import { conclude } from './outcomes.mjs';
+import { drawRunSeed } from './retry.mjs';
 import { check } from './run.mjs';
 import { runStaticChecks } from './static-checks.mjs';
 import { runTests } from './vitest.mjs';
 
-/** What needs nothing but the processor, and no built program: it leaves that to the tests that wait for real nodes, browsers and other programs. */
+/** Runs the CPU-bound work at low priority, so that it does not delay the real-time tests. */
 async function compute() {
   const checks = await runStaticChecks();
   return [...checks, ...(await runTests(['in-process'], { isPatient: true }))];
 }
 
-/** Tests that start programs: one kind after the other, since each start takes much of the processor, too. */
+/** Runs the tests that start processes. The groups run in sequence because starting a process is CPU-intensive. */
 async function runPrograms() {
-  const built = await check('the program builds', 'node', ['scripts/build/main.mjs']);
-  process.env.PEERSTER_BUILT = '1'; // test/support/build.ts need not do it again
+  const built = await check('build', 'node', ['scripts/build/main.mjs']);
+  process.env.PEERSTER_BUILT = '1'; // Prevents test/support/build.ts from building again.
   const first = await runTests(['e2e']);
-  // The browser's one worker and the clients leave each other room.
+  // The web tests use only one worker, which leaves enough CPU time for the client tests.
   return [...built, ...first, ...(await Promise.all([runTests(['web']), testClients()])).flat()];
 }
 
@@ -42,10 +42,11 @@ if (plan === undefined) {
   process.exit(2);
 }
 process.chdir(fileURLToPath(new URL('../..', import.meta.url)));
-// Node reads these certificates at each start, which takes it longer than the start itself. The tests start a thousand times, and reach no other machine.
+// Loading extra certificates more than doubles Node's startup time, and the tests connect to no other machine.
 delete process.env.NODE_EXTRA_CA_CERTS;
-process.env.GOGC ??= '400'; // the linter and the compilers of Go end soon: to collect their garbage takes longer than to leave it
+process.env.GOGC ??= '400'; // The linter and the Go compiler are short-lived and faster with less garbage collection.
+drawRunSeed();
 mkdirSync('.cache', { recursive: true });
-const { counts, status } = await conclude(await plan());
+const { counts, status } = conclude(await plan());
 writeFileSync('.cache/summary', `${counts}\n`);
 process.exit(status);

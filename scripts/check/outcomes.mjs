@@ -1,33 +1,33 @@
-// Outcomes: what became of each check and test.
-import { rerunFailed } from './second-run.mjs';
+// The results of checks and tests, and the summary at the end of a run.
 
 /**
- * `seconds`: how long it took, where that is known. `note`: the first line of the error, or what is missing where it was skipped. `rerun` runs failed ones of its kind once more; only those
- * have it that wait for real time or other programs. The rest is deterministic: when it fails, it is wrong.
- *
- * @typedef {{ name: string, status: 'passed' | 'failed' | 'skipped', note?: string, seconds?: number, rerun?: Rerun }} Outcome
- * @typedef {(failed: readonly Outcome[]) => Promise<readonly Outcome[]>} Rerun
+ * @typedef {object} Outcome
+ * @property {string} name
+ * @property {'passed' | 'failed' | 'skipped'} status
+ * @property {boolean} [isFlaky] True if the test failed and then passed on its retry.
+ * @property {string} [note] First line of the error of a failed or flaky test.
+ * @property {readonly string[]} [skipReasons] Why the test was skipped, for example one message per missing tool.
+ * @property {number} [seconds] Duration, if known.
  */
 
-const LONGEST_NOTE = 300;
-/** How many of the slowest tests are named. */
-const SLOWEST = 10;
+const MAX_NOTE_LENGTH = 300;
+const MAX_SLOW_TESTS = 10;
 
-/** The first line of an error that says something. */
+/** Returns the first nonblank line of a text. */
 export function firstLine(text) {
   const line = (text ?? '').split('\n').find((one) => one.trim() !== '') ?? '';
-  return line.trim().slice(0, LONGEST_NOTE);
+  return line.trim().slice(0, MAX_NOTE_LENGTH);
 }
 
-/** The outcomes of a program's tests; where it failed and none of them did, the program itself has failed. */
+/** Adds a failure for a test runner that exited with an error but reported no failed test. */
 export function withProgram(outcomes, { name, status, said }) {
   const isExplained = status === 0 || outcomes.some((one) => one.status === 'failed');
   return isExplained
     ? outcomes
-    : [...outcomes, { name, status: 'failed', note: firstLine(said) || `ended with ${status}` }];
+    : [...outcomes, { name, status: 'failed', note: firstLine(said) || `exited with status ${status}` }];
 }
 
-/** `51 passed, 0 failed`, and how many were skipped if any were. */
+/** Formats the totals as `51 passed, 0 failed`, followed by the number of skipped tests if there are any. */
 export function countsOf(outcomes) {
   const count = (status) => outcomes.filter((one) => one.status === status).length;
   const skipped = count('skipped');
@@ -35,33 +35,52 @@ export function countsOf(outcomes) {
 }
 
 /**
- * Ends a run: gives failed tests their second run, then names what was skipped, what passed in the second run only, and what failed, so that
- * the end of a log suffices; the last line has the counts. Resolves to these and the exit status. With CI set nothing may be skipped.
+ * Prints the summary of a run: the slowest tests, one line per skip reason, the flaky tests, the failed tests, and the
+ * totals on the last line. Flaky tests count as passed. If CI is set, skipped tests count as failed.
+ *
+ * @param {readonly Outcome[]} outcomes
+ * @returns {{ counts: string, status: number }} The last line and the exit status.
  */
-export async function conclude(first) {
-  const outcomes = await rerunFailed(first);
-  const inState = (state) => outcomes.filter(({ status }) => status === state);
-  const isLacking = Boolean(process.env.CI) && inState('skipped').length > 0;
-  listSlowest(outcomes);
-  list('SKIP ', inState('skipped'));
-  if (isLacking) console.log('With CI set nothing may be skipped: install what the lines that begin with SKIP name.');
-  list(
-    'passed only in a second run, by itself:',
-    outcomes.filter(({ isSecond }) => isSecond),
+export function conclude(outcomes) {
+  const skipped = outcomes.filter(({ status }) => status === 'skipped');
+  const flaky = outcomes.filter(({ isFlaky }) => isFlaky);
+  const failed = outcomes.filter(({ status }) => status === 'failed');
+  const hasForbiddenSkips = Boolean(process.env.CI) && skipped.length > 0;
+  const seed = process.env.PEERSTER_DEFAULT_SEED;
+
+  printSlowest(outcomes);
+  console.log();
+  printSkipReasons(skipped);
+  if (hasForbiddenSkips) console.log('Skipped tests count as failures because CI is set.');
+  printTests('FLAKY', flaky);
+  if (flaky.length > 0) console.log('Flaky tests failed once and passed on a retry. They count as passed.');
+  printTests('FAIL ', failed);
+  if (seed && flaky.length + failed.length > 0)
+    console.log(`To rerun a test with the same seed, set PEERSTER_DEFAULT_SEED=${seed}.`);
+
+  const counts = countsOf(
+    outcomes.map((one) => (hasForbiddenSkips && one.status === 'skipped' ? { ...one, status: 'failed' } : one)),
   );
-  list('FAIL ', inState('failed'));
-  const counts = countsOf(outcomes);
   console.log(counts);
-  return { counts, status: inState('failed').length > 0 || isLacking ? 1 : 0 };
+  return { counts, status: failed.length > 0 || hasForbiddenSkips ? 1 : 0 };
 }
 
-function list(label, outcomes) {
+function printTests(label, outcomes) {
   for (const { name, note } of outcomes) console.log(`${label} ${name}${note ? `: ${note}` : ''}`);
 }
 
-function listSlowest(outcomes) {
+/** A test that needs two missing tools is counted on both lines. A test without a reason is listed by name. */
+function printSkipReasons(skipped) {
+  const counts = new Map();
+  for (const { name, skipReasons = [] } of skipped)
+    for (const reason of skipReasons.length > 0 ? skipReasons : [name])
+      counts.set(reason, (counts.get(reason) ?? 0) + 1);
+  for (const [reason, count] of counts) console.log(`SKIP  ${count} ${count === 1 ? 'test' : 'tests'}: ${reason}`);
+}
+
+function printSlowest(outcomes) {
   const slowest = outcomes.filter(({ seconds }) => seconds > 1).toSorted((a, b) => b.seconds - a.seconds);
-  if (slowest.length > 0) console.log('\nthe slowest:');
-  for (const { name, seconds } of slowest.slice(0, SLOWEST))
+  if (slowest.length > 0) console.log('\nSlowest checks and tests:');
+  for (const { name, seconds } of slowest.slice(0, MAX_SLOW_TESTS))
     console.log(`  ${seconds.toFixed(1).padStart(5)} s  ${name}`);
 }

@@ -1,63 +1,77 @@
-// A reporter for vitest: writes the outcome of each test into the file that PEERSTER_OUTCOMES names, as JSON, and shows from time to time
-// how far the tests are.
+// A Vitest reporter that prints progress and writes the outcome of each test as JSON to the file $PEERSTER_OUTCOMES.
 import { writeFileSync } from 'node:fs';
 import { relative } from 'node:path';
+import { firstLine } from './outcomes.mjs';
 
-/** ms between two lines of progress. */
-const PROGRESS_EVERY = 30_000;
+const PROGRESS_INTERVAL_MS = 30_000;
 
 export default class OutcomeReporter {
-  #ended = 0;
-  #shownAt = performance.now();
+  #finishedTests = 0;
+  #lastProgressAt = performance.now();
+
+  /** Vitest does not print the error of a test that passes on its retry. */
+  onTestCaseResult(test) {
+    if (!isFlaky(test)) return;
+    const errors = (test.result().errors ?? []).map(({ stack, message, diff }) => `${stack ?? message}\n${diff ?? ''}`);
+    console.log(`${nameOf(test)} passed on a retry. The first attempt failed with:\n${errors.join('\n')}`);
+  }
 
   onTestModuleEnd({ project, children }) {
-    this.#ended += [...children.allTests()].length;
-    if (performance.now() - this.#shownAt < PROGRESS_EVERY) return;
-    this.#shownAt = performance.now();
-    console.log(`${project.name}: ${this.#ended} tests so far`);
+    this.#finishedTests += [...children.allTests()].length;
+    if (performance.now() - this.#lastProgressAt < PROGRESS_INTERVAL_MS) return;
+    this.#lastProgressAt = performance.now();
+    console.log(`${project.name}: ${this.#finishedTests} tests finished`);
   }
 
   onTestRunEnd(modules, errors) {
-    const outcomes = [...modules.flatMap(ofModule), ...errors.map(ofStrayError)];
+    const outcomes = [...modules.flatMap(moduleOutcomes), ...errors.map(unhandledErrorOutcome)];
     writeFileSync(process.env.PEERSTER_OUTCOMES, JSON.stringify(outcomes));
   }
 }
 
-/** Those of its tests, and of itself and its groups where they failed outside any test. */
-function ofModule(module) {
-  const file = pathOf(module.moduleId);
-  const groups = [module, ...module.children.allSuites()].filter((group) => group.errors().length > 0);
-  const failures = groups.map((group) => failure(file, nameOf(file, group), group.errors()[0]));
-  return [...failures, ...[...module.children.allTests()].flatMap((test) => ofTest(file, test))];
+/** Returns the outcomes of a file's tests, plus a failure for each error outside a test, for example in a hook. */
+function moduleOutcomes(module) {
+  const failedSuites = [module, ...module.children.allSuites()].filter((suite) => suite.errors().length > 0);
+  const failures = failedSuites.map((suite) => failure(nameOf(suite), suite.errors()[0]));
+  return [...failures, ...[...module.children.allTests()].flatMap(testOutcomes)];
 }
 
-/** None of a test that never ran because its group had failed before. */
-function ofTest(file, test) {
+/** Returns no outcome for a test that did not run because its suite failed. */
+function testOutcomes(test) {
   const { state, errors, note } = test.result();
-  const name = nameOf(file, test);
-  if (state === 'failed') return [failure(file, name, errors[0])];
-  const hasRun = state === 'passed' || !isInFailedGroup(test);
-  return hasRun ? [{ file, name, status: state, note, seconds: (test.diagnostic()?.duration ?? 0) / 1000 }] : [];
+  const name = nameOf(test);
+  if (state === 'failed') return [failure(name, errors[0])];
+  if (state === 'passed') {
+    const seconds = (test.diagnostic()?.duration ?? 0) / 1000;
+    return [{ name, status: 'passed', seconds, ...(isFlaky(test) && { isFlaky: true, note: summarize(errors[0]) }) }];
+  }
+  if (isInFailedSuite(test)) return [];
+  return [{ name, status: 'skipped', skipReasons: note ? [note] : test.meta().skipReasons }];
 }
 
-function isInFailedGroup({ parent }) {
-  return parent !== undefined && (parent.errors().length > 0 || isInFailedGroup(parent));
+/** Vitest also retries a `test.fails` test after its expected failure. */
+function isFlaky(test) {
+  return test.diagnostic()?.flaky === true && !test.options.fails;
 }
 
-/** An error that nobody awaited is one of the file that was running. */
-function ofStrayError(error) {
-  const file = error.VITEST_TEST_PATH === undefined ? undefined : pathOf(error.VITEST_TEST_PATH);
-  return failure(file, file ?? 'an error outside any test', error);
+function isInFailedSuite({ parent }) {
+  return parent !== undefined && (parent.errors().length > 0 || isInFailedSuite(parent));
 }
 
-function failure(file, name, error) {
-  return { file, name, status: 'failed', note: `${error.name}: ${error.message}` };
+/** Attributes an unhandled error to the file that was running. */
+function unhandledErrorOutcome(error) {
+  const path = error.VITEST_TEST_PATH;
+  return failure(path === undefined ? 'unhandled error' : relative(process.cwd(), path), error);
 }
 
-function pathOf(file) {
-  return relative(process.cwd(), file);
+function failure(name, error) {
+  return { name, status: 'failed', note: summarize(error) };
 }
 
-function nameOf(file, { type, fullName }) {
-  return type === 'module' ? file : `${file} > ${fullName}`;
+function summarize(error) {
+  return firstLine(`${error.name}: ${error.message}`);
+}
+
+function nameOf(task) {
+  return task.type === 'module' ? relative(process.cwd(), task.moduleId) : `${nameOf(task.module)} > ${task.fullName}`;
 }

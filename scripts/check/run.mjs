@@ -1,10 +1,10 @@
-// Runs programs beside one another: what each writes comes in one piece, when it has ended.
+// Runs child processes and buffers their output, so that concurrent checks do not interleave their lines.
 import { spawn } from 'node:child_process';
 import { firstLine } from './outcomes.mjs';
 
 /**
- * Runs a program to its end. Resolves to its exit status (undefined where it could not be started) and all that it said. `isPatient`: it leaves
- * the processor to others, so that tests of real nodes can run beside it.
+ * Runs a program until it exits. Resolves to its exit status (undefined if it could not be started), its combined
+ * output (`said`) and its standard output (`out`). If `isPatient` is set, the program runs at low CPU priority.
  */
 export function run(program, argv, { cwd, env = {}, isPatient = false } = {}) {
   return new Promise((resolve) => {
@@ -26,25 +26,21 @@ export function run(program, argv, { cwd, env = {}, isPatient = false } = {}) {
   });
 }
 
-/** The same, where anything but success is an error. Resolves to what it said. */
+/** Runs a program and resolves to its combined output. Throws unless the program exits with status 0. */
 export async function must(program, argv, options) {
   const { status, said } = await run(program, argv, options);
-  if (status !== 0) throw new Error(`${program} ${argv.join(' ')} ended with ${status}: ${said}`);
+  if (status !== 0) throw new Error(`${program} ${argv.join(' ')} exited with status ${status}: ${said}`);
   return said;
 }
 
-/** Runs a program that counts as one test, and each line `SKIP …` of it as one skipped. Resolves to outcomes; what a failed one said is shown. */
+/** Runs a program that counts as one test, and prints its output if it fails. Resolves to the outcomes. */
 export async function check(name, program, argv, options) {
   const since = performance.now();
   const { status, said } = await run(program, argv, options);
   const seconds = (performance.now() - since) / 1_000;
   console.log(`${status === 0 ? ' ok ' : 'FAIL'}  ${name} (${seconds.toFixed(1)} s)`);
   for (const note of said.match(/^NOTE .*$/gm) ?? []) console.log(`      ${note}`);
-  const skipped = (said.match(/^SKIP .*$/gm) ?? []).map((line) => ({
-    name: line.slice('SKIP '.length).trim(),
-    status: 'skipped',
-  }));
-  if (status === 0) return [{ name, status: 'passed', seconds }, ...skipped];
+  if (status === 0) return [{ name, status: 'passed', seconds }];
   console.log(`${[program, ...argv].join(' ')}\n${said}`);
-  return [{ name, status: 'failed', note: firstLine(said) }, ...skipped];
+  return [{ name, status: 'failed', note: firstLine(said) }];
 }

@@ -1,7 +1,7 @@
-// Statements about programs that are no part of this project, each shown by a function.
+// Runs a check that is written as a function, as the container and cluster checks are.
 import { firstLine } from './outcomes.mjs';
 
-/** Shows that a statement holds, which it does unless `show` throws. Prints a line; resolves to its outcome. */
+/** Calls `show`, prints the result and resolves to the outcome. The check passes unless `show` throws. */
 export async function showStatement(name, show) {
   try {
     await show();

@@ -1,28 +1,28 @@
-// Checks of the sources that are programs of their own: each counts as one.
+// Formatting, lint, type and freshness checks. Each check counts as one test.
 import { check } from './run.mjs';
 
 const bin = (name) => `node_modules/.bin/${name}`;
 
-/** Type checking makes much garbage: to collect it less often takes a third off its time. */
+/** Less frequent garbage collection makes type checking about a third faster. */
 const ENV = { GOGC: '400' };
 
 const CHECKS = {
-  'format of the sources': [bin('biome'), 'check'],
-  'format of the protocol definitions': [bin('buf'), 'format', 'proto', '--diff', '--exit-code'],
+  'source formatting': [bin('biome'), 'check'],
+  'protobuf formatting': [bin('buf'), 'format', 'proto', '--diff', '--exit-code'],
   // Each file has the types of the tsconfig.json nearest to it: the core, the wire and the page have one of their own.
-  'lint and types of the sources': [
+  'lint and type check': [
     bin('oxlint'),
     '--type-aware',
     '--type-check',
     ...['src', 'test', 'scripts', 'bench', 'studies', 'clients', 'vitest.config.ts'],
   ],
-  'lint of the protocol definitions': [bin('buf'), 'lint', 'proto'],
+  'protobuf lint': [bin('buf'), 'lint', 'proto'],
   'API is compatible with the latest release': ['node', 'scripts/check/breaking-changes.mjs'],
-  'generated code is fresh': ['node', 'scripts/generate/checksums.mjs'],
-  'generated references are fresh': ['node', 'scripts/docs/main.mjs', '--check'],
+  'generated code is up to date': ['node', 'scripts/generate/checksums.mjs'],
+  'generated references are up to date': ['node', 'scripts/docs/main.mjs', '--check'],
 };
 
-/** Runs them one after the other, behind everything else that runs. Resolves to outcomes. */
+/** Runs the checks in sequence at low CPU priority. Resolves to the outcomes. */
 export async function runStaticChecks() {
   const outcomes = [];
   for (const [name, [program, ...argv]] of Object.entries(CHECKS))

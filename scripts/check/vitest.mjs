@@ -1,18 +1,16 @@
-// The tests that vitest runs.
+// Runs Vitest projects and collects their outcomes through reporter.mjs.
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { mkdirSync, readFileSync, rmSync } from 'node:fs';
-import { countsOf, firstLine, withProgram } from './outcomes.mjs';
+import { countsOf, withProgram } from './outcomes.mjs';
 
 const VITEST = 'node_modules/.bin/vitest';
-/** What runs in virtual time, or only computes: when it fails, it is wrong, and gets no second run. */
-const DETERMINISTIC = /^test\/(simulation|hostile|core|wire|scenario)\//;
 
 /**
- * Runs the tests of projects. Failures are shown at once, and from time to time how far they are. `filters` are files and options of vitest;
- * `isPatient`: they leave the processor to others. Resolves to outcomes.
+ * Runs the tests of Vitest projects, printing failures and progress as they occur. If `isPatient` is set, the tests run
+ * at low CPU priority. Resolves to the outcomes.
  */
-export async function runTests(projects, { filters = [], isPatient = false } = {}) {
+export async function runTests(projects, { isPatient = false } = {}) {
   const report = `.cache/outcomes-${projects.join('-')}.json`;
   mkdirSync('.cache', { recursive: true });
   rmSync(report, { force: true });
@@ -21,31 +19,22 @@ export async function runTests(projects, { filters = [], isPatient = false } = {
     '--reporter=minimal',
     '--reporter=./scripts/check/reporter.mjs',
   ];
-  const command = [...(isPatient ? ['nice', '-n', '10'] : []), VITEST, 'run', ...options, ...filters];
+  const command = [...(isPatient ? ['nice', '-n', '10'] : []), VITEST, 'run', ...options];
   const env = { ...process.env, PEERSTER_OUTCOMES: report };
   const since = performance.now();
   const [status] = await once(
     spawn(command[0], command.slice(1), { env, stdio: ['ignore', 'inherit', 'inherit'] }),
     'close',
   );
-  const outcomes = withProgram(readOutcomes(report, projects), { name: `vitest ${projects.join(' ')}`, status });
+  const outcomes = withProgram(readOutcomes(report), { name: `vitest ${projects.join(' ')}`, status });
   console.log(`${projects.join(', ')}: ${countsOf(outcomes)} (${((performance.now() - since) / 1_000).toFixed(0)} s)`);
   return outcomes;
 }
 
-function readOutcomes(report, projects) {
-  const rerun = (failed) =>
-    runTests(projects, { filters: ['--no-file-parallelism', ...new Set(failed.map(({ file }) => file))] });
-  return readJson(report).map((one) => {
-    const mayRunAgain = one.file !== undefined && !DETERMINISTIC.test(one.file);
-    return { ...one, note: firstLine(one.note), ...(mayRunAgain && { rerun }) };
-  });
-}
-
-function readJson(report) {
+function readOutcomes(report) {
   try {
     return JSON.parse(readFileSync(report, 'utf8'));
   } catch {
-    return []; // vitest ended before its reporters had their turn, and so with a status
+    return []; // Vitest exited before its reporters ran. `withProgram` reports the exit status.
   }
 }

@@ -1,9 +1,8 @@
 // The Go client: its generated code and its tests.
-import { spawnSync } from 'node:child_process';
 import { join } from 'node:path';
 import { countsOf, firstLine, withProgram } from '../check/outcomes.mjs';
+import { runWithRetry } from '../check/retry.mjs';
 import { check, must, run } from '../check/run.mjs';
-import { rerunnable } from '../check/second-run.mjs';
 import { tryGoClone } from '../release/packages/go.mjs';
 
 const MODULE = 'clients/go';
@@ -11,12 +10,6 @@ const GENERATORS = [
   'google.golang.org/protobuf/cmd/protoc-gen-go@v1.36.6',
   'google.golang.org/grpc/cmd/protoc-gen-go-grpc@v1.5.1',
 ];
-
-/** Why nothing of it can be run here; undefined if it can. */
-export function goIsMissing() {
-  const found = spawnSync('go', ['version']);
-  return found.status === 0 ? undefined : 'there is no go';
-}
 
 /** Generates clients/go/peersterv1 and peersterv1alpha. */
 export async function generateGo() {
@@ -39,28 +32,39 @@ export async function testGo({ isThorough }) {
   const flags = isThorough ? ['-vet=all', '-race', '-tags=thorough'] : ['-vet=off'];
   const more = () => [
     check(`go: vet ${NODE}`, 'go', ['vet', './...'], { cwd: NODE }),
-    rerunnable(() => tryGoClone(ENV)),
+    runWithRetry(() => tryGoClone(ENV)),
   ];
   return (
     await Promise.all([
-      ...[MODULE, GRADER, NODE_LIBRARY].map((cwd) => tests(cwd, flags)),
+      ...[MODULE, GRADER, NODE_LIBRARY].map((cwd) => testGoModule(cwd, flags)),
       ...(isThorough ? more() : []),
     ])
   ).flat();
 }
 
-/** Runs the tests of a module, or some functions of them. */
-async function tests(cwd, flags, names = []) {
-  const only = names.length > 0 ? ['-run', `^(${names.join('|')})$`] : [];
-  const { status, out, said } = await run('go', ['test', ...flags, '-count=1', '-json', ...only, './...'], {
+/** Runs the tests of a module and retries each failed test function with the seed that it logged. */
+export function testGoModule(cwd, flags) {
+  const retry = async (failed) => {
+    const outcomes = [];
+    for (const test of new Set(failed.flatMap(({ test }) => test ?? []))) {
+      const failures = failed.filter((one) => one.test === test);
+      const seedFlag = failures.flatMap(({ seedFlag }) => seedFlag ?? []).slice(0, 1);
+      outcomes.push(...(await runGoTest(cwd, [...flags, '-run', `^${test}$`, failures[0].package, ...seedFlag])));
+    }
+    return outcomes;
+  };
+  return runWithRetry(() => runGoTest(cwd, [...flags, './...']), retry);
+}
+
+async function runGoTest(cwd, args) {
+  const { status, out, said } = await run('go', ['test', '-count=1', '-json', ...args], {
     cwd,
     env: ENV,
   });
   const events = readEvents(out);
   const text = events.map(({ Output }) => Output ?? '').join('');
   if (status !== 0) console.log(text || said);
-  const rerun = (failed) => tests(cwd, flags, [...new Set(failed.map(({ test }) => test))]);
-  const outcomes = outcomesOf(cwd, events).map((one) => ({ ...one, rerun }));
+  const outcomes = outcomesOf(cwd, events);
   console.log(`go: ${cwd}: ${countsOf(outcomes)}`);
   return withProgram(outcomes, { name: `go test ${cwd}`, status, said: said.replace(/^\{.*$/gm, '') || text });
 }
@@ -79,7 +83,7 @@ const STATUS = { pass: 'passed', fail: 'failed', skip: 'skipped' };
 function outcomesOf(cwd, events) {
   return events
     .filter(({ Action, Test }) => Test !== undefined && Action in STATUS)
-    .map(({ Action, Test, Elapsed }) => {
+    .map(({ Action, Package, Test, Elapsed }) => {
       const output = events
         .filter((event) => event.Test === Test && event.Action === 'output')
         .map((event) => event.Output);
@@ -89,7 +93,9 @@ function outcomesOf(cwd, events) {
         test: Test.split('/')[0],
         status: STATUS[Action],
         seconds: Elapsed,
-        ...(Action !== 'pass' && { note }),
+        package: Package,
+        ...(Action === 'fail' && { note, seedFlag: /-peerster\.seed=\d+/.exec(output.join(''))?.[0] }),
+        ...(Action === 'skip' && { skipReasons: [note] }),
       };
     });
 }

@@ -3,17 +3,19 @@
 //   node scripts/clients/main.mjs generate                     their code from proto
 //   node scripts/clients/main.mjs test [python|go|typescript]  their tests
 //
-// A language that is not on this machine is left out, and that is said. With CI set that is a failure.
+// A client whose language is not installed is skipped. If CI is set, a skipped client counts as a failure.
 import { fileURLToPath } from 'node:url';
 import { conclude, firstLine } from '../check/outcomes.mjs';
+import { drawRunSeed } from '../check/retry.mjs';
 import { seal } from '../generate/checksums.mjs';
-import { generateGo, goIsMissing, testGo } from './go.mjs';
-import { generatePython, pythonIsMissing, testPython } from './python.mjs';
+import { checkTool } from '../lib/tools.mjs';
+import { generateGo, testGo } from './go.mjs';
+import { generatePython, testPython } from './python.mjs';
 import { testTypescript } from './typescript.mjs';
 
 const CLIENTS = {
-  python: { isMissing: pythonIsMissing, generate: generatePython, test: testPython },
-  go: { isMissing: goIsMissing, generate: generateGo, test: testGo },
+  python: { isMissing: () => checkTool('python'), generate: generatePython, test: testPython },
+  go: { isMissing: () => checkTool('go'), generate: generateGo, test: testGo },
   // Its code is src/gen, which scripts/generate/generate.sh has made.
   typescript: { isMissing: () => undefined, generate: () => {}, test: testTypescript },
 };
@@ -29,7 +31,7 @@ export async function testClients(names = Object.keys(CLIENTS), options = { isTh
 async function testClient(name, { isMissing, test }, options) {
   const why = isMissing();
   if (why === undefined) return test(options).catch((error) => reportCrash(name, error));
-  return [{ name: `the ${name} client`, status: 'skipped', note: why }];
+  return [{ name: `the ${name} client`, status: 'skipped', skipReasons: [why] }];
 }
 
 function reportCrash(name, error) {
@@ -41,7 +43,7 @@ async function generateClients() {
   for (const [name, { isMissing, generate }] of Object.entries(CLIENTS)) {
     const why = isMissing();
     if (why !== undefined) {
-      console.log(`SKIP  the code of the ${name} client is left as it is: ${why}`);
+      console.log(`SKIP  code generation for the ${name} client: ${why}`);
       continue;
     }
     await generate();
@@ -53,9 +55,8 @@ if (process.argv[1] === fileURLToPath(import.meta.url)) {
   const [what, ...names] = process.argv.slice(2);
   if (what === 'generate') await generateClients();
   else if (what === 'test' && names.every((name) => name in CLIENTS)) {
-    process.exitCode = (
-      await conclude(await testClients(names.length > 0 ? names : undefined, { isThorough: true }))
-    ).status;
+    drawRunSeed();
+    process.exitCode = conclude(await testClients(names.length > 0 ? names : undefined, { isThorough: true })).status;
   } else {
     console.error('usage: node scripts/clients/main.mjs generate | test [python|go|typescript]');
     process.exitCode = 2;

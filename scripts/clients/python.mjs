@@ -3,15 +3,15 @@
 //
 //   node scripts/clients/python.mjs    makes the environment
 
-import { spawnSync } from 'node:child_process';
 import { createHash } from 'node:crypto';
 import { existsSync, mkdirSync, mkdtempSync, readFileSync, realpathSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { withProgram } from '../check/outcomes.mjs';
+import { runWithRetry } from '../check/retry.mjs';
 import { check, must, run } from '../check/run.mjs';
-import { rerunnable } from '../check/second-run.mjs';
+import { checkTool } from '../lib/tools.mjs';
 import { packPython, tryPython } from '../release/packages/python.mjs';
 import { readJunit } from './junit.mjs';
 
@@ -27,12 +27,6 @@ const PROGRAM = { PEERSTER_PROGRAM: join(ROOT, 'dist/peerster.cjs') };
 // For all programs that this one starts: without bytecode Python compiles at each start what is imported, of pandas for three seconds.
 delete process.env.PYTHONDONTWRITEBYTECODE;
 process.env.PYTHONPYCACHEPREFIX = join(ROOT, '.cache/python-bytecode');
-
-/** Why nothing of it can be run here; undefined if it can. */
-export function pythonIsMissing() {
-  const found = spawnSync('python3', ['-c', 'import sys, venv, ensurepip; sys.exit(sys.version_info < (3, 10))']);
-  return found.status === 0 ? undefined : 'there is no python3 of version 3.10 or newer with venv';
-}
 
 /** Generates clients/python/src/peerster/v1, v1alpha and peerster.sync. */
 export async function generatePython() {
@@ -53,11 +47,11 @@ export async function generatePython() {
 export async function testPython({ isThorough }) {
   const bin = await makeEnvironment();
   const checks = [
-    check('python: types, strictly', join(bin, 'mypy'), [`--cache-dir=${ROOT}/.cache/mypy`], {
+    check('python: type check', join(bin, 'mypy'), [`--cache-dir=${ROOT}/.cache/mypy`], {
       cwd: PACKAGE,
       isPatient: true,
     }),
-    ...(isThorough ? [rerunnable(() => testNewUser(bin))] : []),
+    ...(isThorough ? [runWithRetry(() => testNewUser(bin))] : []),
   ];
   return (await Promise.all([...checks, tests(bin)])).flat();
 }
@@ -72,16 +66,27 @@ async function testNewUser(bin) {
   }
 }
 
-/** Two workers: each starts a node and a server for all its tests. In a second run each test is alone. */
-async function tests(bin, options = ['-n', '2', '--dist', 'loadgroup']) {
+/** Runs the tests in two workers, each with its own node and server. Failed tests are retried in sequence. */
+function tests(bin) {
+  const retry = (failed) =>
+    runPytest(
+      bin,
+      failed.map(({ name }) => name),
+    );
+  return runWithRetry(() => runPytest(bin, ['-n', '2', '--dist', 'loadgroup']), retry);
+}
+
+async function runPytest(bin, options) {
   const report = join(ROOT, '.cache/pytest.xml');
   rmSync(report, { force: true });
-  const argv = [...PYTEST, `--junit-xml=${report}`, ...options];
+  const argv = [...PYTEST, `--junit-xml=${report}`, `--peerster-seed=${process.env.PEERSTER_DEFAULT_SEED}`, ...options];
   const { status, said } = await run(join(bin, 'pytest'), argv, { cwd: PACKAGE, env: PROGRAM });
   console.log(status === 0 ? `python: ${said.trim().split('\n').at(-1)}` : said);
-  const namesOf = (failed) => failed.map(({ name }) => name);
-  const rerun = (failed) => tests(bin, namesOf(failed));
-  const outcomes = readJunit(report).map((one) => ({ ...one, rerun }));
+  // Use the same message as the other suites, so that the summary has a single line for Go.
+  const explainSkip = (note) => (note === 'requires go' && checkTool('go')) || note;
+  const outcomes = readJunit(report).map((one) =>
+    one.status === 'skipped' ? { ...one, skipReasons: [explainSkip(one.note)] } : one,
+  );
   return withProgram(outcomes, { name: 'pytest', status, said });
 }
 

@@ -32,7 +32,7 @@ async function release() {
     packGo(modules, version),
   ]);
   console.log(`The packages of ${version} are in release/.`);
-  process.exitCode = (await conclude(await tryAll(npm.path, wheel))).status;
+  process.exitCode = conclude(await tryAll(npm.path, wheel)).status;
 }
 
 /** Clients find the program as the command that npm has installed. */

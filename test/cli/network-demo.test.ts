@@ -1,3 +1,4 @@
+// @module-tag real-time
 import { describe, expect, test } from 'vitest';
 import { toDuration } from '../../clients/typescript/src/durations.js';
 import { Node } from '../../clients/typescript/src/node.js';

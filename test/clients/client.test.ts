@@ -1,3 +1,4 @@
+// @module-tag real-time
 import { once } from 'node:events';
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { createServer } from 'node:net';

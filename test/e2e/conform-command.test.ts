@@ -5,16 +5,17 @@ import { join } from 'node:path';
 import { afterEach, describe, expect, onTestFinished, test, vi } from 'vitest';
 import { FreePorts } from '../../src/testbed/external/build/external-programs.js';
 import { PROGRAM } from '../support/build.js';
-import { HAS_PROC, running } from '../support/process-tree.js';
+import { running } from '../support/process-tree.js';
+import { isAvailable, requires } from '../support/requires.js';
 import { runCommand } from '../support/run-command.js';
 import { folderForEachTest } from '../support/test-folder.js';
 import { TestProcesses } from './test-processes.js';
-import { buildGoNode, isMissing } from './tools.js';
+import { buildGoNode } from './tools.js';
 
 /** The node that is judged, and its client: those in Go, or ours where there is no Go, of which each takes a third of a second of the processor to start. */
-const [NODE, CLIENT] = isMissing('go', 'version')
-  ? [`${process.execPath} ${PROGRAM} node`, `${process.execPath} ${PROGRAM} client`]
-  : goCommands();
+const [NODE, CLIENT] = isAvailable('go')
+  ? goCommands()
+  : [`${process.execPath} ${PROGRAM} node`, `${process.execPath} ${PROGRAM} client`];
 
 function goCommands(): readonly [string, string] {
   const folder = buildGoNode();
@@ -129,7 +130,7 @@ describe('peerster conform', () => {
     expect(lines.slice(0, 2)).toEqual([`B1       not judged  ${reason}`, `B4       not judged  ${reason}`]);
   });
 
-  test.skipIf(!HAS_PROC)('leaves no node behind when it is killed', async () => {
+  test('leaves no node behind when it is killed', requires('linux'), async () => {
     const pids = join(folder, 'pids');
     const judging = programs.start([
       'conform',

@@ -1,10 +1,12 @@
+// @module-tag virtual-time
 import { beforeAll, describe, expect, test } from 'vitest';
 import { harnessOptionsFor } from '../../src/coursework/conformance/harness/harness.js';
 import type { Requirement } from '../../src/coursework/conformance/requirement.js';
 import { type ConformanceResult, runConformance } from '../../src/coursework/conformance/run-conformance.js';
 import { DEFAULT_PROGRAM } from '../../src/testbed/scenario/programs/external-program.js';
 import { GO_MUTANTS, ONLY_ON_SOCKETS } from '../fixtures/mutants.js';
-import { buildGoNode, isMissing } from './tools.js';
+import { requires } from '../support/requires.js';
+import { buildGoNode } from './tools.js';
 
 /** Of variants.go: the others differ in how they use sockets, threads and clocks. */
 const VARIANTS = ['', 'forwards-early', 'late-acknowledgement', 'forgets-its-ids', 'debug-lines'];
@@ -28,7 +30,7 @@ test('what a node by lines sends to itself, or to nobody, is lost', async () => 
   expect([failures, requirements.map(({ state }) => state)]).toEqual([[], ['broken']]);
 });
 
-describe.skipIf(isMissing('go', 'version'))('a node in Go that answers by lines, judged in virtual time', () => {
+describe('a node in Go that answers by lines, judged in virtual time', requires('go'), () => {
   let folder = '';
   beforeAll(() => {
     folder = buildGoNode();

@@ -11,8 +11,9 @@ import {
 import { DEFAULT_PROGRAM } from '../../src/testbed/scenario/programs/external-program.js';
 import { GO_MUTANTS, ONLY_ON_SOCKETS } from '../fixtures/mutants.js';
 import { PROGRAM } from '../support/build.js';
+import { requires } from '../support/requires.js';
 import { sampleOf } from '../support/thorough.js';
-import { buildGoNode, isMissing } from './tools.js';
+import { buildGoNode } from './tools.js';
 
 /** Quick nodes need not be waited for; anti-entropy comes rarely enough that what it sends is not taken for an answer. */
 const PROFILE = { ack: 400, antiEntropy: 600 };
@@ -78,7 +79,7 @@ test.concurrent('a node is not judged by what the command of its client cannot a
   ]);
 });
 
-describe.skipIf(isMissing('go', 'version')).concurrent('a node in Go', () => {
+describe.concurrent('a node in Go', requires('go'), () => {
   let folder = '';
   beforeAll(() => {
     folder = buildGoNode();

@@ -1,9 +1,9 @@
 import { join } from 'node:path';
 import { afterEach, expect, test } from 'vitest';
 import { PROGRAM } from '../support/build.js';
+import { requires } from '../support/requires.js';
 import { folderForEachTest } from '../support/test-folder.js';
 import { type TestProcess, TestProcesses } from './test-processes.js';
-import { isMissing } from './tools.js';
 
 /** As a container does it: the program is process 1, and sees no other. */
 const CONTAINER = ['--map-root-user', '--pid', '--fork', '--kill-child'];
@@ -18,8 +18,9 @@ function startInContainer(): TestProcess {
   return programs.run('unshare', [...CONTAINER, process.execPath, PROGRAM, 'node', ...flags]);
 }
 
-test.skipIf(isMissing('unshare', ...CONTAINER, 'true'))(
+test(
   'of two containers with one data folder one starts, and after it was killed the next does',
+  requires('unshare'),
   async () => {
     const first = startInContainer();
     expect((await first.ready()).pid).toBe(1);

@@ -23,8 +23,9 @@ import { parseNetworkFile } from '../../src/testbed/scenario/yaml/network-file.j
 import { streamed } from '../api/sharing.js';
 import { callError as callRefusal } from '../api/test-server.js';
 import { PEERSTER_AS_EXTERNAL, shellProgram } from '../support/external-program.js';
-import { descendantsOf, HAS_PROC, running } from '../support/process-tree.js';
+import { descendantsOf, running } from '../support/process-tree.js';
 import { refusal } from '../support/refusal.js';
+import { isAvailable, requires } from '../support/requires.js';
 import { runCommand } from '../support/run-command.js';
 import { playOnce } from '../support/scenarios.js';
 import { makeTestFolder } from '../support/test-folder.js';
@@ -32,7 +33,7 @@ import { lateLinkStatement } from '../testbed/engines/socket-statements.js';
 import { codeOf, openTestEngine as engineStage, eventuallyConverges } from '../testbed/engines/test-engine.js';
 import { networkRequest, openTestServer, startTestServer, type TestServer } from '../testbed/server/test-server.js';
 import { TestProcesses } from './test-processes.js';
-import { buildGoNode, isMissing } from './tools.js';
+import { buildGoNode } from './tools.js';
 
 const { NETWORK_ENGINE_PROCESSES: engine } = NetworkEngine;
 const seconds = (count: number) => toDuration(count * 1_000);
@@ -41,7 +42,7 @@ const open = (program: ExternalProgram) => (options: EngineOptions) =>
   ProcessNetwork.open({ ...options, programs: [{ nodes: ['*'], program }] }, createLauncher);
 
 /** The Go node of the tests, or ours where there is no Go: a process of Node takes thirty times as long to start, and a client is one for each message. */
-const EXTERNAL: ExternalProgram = isMissing('go', 'version') ? PEERSTER_AS_EXTERNAL : goExternal(buildGoNode());
+const EXTERNAL: ExternalProgram = isAvailable('go') ? goExternal(buildGoNode()) : PEERSTER_AS_EXTERNAL;
 
 function goExternal(folder: string): ExternalProgram {
   return {
@@ -236,7 +237,7 @@ describe('external programs that fail', () => {
     );
   });
 
-  test.runIf(HAS_PROC)('are built once for all runs of a file, and nothing is left of that', async () => {
+  test('are built once for all runs of a file, and nothing is left of that', requires('linux'), async () => {
     const log = join(folder, '..', `${basename(folder)}.log`);
     const program = shellProgram('cat built.txt; exec sleep 1000', {
       directory: folder,
@@ -292,7 +293,7 @@ describe('external programs that fail', () => {
     );
   });
 
-  test.runIf(HAS_PROC)('one that prints without end, or takes all memory', async () => {
+  test('one that prints without end, or takes all memory', requires('linux'), async () => {
     const output = { ...DEFAULT_PROGRAM_LIMITS, output: 100_000 };
     expect(await errorOf(shellProgram('exec yes noise', { limits: output }))).toMatch(
       /it wrote more than the 100000 bytes that it may.*\n {2}noise/,
@@ -378,7 +379,7 @@ describe('external programs that fail', () => {
     expect(await publishing).toBe('CLOSED');
   });
 
-  test.runIf(HAS_PROC)('folders are copies, and they and every process are gone with the network', async () => {
+  test('folders are copies, and they and every process are gone with the network', requires('linux'), async () => {
     const program = shellProgram('pwd; ls; exec sleep 1000', {
       directory: folder,
       build: ['echo done > built.txt'],
@@ -410,7 +411,7 @@ describe('external programs that fail', () => {
     expect(readdirSync(folder)).toEqual(['source.txt']);
   });
 
-  test.runIf(HAS_PROC)('nothing is left of them where the server is killed by SIGKILL', async () => {
+  test('nothing is left of them where the server is killed by SIGKILL', requires('linux'), async () => {
     const programs = new TestProcesses();
     const server = programs.start(['network', 'serve', '--port=0', '--ready', '--programs']);
     await server.until(({ lines }) => lines.length > 0);

@@ -12,16 +12,15 @@ import {
 import { runWorker } from '../../src/coursework/grader/play-submission.js';
 import { DEFAULT_PROGRAM_LIMITS, type ExternalProgram } from '../../src/testbed/scenario/programs/external-program.js';
 import { parseNetworkFile } from '../../src/testbed/scenario/yaml/network-file.js';
-import { findMissingWalls } from '../../src/testbed/supervisor/isolated-run.js';
 import { SupervisorClient } from '../../src/testbed/supervisor/process-handle.js';
 import { PROGRAM } from '../support/build.js';
 import { PEERSTER_AS_EXTERNAL, shellProgram } from '../support/external-program.js';
 import { builtNode, files, type HandIn, hostileNode, withWindowsLines } from '../support/hand-ins.js';
+import { isAvailable, requires } from '../support/requires.js';
 import { newFolder } from '../support/test-folder.js';
-import { areWallsMissing } from '../support/walls.js';
 import { zipFolder } from '../support/zip-file.js';
 import { TestProcess } from './test-processes.js';
-import { buildGoNode, isMissing } from './tools.js';
+import { buildGoNode } from './tools.js';
 
 /** Half of the points for a small network, half for requirements that are quickly checked. */
 const GRADING = `
@@ -107,7 +106,7 @@ function processesWith(text: string): readonly string[] {
   return commands.filter((command) => command.includes(text));
 }
 
-describe.skipIf(isMissing('go', 'version') || findMissingWalls() !== undefined)('peerster grade', () => {
+describe('peerster grade', requires('go', 'sandbox'), () => {
   test('grades a class of submissions by one command, whatever they do, and leaves nothing behind', async () => {
     const folder = newFolder();
     const expected = makeClass(buildGoNode());
@@ -304,7 +303,7 @@ test("a teacher's own commands find what was installed for a submission, and wha
     chmodSync(join(folder, 'tools/python4'), 0o755);
   };
   const commands = { fetch: ['! command -v python4'], build: ['python4'], node: 'python4 {gossip} {name} {peers}' };
-  for (const isSandboxed of areWallsMissing() ? [false] : [false, true]) {
+  for (const isSandboxed of isAvailable('sandbox') ? [false, true] : [false]) {
     const { failure } = await gradeProgram({ bin: 'tools', ...commands, isSandboxed }, undefined, handIn);
     expect(failure).toMatch(/not to blame: it ended with status 1$/); // the worker of these tests
   }
@@ -351,8 +350,9 @@ test("a teacher's commands are for the whole submission where their files lie th
     expect((await gradeProgram({ node }, undefined, handIn)).failure).not.toContain('your commands do not fit');
 });
 
-test.skipIf(isMissing('go', 'version'))(
+test(
   'what is graded is built from the sources, also where an older program lies beside them',
+  requires('go'),
   async () => {
     const source =
       'package main\n\nimport "flag"\n\nfunc main() { flag.String("UIPort", "", ""); flag.String("gossipAddr", "", "") }\n';
@@ -367,28 +367,25 @@ test.skipIf(isMissing('go', 'version'))(
   },
 );
 
-test.skipIf(isMissing('go', 'version') || areWallsMissing())(
-  "a teacher's build inside walls has the dependencies of a submission",
-  async () => {
-    const handIn = files({
-      Makefile: 'all:\n\tcd app && go build -o ../node ./cmd\n',
-      'app/go.mod': 'module app\n\ngo 1.16\n\nrequire example.org/dep v0.0.0\n\nreplace example.org/dep => ./dep\n',
-      'app/cmd/main.go':
-        'package main\n\nimport (\n\t"flag"\n\t_ "example.org/dep"\n)\n\nfunc main() { flag.String("gossipAddr", "", "") }\n',
-      'app/dep/go.mod': 'module example.org/dep\n',
-      'app/dep/dep.go': 'package dep\n',
-    });
-    const build = ['cat app/vendor/modules.txt && make'];
-    for (const client of [undefined, './node {text}'])
-      expect((await gradeProgram({ build, client, isSandboxed: true }, undefined, handIn)).failure).not.toContain(
-        'the build of',
-      );
-    // Outside it has a network, and may change what it needs.
-    expect((await gradeProgram({ build: ['! test -e app/vendor'] }, undefined, handIn)).failure).not.toContain(
+test("a teacher's build inside walls has the dependencies of a submission", requires('go', 'sandbox'), async () => {
+  const handIn = files({
+    Makefile: 'all:\n\tcd app && go build -o ../node ./cmd\n',
+    'app/go.mod': 'module app\n\ngo 1.16\n\nrequire example.org/dep v0.0.0\n\nreplace example.org/dep => ./dep\n',
+    'app/cmd/main.go':
+      'package main\n\nimport (\n\t"flag"\n\t_ "example.org/dep"\n)\n\nfunc main() { flag.String("gossipAddr", "", "") }\n',
+    'app/dep/go.mod': 'module example.org/dep\n',
+    'app/dep/dep.go': 'package dep\n',
+  });
+  const build = ['cat app/vendor/modules.txt && make'];
+  for (const client of [undefined, './node {text}'])
+    expect((await gradeProgram({ build, client, isSandboxed: true }, undefined, handIn)).failure).not.toContain(
       'the build of',
     );
-  },
-);
+  // Outside it has a network, and may change what it needs.
+  expect((await gradeProgram({ build: ['! test -e app/vendor'] }, undefined, handIn)).failure).not.toContain(
+    'the build of',
+  );
+});
 
 test('a node of another year of the course is not held to the requirements of this one', async () => {
   const { failure, isOwnFailure } = await gradeProgram({ interface: 'http', node: './peer', client: undefined });

@@ -7,9 +7,9 @@ import { freePorts } from '../../scripts/lib/free-ports.mjs';
 import { CHAPTERS } from '../../src/coursework/conformance/requirement.js';
 import { ROOT } from '../architecture/sources.js';
 import { PROGRAM } from '../support/build.js';
+import { requires } from '../support/requires.js';
 import { sampleOf } from '../support/thorough.js';
 import { TestProcess } from './test-processes.js';
-import { isMissing } from './tools.js';
 
 /** The last, whose node has all of the others in it. */
 const PLAYED = sampleOf(CHAPTERS, ({ name }) => name === 'search');
@@ -17,7 +17,7 @@ const PLAYED = sampleOf(CHAPTERS, ({ name }) => name === 'search');
 const readPage = (name: string) => readFileSync(`${ROOT}docs/guide/${name}.md`, 'utf8');
 
 /** What a reader does: the commands of the pages, in a copy of the files that they name. */
-describe.skipIf(isMissing('python3', '-c', 'import sys; sys.exit(sys.version_info < (3, 10))'))('the guide', () => {
+describe('the guide', requires('python'), () => {
   let [copy, folder, path] = ['', '', ''];
 
   beforeAll(() => {

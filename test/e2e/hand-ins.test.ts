@@ -7,14 +7,13 @@ import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest';
 import { ExternalPrograms } from '../../src/testbed/external/build/external-programs.js';
-import { findMissingWalls } from '../../src/testbed/supervisor/isolated-run.js';
 import { ROOT } from '../architecture/sources.js';
 import { shellProgram } from '../support/external-program.js';
+import { isAvailable, requires } from '../support/requires.js';
 import { runCommand } from '../support/run-command.js';
 import { thoroughly } from '../support/thorough.js';
 import { encodeZip } from '../support/zip-file.js';
 import { TestProcesses } from './test-processes.js';
-import { isMissing } from './tools.js';
 
 const zip = (files: Readonly<Record<string, string>>) =>
   encodeZip(Object.entries(files).map(([name, content]) => ({ name, content })));
@@ -27,7 +26,7 @@ const TALK =
 const START = 'nodes: 1\ntopology: line\nend: 50 ms\n';
 
 /** Where there are walls, the hand-ins are built inside them: with a network to fetch, and without one to build. */
-const WALLS = findMissingWalls() === undefined ? ['--sandbox'] : [];
+const WALLS = isAvailable('sandbox') ? ['--sandbox'] : [];
 
 const programs = new TestProcesses();
 let root: string;
@@ -106,14 +105,13 @@ async function run(
   return { steps: `${program.stderr}${status === 0 ? '' : program.stdout}`, status };
 }
 
-test
-  .skipIf(isMissing('go', 'version'))
-  .concurrent(
-    'a node in Go for GOPATH, under a wrapper folder, with the codec of the course, is built and talks',
-    async () => {
-      const folder = join(root, 'ann', 'Peerster');
-      cpSync(`${ROOT}test/fixtures/go-node`, folder, { recursive: true, filter: (path) => !path.endsWith('go.mod') });
-      const about = `package main
+test.concurrent(
+  'a node in Go for GOPATH, under a wrapper folder, with the codec of the course, is built and talks',
+  requires('go'),
+  async () => {
+    const folder = join(root, 'ann', 'Peerster');
+    cpSync(`${ROOT}test/fixtures/go-node`, folder, { recursive: true, filter: (path) => !path.endsWith('go.mod') });
+    const about = `package main
 
 import (
 	"github.com/ann/Peerster/about"
@@ -130,20 +128,21 @@ func init() {
 	}
 }
 `;
-      write('ann/Peerster', {
-        'about.go': about,
-        'about/about.go': 'package about\n\nconst Name = "Ann"\n',
-        Peerster: 'notes, and no program',
-      });
-      const { steps, status } = await run(join(root, 'ann'), TALK);
-      expect(steps).toContain('wrote a go.mod for module github.com/ann/Peerster, which about.go imports');
-      expect(status).toBe(0);
-    },
-  );
+    write('ann/Peerster', {
+      'about.go': about,
+      'about/about.go': 'package about\n\nconst Name = "Ann"\n',
+      Peerster: 'notes, and no program',
+    });
+    const { steps, status } = await run(join(root, 'ann'), TALK);
+    expect(steps).toContain('wrote a go.mod for module github.com/ann/Peerster, which about.go imports');
+    expect(status).toBe(0);
+  },
+);
 
-test
-  .skipIf(isMissing('go', 'version'))
-  .concurrent('a node below its project starts beside its sources, and finds what lies around them', async () => {
+test.concurrent(
+  'a node below its project starts beside its sources, and finds what lies around them',
+  requires('go'),
+  async () => {
     const source = `package main
 
 import (
@@ -183,13 +182,15 @@ func main() {
     });
     const { steps, status } = await run(folder, START);
     expect([steps, status]).toEqual([expect.stringContaining('found a node in Go in gossiper'), 0]);
-  });
+  },
+);
 
 // What is built and fetched in each language, and how: test/testbed/external/build/recipes.test.ts.
 thoroughly(() => {
-  test
-    .skipIf(isMissing('python3', '-c', 'import venv, ensurepip'))
-    .concurrent('a node in Python gets its wheels, runs none of its own code before, and talks', async () => {
+  test.concurrent(
+    'a node in Python gets its wheels, runs none of its own code before, and talks',
+    requires('python'),
+    async () => {
       const folder = join(root, 'bob');
       cpSync(`${ROOT}test/fixtures/python-node`, folder, { recursive: true });
       const mark = join(root, 'pip-was-replaced');
@@ -197,7 +198,8 @@ thoroughly(() => {
       const { steps, status } = await run(folder, TALK);
       expect(steps).toContain('installed what requirements.txt lists, as far as there are wheels: gossip-names==1.0');
       expect([status, existsSync(mark)]).toEqual([0, false]);
-    });
+    },
+  );
 
   test.concurrent('a node in TypeScript gets its packages without their install scripts, and its own script builds it', async () => {
     const source = `import { createSocket } from 'node:dgram';
@@ -231,7 +233,7 @@ writeFileSync('dist/main.mjs', readFileSync('src/main.mts', 'utf8').replace(/: R
     expect([status, existsSync(mark)]).toEqual([0, false]);
   });
 
-  test.skipIf(isMissing('cargo', '--version')).concurrent('a node in Rust is built', async () => {
+  test.concurrent('a node in Rust is built', requires('cargo'), async () => {
     const source = `use std::{env, net::UdpSocket, thread};
 fn main() {
     let flag = |name: &str| env::args().find_map(|word| word.strip_prefix(name).map(String::from)).unwrap();
@@ -246,7 +248,7 @@ fn main() {
     expect(status).toBe(0);
   });
 
-  test.skipIf(isMissing('javac', '-version')).concurrent('a node in Java is built from its sources', async () => {
+  test.concurrent('a node in Java is built from its sources', requires('javac'), async () => {
     const source = `package org.eve;
 import java.net.*;
 public class Main {
@@ -270,7 +272,7 @@ public class Main {
     expect(status).toBe(0);
   });
 
-  test.skipIf(isMissing('make', '--version')).concurrent('a node with a Makefile is built', async () => {
+  test.concurrent('a node with a Makefile is built', requires('make'), async () => {
     const source = `const dgram = require('node:dgram'); // -gossipAddr, -UIPort
 for (const name of ['-gossipAddr=', '-UIPort=']) {
   const value = process.argv.find((word) => word.startsWith(name)).slice(name.length);
@@ -285,16 +287,14 @@ for (const name of ['-gossipAddr=', '-UIPort=']) {
   });
 });
 
-test
-  .skipIf(WALLS.length === 0 || isMissing('go', 'version'))
-  .concurrent('no build can change what the next one is built with', async () => {
-    const directory = write('hal', { 'main.go': 'package main\n' });
-    const build = ['go version && test -s "$GOCACHE/README"', 'if echo changed > "$GOCACHE/README"; then exit 1; fi'];
-    const builder = new ExternalPrograms();
-    onTestFinished(() => builder.close());
-    const program = shellProgram('true', { directory, build, isSandboxed: true });
-    await expect(builder.buildAll([{ nodes: ['*'], program }])).resolves.toHaveLength(1);
-  });
+test.concurrent('no build can change what the next one is built with', requires('sandbox', 'go'), async () => {
+  const directory = write('hal', { 'main.go': 'package main\n' });
+  const build = ['go version && test -s "$GOCACHE/README"', 'if echo changed > "$GOCACHE/README"; then exit 1; fi'];
+  const builder = new ExternalPrograms();
+  onTestFinished(() => builder.close());
+  const program = shellProgram('true', { directory, build, isSandboxed: true });
+  await expect(builder.buildAll([{ nodes: ['*'], program }])).resolves.toHaveLength(1);
+});
 
 test.concurrent('a pipe in a folder is no reason to refuse its program', async () => {
   const directory = write('ida', { 'main.txt': 'here\n' });

@@ -20,7 +20,7 @@ import { formatNetworkFile } from '../../src/testbed/scenario/yaml/write/network
 import { ROOT } from '../architecture/sources.js';
 import { GO_MUTANTS } from '../fixtures/mutants.js';
 import { fakePrograms } from '../support/fake-programs.js';
-import { isMissing } from './tools.js';
+import { requires } from '../support/requires.js';
 
 const NODE = `node ${ROOT}test/fixtures/lines-node/node.mjs`;
 
@@ -236,7 +236,7 @@ function nodeOf(page: string): string {
   return `python3 -c "import base64; exec(base64.b64decode(\\"${Buffer.from(program).toString('base64')}\\"))"`;
 }
 
-describe.skipIf(isMissing('python3', '--version'))('the complete node', () => {
+describe('the complete node', requires('python'), () => {
   test('of docs/lines.md passes where nothing is lost', async () => {
     const { result } = await playOnce(withPrograms(`${FAIR}links: { delay: 5-30 ms }`, nodeOf('lines.md')));
     expect(result.reasons).toEqual([]);

@@ -1,10 +1,10 @@
 import { describe, expect, test } from 'vitest';
 import { ROOT } from '../architecture/sources.js';
 import { PROGRAM } from '../support/build.js';
+import { requires } from '../support/requires.js';
 import { makeTestFolder } from '../support/test-folder.js';
 import { thoroughly } from '../support/thorough.js';
 import { TestProcess } from './test-processes.js';
-import { isMissing } from './tools.js';
 
 const { write } = makeTestFolder();
 const NODE = `python3 ${ROOT}examples/maelstrom.py`;
@@ -26,7 +26,7 @@ async function play(name: string, text: string, ...flags: readonly string[]) {
   return { status: await run.exited, stdout: run.stdout, stderr: run.stderr };
 }
 
-describe.skipIf(isMissing('python3', '--version')).concurrent('nodes by Maelstrom’s protocol', () => {
+describe.concurrent('nodes by Maelstrom’s protocol', requires('python'), () => {
   test('pass where messages are lost, if they repeat what is not acknowledged', async () => {
     const { stdout, status } = await play(
       'retries',

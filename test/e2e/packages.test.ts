@@ -20,9 +20,9 @@ import { startNetwork, startNode } from '../../clients/typescript/src/testing/in
 import { ROOT } from '../architecture/sources.js';
 import { PROGRAM } from '../support/build.js';
 import { type Piece, piecesIn } from '../support/pieces.js';
+import { requires } from '../support/requires.js';
 import { thoroughly } from '../support/thorough.js';
 import { TestProcesses } from './test-processes.js';
-import { isMissing } from './tools.js';
 
 const run = promisify(execFile);
 const STRICT = '--noEmit --strict --module nodenext --target es2022 --lib es2022,esnext.disposable --types node'.split(
@@ -259,7 +259,17 @@ import ("os"; "testing")
 func TestMain(*testing.M) { os.Args = []string{"node", "--lines"}; main() }
 `;
 
-test.skipIf(isMissing('go', 'version'))('tests in Go pass, and programs run', { concurrent: true }, async () => {
+/**
+ * With an empty build cache, `go test` first downloads and compiles gRPC, which takes minutes on a busy machine. Go's own
+ * `-timeout` flag limits the time in which the compiled tests run.
+ */
+const GO_BUILD_TIMEOUT_MS = 900_000;
+
+test('tests in Go pass, and programs run', {
+  ...requires('go'),
+  concurrent: true,
+  timeout: GO_BUILD_TIMEOUT_MS,
+}, async () => {
   const module = readFileSync(`${ROOT}examples/grader/go.mod`, 'utf8').replaceAll('../../', ROOT);
   const library = 'github.com/peerster/peerster/clients/go/gossipnode';
   writeFileSync(
@@ -274,7 +284,7 @@ test.skipIf(isMissing('go', 'version'))('tests in Go pass, and programs run', { 
     if (text.startsWith('package main')) writeFileSync(join(folder, 'main_test.go'), RUNS_MAIN);
   }
   const env = { ...process.env, GOFLAGS: '-mod=mod', PEERSTER_PROGRAM: PROGRAM };
-  await run('go', ['test', '-vet=off', './...'], { cwd: outside, env });
+  await run('go', ['test', '-vet=off', '-timeout=2m', './...'], { cwd: outside, env });
 });
 
 test('the web page weighs at most 120 kB as servers send it', () => {

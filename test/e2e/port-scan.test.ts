@@ -1,10 +1,10 @@
 import { fileURLToPath } from 'node:url';
 import { afterEach, expect, test } from 'vitest';
 import { PROGRAM } from '../support/build.js';
+import { requires } from '../support/requires.js';
 import { folderForEachTest } from '../support/test-folder.js';
 import { IS_THOROUGH } from '../support/thorough.js';
 import { TestProcesses } from './test-processes.js';
-import { isMissing } from './tools.js';
 
 /** A network namespace with all rights in it, and an end to everything that was started there. */
 const NAMESPACE = ['--map-root-user', '--net', '--pid', '--fork', '--kill-child', '--mount-proc'];
@@ -40,10 +40,9 @@ async function scan(last: number, ...flags: string[]): Promise<unknown> {
   return JSON.parse(scanner.lines[0] as string);
 }
 
-test.skipIf(
-  isMissing('unshare', ...NAMESPACE, 'ip', 'link', 'add', 'cable', 'type', 'veth') || isMissing('perl', '-e', '1'),
-)(
+test(
   'a scan of the ports from another machine finds nothing of a node with default flags, and only what others were opened',
+  requires('unshare', 'ip', 'perl'),
   async () => {
     const [closed, open] = await Promise.all([
       scan(IS_THOROUGH ? 65_535 : 10_000), // all that a node opens by default are among these

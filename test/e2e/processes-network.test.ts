@@ -5,13 +5,13 @@ import { ProcessNetwork } from '../../src/testbed/engines/processes/process-netw
 import { createLauncher } from '../../src/testbed/external/external-node-launcher.js';
 import { SupervisorClient } from '../../src/testbed/supervisor/process-handle.js';
 import { PROGRAM } from '../support/build.js';
-import { descendantsOf, HAS_PROC, running } from '../support/process-tree.js';
+import { descendantsOf, running } from '../support/process-tree.js';
+import { requires } from '../support/requires.js';
 import { newFolder } from '../support/test-folder.js';
 import { thoroughly } from '../support/thorough.js';
 import { socketStatements } from '../testbed/engines/socket-statements.js';
 import { nodeStatements, settingStatements } from '../testbed/engines/statements.js';
 import { openTestEngine, withShortPeriods } from '../testbed/engines/test-engine.js';
-import { isMissing } from './tools.js';
 
 /** What other tests have left in this process: the compiler of rules stays. */
 let others: readonly number[] = [];
@@ -64,7 +64,7 @@ describe('a network of processes', () => {
   });
 });
 
-describe.runIf(HAS_PROC)('the supervisor of processes', () => {
+describe('the supervisor of processes', requires('linux'), () => {
   function openSupervisor(): SupervisorClient {
     const supervisor = SupervisorClient.open(PROGRAM);
     onTestFinished(() => supervisor.close());
@@ -82,7 +82,7 @@ describe.runIf(HAS_PROC)('the supervisor of processes', () => {
     return supervisor;
   }
 
-  test.skipIf(isMissing('python3', '--version'))('reads a line of Python as soon as it is printed', async () => {
+  test('reads a line of Python as soon as it is printed', requires('python'), async () => {
     const supervisor = openSupervisor();
     const { line } = await supervisor.start(
       ['python3', '-c', 'import time; print("HAVE a"); time.sleep(1000)'],

@@ -5,8 +5,8 @@ import { runAll } from '../../src/testbed/runner/run-all.js';
 import { ENGINE_FOR } from '../../src/testbed/scenario/programs/external-program.js';
 import { parseNetworkFile } from '../../src/testbed/scenario/yaml/network-file.js';
 import { ROOT } from '../architecture/sources.js';
+import { requires } from '../support/requires.js';
 import { sampleOf, thoroughly } from '../support/thorough.js';
-import { isMissing } from './tools.js';
 
 /** Virtual time every day, and sockets too for `make thorough`. */
 const CONNECTIONS = sampleOf(['lines', 'sockets'] as const, (connection) => connection === 'lines');
@@ -26,9 +26,9 @@ async function play(example: string, connection: 'lines' | 'sockets'): Promise<S
   return (await runAll({ ...file, programs, engine }, { engine, seed: 1, runs: 1 })).runs[0];
 }
 
-test.skipIf(isMissing('cargo', '--version')).each(CONNECTIONS)(
+test.each(CONNECTIONS)(
   'the members of examples/foca learn who has joined and who has failed, by %s',
-  { timeout: TIMEOUT },
+  { ...requires('cargo'), timeout: TIMEOUT },
   async (connection) => {
     const run = await play('foca', connection);
     // Three have joined, and three have failed; whom members met in the warm-up does not count.
@@ -38,14 +38,13 @@ test.skipIf(isMissing('cargo', '--version')).each(CONNECTIONS)(
 );
 
 thoroughly(() =>
-  test.skipIf(isMissing('cargo', '--version'))(
-    'the nodes of examples/iroh-gossip bring every message to all',
-    { timeout: TIMEOUT },
-    async () => {
-      expect(await play('iroh-gossip', 'lines')).toMatchObject({
-        report: { rumors: 200, residue: 0 },
-        assertionResults: [{ isKept: true }],
-      });
-    },
-  ),
+  test('the nodes of examples/iroh-gossip bring every message to all', {
+    ...requires('cargo'),
+    timeout: TIMEOUT,
+  }, async () => {
+    expect(await play('iroh-gossip', 'lines')).toMatchObject({
+      report: { rumors: 200, residue: 0 },
+      assertionResults: [{ isKept: true }],
+    });
+  }),
 );

@@ -4,12 +4,12 @@ import { join } from 'node:path';
 import { afterEach, beforeAll, describe, expect, test } from 'vitest';
 import { ROOT } from '../architecture/sources.js';
 import { descendantsOf, running } from '../support/process-tree.js';
+import { requires } from '../support/requires.js';
 import { thoroughly } from '../support/thorough.js';
-import { areWallsMissing } from '../support/walls.js';
 import { type TestProcess, TestProcesses } from './test-processes.js';
-import { buildGoNode, isMissing } from './tools.js';
+import { buildGoNode } from './tools.js';
 
-describe.skipIf(areWallsMissing() || isMissing('go', 'version'))('network run --sandbox', () => {
+describe('network run --sandbox', requires('sandbox', 'go'), () => {
   const programs = new TestProcesses();
   const folder = mkdtempSync(join(tmpdir(), 'sandbox-'));
   /** Where the program puts what it needs for a while. */

@@ -1,8 +1,8 @@
 // Programs of others as nodes of a server's networks. What is refused: test/testbed/server/access.test.ts.
 import { expect, test } from 'vitest';
 import { NetworkEngine, NewNode } from '../../src/gen/peerster/v1alpha/network.js';
-import { findMissingWalls } from '../../src/testbed/supervisor/isolated-run.js';
 import { callError } from '../api/test-server.js';
+import { requires } from '../support/requires.js';
 import { makeTestFolder } from '../support/test-folder.js';
 import { LINES_NODE, lineOf, networkRequest, startTestServer } from '../testbed/server/test-server.js';
 
@@ -49,7 +49,7 @@ test('nodes of ours may be joined by one from the beginning on, and by none late
   expect(late).toMatchObject({ reason: 'UNSUPPORTED', message: expect.stringMatching(/create it with one/) });
 });
 
-test.skipIf(findMissingWalls() !== undefined)('in a sandbox it sees its own folder and no network', async () => {
+test('in a sandbox it sees its own folder and no network', requires('sandbox'), async () => {
   const { networks } = await startServer();
   const spy = { ...LINES_NODE, node: `node spy.mjs ${folder}/spy.mjs`, directory: folder };
   for (const [sandboxed, seen] of [

@@ -6,13 +6,6 @@ const CACHE = `${ROOT}.cache`;
 
 const GRPCURL = 'v1.9.4';
 
-/** Whether a test that needs this program cannot run here. With CI set nothing is skipped: there a missing program is a failure. */
-export function isMissing(program: string, ...args: readonly string[]): boolean {
-  if (process.env['CI'] || spawnSync(program, args).status === 0) return false;
-  console.warn(`${program} is not installed: the tests that need it are skipped`);
-  return true;
-}
-
 /** Builds grpcurl with Go, unless it is there already. Returns its path. */
 export function buildGrpcurl(): string {
   const GOBIN = `${CACHE}/grpcurl-${GRPCURL}`;

@@ -13,7 +13,7 @@ import { SupervisedProcess } from '../../src/testbed/supervisor/supervised-proce
 import { removeFolder } from '../../src/testbed/supervisor/supervisor.js';
 import { ROOT } from '../architecture/sources.js';
 import { descendantsOf, running } from '../support/process-tree.js';
-import { areWallsMissing } from '../support/walls.js';
+import { requires } from '../support/requires.js';
 
 type Ended = SupervisorMessage & { kind: 'ended' };
 
@@ -25,7 +25,7 @@ function isSleeping(pid: number): boolean {
   return readProcFile(`/proc/${pid}/cmdline`) === ['sleep', '4242', ''].join('\0');
 }
 
-describe.skipIf(areWallsMissing())('a hostile program inside walls', () => {
+describe('a hostile program inside walls', requires('sandbox'), () => {
   const root = mkdtempSync(join(tmpdir(), 'hostile-'));
   const home = join(root, 'teacher');
   const server = createServer();
@@ -71,7 +71,7 @@ describe.skipIf(areWallsMissing())('a hostile program inside walls', () => {
     expect([lines.map(({ text }) => text), why]).toEqual([['found nothing'], 'it ended with status 7']);
   });
 
-  test.skipIf(spawnSync('ip', ['-V']).error !== undefined)('that asks who and where it is gets an answer', async () => {
+  test('that asks who and where it is gets an answer', requires('sandbox', 'ip'), async () => {
     const folder = mkdtempSync(join(root, 'asks-'));
     const asks = `const socket = require('dgram').createSocket('udp4');
       socket.connect(80, '8.8.8.8', () => socket.close(console.log(require('os').userInfo().username, socket.address().address)));`;

@@ -3,10 +3,10 @@ import { join } from 'node:path';
 import { afterEach, describe, expect, test } from 'vitest';
 import { freePorts } from '../../scripts/lib/free-ports.mjs';
 import { ROOT } from '../architecture/sources.js';
+import { requires } from '../support/requires.js';
 import { runCommand } from '../support/run-command.js';
 import { makeTestFolder } from '../support/test-folder.js';
 import { TestProcesses } from './test-processes.js';
-import { isMissing } from './tools.js';
 
 const programs = new TestProcesses();
 afterEach(() => programs.killAll());
@@ -60,7 +60,7 @@ test('network up names the page of its network from the beginning, and SIGTERM e
   expect(await demo.stop()).toBe(0);
 });
 
-describe.skipIf(isMissing('curl', '--version'))('docs/api.md', () => {
+describe('docs/api.md', requires('curl'), () => {
   const page = readFileSync(join(ROOT, 'docs/api.md'), 'utf8');
   const [calls, files, network] = [...page.matchAll(/^```sh\n(.*?)^```$/gms)].map(([, block]) => block as string);
   const { path: folder } = makeTestFolder();

@@ -14,7 +14,7 @@ ROOT = Path(__file__).parents[3]
 GRADER = ROOT / "examples/grader.py"
 GO_NODE = ROOT / "test/fixtures/go-node"
 
-needs_go = pytest.mark.skipif(shutil.which("go") is None, reason="there is no go")
+needs_go = pytest.mark.skipif(shutil.which("go") is None, reason="requires go")
 
 
 def graded(*options: str, **env: str) -> tuple[int, list[str]]:

@@ -9,8 +9,8 @@ import { tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { conclude } from '../../check/outcomes.mjs';
+import { runWithRetry } from '../../check/retry.mjs';
 import { must } from '../../check/run.mjs';
-import { rerunnable } from '../../check/second-run.mjs';
 import { showStatement } from '../../check/statement.mjs';
 import { buildNodeImage, preparePodman } from '../containers/podman.mjs';
 import { validateManifests } from './kubernetes-schemas.mjs';
@@ -117,8 +117,8 @@ try {
   const outcomes = [];
   for (const [name, show] of Object.entries(STATEMENTS))
     if (words.length === 0 || words.some((word) => name.includes(word)))
-      outcomes.push(...(await rerunnable(async () => [await showStatement(name, show)])));
-  process.exitCode = (await conclude(outcomes)).status;
+      outcomes.push(...(await runWithRetry(async () => [await showStatement(name, show)])));
+  process.exitCode = conclude(outcomes).status;
 } finally {
   rmSync(folder, { recursive: true, force: true });
 }

@@ -108,7 +108,7 @@ try {
 await buildNodeImage(process.argv[2]);
 try {
   await compose('up', '--detach', '--no-build');
-  process.exitCode = (await conclude(await showStatements())).status;
+  process.exitCode = conclude(await showStatements()).status;
 } finally {
   await podman('rm', '--force', '--time=0', ...NODES.map(({ container }) => container)); // podman-compose fails on one that is starting again
   await compose('down', '--volumes');

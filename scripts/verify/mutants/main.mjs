@@ -6,8 +6,8 @@
 import { mkdirSync, readFileSync } from 'node:fs';
 import { fileURLToPath } from 'node:url';
 import { MUTANTS } from '../../../test/mutants/mutants.mjs';
-import { goIsMissing } from '../../clients/go.mjs';
-import { makeEnvironment, pythonIsMissing } from '../../clients/python.mjs';
+import { makeEnvironment } from '../../clients/python.mjs';
+import { checkTool } from '../../lib/tools.mjs';
 import { testsOf } from './nearest-tests.mjs';
 import { runnerOf } from './runners.mjs';
 
@@ -78,8 +78,8 @@ function chooseMutants(asked) {
 
 /** Without those in a language that is not on this machine. */
 async function leaveOutMissing(mutants) {
-  const [python, go] = [pythonIsMissing(), goIsMissing()];
-  for (const why of [python, go]) if (why !== undefined) console.log(`SKIP  its mutants: ${why}`);
+  const [python, go] = [checkTool('python'), checkTool('go')];
+  for (const why of [python, go]) if (why !== undefined) console.log(`SKIP  mutants: ${why}`);
   if (python === undefined && mutants.some(({ file }) => file.endsWith('.py'))) await makeEnvironment();
   return mutants.filter(({ file }) => !(python && file.endsWith('.py')) && !(go && file.endsWith('.go')));
 }

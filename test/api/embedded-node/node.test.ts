@@ -1,3 +1,4 @@
+// @module-tag real-time
 import { createSocket } from 'node:dgram';
 import { getEventListeners } from 'node:events';
 import { describe, expect, it } from 'vitest';

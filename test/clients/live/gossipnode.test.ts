@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import { afterAll, beforeAll, describe, test } from 'vitest';
 import { ROOT } from '../../architecture/sources.js';
 import { TestProcesses } from '../../e2e/test-processes.js';
-import { isMissing } from '../../e2e/tools.js';
+import { requires } from '../../support/requires.js';
 import { IS_THOROUGH, sampleOf } from '../../support/thorough.js';
 
 /** Losses, and a node that forgets everything when no other one has anything to send any more. */
@@ -21,7 +21,7 @@ assert: [inOrder, noneLost]
 
 interface Example {
   readonly language: string;
-  readonly isMissing: boolean;
+  readonly tool: 'python' | 'go';
   readonly source: string;
   readonly library: string;
   /** What stands there for anti-entropy, and what takes its place in a node without it. */
@@ -33,7 +33,7 @@ interface Example {
 const EXAMPLES: readonly Example[] = [
   {
     language: 'Python',
-    isMissing: isMissing('python3', '-c', 'import sys; sys.exit(sys.version_info < (3, 10))'),
+    tool: 'python',
     source: 'examples/node.py',
     library: 'clients/python/src/gossipnode',
     fault: ['self.every(self.anti_entropy, lambda: self.send_status(self.random_peer()))', 'pass'],
@@ -41,7 +41,7 @@ const EXAMPLES: readonly Example[] = [
   },
   {
     language: 'Go',
-    isMissing: isMissing('go', 'version'),
+    tool: 'go',
     source: 'examples/node/main.go',
     library: 'clients/go/gossipnode',
     fault: ['g.Every(g.AntiEntropy, func() { g.sendStatus(g.RandomPeer("")) })', ''],
@@ -88,7 +88,12 @@ const VIRTUAL = ['--interface', 'lines'];
 /** Both do the same, and each library has tests of its own. */
 const CHOSEN = sampleOf(EXAMPLES, ({ language }) => language === 'Python');
 
-describe.each(CHOSEN.filter((example) => !example.isMissing))('the example of gossipnode in $language', (example) => {
+for (const example of CHOSEN)
+  describe(`the example of gossipnode in ${example.language}`, requires(example.tool), () => {
+    testExample(example);
+  });
+
+function testExample(example: Example): void {
   let node = '';
   beforeAll(() => {
     node = buildExample(example);
@@ -125,4 +130,4 @@ describe.each(CHOSEN.filter((example) => !example.isMissing))('the example of go
     const { status, lines } = await play(buildExample(example, example.fault), ...VIRTUAL);
     expect([status, lines.find((line) => line.startsWith('outcome'))]).toEqual([1, 'outcome  FAIL']);
   });
-});
+}

@@ -5,7 +5,8 @@ import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { Program as Server } from '../../../clients/typescript/src/testing/program.js';
 import { ROOT } from '../../architecture/sources.js';
 import { TestProcesses } from '../../e2e/test-processes.js';
-import { buildGrpcurl, isMissing } from '../../e2e/tools.js';
+import { buildGrpcurl } from '../../e2e/tools.js';
+import { requires } from '../../support/requires.js';
 import { thoroughly } from '../../support/thorough.js';
 
 const programs = new TestProcesses();
@@ -19,7 +20,7 @@ function commandsOf(page: string): readonly string[] {
 /** Minutes, because a compiler is at work. */
 const SET_UP = 600_000;
 
-describe.skipIf(isMissing('go', 'version'))('the transcript of the clients by hand, with grpcurl', () => {
+describe('the transcript of the clients by hand, with grpcurl', requires('go'), () => {
   let GRPCURL = '';
   beforeAll(() => {
     GRPCURL = buildGrpcurl();

@@ -1,3 +1,4 @@
+// @module-tag real-time
 import { createHash } from 'node:crypto';
 import { createSocket } from 'node:dgram';
 import { readdirSync } from 'node:fs';

@@ -21,6 +21,6 @@ test('errors and promises that nothing handles, errors in the console and breach
   }
 });
 
-test.fails('an error of a page fails its test', async ({ page }) => {
+test.fails('an error of a page fails its test', { retry: 0 }, async ({ page }) => {
   await page.evaluate(() => console.error('odd'));
 });

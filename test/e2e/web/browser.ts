@@ -1,7 +1,8 @@
 import { mkdirSync } from 'node:fs';
 import type { Browser, BrowserContext, BrowserContextOptions, Page } from 'playwright-core';
 import { test as plain } from 'vitest';
-import { BROWSER_HINT, findBrowser, launchBrowser } from '../../../scripts/lib/browser.mjs';
+import { findBrowser, launchBrowser, MISSING_BROWSER } from '../../../scripts/lib/browser.mjs';
+import { chooseDefaultSeed } from '../../../src/testbed/runner/default-seed.js';
 import { ROOT } from '../../architecture/sources.js';
 import { NetworkServer } from './network-server.js';
 
@@ -24,6 +25,18 @@ function drawRarely({ interval, draws }: { readonly interval: number; readonly d
   if (draws) return;
   for (const name of ['clear', 'drawArrays', 'drawArraysInstanced'] as const)
     WebGL2RenderingContext.prototype[name] = () => {};
+}
+
+/**
+ * Runs in each page before its own scripts. Lessons draw their seed from `Math.random`, so a seeded generator (a linear
+ * congruential generator from Numerical Recipes) gives a retry the same lesson as the first attempt.
+ */
+function seedMathRandom(seed: number): void {
+  let state = seed;
+  Math.random = () => {
+    state = (Math.imul(state, 1_664_525) + 1_013_904_223) >>> 0;
+    return state / 2 ** 32;
+  };
 }
 
 /** ms by which answers are late at the most where they are to be late: each by another time, so that they come in any order. */
@@ -99,6 +112,8 @@ export class Pages {
   async open({ draws = false, hasTools = true, ...options }: PageOptions = {}): Promise<Page> {
     const context = await this.browser.newContext({ viewport: SIZE, ...options });
     this.contexts.push(context);
+    // Pages with the same seed would share a lesson network, because its name contains the seed.
+    await context.addInitScript(seedMathRandom, chooseDefaultSeed() + this.contexts.length);
     await context.addInitScript(drawRarely, { interval: FRAME_INTERVAL, draws });
     await context.addInitScript(findContradictions);
     if (hasTools) await context.addInitScript(openTools);
@@ -146,7 +161,7 @@ export class Pages {
  */
 export const test = plain
   .extend('browser', { scope: 'worker' }, async ({}, { onCleanup }) => {
-    if (findBrowser() === undefined && !process.env['CI']) return undefined;
+    if (findBrowser() === undefined) return undefined;
     const browser = await launchBrowser();
     onCleanup(() => browser.close());
     return browser;
@@ -158,7 +173,7 @@ export const test = plain
     return server;
   })
   .extend('pages', async ({ browser, task, skip }, { onCleanup }) => {
-    if (browser === undefined) return skip(`there is no browser: ${BROWSER_HINT}`);
+    if (browser === undefined) return skip(MISSING_BROWSER);
     const pages = new Pages(browser);
     onCleanup(async () => {
       if (task.result?.state === 'fail') await pages.keep(task.name);

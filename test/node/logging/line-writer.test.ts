@@ -1,3 +1,4 @@
+// @module-tag real-time
 import { type ChildProcessWithoutNullStreams, spawn } from 'node:child_process';
 import { once } from 'node:events';
 import fs, { closeSync, openSync, readFileSync } from 'node:fs';

@@ -1,3 +1,4 @@
+// @module-tag real-time
 import { expect, onTestFinished, test, vi } from 'vitest';
 import { BOUNDS } from '../../../src/core/protocol/bounds.js';
 import { PeersterError } from '../../../src/core/protocol/errors.js';

@@ -1,3 +1,4 @@
+// @module-tag real-time
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
 import { PeersterError } from '../../../src/core/protocol/errors.js';
 import { parseAddress } from '../../../src/node/udp/addresses/address.js';

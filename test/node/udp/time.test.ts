@@ -1,3 +1,4 @@
+// @module-tag real-time
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import { afterEach, beforeEach, describe, expect, it, onTestFinished, test, vi } from 'vitest';
 import { EmbeddedNode } from '../../../src/api/embedded-node.js';

@@ -1,3 +1,4 @@
+// @module-tag real-time
 // Networks that come back with their server, and the stream of all their nodes, by which a reader goes on across restarts of either.
 import { mkdirSync, readdirSync, readFileSync, renameSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';

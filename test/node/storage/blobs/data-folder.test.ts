@@ -18,6 +18,7 @@ import { openDataFolder } from '../../../../src/node/storage/blobs/volume.js';
 import { ensureFolder } from '../../../../src/node/storage/ensure-folder.js';
 import { seededBytes } from '../../../support/bytes.js';
 import { refusal } from '../../../support/refusal.js';
+import { requires } from '../../../support/requires.js';
 import { folderForEachTest } from '../../../support/test-folder.js';
 import { OWNER } from './store-owner.js';
 
@@ -144,7 +145,7 @@ it('a link to a folder is one, and a link to nothing or a file is none', () => {
     expect(() => ensureFolder(join(root, path)), path).toThrow(code);
 });
 
-it.skipIf(process.platform !== 'linux')('where the system lets nobody make a folder, its error is thrown', () => {
+it('where the system lets nobody make a folder, its error is thrown', requires('linux'), () => {
   for (const path of ['/proc/grades', '/proc/grades/of/2026'])
     expect(() => ensureFolder(path)).toThrow(/ENOENT.*'\/proc\/grades'/);
 });

@@ -1,3 +1,4 @@
+// @module-tag real-time
 import { spawn } from 'node:child_process';
 import { describe, expect, test } from 'vitest';
 import { type Packet, rumor, status } from '../../../../src/core/protocol/packet.js';
@@ -18,6 +19,7 @@ import {
   readProcessorUse,
 } from '../../../../src/testbed/checker/machine/processor-watch.js';
 import type { Engine } from '../../../../src/testbed/engines/engine.js';
+import { requires } from '../../../support/requires.js';
 
 const UDP = `   sl  local_address rem_address   st tx_queue rx_queue tr tm->when retrnsmt   uid  timeout inode ref pointer drops
  2143: 0100007F:1389 00000000:0000 07 00000000:00000000 00:00000000 00000000     0        0 55501 2 0000000000000000 7
@@ -203,7 +205,7 @@ describe('what the system says of a process', () => {
     expect(parseThreadTimes('')).toEqual([0]);
   });
 
-  test.runIf(process.platform === 'linux')('its children', () => {
+  test('its children', requires('linux'), () => {
     const child = spawn('sleep', ['9']);
     const { used, waits, children } = readProcessorUse(process.pid);
     child.kill();

@@ -1,3 +1,4 @@
+// @module-tag real-time
 import { expect, onTestFinished, test } from 'vitest';
 import { formatAddress } from '../../../../src/core/protocol/address.js';
 import { BOUNDS } from '../../../../src/core/protocol/bounds.js';

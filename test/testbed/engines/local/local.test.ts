@@ -1,3 +1,4 @@
+// @module-tag real-time
 import { existsSync } from 'node:fs';
 import { createChannel, createClient } from 'nice-grpc';
 import { describe, expect, onTestFinished, test } from 'vitest';

@@ -1,3 +1,4 @@
+// @module-tag real-time
 import { EventEmitter } from 'node:events';
 import { chmodSync, symlinkSync } from 'node:fs';
 import { join } from 'node:path';

@@ -1,3 +1,4 @@
+// @module-tag real-time
 import { afterEach, beforeEach, describe, expect, test, vi } from 'vitest';
 import { NamedTimers } from '../../../../src/testbed/engines/emulated/program-node.js';
 import { ProgramInstance } from '../../../../src/testbed/engines/emulated/program-nodes.js';

@@ -1,3 +1,4 @@
+// @module-tag real-time
 import { createSocket, type Socket } from 'node:dgram';
 import { once } from 'node:events';
 import { describe, expect, onTestFinished, test } from 'vitest';

@@ -1,0 +1,45 @@
+// External tools that some tests need, with the commands that detect and install them.
+import { spawnSync } from 'node:child_process';
+
+const UNSHARE = ['unshare', '--map-root-user', '--net', '--pid', '--fork', '--mount-proc', 'true'];
+
+/** `probe` is a command that succeeds if the tool works. `packages` are the names on Debian and Ubuntu. */
+const TOOLS = {
+  cargo: { name: 'Cargo', probe: ['cargo', '--version'], packages: 'cargo' },
+  curl: { name: 'curl', probe: ['curl', '--version'], packages: 'curl' },
+  go: { name: 'Go', probe: ['go', 'version'], packages: 'golang-go' },
+  ip: { name: 'iproute2', probe: ['ip', '-V'], packages: 'iproute2' },
+  javac: { name: 'The JDK', probe: ['javac', '-version'], packages: 'default-jdk-headless' },
+  make: { name: 'Make', probe: ['make', '--version'], packages: 'make' },
+  perl: { name: 'Perl', probe: ['perl', '-e', '1'], packages: 'perl' },
+  python: {
+    name: 'Python 3.10 or newer with venv',
+    probe: ['python3', '-c', 'import sys, venv, ensurepip; sys.exit(sys.version_info < (3, 10))'],
+    packages: 'python3 python3-venv',
+  },
+  unshare: {
+    name: 'unshare with permission to create user namespaces',
+    probe: UNSHARE,
+    packages: 'util-linux',
+  },
+};
+
+/**
+ * Returns a message with the install command if a tool is missing, or undefined if the tool works.
+ *
+ * @param {keyof typeof TOOLS} tool
+ * @returns {string | undefined}
+ */
+export function checkTool(tool) {
+  const { name, probe, packages } = TOOLS[tool];
+  const [program = '', ...args] = probe;
+  return spawnSync(program, args).status === 0 ? undefined : describeMissingTool(name, packages);
+}
+
+/**
+ * @param {string} name
+ * @param {string} packages
+ */
+export function describeMissingTool(name, packages) {
+  return `${name} is not available. Install it with: sudo apt-get install ${packages}`;
+}

@@ -1,0 +1,44 @@
+// Skips tests whose prerequisites are missing and records why, so that `make test` can print one line per reason.
+import { spawnSync } from 'node:child_process';
+import { checkTool, describeMissingTool, type Tool } from '../../scripts/lib/tools.mjs';
+import { findMissingWalls } from '../../src/testbed/supervisor/isolated-run.js';
+
+declare module 'vitest' {
+  interface TaskMeta {
+    /** One message per missing prerequisite. Read by scripts/check/reporter.mjs. */
+    skipReasons?: readonly string[];
+  }
+}
+
+type Prerequisite = Tool | 'linux' | 'sandbox';
+
+const skipReasonCache = new Map<Prerequisite, string | undefined>();
+
+/**
+ * Returns options for `test` or `describe` that skip the tests unless all prerequisites are available. The options of a
+ * test replace the options of its suite, so a nested call must repeat the prerequisites of the suite.
+ *
+ * @example test('builds a Go node in the sandbox', requires('go', 'sandbox'), () => {});
+ */
+export function requires(...prerequisites: readonly Prerequisite[]) {
+  const skipReasons = [...new Set(prerequisites.flatMap((prerequisite) => findSkipReason(prerequisite) ?? []))];
+  return skipReasons.length === 0 ? {} : { skip: true, meta: { skipReasons } };
+}
+
+/** For tests that use a fallback instead of being skipped. */
+export function isAvailable(prerequisite: Prerequisite): boolean {
+  return findSkipReason(prerequisite) === undefined;
+}
+
+function findSkipReason(prerequisite: Prerequisite): string | undefined {
+  if (!skipReasonCache.has(prerequisite)) skipReasonCache.set(prerequisite, probe(prerequisite));
+  return skipReasonCache.get(prerequisite);
+}
+
+function probe(prerequisite: Prerequisite): string | undefined {
+  if (prerequisite === 'linux') return process.platform === 'linux' ? undefined : 'Linux is required.';
+  if (prerequisite !== 'sandbox') return checkTool(prerequisite);
+  if (!isAvailable('linux')) return findSkipReason('linux');
+  const isInstalled = spawnSync('bwrap', ['--version']).status === 0;
+  return isInstalled ? findMissingWalls() : describeMissingTool('bubblewrap', 'bubblewrap');
+}
