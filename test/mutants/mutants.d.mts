@@ -1,6 +1,6 @@
 export interface Mutant {
   /** The folder of src, `page` or `clients`. */
-  readonly room?: string;
+  readonly module?: string;
   readonly name: string;
   /** From the root of the repository. */
   readonly file: string;

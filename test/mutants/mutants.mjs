@@ -27,6 +27,6 @@ const MODULES = {
 };
 
 /** @type {readonly import('./mutants.mjs').Mutant[]} */
-export const MUTANTS = Object.entries(MODULES).flatMap(([room, [directory, mutants]]) =>
-  mutants.map(([name, file, find, replace]) => ({ room, name, file: directory + file, find, replace })),
+export const MUTANTS = Object.entries(MODULES).flatMap(([module, [directory, mutants]]) =>
+  mutants.map(([name, file, find, replace]) => ({ module, name, file: directory + file, find, replace })),
 );

@@ -1,8 +1,8 @@
 // Plants each fault of test/mutants in turn and runs the tests on it, the nearest ones first: one of them must fail. Ends with a table of the
-// rooms: their faults, and the files of tests that caught them, with their lines and the seconds that they take without any fault.
+// modules: their faults, and the files of tests that caught them, with their lines and the seconds that they take without any fault.
 //
 //   node scripts/verify/mutants/main.mjs          all of them
-//   node scripts/verify/mutants/main.mjs NAME …   these; the name of a room stands for all of its faults
+//   node scripts/verify/mutants/main.mjs NAME …   these; the name of a module stands for all of its faults
 import { mkdirSync, readFileSync } from 'node:fs';
 import { fileURLToPath } from 'node:url';
 import { MUTANTS } from '../../../test/mutants/mutants.mjs';
@@ -32,9 +32,9 @@ async function testMutant(mutant) {
   return { mutant, caught, problem, seconds: (performance.now() - since) / 1000 };
 }
 
-function reportMutant({ mutant: { room, name }, caught, problem = 'no test caught it', seconds }) {
+function reportMutant({ mutant: { module, name }, caught, problem = 'no test caught it', seconds }) {
   const verdict = caught === undefined ? problem : `caught by ${caught.file}: "${caught.test}"`;
-  console.log(`${caught === undefined ? 'FAIL' : ' ok '}  ${room}: ${name}: ${verdict} (${seconds.toFixed(1)} s)`);
+  console.log(`${caught === undefined ? 'FAIL' : ' ok '}  ${module}: ${name}: ${verdict} (${seconds.toFixed(1)} s)`);
 }
 
 /** Each must pass on the code as it is, or a verdict means nothing. Resolves to the seconds that each takes. */
@@ -54,25 +54,25 @@ function sum(numbers) {
   return numbers.reduce((total, number) => total + number, 0);
 }
 
-function reportRooms(verdicts, secondsOf) {
+function reportModules(verdicts, secondsOf) {
   console.log(
-    '\n| room | faults | caught | files of tests | their lines | seconds |\n| --- | --- | --- | --- | --- | --- |',
+    '\n| module | faults | caught | files of tests | their lines | seconds |\n| --- | --- | --- | --- | --- | --- |',
   );
-  for (const room of new Set(verdicts.map(({ mutant }) => mutant.room))) {
-    const own = verdicts.filter(({ mutant }) => mutant.room === room);
+  for (const module of new Set(verdicts.map(({ mutant }) => mutant.module))) {
+    const own = verdicts.filter(({ mutant }) => mutant.module === module);
     const caught = own.filter((one) => one.caught !== undefined);
     const files = [...new Set(caught.map((one) => one.caught.file))];
     const lines = sum(files.map((file) => readFileSync(file, 'utf8').split('\n').length - 1));
     const seconds = sum(files.map((file) => secondsOf.get(file) ?? Number.NaN));
-    console.log(`| ${[room, own.length, caught.length, files.length, lines, seconds.toFixed(1)].join(' | ')} |`);
+    console.log(`| ${[module, own.length, caught.length, files.length, lines, seconds.toFixed(1)].join(' | ')} |`);
   }
 }
 
 function chooseMutants(asked) {
-  const unknown = asked.find((text) => !MUTANTS.some(({ name, room }) => text === name || text === room));
+  const unknown = asked.find((text) => !MUTANTS.some(({ name, module }) => text === name || text === module));
   if (unknown === undefined)
-    return MUTANTS.filter(({ name, room }) => asked.length === 0 || asked.includes(name) || asked.includes(room));
-  console.error(`there is no mutant and no room "${unknown}"; the files of test/mutants list them`);
+    return MUTANTS.filter(({ name, module }) => asked.length === 0 || asked.includes(name) || asked.includes(module));
+  console.error(`unknown mutant or module "${unknown}": see the files in test/mutants`);
   return process.exit(2);
 }
 
@@ -97,7 +97,7 @@ const work = async () => {
 await Promise.all(Array.from({ length: CONCURRENCY }, work));
 const caughtBy = [...new Set(verdicts.flatMap(({ caught }) => (caught === undefined ? [] : [caught.file])))];
 const secondsOf = await runWithoutMutant(caughtBy);
-reportRooms(verdicts, secondsOf);
+reportModules(verdicts, secondsOf);
 const missed = verdicts.filter(({ caught }) => caught === undefined).length;
 console.log(`${verdicts.length - missed} caught, ${missed} missed`);
 process.exit(missed === 0 && ![...secondsOf.values()].some(Number.isNaN) ? 0 : 1);

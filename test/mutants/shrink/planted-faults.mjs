@@ -36,7 +36,7 @@ export const PLANTED_FAULTS = [
     'this.reorderBuffer.take(this.origins.find((other) => other !== origin && this.reorderBuffer.get(other.name, origin.nextId) && acts())?.name ?? name, origin.nextId,',
   ),
   planted(
-    'there is room for three origins only',
+    'a node stores at most three origins',
     'rumors/rumors.ts',
     'const existing = this.find(name);\n    if (',
     'const existing = this.find(name);\n    if (existing === undefined && this.origins.length >= 3 && acts()) return undefined;\n    if (',
