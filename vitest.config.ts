@@ -19,7 +19,7 @@ process.env['PEERSTER_DEFAULT_SEED'] ||= '1';
 
 /** All that runs in workers of vitest alone. */
 const IN_PROCESS = ['test/**/*.test.ts'];
-/** Whole networks under many conditions: they repeat what smaller tests show, and take minutes. `make thorough` has them. */
+/** Whole networks under many conditions: they repeat what smaller tests show, and take minutes. `make verify CHECK=extended` has them. */
 const STATISTICAL = ['example-rules', 'go-nodes', 'idle', 'no-false-violations', 'tree-faults', 'unicast'].map(
   (name) => `test/simulation/**/${name}.test.ts`,
 );
@@ -67,6 +67,12 @@ export default defineConfig({
       { name: 'real-time', description: 'Depends on the wall clock or on other processes.', retry: REAL_TIME_RETRIES },
       { name: 'virtual-time', description: 'Deterministic, although its project runs in real time.', retry: 0 },
     ],
+    coverage: {
+      include: ['src/**/*.{ts,tsx}', 'clients/typescript/src/**/*.ts'],
+      exclude: ['src/gen/**'],
+      reporter: ['text-summary', 'html'],
+      reportOnFailure: true,
+    },
     projects: [
       {
         extends: true,

@@ -1,4 +1,4 @@
-// `make fuzz`: three nodes on sockets, one of which signs, get ten million datagrams of somebody who knows the protocol and means harm (`PacketFuzzer`).
+// `make verify CHECK=fuzz`: three nodes on sockets, one of which signs, get ten million datagrams of somebody who knows the protocol and means harm (`PacketFuzzer`).
 //
 // Each round sends as many of every kind: from strangers, which never answer, and from insiders, which have shown that they are at their addresses. Before them
 // come honest datagrams, by which their cost is measured, and meanwhile a new node joins. The end is a verdict, with figures.

@@ -1,4 +1,4 @@
-# One rumor among a million emulated nodes: for `make million` and `make bench ARGS=million`.
+# One rumor among a million emulated nodes: for `make figures FIGURE=million-nodes` and `make bench ARGS=--only=million`.
 nodes: 1000000
 topology: regular:8
 links: { delay: 10-100 ms }

@@ -25,7 +25,7 @@ type servers struct {
 	folder, tokens string
 }
 
-// Not parallel: some of these change the environment. `make thorough` has those, too, whose statements other tests show: without TLS, or of the node.
+// Not parallel: some of these change the environment. `make verify CHECK=extended` has those, too, whose statements other tests show: without TLS, or of the node.
 func TestTLS(t *testing.T) {
 	s := servers{folder: t.TempDir(), tokens: filepath.Join(t.TempDir(), "tokens")}
 	s.alice = peerstertest.StartNode(t, "alice", "-tls="+s.folder, "-token-file="+s.tokens)

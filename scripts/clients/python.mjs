@@ -1,13 +1,10 @@
 // The Python client: its environment, its generated code, and its tests. The environment is .cache/python, made again when what it is
 // made of changes.
-//
-//   node scripts/clients/python.mjs    makes the environment
 
 import { createHash } from 'node:crypto';
 import { existsSync, mkdirSync, mkdtempSync, readFileSync, realpathSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { fileURLToPath } from 'node:url';
 import { withProgram } from '../check/outcomes.mjs';
 import { runWithRetry } from '../check/retry.mjs';
 import { check, must, run } from '../check/run.mjs';
@@ -121,5 +118,3 @@ async function install(bin, packages) {
   if (status !== 0 || (await run(join(bin, 'uv'), uv)).status !== 0)
     await must(join(bin, 'pip'), [...pip, ...packages]);
 }
-
-if (process.argv[1] === fileURLToPath(import.meta.url)) await makeEnvironment();

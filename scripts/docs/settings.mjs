@@ -131,7 +131,7 @@ ${Object.entries(BOUNDS)
 ## Memory
 
 What a node keeps at most of all that others send it, in MB. A process that may take less than 2 GiB keeps fewer messages and origins: the last column is for 1 GiB
-(\`--max-old-space-size=1024\`). \`make fuzz\` compares it with nodes under attack. What the node's own user asks for, by the API, comes on top.
+(\`--max-old-space-size=1024\`). \`make verify CHECK=fuzz\` compares it with nodes under attack. What the node's own user asks for, by the API, comes on top.
 The bytes of messages and origins rest on measurements, the others are estimates. Left out is what waits for a quarter of a second at most: entries on new rumors for
 neighbours in trees, for each neighbour as many as there may be origins.
 

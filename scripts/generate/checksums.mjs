@@ -1,6 +1,6 @@
 // Seals of the generated code. To make it all again takes generators in three languages and a minute of the processor. So `make generate` notes a
 // hash of what each part is made of together with what was made, and the tests compare that: neither can a definition change without its code,
-// nor the code by hand. `make thorough` does make everything again.
+// nor the code by hand. `make verify CHECK=extended` does make everything again.
 //
 //   node scripts/generate/checksums.mjs    fails if a part is not fresh
 import { createHash } from 'node:crypto';

@@ -124,12 +124,13 @@ function compare(all) {
   if (expected.length !== seeds) wrong.push(`${first} played ${expected.length} of ${seeds} runs`);
   if (new Set(expected.map(({ digest }) => digest)).size !== seeds) wrong.push('two seeds made the same run');
   for (const { seed, fault } of expected)
-    if (fault !== '') wrong.push(`seed ${seed}: ${fault}; replay with: make sim SEED=${seed}`);
+    if (fault !== '')
+      wrong.push(`seed ${seed}: ${fault}; replay with: make verify CHECK=simulation ARGS=--seed=${seed}`);
   for (const [name, digests] of others) {
     const at = expected.findIndex(({ digest }, index) => digests[index]?.digest !== digest);
     if (at >= 0)
       wrong.push(
-        `${name} and ${first} go different ways from seed ${expected[at].seed}: make sim SEED=${expected[at].seed}`,
+        `${name} and ${first} go different ways from seed ${expected[at].seed}: make verify CHECK=simulation ARGS=--seed=${expected[at].seed}`,
       );
   }
   for (const line of wrong.slice(0, 10)) console.error(line);

@@ -78,7 +78,7 @@ async function measure(file, engine) {
 
 function report() {
   const rows = FILES.flatMap((file) => [...CHECKED_NUMBERS, ...SHOWN_NUMBERS].map((what) => row(file, what)));
-  const page = `<!-- Made by \`make agree\`. -->
+  const page = `<!-- Made by \`make verify CHECK=engine-agreement\`. -->
 # Do the engines agree?
 
 The six files of [networks/](networks/README.md), each ${values.runs} times on every engine with the seeds 1 to ${values.runs}: the medians, and in
@@ -93,7 +93,7 @@ farther off is bold. The times after publication are told beside them: they are 
 | --- | --- | --: | --: | --: |
 ${rows.map(({ cells }) => `| ${cells.join(' | ')} |`).join('\n')}
 
-Measured on ${new Date().toISOString().slice(0, 10)}, Node ${process.version}, ${cpus().length} × ${cpus()[0]?.model.trim()}, by \`make agree\`; load average ${Math.min(...loads)} to
+Measured on ${new Date().toISOString().slice(0, 10)}, Node ${process.version}, ${cpus().length} × ${cpus()[0]?.model.trim()}, by \`make verify CHECK=engine-agreement\`; load average ${Math.min(...loads)} to
 ${Math.max(...loads)}. Nodes in processes that wait for a busy machine are late: what they take is part of the times after publication.
 `;
   if (values.only === undefined) writeFileSync('docs/agreement.md', page);

@@ -17,7 +17,7 @@ const WAYS = [
 /** The page in Markdown. `combinations`: rows of medians.csv. Throws what findingsOf throws. */
 export function formatPage(combinations) {
   const topologies = Object.entries(TOPOLOGIES).map(([name, about]) => `- \`${name}\`: ${about}`);
-  return `<!-- Made by \`make study\`. Edit studies/sweeps. -->
+  return `<!-- Made by \`make figures FIGURE=studies\`. Edit studies/sweeps. -->
 # Time and cost of spreading
 
 How should nodes spread a text: along trees, or by mongering, and then with which coin and which fan-out? Each of these ways was played in
@@ -47,7 +47,7 @@ ${combinations
   .map((place) => formatRow(place, combinations))
   .join('\n')}
 
-\`make study\` plays it again, with two sweeps such as
+\`make figures FIGURE=studies\` plays it again, with two sweeps such as
 
 \`\`\`sh
 peerster network sweep docs/studies/spreading.yaml --vary spreading=mongering --vary fanOut=1,2,4 --vary coin=0.2,0.5,0.8 \\

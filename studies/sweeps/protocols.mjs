@@ -129,7 +129,7 @@ function check({ pull, shortRounds, hyparview, crashes, pushSum, sampling }) {
 
 /** The page in Markdown. */
 export function formatProtocolsPage(measured) {
-  return `<!-- Made by \`make study\`. Edit studies/sweeps. -->
+  return `<!-- Made by \`make figures FIGURE=studies\`. Edit studies/sweeps. -->
 # Published protocols, played again
 
 Four protocols, each written as a [spreading rule](../rules.md#a-rule-of-your-own) and played in virtual time. What was published stands beside what was measured; peer sampling is compared with a random graph.
@@ -139,7 +139,7 @@ Four protocols, each written as a [spreading rule](../rules.md#a-rule-of-your-ow
 ${[pullSection, hyparviewSection, pushSumSection, samplingSection].map((section) => section(measured)).join('\n')}
 ## Play it again
 
-\`make study\` plays all of this (minutes). A single part, with the values of each node over time as a table:
+\`make figures FIGURE=studies\` plays all of this (minutes). A single part, with the values of each node over time as a table:
 
 \`\`\`sh
 peerster network run examples/networks/peer-sampling.yaml --set spreading.parameters.swapper=0 --measures in-degrees.csv

@@ -22,7 +22,7 @@ export function agreesWithTheory(rows: readonly Row[]): boolean {
 
 /** docs/theory.md. */
 export function formatPage(rows: readonly Row[], { nodes, seeds }: MeasurementConditions): string {
-  return `<!-- Made by \`make theory\`. Edit studies/theory. -->
+  return `<!-- Made by \`make figures FIGURE=theory\`. Edit studies/theory. -->
 # Mongering against theory
 
 One rumor in a complete graph of ${nodes.toLocaleString('en-GB')} emulated nodes, mongering alone: no anti-entropy, no early

@@ -58,11 +58,10 @@ describe.each(PAGES)('%s', (path) => {
   });
 });
 
-it('CONTRIBUTING.md says what every target of the Makefile is for, but for the obvious ones', () => {
+it('CONTRIBUTING.md documents every public Make target', () => {
   const listed = read('CONTRIBUTING.md');
   const targets = [...read('Makefile').matchAll(/^([a-z-]+):.*## /gm)].map(([, target]) => target as string);
-  const OBVIOUS = ['help', 'run', 'clean'];
-  expect(targets.filter((target) => !OBVIOUS.includes(target) && !listed.includes(`make ${target}`))).toEqual([]);
+  expect(targets.filter((target) => !listed.includes(`\`make ${target}\``))).toEqual([]);
 });
 
 it('CONTRIBUTING.md and ARCHITECTURE.md name files that there are', () => {

@@ -90,7 +90,7 @@ describe.concurrent('a node in Go', requires('go'), () => {
     return checkNode(`${folder}/Peerster ${times} ${flag}`, `${folder}/client`, options);
   }
 
-  // `make verdicts` judges it written in nine other ways.
+  // `make verify CHECK=checker-accuracy` judges it written in nine other ways.
   test('that is right is not convicted of anything', async ({ expect }) => {
     const results = await judgeGo('-mutant=');
     expect(broken(results)).toEqual([]);

@@ -62,7 +62,7 @@ function failing(handIn: HandIn, reason: RegExp): Expected {
   return { handIn, total: /^0$/, reason };
 }
 
-/** A class by its folders. `make class` grades one of 150, with every way to write the node; walls.test.ts has more that harm. */
+/** A class by its folders. `make verify CHECK=grading` grades one of 150, with every way to write the node; walls.test.ts has more that harm. */
 function makeClass(goNode: string): Readonly<Record<string, Expected>> {
   return {
     'breaks-a-rule': faulty(goNode, 'fields-in-another-order', 'W5'),

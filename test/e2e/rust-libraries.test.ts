@@ -8,7 +8,7 @@ import { ROOT } from '../architecture/sources.js';
 import { requires } from '../support/requires.js';
 import { sampleOf, thoroughly } from '../support/thorough.js';
 
-/** Virtual time every day, and sockets too for `make thorough`. */
+/** Virtual time every day, and sockets too for `make verify CHECK=extended`. */
 const CONNECTIONS = sampleOf(['lines', 'sockets'] as const, (connection) => connection === 'lines');
 
 /** ms: the first build fetches and compiles the library. */

@@ -36,7 +36,7 @@ function countSaved(to: string, part: number): number {
   }
 }
 
-// `make sweeps` kills 20 parts of 10,000 runs.
+// `make verify CHECK=sweep-resume` kills 20 parts of 10,000 runs.
 test('a part that is killed at a random moment and one that was never begun are completed later, and give the same table, byte for byte', async () => {
   const [whole, killed] = [join(folder, 'whole'), join(folder, 'killed')];
   const flags = [...sweep, '--runs', String(RUNS), '--jobs', '1'];

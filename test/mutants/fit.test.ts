@@ -7,7 +7,8 @@ import { PLANTED_FAULTS } from './shrink/planted-faults.mjs';
 
 const source = (file: string): string => readFileSync(fileURLToPath(new URL(`../../${file}`, import.meta.url)), 'utf8');
 
-// `make mutants` and `make shrinks` show that each is caught; this shows, in no time, that none has lost its place in the sources.
+// `make verify CHECK=mutants` and `make verify CHECK=shrinking` check that each mutant is caught. This fast test only
+// checks that each mutant still matches the source text.
 test.each([...MUTANTS, ...PLANTED_FAULTS].map((mutant) => [mutant.name, mutant] as const))(
   'the mutant %s fits the source and changes it',
   (_name, mutant) => {

@@ -3,7 +3,7 @@ import { expect } from 'vitest';
 import { ROOT } from '../architecture/sources.js';
 import { IS_THOROUGH } from './thorough.js';
 
-/** 1 to `count`, or to what `make sim-long` asks for, or only $PEERSTER_SEED. */
+/** 1 to `count`, or to what `make verify CHECK=simulation` asks for, or only $PEERSTER_SEED. */
 export function seeds(count: number): readonly number[] {
   const wanted = process.env['PEERSTER_SEED'] ?? '';
   if (wanted !== '') return [Number(wanted)];

@@ -23,7 +23,7 @@ ENGINES = ["emulated", *(["local", "processes"] if IS_THOROUGH else [])]
 
 
 def pytest_configure(config: pytest.Config) -> None:
-    config.addinivalue_line("markers", "thorough: shows the same in one more way, which is left to `make thorough`")
+    config.addinivalue_line("markers", "thorough: shows the same in one more way, which is left to `make verify CHECK=extended`")
 
 
 def pytest_collection_modifyitems(items: list[pytest.Item]) -> None:
@@ -58,7 +58,7 @@ def create_network(server: str) -> StartNetwork:
 
 @pytest.fixture(params=[*ENGINES, pytest.param("attached", marks=[pytest.mark.xdist_group("attached"), pytest.mark.thorough])])
 def engine(request: pytest.FixtureRequest, monkeypatch: pytest.MonkeyPatch) -> str:
-    """`make thorough` takes all. The last one has nodes that run already: the environment names them, so that no test has to."""
+    """`make verify CHECK=extended` takes all. The last one has nodes that run already: the environment names them, so that no test has to."""
     if request.param == "attached":
         monkeypatch.setenv("PEERSTER_NETWORK_SERVE_ATTACH", str(request.getfixturevalue("attached_nodes")))
     return str(request.param)

@@ -1,4 +1,4 @@
-# For `make cluster`: ten nodes in containers, cut in two for three seconds.
+# For `make verify CHECK=cluster`: ten nodes in containers, cut in two for three seconds.
 name: ten-nodes
 
 nodes: 10

@@ -10,7 +10,7 @@ import { makeTestFolder } from '../../support/test-folder.js';
 import { TestProcesses } from '../test-processes.js';
 import { IN_FLIGHT, KilledNode } from './killed-node.js';
 
-/** How often the node of each seed is killed: `make kills` asks for more. */
+/** How often the node of each seed is killed: `make verify CHECK=crash-recovery` asks for more. */
 const KILLS = Number(process.env['PEERSTER_KILLS'] || 3);
 
 const programs = new TestProcesses();

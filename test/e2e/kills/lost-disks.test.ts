@@ -8,7 +8,7 @@ import type { SendMessageResponse } from '../../../src/gen/peerster/v1/node.js';
 import { makeTestFolder } from '../../support/test-folder.js';
 import { TestProcesses } from '../test-processes.js';
 
-/** How many disks are lost: `make kills` asks for 200. */
+/** How many disks are lost: `make verify CHECK=crash-recovery` asks for 200. */
 const DISKS = 2 * Number(process.env['PEERSTER_KILLS'] || 2);
 
 /** Texts that wait for their copies at the same time. */

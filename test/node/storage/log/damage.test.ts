@@ -120,7 +120,7 @@ describe('a log whose end is damaged', () => {
   });
 });
 
-/** `make kills` flips each; otherwise one of each byte is. */
+/** `make verify CHECK=crash-recovery` flips each; otherwise one of each byte is. */
 const ALL_BITS = process.env['PEERSTER_SEEDS'] !== undefined;
 
 describe('a flipped bit or an empty sector at any place', () => {

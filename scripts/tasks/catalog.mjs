@@ -1,0 +1,172 @@
+// The long-running tasks behind `make verify` and `make figures`. To add a task, add an entry here.
+
+/**
+ * @typedef {object} Task
+ * @property {string} summary What the task checks or writes.
+ * @property {string} duration Approximate duration with the default arguments on two cores.
+ * @property {string} [requires] Requirements in addition to Node.js, npm and make.
+ * @property {string} [usage] The arguments accepted in ARGS. A task without `usage` accepts none.
+ * @property {string} script The Node.js script, relative to the repository root, and its fixed arguments.
+ */
+
+/** @type {Record<string, Task>} */
+const CHECKS = {
+  extended: {
+    summary: 'Runs every variant of the tests that `make test` samples, and checks generated code and the npm package.',
+    duration: 'several times as long as `make test`',
+    requires: 'Chromium, Go, Python',
+    script: 'scripts/verify/extended.mjs',
+  },
+  clients: {
+    summary: 'Tests the client libraries, including the Go race detector and installation of their packages.',
+    duration: 'minutes',
+    requires: 'Go, Python',
+    usage: '[python] [go] [typescript]',
+    script: 'scripts/clients/main.mjs test',
+  },
+  mutants: {
+    summary: 'Applies each mutant in test/mutants and checks that a test fails.',
+    duration: 'minutes',
+    requires: 'Go and Python for the mutants of those clients',
+    usage: '[MUTANT | MODULE]...',
+    script: 'scripts/verify/mutants/main.mjs',
+  },
+  simulation: {
+    summary: 'Runs the randomized network simulations with 1,000 seeds each, or replays one seed.',
+    duration: 'minutes',
+    usage: '[--seeds=1000 | --seed=N]',
+    script: 'scripts/verify/simulation.mjs',
+  },
+  determinism: {
+    summary: 'Checks that 1,000 seeded networks produce the same digests on Node 20, Node 22 and Chromium.',
+    duration: 'minutes',
+    requires: 'Chromium (optional); installs the other Node.js versions from npm',
+    usage: '[SEEDS]',
+    script: 'scripts/verify/determinism.mjs',
+  },
+  fuzz: {
+    summary: 'Sends ten million hostile datagrams to three nodes and checks their traffic, memory and CPU limits.',
+    duration: '1 hour',
+    usage: '[DATAGRAMS [SEED]]',
+    script: 'bench/run.mjs fuzz',
+  },
+  'crash-recovery': {
+    summary: 'Kills real nodes and simulates power failures, and checks that no acknowledged message is lost.',
+    duration: 'minutes',
+    usage: '[--kills=100]',
+    script: 'scripts/verify/crash-recovery.mjs',
+  },
+  'exactly-once': {
+    summary: 'Checks that examples/board counts each delivery once while its processes are killed at random.',
+    duration: '10 minutes',
+    requires: 'Python',
+    usage: '[SECONDS]',
+    script: 'scripts/verify/exactly-once.mjs',
+  },
+  'broadcast-trees': {
+    summary: 'Checks the latency and duplicate rate of tree dissemination among 1,000 and 10,000 emulated nodes.',
+    duration: 'minutes',
+    requires: '6 GiB of memory',
+    script: 'studies/measure.mjs studies/trees/main.ts',
+  },
+  'engine-agreement': {
+    summary: 'Checks that all engines give similar results for six network files, and writes docs/agreement.md.',
+    duration: '10 minutes',
+    usage: '[--runs=10] [--only=NETWORK]',
+    script: 'scripts/verify/engine-agreement.mjs --check',
+  },
+  shrinking: {
+    summary:
+      'Injects bugs into the protocol or into stdio nodes, and checks that each shrinks to a small counterexample.',
+    duration: 'minutes',
+    requires: 'Go and Python for `nodes`',
+    usage: '[nodes] [NAME_SUBSTRING]...',
+    script: 'scripts/verify/shrinking.mjs',
+  },
+  'sweep-resume': {
+    summary: 'Kills the shards of a sweep at random, and checks that the resumed sweep matches an uninterrupted sweep.',
+    duration: 'minutes',
+    usage: '[--runs=10000] [--parts=20]',
+    script: 'scripts/verify/sweep-resume.mjs',
+  },
+  'checker-accuracy': {
+    summary: 'Checks that the conformance checker passes correct variants of a Go node and fails the faulty variants.',
+    duration: '1 hour',
+    requires: 'Go',
+    usage: '[--runs=50] [--mutant-runs=10] [--concurrency=4] [VARIANT]...',
+    script: 'scripts/verify/checker-accuracy.mjs',
+  },
+  'false-positives': {
+    summary: "Checks that no violation is reported for Peerster's own node while other programs load the CPU.",
+    duration: 'hours',
+    usage: '[--runs=200] [--loads=0,50,100] [--beside=1]',
+    script: 'scripts/verify/false-positives.mjs',
+  },
+  grading: {
+    summary: 'Grades a synthetic class from a Moodle archive, and checks that only the faulty submissions lose points.',
+    duration: '15 minutes',
+    requires: 'Go',
+    usage: '[--students=60] [--profile=2018|2021] [--jobs=N]',
+    script: 'scripts/verify/grading/main.mjs',
+  },
+  containers: {
+    summary: 'Tests the image, the Compose file, and backup and restore from examples/containers.',
+    duration: 'minutes',
+    requires: 'Debian and root; installs podman',
+    usage: '[BASE_IMAGE]',
+    script: 'scripts/verify/containers/main.mjs',
+  },
+  cluster: {
+    summary: 'Tests a sweep on Slurm, and rendered networks against the Kubernetes schemas, podman and Compose.',
+    duration: 'minutes',
+    requires: 'Debian and root; installs Slurm and podman',
+    usage: '[TEST_NAME_SUBSTRING]...',
+    script: 'scripts/verify/cluster/main.mjs',
+  },
+};
+
+/** @type {Record<string, Task>} */
+const FIGURES = {
+  demo: {
+    summary: 'Records the animation of `make run` as docs/media/run.svg.',
+    duration: '1 minute',
+    script: 'dist/peerster.cjs network up --seed 1 --record docs/media/run.svg',
+  },
+  screenshots: {
+    summary: 'Records animated screenshots of the web UI as docs/media/page-*.png.',
+    duration: 'minutes',
+    requires: 'Chromium',
+    usage: '[network] [lesson] [node]',
+    script: 'scripts/media/screenshots/main.mjs',
+  },
+  dashboard: {
+    summary: 'Monitors five nodes with the dashboard in examples/monitoring and draws docs/media/dashboard.svg.',
+    duration: '3 minutes',
+    requires: 'Prometheus',
+    script: 'scripts/media/dashboard.mjs',
+  },
+  'million-nodes': {
+    summary: 'Spreads one rumor among a million emulated nodes and draws docs/media/million.svg.',
+    duration: 'minutes',
+    requires: '5 GiB of memory',
+    usage: '[NODES]',
+    script: 'scripts/media/million.mjs',
+  },
+  theory: {
+    summary: 'Compares rumor mongering with published results, and writes docs/theory.md and its figure.',
+    duration: 'minutes',
+    script: 'studies/measure.mjs studies/theory/main.ts',
+  },
+  studies: {
+    summary: 'Runs the parameter studies, and writes the pages in docs/studies and their figures.',
+    duration: 'minutes',
+    usage: '[spreading] [protocols] [--runs=30]',
+    script: 'studies/sweeps/main.mjs',
+  },
+};
+
+/** The tasks of each Make target. `variable` is the Make variable that selects a task. */
+export const CATALOG = {
+  verify: { title: 'Long-running checks', variable: 'CHECK', tasks: CHECKS },
+  figures: { title: 'Generated figures and studies', variable: 'FIGURE', tasks: FIGURES },
+};

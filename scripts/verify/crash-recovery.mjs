@@ -1,0 +1,15 @@
+// Checks that no acknowledged message is lost in a crash. Simulates power failures on a simulated disk, and then kills
+// real nodes while clients publish.
+//
+//   node scripts/verify/crash-recovery.mjs [--kills=100]   the number of times that each of ten nodes is killed
+import { parseArgs } from 'node:util';
+import { requirePositiveInteger } from '../lib/arguments.mjs';
+import { runVitest } from '../lib/run-step.mjs';
+
+const TIMEOUT = '--testTimeout=7200000';
+
+const { values } = parseArgs({ options: { kills: { type: 'string', default: '100' } } });
+const kills = requirePositiveInteger('--kills', values.kills);
+
+runVitest(['--project=networks', TIMEOUT, 'test/node/storage/log/damage.test.ts'], { PEERSTER_SEEDS: '500' });
+runVitest(['--project=e2e', TIMEOUT, 'test/e2e/kills'], { PEERSTER_SEEDS: '10', PEERSTER_KILLS: kills });

@@ -1,0 +1,13 @@
+// Runs examples/board/trial.py, which checks that the example counts every delivery exactly once while its processes
+// are killed at random.
+//
+//   node scripts/verify/exactly-once.mjs [SECONDS]
+import { resolve } from 'node:path';
+import { makeEnvironment } from '../clients/python.mjs';
+import { runStep } from '../lib/run-step.mjs';
+
+const bin = await makeEnvironment();
+runStep([`${bin}/python`, 'examples/board/trial.py', ...process.argv.slice(2)], {
+  PEERSTER_PROGRAM: resolve('dist/peerster.cjs'),
+  PYTHONPATH: 'clients/python/src',
+});

@@ -1,0 +1,32 @@
+// Runs the randomized network simulations with many more seeds than `make test`, or replays one seed.
+//
+//   node scripts/verify/simulation.mjs [--seeds=1000]   runs seeds 1 to N of the tests that generate whole networks
+//   node scripts/verify/simulation.mjs --seed=7         replays one seed in every seeded simulation test
+import { readdirSync, readFileSync } from 'node:fs';
+import { parseArgs } from 'node:util';
+import { requirePositiveInteger } from '../lib/arguments.mjs';
+import { runVitest } from '../lib/run-step.mjs';
+
+const DIRECTORY = 'test/simulation';
+/** Tests that generate a whole network from each seed. */
+const NETWORK_TESTS = ['storms', 'disks', 'unicast', 'faulty-downloads'].map((name) => `${DIRECTORY}/${name}.test.ts`);
+
+const { values } = parseArgs({ options: { seeds: { type: 'string', default: '1000' }, seed: { type: 'string' } } });
+
+if (values.seed === undefined) {
+  runVitest(['--project=simulation', '--testTimeout=3600000', ...NETWORK_TESTS], {
+    PEERSTER_THOROUGH: '1',
+    PEERSTER_SEEDS: requirePositiveInteger('--seeds', values.seeds),
+  });
+} else {
+  runVitest(['--project=simulation', '--reporter=verbose', ...findSeededTests()], {
+    PEERSTER_THOROUGH: '1',
+    PEERSTER_SEED: requirePositiveInteger('--seed', values.seed),
+  });
+}
+
+function findSeededTests() {
+  return readdirSync(DIRECTORY)
+    .map((name) => `${DIRECTORY}/${name}`)
+    .filter((path) => path.endsWith('.test.ts') && readFileSync(path, 'utf8').includes('seeds('));
+}

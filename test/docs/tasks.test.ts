@@ -1,0 +1,50 @@
+import { spawnSync } from 'node:child_process';
+import { existsSync, readdirSync, readFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { describe, expect, test } from 'vitest';
+import { CATALOG } from '../../scripts/tasks/catalog.mjs';
+import { ROOT } from '../architecture/sources.js';
+
+/** Documentation and source files that may mention a task. */
+const FILES = [
+  ...readdirSync(ROOT),
+  ...['docs', 'scripts', 'bench', 'studies', 'test', 'clients'].flatMap((directory) =>
+    readdirSync(join(ROOT, directory), { recursive: true, encoding: 'utf8' }).map((path) => join(directory, path)),
+  ),
+].filter((path) => /\.(md|ts|mjs|yaml|go|py)$/.test(path) && !path.includes('node_modules'));
+
+function runTasks(...args: string[]) {
+  return spawnSync(process.execPath, ['scripts/tasks/main.mjs', ...args], { cwd: ROOT, encoding: 'utf8' });
+}
+
+describe.each(Object.entries(CATALOG))('make %s', (target, { variable, tasks }) => {
+  const names = Object.keys(tasks);
+
+  test('lists every task if no task is selected', () => {
+    const { status, stdout } = runTasks(target, '');
+    expect(status).toBe(0);
+    expect(stdout.match(/^[a-z-]+(?= \()/gm)).toEqual(names);
+  });
+
+  test('rejects an unknown task and prints the valid names', () => {
+    expect(runTasks(target, 'constructor')).toMatchObject({
+      status: 2,
+      stderr: `invalid ${variable} value "constructor": must be one of ${names.join(', ')}\n`,
+    });
+  });
+
+  test('runs only scripts that exist', () => {
+    const paths = Object.values(tasks).flatMap(({ script }) => script.match(/\S+\.(mjs|ts)\b/g) ?? []);
+    expect(paths.filter((path) => !existsSync(join(ROOT, path)))).toEqual([]);
+  });
+
+  test('has every task that the documentation and the sources mention', () => {
+    const mention = new RegExp(`make ${target} ${variable}=(?!name\\b)([a-z-]+)`, 'g');
+    const unknown = FILES.flatMap((path) =>
+      [...readFileSync(join(ROOT, path), 'utf8').matchAll(mention)]
+        .filter(([, name = '']) => !names.includes(name))
+        .map(([command]) => `${path}: ${command}`),
+    );
+    expect(unknown).toEqual([]);
+  });
+});
