@@ -7,7 +7,11 @@ const MEASURE = 'data:text/javascript,process.on("exit",()=>console.error(JSON.s
 /** By default V8 takes 4 GB on a machine of 24, which a million nodes nearly fill: then it only collects. */
 const ROOM = '--max-old-space-size=8192';
 
-/** `changes`: as `--set` takes them. Returns the report of the run, and its cost. */
+/**
+ * Runs the network and returns its report and its resource usage.
+ *
+ * @param {...string} changes Values for `--set`.
+ */
 export function playMillion(...changes) {
   const began = performance.now();
   const words = [
@@ -23,11 +27,13 @@ export function playMillion(...changes) {
     maxBuffer: 64 << 20,
   });
   if (run.status !== 0) throw new Error(run.stderr);
-  const { maxRSS, userCPUTime, systemCPUTime } = JSON.parse(run.stderr.trim().split('\n').at(-1));
+  const { maxRSS, userCPUTime, systemCPUTime } = JSON.parse(run.stderr.trim().split('\n').at(-1) ?? '');
   const cost = {
     seconds: (performance.now() - began) / 1_000,
     cpuSeconds: (userCPUTime + systemCPUTime) / 1e6,
     mebibytes: maxRSS / 1_024,
   };
-  return { report: JSON.parse(run.stdout).runs[0].report, cost };
+  /** @type {import('../src/testbed/recording/network-report.js').NetworkReport} */
+  const report = JSON.parse(run.stdout).runs[0].report;
+  return { report, cost };
 }

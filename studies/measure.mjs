@@ -5,6 +5,10 @@ import { build } from 'esbuild';
 
 const root = fileURLToPath(new URL('..', import.meta.url));
 const [program] = process.argv.slice(2);
+if (program === undefined) {
+  console.error('usage: node studies/measure.mjs PROGRAM');
+  process.exit(2);
+}
 const outfile = `${root}.cache/${program.replaceAll('/', '-')}.mjs`;
 await build({
   absWorkingDir: root,

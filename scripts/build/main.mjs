@@ -21,6 +21,7 @@ const facts = {
   PEERSTER_VERSION: JSON.stringify(version),
   ...(commit !== undefined && { PEERSTER_COMMIT: JSON.stringify(commit) }),
 };
+/** @type {import('esbuild').BuildOptions} */
 const common = {
   absWorkingDir: root,
   bundle: true,
@@ -59,6 +60,7 @@ function findCommit() {
  */
 async function library() {
   rmSync(join(dist, 'library'), { recursive: true, force: true });
+  /** @type {import('esbuild').BuildOptions} */
   const options = {
     ...common,
     format: 'esm',

@@ -1,10 +1,7 @@
 // Builds the playground: the page and the emulated engine, which runs in a web worker, in one HTML file that needs no server.
-//
-//   node scripts/build/playground.mjs
-import { mkdirSync, readFileSync } from 'node:fs';
-import { dirname, join } from 'node:path';
-import { fileURLToPath, pathToFileURL } from 'node:url';
-import { gzipSync } from 'node:zlib';
+import { readFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { fileURLToPath } from 'node:url';
 import { build } from 'esbuild';
 import { buildPage } from './page.mjs';
 
@@ -79,13 +76,3 @@ const withoutNode = {
     });
   },
 };
-
-if (process.argv[1] === fileURLToPath(import.meta.url)) {
-  const out = join(root, 'dist/playground.html');
-  mkdirSync(dirname(out), { recursive: true });
-  await buildPlayground(out);
-  const kilobytes = Math.ceil(gzipSync(readFileSync(out)).length / 1_000);
-  console.log(
-    `The playground is one file of ${kilobytes} kB as web servers send it. Open it: ${pathToFileURL(out).href}`,
-  );
-}

@@ -20,7 +20,7 @@ export function firstLine(text) {
 }
 
 /** Adds a failure for a test runner that exited with an error but reported no failed test. */
-export function withProgram(outcomes, { name, status, said }) {
+export function withProgram(outcomes, { name, status, said = '' }) {
   const isExplained = status === 0 || outcomes.some((one) => one.status === 'failed');
   return isExplained
     ? outcomes

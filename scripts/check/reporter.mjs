@@ -25,7 +25,9 @@ export default class OutcomeReporter {
 
   onTestRunEnd(modules, errors) {
     const outcomes = [...modules.flatMap(moduleOutcomes), ...errors.map(unhandledErrorOutcome)];
-    writeFileSync(process.env.PEERSTER_OUTCOMES, JSON.stringify(outcomes));
+    const path = process.env.PEERSTER_OUTCOMES;
+    if (path === undefined) throw new Error('PEERSTER_OUTCOMES must name the file that receives the outcomes');
+    writeFileSync(path, JSON.stringify(outcomes));
   }
 }
 
@@ -36,7 +38,11 @@ function moduleOutcomes(module) {
   return [...failures, ...[...module.children.allTests()].flatMap(testOutcomes)];
 }
 
-/** Returns no outcome for a test that did not run because its suite failed. */
+/**
+ * Returns no outcome for a test that did not run because its suite failed.
+ *
+ * @returns {import('./outcomes.mjs').Outcome[]}
+ */
 function testOutcomes(test) {
   const { state, errors, note } = test.result();
   const name = nameOf(test);
@@ -64,6 +70,7 @@ function unhandledErrorOutcome(error) {
   return failure(path === undefined ? 'unhandled error' : relative(process.cwd(), path), error);
 }
 
+/** @returns {import('./outcomes.mjs').Outcome} */
 function failure(name, error) {
   return { name, status: 'failed', note: summarize(error) };
 }

@@ -5,6 +5,10 @@ import { firstLine } from './outcomes.mjs';
 /**
  * Runs a program until it exits. Resolves to its exit status (undefined if it could not be started), its combined
  * output (`said`) and its standard output (`out`). If `isPatient` is set, the program runs at low CPU priority.
+ *
+ * @param {string} program
+ * @param {readonly string[]} argv
+ * @param {{ cwd?: string, env?: NodeJS.ProcessEnv, isPatient?: boolean }} [options]
  */
 export function run(program, argv, { cwd, env = {}, isPatient = false } = {}) {
   return new Promise((resolve) => {
@@ -33,7 +37,11 @@ export async function must(program, argv, options) {
   return said;
 }
 
-/** Runs a program that counts as one test, and prints its output if it fails. Resolves to the outcomes. */
+/**
+ * Runs a program that counts as one test, and prints its output if it fails.
+ *
+ * @returns {Promise<import('./outcomes.mjs').Outcome[]>}
+ */
 export async function check(name, program, argv, options) {
   const since = performance.now();
   const { status, said } = await run(program, argv, options);

@@ -1,7 +1,11 @@
 // Runs a check that is written as a function, as the container and cluster checks are.
 import { firstLine } from './outcomes.mjs';
 
-/** Calls `show`, prints the result and resolves to the outcome. The check passes unless `show` throws. */
+/**
+ * Calls `show` and prints the result. The check passes unless `show` throws.
+ *
+ * @returns {Promise<import('./outcomes.mjs').Outcome>}
+ */
 export async function showStatement(name, show) {
   try {
     await show();

@@ -3,9 +3,12 @@ import { createRequire } from 'node:module';
 import { resolve } from 'node:path';
 import { buildSync } from 'esbuild';
 
+/** @typedef {import('../../src/cli/io.js').Io} Io */
+
 /** Returns what reads the help of a command: in this process, for there are forty commands. */
 function helpReader() {
   const outfile = resolve('.cache/cli.cjs');
+  /** @type {import('esbuild').BuildOptions} */
   const options = {
     bundle: true,
     platform: 'node',
@@ -14,10 +17,13 @@ function helpReader() {
     define: { PEERSTER_VERSION: '""' },
   };
   buildSync({ ...options, entryPoints: ['src/cli/main.ts'], outfile, logLevel: 'warning' });
+  /** @type {typeof import('../../src/cli/main.js')} */
   const { main } = createRequire(import.meta.url)(outfile);
   return async (command) => {
     let help = '';
-    await main(['help', ...command], { env: { NO_COLOR: '1' }, out: (text) => (help += text) });
+    /** @type {Partial<Io>} The help command uses only these members. */
+    const io = { env: { NO_COLOR: '1' }, out: (text) => (help += text) };
+    await main(['help', ...command], /** @type {Io} */ (io));
     return help;
   };
 }

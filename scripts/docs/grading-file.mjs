@@ -8,9 +8,10 @@ export function gradingSchema() {
   const outfile = resolve('.cache/grading-file.cjs');
   const entryPoints = ['src/coursework/grader/grading-file.ts'];
   buildSync({ entryPoints, bundle: true, packages: 'external', format: 'cjs', platform: 'node', outfile });
-  const { schema } = createRequire(import.meta.url)(outfile).grading;
+  /** @type {typeof import('../../src/coursework/grader/grading-file.js')} */
+  const { grading } = createRequire(import.meta.url)(outfile);
   return formatSchema(
-    schema,
+    grading.schema,
     'A grading file of peerster',
     'peerster grade takes it; docs/grading-file.md explains it.',
   );

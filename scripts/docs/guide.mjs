@@ -95,6 +95,7 @@ const PICTURES = {
   },
 };
 
+/** @type {typeof import('../../src/testbed/report/charts/sequence.js')} */
 const { sequencePicture } = await load('src/testbed/report/charts/sequence.ts');
 
 /** The files, each with the function that makes it. */
@@ -105,7 +106,8 @@ export const guidePictures = Object.fromEntries(
   ]),
 );
 
-function toStep([from, ...rest]) {
+function toStep(step) {
+  const [from, ...rest] = step;
   if (rest.length === 1) return { from, text: rest[0] };
   const [to, text, look] = rest;
   return { from, to, text, look };

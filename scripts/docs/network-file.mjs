@@ -12,7 +12,9 @@ function network() {
     platform: 'node',
     outfile,
   });
-  return createRequire(import.meta.url)(outfile).network;
+  /** @type {typeof import('../../src/testbed/scenario/yaml/parts/network.js')} */
+  const parts = createRequire(import.meta.url)(outfile);
+  return parts.network;
 }
 
 export function networkSchema() {
@@ -83,7 +85,7 @@ function wordFor({ type, pattern = '', enum: values, const: only, ...rest }) {
   if (pattern.includes('KiB')) return /-/.test(pattern) ? 'range' : 'bytes';
   if (pattern.includes('|ms|')) return /-/.test(pattern) ? 'range' : 'duration';
   if (pattern !== '') return 'range';
-  if (type === 'number' || type === 'integer') return bounds({ type, ...rest });
+  if (type === 'number' || type === 'integer') return bounds({ type, minimum: rest.minimum, maximum: rest.maximum });
   return (
     { object: 'map', array: 'list', string: 'text', boolean: '`true`, `false`' }[type] ??
     (rest.minLength === undefined ? 'text' : 'name')
@@ -159,14 +161,14 @@ assert: [inOrder, noneLost, { delivered: { within: 5 s } }]
 - **All mistakes** in a file are reported at once, each with its line and what to do instead.`;
 
 export function networkFileReference() {
-  const { schema } = network();
-  const of = (name) => keysOf(schema.properties[name]);
+  const properties = /** @type {Record<string, object>} */ (network().schema.properties);
+  const of = (name) => keysOf(properties[name]);
   const selection = keysOf(of('links').get('on'));
   return `${INTRODUCTION}
 
 ## A network
 
-${table(Object.entries(schema.properties).filter(([name]) => name !== 'settings'))}
+${table(Object.entries(properties).filter(([name]) => name !== 'settings'))}
 | \`settings\` | map | of all nodes, over the defaults of [settings.md](settings.md); those in ms may be written as durations |
 ${section('Topology', 'A name with its parameter, as `ring`, `regular:4` or `grid:10` (`peerster network up --help` lists them); links, as `[[ann, bob], [bob, eve]]`, of which one with properties of its own is a map; or `{ file: graph.txt }`, a graph from a file, whose nodes are those of the network where `nodes` is not said: in GraphML or GML, a line for each link, as `ann bob` or `ann,bob`, or for each node with its neighbours, as `ann: bob, eve` or `ann: [bob, eve]`. A first line `source,target,delay_ms,bandwidth_mbps` says what else links have; a delay of `links` is added to theirs. Links count in both directions, also those of a directed graph.', of('topology'))}${section('Programs', 'External programs as nodes: processes with sockets, or programs that answer by [lines of JSON](lines.md) in virtual time. Nodes that no entry names are of this program, and later entries win. [external-nodes.md](external-nodes.md) has the placeholders of commands and an example.', of('programs'))}${section('Links', 'The faults of links from the start on. Several kinds add up. A list has different faults for different links.', of('links'))}${section('Which links', '`on` is `all`, the names of nodes (the links of these), or a map with one of:', selection, false)}${section('Disks', '`data: true` gives each node a disk for its log, which outlives crashes and ends with the run: a node that restarts with `memory: lost` goes on with what is there. A map gives emulated nodes disks that fail:', of('data'))}${section('Workload', 'Who publishes what, and how often: each entry has one of `once`, `every`, `poisson` and `burst`.', of('workload'))}${section('Timeline', 'Faults and commands. Each entry has a time and one action; `for`, `on` and `id` go with faults, `memory` with `restart`.', of('timeline'), false)}
 \`say\`:

@@ -5,6 +5,7 @@ import { load } from './load.mjs';
 const grouped = (number) =>
   Number.isInteger(number) ? String(number).replace(/\B(?=(\d{3})+$)/g, ',') : String(number);
 
+/** @param {[string, import('../../src/core/protocol/settings.js').Constant]} entry */
 function settingRow([name, { unit, about, value, min, max, spreading }]) {
   const rule = spreading === undefined ? '' : `; only with \`spreading: ${spreading}\``;
   return `| \`${name}\` | ${grouped(value)} | ${unit} | ${grouped(min)} to ${grouped(max)} | ${about}${rule} |`;
@@ -87,23 +88,26 @@ function memoryRows(bounds) {
 }
 
 function memoryTable(full, small) {
-  const rows = memoryRows(full).map(([what, place, count, bytes], at) => [
+  const rows = memoryRows(full).map(([what, place, count, bytes], at) => ({
     what,
     place,
     count,
     bytes,
-    count * bytes,
-    memoryRows(small)[at][2] * bytes,
-  ]);
+    most: count * bytes,
+    less: memoryRows(small)[at][2] * bytes,
+  }));
   const sum = (column) => Math.ceil(rows.reduce((total, row) => total + row[column], 0) / 1e6);
-  const line = ([what, place, count, bytes, most, less]) =>
+  const line = ({ what, place, count, bytes, most, less }) =>
     `| ${what} | ${place && `\`${place}\``} | ${grouped(count)} | ${grouped(bytes)} | ${grouped(Math.ceil(most / 1e6))} | ${grouped(Math.ceil(less / 1e6))} |`;
-  return `${rows.map(line).join('\n')}\n| sum | | | | ${grouped(sum(4))} | ${grouped(sum(5))} |`;
+  return `${rows.map(line).join('\n')}\n| sum | | | | ${grouped(sum('most'))} | ${grouped(sum('less'))} |`;
 }
 
 export async function settingsReference() {
+  /** @type {typeof import('../../src/core/protocol/settings.js')} */
   const { CONSTANTS } = await load('src/core/protocol/settings.ts');
+  /** @type {typeof import('../../src/core/protocol/bounds.js')} */
   const { BOUNDS } = await load('src/core/protocol/bounds.ts');
+  /** @type {typeof import('../../src/core/protocol/memory-bounds.js')} */
   const { memoryBounds } = await load('src/core/protocol/memory-bounds.ts');
   const comments = boundComments(readFileSync('src/core/protocol/bounds.ts', 'utf8').replace(/^[\s\S]*?= \{/, ''));
   return `<!-- Made by \`make docs\` from src/core/protocol/settings.ts and src/core/protocol/bounds.ts. Edit these. -->

@@ -40,6 +40,7 @@ function section({ name, hex, dialect, note }, explain) {
 }
 
 export async function vectorsReference() {
+  /** @type {typeof import('../../src/wire/explain.js')} */
   const { explain } = await load('src/wire/explain.ts');
   const read = (file) => JSON.parse(readFileSync(file, 'utf8'));
   const [go, ours] = [read('docs/wire-vectors.json'), read('docs/extension-vectors.json')];

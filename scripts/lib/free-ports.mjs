@@ -1,5 +1,4 @@
 // Finds unused ports for scripts, benchmarks and tests that must know an address before they start a program.
-/// <reference types="node" />
 import { randomInt } from 'node:crypto';
 import { createSocket } from 'node:dgram';
 import { once } from 'node:events';

@@ -24,10 +24,12 @@ const TOOLS = {
   },
 };
 
+/** @typedef {keyof typeof TOOLS} Tool */
+
 /**
  * Returns a message with the install command if a tool is missing, or undefined if the tool works.
  *
- * @param {keyof typeof TOOLS} tool
+ * @param {Tool} tool
  * @returns {string | undefined}
  */
 export function checkTool(tool) {

@@ -72,6 +72,7 @@ try {
 
 /** The link of the last node: what comes at either side leaves at the other. */
 async function openRelay() {
+  /** @type {{ isCut: boolean, sides: { address: string, port: number | undefined }[] }} */
   const relay = { isCut: false, sides: [] };
   const sockets = await Promise.all(
     [0, 1].map(async () => {
@@ -105,7 +106,7 @@ async function startNodes(relay) {
       '-output=none',
       '-ready',
     ];
-    const child = spawn(process.execPath, ['dist/peerster.cjs', 'node', ...flags, `-peers=${peers}`], {
+    const child = spawn(process.execPath, ['dist/peerster.cjs', 'node', ...flags, `-peers=${peers.join(',')}`], {
       stdio: ['ignore', 'pipe', 'inherit'],
     });
     children.push(child);
@@ -155,8 +156,9 @@ async function fillPanel(url, title, { start, end }) {
   for (const { expr, legendFormat } of targets) {
     // The minute by which nodes may be behind is shorter here, as everything is.
     const query = expr.replaceAll('$__rate_interval', '5s').replaceAll('$job', '.*').replace('offset 1m', 'offset 3s');
-    const answer = await fetch(`${url}/api/v1/query_range?${new URLSearchParams({ query, start, end, step: 1 })}`);
-    const { data, error } = await answer.json();
+    const parameters = new URLSearchParams({ query, start, end, step: '1' });
+    const answer = await fetch(`${url}/api/v1/query_range?${parameters.toString()}`);
+    const { data, error } = JSON.parse(await answer.text());
     if (error !== undefined) throw new Error(`${title}: ${error}`);
     for (const { metric, values } of data.result)
       series.push({
@@ -173,7 +175,7 @@ async function fillPanel(url, title, { start, end }) {
 }
 
 async function draw(panels, range, cut) {
-  const charts = await loadCharts('charts/figure', 'charts/plot', 'charts/theme');
+  const charts = await loadCharts();
   return charts.composeFigure(
     `Five nodes, ${MESSAGES_PER_SECOND} messages per second. Node n5 is disconnected during the shaded period.`,
     panels.map((panel) => drawPanel(panel, range, cut, charts)),
@@ -184,7 +186,7 @@ async function draw(panels, range, cut) {
 function drawPanel({ title, unit, series }, { start, end }, [cutStart, cutEnd], charts) {
   const colorOf = (index) => charts.color(SERIES_COLORS[index % SERIES_COLORS.length]);
   const names = series.slice(0, MAX_LEGEND_ENTRIES).map(({ name }) => name);
-  const corner = { frameAnchor: 'top-left', dx: 12 - PANEL_LAYOUT.marginLeft };
+  const corner = /** @type {const} */ ({ frameAnchor: 'top-left', dx: 12 - PANEL_LAYOUT.marginLeft });
   const legend = names.map((name, index) => {
     const dx = corner.dx + names.slice(0, index).reduce((sum, { length }) => sum + 6 * length + 8, 0);
     return Plot.text([name], { ...corner, dx, dy: -21, fontSize: 10, fill: colorOf(index) });

@@ -8,7 +8,7 @@ import { loadCharts } from './pictures.mjs';
 
 process.chdir(fileURLToPath(new URL('../..', import.meta.url)));
 const { report, cost } = playMillion(`nodes=${process.argv[2] ?? 1_000_000}`);
-const { composeFigure, coverageChart } = await loadCharts('charts/coverage', 'charts/figure');
+const { composeFigure, coverageChart } = await loadCharts();
 const { nodes, curve, completion, lowerBounds, traffic } = report;
 const times = [0, ...curve.shares.map((_, at) => (at + 1) * curve.step)];
 const datagrams = traffic.reduce((sum, { packets }) => sum + packets, 0);

@@ -4,12 +4,15 @@ import { build } from 'esbuild';
 
 const root = fileURLToPath(new URL('../..', import.meta.url));
 
-/** What these files of src export. */
-export async function loadCharts(...files) {
-  const outfile = `${root}.cache/${files.join('-').replaceAll('/', '-')}.mjs`; // Node caches modules by path.
-  const contents = files.map((file) => `export * from './src/testbed/report/${file}.ts';`).join('');
+/**
+ * Bundles and imports charts.ts, because Node.js 20 cannot import TypeScript.
+ *
+ * @returns {Promise<typeof import('./charts.js')>}
+ */
+export async function loadCharts() {
+  const outfile = `${root}.cache/charts.mjs`;
   await build({
-    stdin: { contents, resolveDir: root },
+    entryPoints: [`${root}scripts/media/charts.ts`],
     outfile,
     bundle: true,
     platform: 'node',

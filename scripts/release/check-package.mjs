@@ -57,10 +57,10 @@ async function publintProblems(tarball) {
 }
 
 async function attwProblems(tarball) {
-  const { problems = [], types } = await checkPackage(createPackageFromTarballData(tarball));
-  if (types === false) return ['attw: there are no types'];
-  const ours = problems.filter(
-    ({ resolutionKind }) => resolutionKind === undefined || CHECKED_RESOLUTIONS.has(resolutionKind),
+  const result = await checkPackage(createPackageFromTarballData(tarball));
+  if (result.types === false) return ['attw: there are no types'];
+  const ours = result.problems.filter(
+    (problem) => !('resolutionKind' in problem) || CHECKED_RESOLUTIONS.has(problem.resolutionKind),
   );
   return ours.map(({ kind, ...where }) => `attw: ${kind} ${JSON.stringify(where)}`);
 }

@@ -9,6 +9,7 @@ import { mkdirSync, readFileSync, rmSync } from 'node:fs';
 import { availableParallelism } from 'node:os';
 import { fileURLToPath } from 'node:url';
 import { parseArgs } from 'node:util';
+import { readGoNodeVariants } from './go-node-variants.mjs';
 
 const root = fileURLToPath(new URL('../..', import.meta.url));
 const NODE = `${root}.cache/go-node`;
@@ -30,14 +31,7 @@ const MUTANTS = Object.fromEntries(
     (found) => found.slice(1),
   ),
 );
-const VARIANTS = [
-  'plain',
-  ...[
-    .../variants = \[\]string\{([^}]+)\}/
-      .exec(readFileSync(`${root}test/fixtures/go-node/variants.go`, 'utf8'))[1]
-      .matchAll(/"(.+)"/g),
-  ].map(([, name]) => name),
-];
+const VARIANTS = ['plain', ...readGoNodeVariants()];
 
 function build() {
   const argv = ['build', '-C', `${root}test/fixtures/go-node`, '-o', `${NODE}/`, '.', './client'];

@@ -26,15 +26,18 @@ const FILES = ['broadcast', 'cars', 'fire', 'partition', 'bursts', 'churn'].filt
 const REAL = ['local', 'processes'];
 const ENGINES = ['emulated', ...REAL];
 const TOLERANCE = 0.1;
-/** Held to the tolerance, and told beside it. */
+/** @type {Metric[]} Metrics that must agree within the tolerance. */
 const CHECKED_NUMBERS = [
   ['completion', 'time to full delivery, ms', 0],
   ['packetsPerDelivery', 'packets per delivery', 2],
 ];
+/** @type {Metric[]} Metrics that are only reported. */
 const SHOWN_NUMBERS = [
   ['timeTo50', 'half of the deliveries, ms after publication', 0],
   ['timeTo99', '99 %, ms after publication', 0],
 ];
+
+/** @typedef {[key: string, label: string, decimals: number]} Metric */
 
 const folder = mkdtempSync(join(tmpdir(), 'peerster-agree-'));
 const found = new Map();

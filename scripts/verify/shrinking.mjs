@@ -80,7 +80,7 @@ async function proveNodes(asked) {
     const { seed, nodes, steps, messages, played, seconds, story, areReplaysEqual, isKeptByCorrectNodes } = proof;
     const datagrams = story?.steps.filter(({ to }) => to !== undefined).length;
     shown++;
-    if (nodes <= 3 && steps <= 2 && seconds <= MOST_SECONDS && datagrams <= 5) small++;
+    if (nodes <= 3 && steps <= 2 && seconds <= MOST_SECONDS && datagrams !== undefined && datagrams <= 5) small++;
     if (areReplaysEqual) same++;
     const answers = [areReplaysEqual, isKeptByCorrectNodes].map((answer) => (answer ? 'yes' : 'no'));
     console.log(

@@ -2,7 +2,7 @@
 import * as Plot from '@observablehq/plot';
 import { loadCharts } from '../../scripts/media/pictures.mjs';
 
-const charts = await loadCharts('charts/figure', 'charts/plot', 'charts/theme');
+const charts = await loadCharts();
 
 const LEGEND_WIDTH_PX = 160;
 

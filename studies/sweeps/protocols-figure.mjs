@@ -2,7 +2,7 @@
 import * as Plot from '@observablehq/plot';
 import { loadCharts } from '../../scripts/media/pictures.mjs';
 
-const charts = await loadCharts('charts/axes', 'charts/bars', 'charts/figure', 'charts/plot');
+const charts = await loadCharts();
 
 const LAYOUT = { width: 450, height: 284, marginTop: 42 };
 const LEGEND_WIDTH_PX = 150;

@@ -1,6 +1,10 @@
 // Mutants of the gRPC server and the HTTP gateway.
 
-/** Each entry is a name, a file in src/api, the source text to find, and its replacement. */
+/**
+ * Each entry is a name, a file in src/api, the source text to find, and its replacement.
+ *
+ * @type {import('./mutants.mjs').MutantEntry[]}
+ */
 export const API = [
   [
     'another-text-under-a-forgotten-id-is-a-copy',

@@ -1,6 +1,10 @@
 // Mutants of the command line.
 
-/** Each entry is a name, a file in src/cli, the source text to find, and its replacement. */
+/**
+ * Each entry is a name, a file in src/cli, the source text to find, and its replacement.
+ *
+ * @type {import('./mutants.mjs').MutantEntry[]}
+ */
 export const CLI = [
   ['wrong-use-ends-like-a-failure', 'main.ts', 'return 2;\n  }\n  const message', 'return 1;\n  }\n  const message'],
   [

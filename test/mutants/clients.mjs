@@ -1,6 +1,10 @@
 // Mutants of the clients and the libraries for writing nodes.
 
-/** Each entry is a name, a file in clients, the source text to find, and its replacement. */
+/**
+ * Each entry is a name, a file in clients, the source text to find, and its replacement.
+ *
+ * @type {import('./mutants.mjs').MutantEntry[]}
+ */
 export const CLIENTS = [
   [
     'typescript-watch-begins-anew-after-a-cut',

@@ -1,6 +1,10 @@
 // Mutants of the gossip protocol.
 
-/** Each entry is a name, a file in src/core, the source text to find, and its replacement. */
+/**
+ * Each entry is a name, a file in src/core, the source text to find, and its replacement.
+ *
+ * @type {import('./mutants.mjs').MutantEntry[]}
+ */
 export const CORE = [
   [
     'status-compared-one-way-only',

@@ -1,6 +1,10 @@
 // Mutants of the conformance checker, the grader and the reference node.
 
-/** Each entry is a name, a file in src/coursework, the source text to find, and its replacement. */
+/**
+ * Each entry is a name, a file in src/coursework, the source text to find, and its replacement.
+ *
+ * @type {import('./mutants.mjs').MutantEntry[]}
+ */
 export const COURSEWORK = [
   [
     'one-violation-of-many-attempts-is-enough',

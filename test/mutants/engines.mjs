@@ -1,6 +1,10 @@
 // Mutants of the engines that run networks.
 
-/** Each entry is a name, a file in src/testbed/engines, the source text to find, and its replacement. */
+/**
+ * Each entry is a name, a file in src/testbed/engines, the source text to find, and its replacement.
+ *
+ * @type {import('./mutants.mjs').MutantEntry[]}
+ */
 export const ENGINES = [
   ['text-that-only-lost-nodes-hold-is-waited-for', 'convergence.ts', '!isRunning(engine, texts.holder) || ', ''],
   [

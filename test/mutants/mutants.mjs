@@ -11,7 +11,21 @@ import { TESTBED } from './testbed.mjs';
 import { WEB } from './web.mjs';
 import { WIRE } from './wire.mjs';
 
-/** The directory that each module's paths are relative to, and the module's mutants. */
+/**
+ * @typedef {object} Mutant
+ * @property {string} name
+ * @property {string} file Path relative to the repository root.
+ * @property {string} find Source text that occurs exactly once in the file.
+ * @property {string} replace
+ */
+
+/** @typedef {[name: string, file: string, find: string, replace: string]} MutantEntry */
+
+/**
+ * The directory that each module's paths are relative to, and the module's mutants.
+ *
+ * @type {Record<string, [directory: string, mutants: MutantEntry[]]>}
+ */
 const MODULES = {
   core: ['src/core/', CORE],
   wire: ['src/wire/', WIRE],
@@ -26,7 +40,7 @@ const MODULES = {
   clients: ['clients/', CLIENTS],
 };
 
-/** @type {readonly import('./mutants.mjs').Mutant[]} */
+/** @type {readonly (Mutant & { module: string })[]} */
 export const MUTANTS = Object.entries(MODULES).flatMap(([module, [directory, mutants]]) =>
   mutants.map(([name, file, find, replace]) => ({ module, name, file: directory + file, find, replace })),
 );

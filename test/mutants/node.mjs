@@ -1,6 +1,10 @@
 // Mutants of the node's socket, storage, logging and metrics.
 
-/** Each entry is a name, a file in src/node, the source text to find, and its replacement. */
+/**
+ * Each entry is a name, a file in src/node, the source text to find, and its replacement.
+ *
+ * @type {import('./mutants.mjs').MutantEntry[]}
+ */
 export const NODE = [
   [
     'last-texts-do-not-leave-a-closing-node',

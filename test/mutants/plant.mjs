@@ -4,7 +4,12 @@ import { MUTANTS } from './mutants.mjs';
 
 const root = fileURLToPath(new URL('../..', import.meta.url));
 
-/** The source with the fault in it. Throws unless the text to be replaced stands there exactly once. */
+/**
+ * Applies a mutant to source text. Throws unless the text to replace occurs exactly once.
+ *
+ * @param {import('./mutants.mjs').Mutant} mutant
+ * @param {string} source
+ */
 export function mutated(mutant, source) {
   const parts = source.split(mutant.find);
   if (parts.length !== 2)
@@ -12,9 +17,15 @@ export function mutated(mutant, source) {
   return parts.join(mutant.replace);
 }
 
-/** A plugin of vitest that plants a mutant whenever its file is loaded. Every other file comes from vitest's cache of compiled sources, as always. */
+/**
+ * Returns a Vitest plugin that applies a mutant when its file is loaded. All other files still come from Vitest's cache.
+ *
+ * @param {string} name
+ * @returns {import('vitest/config').Plugin}
+ */
 export function plantMutant(name) {
   const mutant = MUTANTS.find((one) => one.name === name);
+  if (mutant === undefined) throw new Error(`unknown mutant "${name}": see the files in test/mutants`);
   return {
     name: 'plant-mutant',
     enforce: 'pre',

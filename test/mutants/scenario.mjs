@@ -1,6 +1,10 @@
 // Mutants of topologies, faults and network files.
 
-/** Each entry is a name, a file in src/testbed/scenario, the source text to find, and its replacement. */
+/**
+ * Each entry is a name, a file in src/testbed/scenario, the source text to find, and its replacement.
+ *
+ * @type {import('./mutants.mjs').MutantEntry[]}
+ */
 export const SCENARIO = [
   [
     'healing-all-heals-what-links-always-do',

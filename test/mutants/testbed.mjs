@@ -1,6 +1,10 @@
 // Mutants of the testbed, except for the scenarios and the engines.
 
-/** Each entry is a name, a file in src/testbed, the source text to find, and its replacement. */
+/**
+ * Each entry is a name, a file in src/testbed, the source text to find, and its replacement.
+ *
+ * @type {import('./mutants.mjs').MutantEntry[]}
+ */
 export const TESTBED = [
   ['comment-defines-a-flag', 'external/build/recipes/course-programs.ts', "text.replace(WORDS, '$1')", 'text'],
   [

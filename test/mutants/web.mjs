@@ -1,6 +1,10 @@
 // Mutants of the web UI.
 
-/** Each entry is a name, a file in src/web, the source text to find, and its replacement. */
+/**
+ * Each entry is a name, a file in src/web, the source text to find, and its replacement.
+ *
+ * @type {import('./mutants.mjs').MutantEntry[]}
+ */
 export const WEB = [
   [
     'hidden-page-keeps-its-connection',

@@ -1,6 +1,10 @@
 // Mutants of the packet codec.
 
-/** Each entry is a name, a file in src/wire, the source text to find, and its replacement. */
+/**
+ * Each entry is a name, a file in src/wire, the source text to find, and its replacement.
+ *
+ * @type {import('./mutants.mjs').MutantEntry[]}
+ */
 export const WIRE = [
   [
     'node-takes-its-own-datagrams',

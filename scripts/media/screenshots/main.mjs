@@ -35,7 +35,8 @@ async function film({ size, play }, colorScheme) {
     const [line] = await once(createInterface({ input: server.stdout }), 'line');
     const url = `${JSON.parse(line).page}/`;
     const page = await browser.newPage({ viewport: size, colorScheme });
-    const [pictures, delays] = [[], []];
+    const pictures = [];
+    const delays = [];
     const shoot = async (delay) => {
       pictures.push(await page.screenshot());
       delays.push(delay);

@@ -17,5 +17,7 @@ export async function tryInEmptyFolder(name, commands, { files, env }) {
 
 /** The first example of a page in a language. */
 export function exampleOf(page, language) {
-  return new RegExp(`\`\`\`${language}\n(.*?)\`\`\``, 's').exec(readFileSync(page, 'utf8'))[1];
+  const example = new RegExp(`\`\`\`${language}\n(.*?)\`\`\``, 's').exec(readFileSync(page, 'utf8'));
+  if (example === null) throw new Error(`${page} has no ${language} example`);
+  return example[1];
 }

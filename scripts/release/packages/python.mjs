@@ -8,7 +8,11 @@ const SOURCES = 'clients/python';
 
 /** Makes the source distribution and, from that, the wheel. `bin`: the programs of an environment with hatchling. Resolves to the path of the wheel. */
 export async function packPython(folder, bin) {
-  const find = (ending) => readdirSync(folder).find((name) => name.endsWith(ending));
+  const find = (ending) => {
+    const file = readdirSync(folder).find((name) => name.endsWith(ending));
+    if (file === undefined) throw new Error(`the Python build wrote no ${ending} file to ${folder}`);
+    return file;
+  };
   await must(join(bin, 'python'), ['-m', 'hatchling', 'build', '-t', 'sdist', '-d', folder], { cwd: SOURCES });
   const offline = ['--quiet', '--disable-pip-version-check', '--no-deps', '--no-build-isolation'];
   await must(join(bin, 'pip'), ['wheel', ...offline, '--wheel-dir', folder, join(folder, find('.tar.gz'))]);

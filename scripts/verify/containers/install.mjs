@@ -9,7 +9,7 @@ export async function installMissing(packages, more = []) {
 }
 
 async function install(packages) {
-  if (process.getuid() !== 0 || spawnSync('apt-get', ['--version']).error !== undefined)
+  if (process.getuid?.() !== 0 || spawnSync('apt-get', ['--version']).error !== undefined)
     throw new Error(`install ${packages.join(', ')} first; on Debian this does it for root`);
   console.log(`Installing ${packages.join(' ')} …`);
   await must('apt-get', ['update', '--quiet']);

@@ -10,6 +10,7 @@ import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { parseArgs } from 'node:util';
 import { zipSync } from 'fflate';
+import { readGoNodeVariants } from '../go-node-variants.mjs';
 import { FORMS } from './submission-layouts.mjs';
 
 const root = fileURLToPath(new URL('../../..', import.meta.url));
@@ -26,8 +27,7 @@ const { values } = parseArgs({
 /** What a network or `peerster conform` shows at every try, and the course has asked for. */
 const JUDGED = ['G1', 'G2', 'G3', 'G5', 'G10', 'G13', 'G14', 'A1', 'W5'];
 
-const [, names] = /variants = \[\]string\{([^}]+)\}/.exec(readFileSync(`${SOURCES}/variants.go`, 'utf8'));
-const WAYS = ['', ...[...names.matchAll(/"(.+)"/g)].map(([, name]) => name)];
+const WAYS = ['', ...readGoNodeVariants()];
 const FAULTS = [
   ...readFileSync(`${root}test/fixtures/mutants.ts`, 'utf8').matchAll(/^ {2}'([a-z0-9-]+)': '([A-Z]\d+)',$/gm),
 ].flatMap(([, name, requirement]) => (JUDGED.includes(requirement) ? [name] : []));
@@ -48,7 +48,13 @@ function submissionFiles({ way = '', fault = '', form = 'plain' }) {
   return Object.fromEntries(Object.entries(formed).map(([name, text]) => [name, Buffer.from(text)]));
 }
 
-/** `right …` and `wrong …` in turn, with the files. */
+/** @typedef {[name: string, files: Record<string, Buffer>]} Submission */
+
+/**
+ * Returns a Go submission. Correct (`right …`) and faulty (`wrong …`) submissions alternate.
+ *
+ * @returns {Submission}
+ */
 function handInOfGo(student) {
   const turn = student >> 1;
   const [way, fault, form] = [WAYS, FAULTS, Object.keys(FORMS)].map((all) => all[turn % all.length]);
@@ -57,7 +63,11 @@ function handInOfGo(student) {
     : [`wrong ${fault}`, submissionFiles({ fault })];
 }
 
-/** Every fifth one is `wrong …`. */
+/**
+ * Returns a submission for the EPFL course since 2021. Every fifth submission is faulty (`wrong …`).
+ *
+ * @returns {Submission}
+ */
 function handInSince2021(student) {
   const source = readFileSync(`${root}test/fixtures/json-node/main.mjs`, 'utf8');
   const faults = [...source.matchAll(/([a-z-]+): a r/g)].map(([, name]) => name);

@@ -22,7 +22,8 @@ async function testMutant(mutant) {
   const runTests = runnerOf(mutant.file);
   const tests = testsOf(mutant.file);
   const since = performance.now();
-  let [caught, problem] = [];
+  let caught;
+  let problem;
   try {
     for (let from = 0, to = FIRST; from < tests.length && caught === undefined; [from, to] = [to, to + TOGETHER])
       caught = (await runTests(tests.slice(from, to), mutant)).find(({ status }) => status === 'failed');

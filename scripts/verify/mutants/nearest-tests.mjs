@@ -41,7 +41,7 @@ export function testsOf(file) {
     file.endsWith('.ts') || file.endsWith('.tsx')
       ? distancesTo(file)
       : new Map(walk(client(file)).map((path) => [path, 0]));
-  const strangeness = (path) => distances.get(path) - 2 * wordsOf(path).filter((word) => words.has(word)).length;
+  const strangeness = (path) => (distances.get(path) ?? 0) - 2 * wordsOf(path).filter((word) => words.has(word)).length;
   return [...distances.keys()].filter(isTest).toSorted((a, b) => strangeness(a) - strangeness(b));
 }
 

@@ -10,8 +10,16 @@ import { mutated } from '../plant.mjs';
 
 const root = fileURLToPath(new URL('../../..', import.meta.url));
 
+/** @typedef {import('../mutants.mjs').Mutant} Mutant */
+
+/**
+ * @param {string} entry
+ * @param {string} name
+ * @param {import('esbuild').Plugin[]} plugins
+ */
 async function load(entry, name, plugins = []) {
   const outfile = `${root}.cache/shrinks-${name}.cjs`;
+  /** @type {import('esbuild').BuildOptions} */
   const options = {
     bundle: true,
     platform: 'node',
@@ -24,12 +32,18 @@ async function load(entry, name, plugins = []) {
   return createRequire(import.meta.url)(outfile);
 }
 
-/** The exports of test/mutants/shrink/prove.ts in a program with this fault. */
+/**
+ * Loads prove.ts with this fault injected into the core.
+ *
+ * @param {Mutant} fault
+ * @returns {Promise<typeof import('./prove.js')>}
+ */
 export function loadWith(fault) {
+  /** @type {import('esbuild').Plugin} */
   const plant = {
     name: 'plant-fault',
-    setup: ({ onLoad }) =>
-      onLoad({ filter: new RegExp(`${fault.file.replaceAll('.', String.raw`\.`)}$`) }, ({ path }) => ({
+    setup: (bundler) =>
+      bundler.onLoad({ filter: new RegExp(`${fault.file.replaceAll('.', String.raw`\.`)}$`) }, ({ path }) => ({
         contents: mutated(fault, readFileSync(path, 'utf8')),
         loader: 'ts',
       })),
@@ -37,22 +51,33 @@ export function loadWith(fault) {
   return load('prove', fault.name.replaceAll(/\W+/g, '-'), [plant]);
 }
 
-/** The exports of test/mutants/shrink/prove-node.ts. */
+/** @returns {Promise<typeof import('./prove-node.js')>} */
 export const loadNodeProof = () => load('prove-node', 'nodes');
 
-/** Calls `use` with the commands of a node with this fault, and of the same node without it. */
+/**
+ * Calls `use` with the commands that start a node with this fault and the same node without the fault.
+ *
+ * @template T
+ * @param {Mutant} fault
+ * @param {(faulty: string, correct: string) => Promise<T>} use
+ */
 export async function withNode(fault, use) {
   const folder = mkdtempSync(join(tmpdir(), 'peerster-fault-'));
   const source = readFileSync(root + fault.file, 'utf8');
   try {
-    const texts = { faulty: mutated(fault, source), correct: source };
-    const commands = Object.entries(texts).map(([name, text]) => buildNode(join(folder, name), fault.file, text));
-    return await use(...commands);
+    const faulty = buildNode(join(folder, 'faulty'), fault.file, mutated(fault, source));
+    const correct = buildNode(join(folder, 'correct'), fault.file, source);
+    return await use(faulty, correct);
   } finally {
     rmSync(folder, { recursive: true, force: true });
   }
 }
 
+/**
+ * @param {string} folder
+ * @param {string} file
+ * @param {string} text
+ */
 function buildNode(folder, file, text) {
   cpSync(root + dirname(file), folder, {
     recursive: true,

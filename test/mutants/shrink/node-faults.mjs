@@ -7,8 +7,8 @@ const GO = 'examples/node/main.go';
 const PYTHON = 'examples/node.py';
 const JAVASCRIPT = 'test/fixtures/lines-node/node.mjs';
 
-/** @type {readonly { name: string, file: string, find: string, replace: string }[]} */
-export const NODE_FAULTS = Object.entries({
+/** @type {Record<string, [file: string, find: string, replace: string][]>} */
+const REPLACEMENTS = {
   'status-tells-the-last-id': [
     [GO, 'Identifier: origin, NextID: g.nextID(origin)}', 'Identifier: origin, NextID: g.nextID(origin) - 1}'],
     [PYTHON, 'PeerStatus(origin, self.next_id(origin))', 'PeerStatus(origin, self.next_id(origin) - 1)'],
@@ -164,4 +164,8 @@ export const NODE_FAULTS = Object.entries({
       '...bytes(3, utf8.encode(content)), ...number(2, id)',
     ],
   ],
-}).flatMap(([name, plants]) => plants.map(([file, find, replace]) => ({ name, file, find, replace })));
+};
+
+export const NODE_FAULTS = Object.entries(REPLACEMENTS).flatMap(([name, plants]) =>
+  plants.map(([file, find, replace]) => ({ name, file, find, replace })),
+);

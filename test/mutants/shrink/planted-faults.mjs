@@ -1,6 +1,7 @@
 // Faults of the protocol that a random network finds, and `peerster network shrink` then brings down to a few nodes. Each replaces one piece of text in one
 // file of the core. `acts()` stands where a node is about to do something else than a correct one: it notes the time, and returns whether to do it.
 
+/** @type {(name: string, file: string, find: string, replace: string) => import('../mutants.mjs').Mutant} */
 const planted = (name, file, find, replace) => ({
   name,
   file: `src/core/${file}`,
@@ -8,7 +9,6 @@ const planted = (name, file, find, replace) => ({
   replace: replace.replaceAll('acts()', 'globalThis.plantedFault()'),
 });
 
-/** @type {readonly { name: string, file: string, find: string, replace: string }[]} */
 export const PLANTED_FAULTS = [
   planted(
     'a rumor before its turn is accepted',

@@ -1,2 +1,0 @@
-import type { Mutant } from '../mutants.mjs';
-export declare const PLANTED_FAULTS: readonly Mutant[];
