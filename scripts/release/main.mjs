@@ -6,8 +6,8 @@ import { tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
 import { conclude } from '../check/outcomes.mjs';
 import { check, must } from '../check/run.mjs';
-import { goIsMissing } from '../clients/go.mjs';
-import { makeEnvironment, pythonIsMissing } from '../clients/python.mjs';
+import { makeEnvironment } from '../clients/python.mjs';
+import { checkTool } from '../lib/tools.mjs';
 import { packGo, tryGoRelease } from './packages/go.mjs';
 import { packNpm, tryNpm } from './packages/npm.mjs';
 import { packPython, tryPython } from './packages/python.mjs';
@@ -16,10 +16,10 @@ const { version } = JSON.parse(readFileSync('package.json', 'utf8'));
 const folder = resolve('release');
 const modules = join(folder, 'go');
 
-const missing = pythonIsMissing() ?? goIsMissing();
+const missing = checkTool('python') ?? checkTool('go');
 if (missing === undefined) await release();
 else {
-  console.error(`A release has packages for Python and Go, too: ${missing}.`);
+  console.error(`cannot build the Python and Go packages: ${missing}`);
   process.exitCode = 1;
 }
 
