@@ -63,7 +63,7 @@ release: dev-packages build ## Build the npm, Python and Go packages into releas
 clean: ## Remove build output, caches and installed packages
 	rm -rf dist release coverage .cache bench-results node_modules
 
-# Not files with time stamps: the script compares package-lock.json with what is installed, and installs only a difference.
+# These targets always run. The script compares package-lock.json with node_modules and installs only if they differ.
 .PHONY: run-packages dev-packages need-node
 run-packages: need-node
 	@node scripts/build/install.mjs run
@@ -71,8 +71,8 @@ dev-packages: need-node
 	@node scripts/build/install.mjs dev
 
 need-node:
-	@command -v node >/dev/null 2>&1 || { echo "Peerster needs Node.js 20 or newer, and there is no 'node' on the PATH." >&2; exit 1; }
-	@node -e 'var v = process.versions.node; if (parseInt(v, 10) < 20) { console.error("Peerster needs Node.js 20 or newer; this is " + v + "."); process.exit(1) }'
+	@command -v node >/dev/null 2>&1 || { echo "Peerster needs Node.js 20.19 or later, and there is no 'node' on the PATH." >&2; exit 1; }
+	@node -e 'var v = process.versions.node; if (v.localeCompare("20.19", "en", { numeric: true }) < 0) { console.error("Peerster needs Node.js 20.19 or later; this is " + v + "."); process.exit(1) }'
 	@command -v npm >/dev/null 2>&1 || { echo "Peerster needs npm to install its packages, and there is no 'npm' on the PATH." >&2; exit 1; }
 
 dist/peerster.cjs: $(BUILD_INPUTS) | run-packages

@@ -1,4 +1,4 @@
-# One node, on any image that has Node 20 or newer on its PATH. After `make build`, from the top folder:
+# One node, on any image that has Node.js 20.19 or later on its PATH. After `make build`, from the top folder:
 #
 #   docker build --file examples/containers/Dockerfile --tag peerster .
 #
