@@ -28,7 +28,7 @@ const SEED = Number(process.argv[3] ?? Date.now() % 2 ** 32);
 const NAMES = ['a', 'b', 'c'];
 /** Of each node, before it begins: more than the ids that the fuzzer forges. */
 const TEXTS = 1_100;
-/** More strangers than a node keeps learnt peers. */
+/** More strangers than a node keeps learned peers. */
 const [STRANGERS, INSIDERS] = [1_100, 16];
 /** Datagrams of one kind and sender in a round, and those that go to a node before it is asked how it is. */
 const [BATCH, WINDOW] = [Math.min(20_000, Math.ceil(DATAGRAMS / PACKET_KINDS.length / 8)), 32];

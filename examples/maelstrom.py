@@ -1,11 +1,11 @@
-"""A broadcast node by Maelstrom's protocol. It repeats what a neighbour has not acknowledged; with `--once` it does not."""
+"""A broadcast node by Maelstrom's protocol. It repeats what a neighbor has not acknowledged; with `--once` it does not."""
 
 import json
 import sys
 import threading
 import time
 
-# Seconds until a message is sent again: longer than the way to a neighbour and back.
+# Seconds until a message is sent again: longer than the way to a neighbor and back.
 RETRY_AFTER = 1
 
 
@@ -15,7 +15,7 @@ class Node:
         self.name = ""
         self.topology = {}
         self.messages = set()
-        # By neighbour: what it has not acknowledged, each with the time when it was sent last.
+        # By neighbor: what it has not acknowledged, each with the time when it was sent last.
         self.unacknowledged = {}
 
     def send(self, dest, **body):
@@ -46,23 +46,23 @@ class Node:
         new = [message for message in messages if message not in self.messages]
         self.messages.update(new)
         reached = {source, *self.topology.get(source, [])} if source != self.name else set()
-        for neighbour in self.topology[self.name]:
-            if new and neighbour not in reached:
-                self.gossip(neighbour, new)
+        for neighbor in self.topology[self.name]:
+            if new and neighbor not in reached:
+                self.gossip(neighbor, new)
 
-    def gossip(self, neighbour, messages):
-        self.unacknowledged.setdefault(neighbour, {}).update(dict.fromkeys(messages, time.monotonic()))
-        self.send(neighbour, type="gossip", messages=messages)
+    def gossip(self, neighbor, messages):
+        self.unacknowledged.setdefault(neighbor, {}).update(dict.fromkeys(messages, time.monotonic()))
+        self.send(neighbor, type="gossip", messages=messages)
 
     def repeat(self):
         while True:
             time.sleep(RETRY_AFTER / 4)
             with self.lock:
                 before = time.monotonic() - RETRY_AFTER
-                for neighbour, messages in self.unacknowledged.items():
+                for neighbor, messages in self.unacknowledged.items():
                     late = [message for message, sent in messages.items() if sent < before]
                     if late:
-                        self.gossip(neighbour, late)
+                        self.gossip(neighbor, late)
 
 
 node = Node()

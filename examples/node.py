@@ -62,7 +62,7 @@ class Gossiper(Node):
             self.in_flight[key] = self.set_timer(1, self.flip_coin, key)
 
     def flip_coin(self, key):
-        """Called once for each rumor and peer: at the acknowledgement, or when none has come. With heads the rumor goes on to another peer."""
+        """Called once for each rumor and peer: at the acknowledgment, or when none has come. With heads the rumor goes on to another peer."""
         self.in_flight.pop(key).cancel()
         peer, origin, number = key
         if random.random() < 0.5:

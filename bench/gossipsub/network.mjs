@@ -16,7 +16,7 @@ Promise.withResolvers ??= () => {
   return resolvers;
 };
 
-/** `links`: the neighbours of each node. Resolves once every neighbour is in every mesh, so that texts take the shortest ways. */
+/** `links`: the neighbors of each node. Resolves once every neighbor is in every mesh, so that texts take the shortest ways. */
 export async function openGossipsub(links) {
   const nodes = await Promise.all(links.map(openNode));
   for (const [index, peers] of links.entries())
@@ -44,7 +44,7 @@ async function openNode() {
   return node;
 }
 
-/** Neighbours join the mesh at a heartbeat, once a second. */
+/** Neighbors join the mesh at a heartbeat, once a second. */
 async function hasMesh(pubsub, size) {
   while (pubsub.getMeshPeers(TOPIC).length < size) {
     await new Promise((resolve) => pubsub.addEventListener('gossipsub:heartbeat', resolve, { once: true }));

@@ -4,7 +4,7 @@ import { type Worker, withWorkers } from './process.js';
 /** How the one server of a job is called where the client asks for a name. */
 export const SERVER = 'server';
 
-/** What a serving process is asked for to have a node without neighbours. */
+/** What a serving process is asked for to have a node without neighbors. */
 export const LONE_NODE = { nodes: 1, topology: 'line', extensions: 1, seed: 5 };
 
 /** Starts what `question` asks the serving process for, and connects the calling process to it. */

@@ -63,7 +63,7 @@ export async function withWorkers<T>(act: (start: typeof Worker.start) => Promis
   }
 }
 
-/** Gives `act` an empty folder, and removes it afterwards. */
+/** Gives `act` an empty folder, and removes it afterward. */
 export function withFolder<T>(act: (folder: string) => Promise<T>): Promise<T> {
   const folder = mkdtempSync(join(tmpdir(), 'peerster-bench-'));
   return act(folder).finally(() => rmSync(folder, { recursive: true }));

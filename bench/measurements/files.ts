@@ -117,5 +117,5 @@ export const files: Measurement = {
     { name: 'bare-relay', run: bare(1) },
     { name: 'relay', run: nodes(1) },
   ],
-  rows: [...rowsOf('direct', 'from a neighbour'), ...rowsOf('relay', 'over one relay')],
+  rows: [...rowsOf('direct', 'from a neighbor'), ...rowsOf('relay', 'over one relay')],
 };

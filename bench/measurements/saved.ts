@@ -18,7 +18,7 @@ function callBoth(): Promise<Figures> {
   });
 }
 
-/** A node with two neighbours in its process, which is to wait for a copy at one of these every other time. */
+/** A node with two neighbors in its process, which is to wait for a copy at one of these every other time. */
 function callForCopies(): Promise<Figures> {
   const facts = { nodes: 3, topology: 'ring', extensions: 1, seed: 5, spreading: 'tree' };
   return withServers({ copies: { question: 'node', facts } }, async (server) => {
@@ -49,7 +49,7 @@ const gossip = (place: Place) => (): Promise<Figures> =>
 
 const deliveries = (round: Round, place: Place): number => figure(round, `gossip.${place}`, 'deliveriesPerSecond');
 
-/** What a log on disk costs, and a copy at a neighbour. */
+/** What a log on disk costs, and a copy at a neighbor. */
 export const saved: Measurement = {
   name: 'saved',
   about: 'a node whose log is on disk (-data, -sync=always) beside one whose log is in memory',

@@ -31,7 +31,7 @@ export class LinePrinters {
     const path = join(this.folder, `${node.info.name}.txt`);
     const fd = openSync(path, 'w');
     const writer = new LineWriter(fd);
-    const lines = new LineFormatter(() => node.query((core) => core.neighbours));
+    const lines = new LineFormatter(() => node.query((core) => core.neighbors));
     node.onEvent(PRINTED_KINDS, (event) => writer.write(lines.format(event)));
     return { path, fd, writer };
   }

@@ -34,7 +34,7 @@ answer({
       return asked;
     };
     let passed = 0;
-    const proxy = new UdpProxy({ behaviour: new LinkRules(note), clock: () => performance.now() });
+    const proxy = new UdpProxy({ behavior: new LinkRules(note), clock: () => performance.now() });
     proxy.link(0, 1);
     const [sender, receiver] = await Promise.all([attachSocket(proxy, 0), attachSocket(proxy, 1)]);
     const late: number[] = [];

@@ -7,7 +7,7 @@ import { Random } from '../../src/core/protocol/random.js';
 import type { Settings } from '../../src/core/protocol/settings.js';
 import { openUdpNode } from '../../src/node/udp/open-udp-node.js';
 import type { UdpNode } from '../../src/node/udp/udp-node.js';
-import { neighbours } from '../../src/testbed/scenario/topology/links.js';
+import { neighbors } from '../../src/testbed/scenario/topology/links.js';
 import { makeTopology } from '../../src/testbed/scenario/topology/registry.js';
 
 export interface BenchNetworkOptions {
@@ -54,13 +54,13 @@ function makeFolder(): string {
   return mkdtempSync(fileURLToPath(new URL('data-', import.meta.url)));
 }
 
-/** The neighbours of each node. */
+/** The neighbors of each node. */
 export function linksOf({
   nodes,
   topology,
   seed,
 }: Pick<BenchNetworkOptions, 'nodes' | 'topology' | 'seed'>): number[][] {
-  return neighbours(makeTopology(topology, nodes, new Random(seed)));
+  return neighbors(makeTopology(topology, nodes, new Random(seed)));
 }
 
 /** Datagrams that the nodes have handed to their sockets. */

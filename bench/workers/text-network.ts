@@ -77,10 +77,10 @@ function childrenOf(links: readonly (readonly number[])[], root: number): number
   const children: number[][] = links.map(() => []);
   const reached = new Set([root]);
   for (const node of reached) {
-    for (const neighbour of links[node] ?? []) {
-      if (reached.has(neighbour)) continue;
-      reached.add(neighbour);
-      children[node]?.push(neighbour);
+    for (const neighbor of links[node] ?? []) {
+      if (reached.has(neighbor)) continue;
+      reached.add(neighbor);
+      children[node]?.push(neighbor);
     }
   }
   return children;

@@ -40,9 +40,9 @@ func TestAnErrorSaysWhetherItsContextEndedTheCall(t *testing.T) {
 	if _, err := node.Info(late); !errors.Is(err, context.DeadlineExceeded) || errors.Is(err, context.Canceled) {
 		t.Fatalf("got %v", err)
 	}
-	cancelled, cancel := context.WithCancel(context.Background())
+	canceled, cancel := context.WithCancel(context.Background())
 	cancel()
-	if _, err := node.Info(cancelled); !errors.Is(err, context.Canceled) {
+	if _, err := node.Info(canceled); !errors.Is(err, context.Canceled) {
 		t.Fatalf("got %v", err)
 	}
 	if err := node.AwaitRumors(soon(t), peerster.Vector{"nobody": 2}, time.Millisecond); errors.Is(err, context.DeadlineExceeded) {

@@ -36,7 +36,7 @@ type sharing struct {
 }
 
 func (s sharing) Write(piece []byte) (int, error) {
-	// What was sent must not change afterwards, and the piece is filled again.
+	// What was sent must not change afterward, and the piece is filled again.
 	request := &pb.ShareFileRequest{Content: &pb.ShareFileRequest_Data{Data: bytes.Clone(piece)}}
 	return len(piece), unlessRefused(s.stream.Send(request))
 }

@@ -125,9 +125,9 @@ func (n *Network) Describe(ctx context.Context) (*npb.GetNetworkResponse, error)
 	return described, wrap(err)
 }
 
-// AddNode adds a node, linked with its neighbours. An empty name is chosen by the server.
-func (n *Network) AddNode(ctx context.Context, name string, neighbours ...string) (*Node, error) {
-	node := &npb.NewNode{Name: name, Neighbours: neighbours}
+// AddNode adds a node, linked with its neighbors. An empty name is chosen by the server.
+func (n *Network) AddNode(ctx context.Context, name string, neighbors ...string) (*Node, error) {
+	node := &npb.NewNode{Name: name, Neighbors: neighbors}
 	added, err := n.RPC.AddNodes(ctx, &npb.AddNodesRequest{Network: n.name, Nodes: []*npb.NewNode{node}})
 	if err != nil {
 		return nil, wrap(err)
@@ -165,7 +165,7 @@ func (n *Network) Resume(ctx context.Context, names ...string) error {
 	return wrap(err)
 }
 
-// Link makes two nodes neighbours of one another.
+// Link makes two nodes neighbors of one another.
 func (n *Network) Link(ctx context.Context, a, b string) error {
 	_, err := n.RPC.AddLinks(ctx, &npb.AddLinksRequest{Network: n.name, Links: []*npb.NetworkLink{{A: a, B: b}}})
 	return wrap(err)

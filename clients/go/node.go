@@ -78,7 +78,7 @@ func (n *Node) SendPrivate(ctx context.Context, destination, text string) (*pb.S
 }
 
 // SendMessage publishes a text, or with a destination sends it to that node alone. With a request id it may be repeated safely. With copies it returns
-// once so many nodes hold the text, this one and neighbours; the error TIMED_OUT has in Facts["copies"] how many do.
+// once so many nodes hold the text, this one and neighbors; the error TIMED_OUT has in Facts["copies"] how many do.
 func (n *Node) SendMessage(ctx context.Context, request *pb.SendMessageRequest) (*pb.SendMessageResponse, error) {
 	sent, err := n.RPC.SendMessage(n.Context(ctx), request)
 	return sent, wrap(err)
@@ -101,7 +101,7 @@ func (n *Node) AddPeer(ctx context.Context, address string) (*pb.Peer, error) {
 	return added.GetPeer(), wrap(err)
 }
 
-// RemovePeer forgets a peer; it is learnt again if it is heard from.
+// RemovePeer forgets a peer; it is learned again if it is heard from.
 func (n *Node) RemovePeer(ctx context.Context, address string) error {
 	_, err := n.RPC.RemovePeer(n.Context(ctx), &pb.RemovePeerRequest{Address: address})
 	return wrap(err)
@@ -115,7 +115,7 @@ func (n *Node) Peers(ctx context.Context) ([]*pb.Peer, error) {
 	})
 }
 
-// Routes lists, for each node of which something came, the neighbour that what is for it goes to.
+// Routes lists, for each node of which something came, the neighbor that what is for it goes to.
 func (n *Node) Routes(ctx context.Context) ([]*pb.Route, error) {
 	return readPages(func(token string) ([]*pb.Route, string, error) {
 		page, err := n.RPC.ListRoutes(n.Context(ctx), &pb.ListRoutesRequest{PageToken: token})

@@ -90,7 +90,7 @@ func (n *Node) Watch(ctx context.Context, options ...WatchOption) (*Watch, error
 // Close ends the watch.
 func (w *Watch) Close() { w.cancel() }
 
-// All yields messages until the watch is closed or its context is cancelled, which is no error. An error ends it, and so does the deadline of
+// All yields messages until the watch is closed or its context is canceled, which is no error. An error ends it, and so does the deadline of
 // its context, which is one: a loop that waits for a message must not end as if it had come.
 func (w *Watch) All() iter.Seq2[*pb.NodeMessage, error] {
 	return func(yield func(*pb.NodeMessage, error) bool) {
@@ -253,7 +253,7 @@ func (w *Watch) resume(cause error) error {
 }
 
 // seen is a vector of the rumors that a watch has delivered. Within one log nothing comes twice, so it is only asked after a restart of
-// the node, whose new log tells the network's rumors again. Messages without ids (simple mode) cannot be recognised and pass.
+// the node, whose new log tells the network's rumors again. Messages without ids (simple mode) cannot be recognized and pass.
 type seen struct {
 	highest, earlier map[vectorKey]uint32
 	first            map[vectorKey]*pb.NodeMessage

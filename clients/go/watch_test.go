@@ -58,7 +58,7 @@ func TestAWatchThatIsCutAgainAndAgainOfANodeThatIsKilledTellsEveryRumorThatAnoth
 	ctx, keeper := soon(t), peerstertest.StartNode(t, "keeper")
 	flags := []string{"-peers=" + must(keeper.Info(ctx))(t).GossipAddress, "-gossipAddr=127.0.0.1:0", "-set=antiEntropy=100"}
 	node := peerstertest.StartNode(t, "alice", flags...)
-	// A node that comes back under its old address is one that its neighbours know.
+	// A node that comes back under its old address is one that its neighbors know.
 	flags[1] = "-gossipAddr=" + must(node.Info(ctx))(t).GossipAddress
 	proxy := startProxy(t, node.Address())
 	watched := must(peerster.Connect(proxy.address()))(t)

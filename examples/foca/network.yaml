@@ -15,9 +15,9 @@ programs:
   limits: { build: 5 min }
 warmUp: 3 s
 timeline:
-  - { at: 1 s, add: { name: late1, neighbours: "*" } }
-  - { at: 2 s, add: { name: late2, neighbours: "*" } }
-  - { at: 3 s, add: { name: late3, neighbours: "*" } }
+  - { at: 1 s, add: { name: late1, neighbors: "*" } }
+  - { at: 2 s, add: { name: late2, neighbors: "*" } }
+  - { at: 3 s, add: { name: late3, neighbors: "*" } }
   - { at: 5 s, crash: n2 }
   - { at: 5300 ms, crash: n5 } # not in step with the periods of the library, which are 1 s
   - { at: 5700 ms, crash: n8 }

@@ -5,11 +5,11 @@ import random
 from gossipnode import run
 from status import StatusNode
 
-ACKNOWLEDGEMENT_TIMEOUT = 1  # seconds
+ACKNOWLEDGMENT_TIMEOUT = 1  # seconds
 
 
 class CoinNode(StatusNode):
-    """Waits for the acknowledgement of each rumor that it sends, and then flips a coin."""
+    """Waits for the acknowledgment of each rumor that it sends, and then flips a coin."""
 
     def on_start(self):
         super().on_start()
@@ -19,7 +19,7 @@ class CoinNode(StatusNode):
         super().send_rumor(peer, rumor)
         key = (peer, rumor.origin, rumor.id)
         if key not in self.in_flight:
-            self.in_flight[key] = self.set_timer(ACKNOWLEDGEMENT_TIMEOUT, self.flip_coin, key)
+            self.in_flight[key] = self.set_timer(ACKNOWLEDGMENT_TIMEOUT, self.flip_coin, key)
 
     def on_status(self, status, sender):
         super().on_status(status, sender)
@@ -30,7 +30,7 @@ class CoinNode(StatusNode):
                 self.flip_coin(key)
 
     def flip_coin(self, key):
-        """Called once for each rumor and peer: at the acknowledgement, or when none has come."""
+        """Called once for each rumor and peer: at the acknowledgment, or when none has come."""
         self.in_flight.pop(key).cancel()
         peer, origin, number = key
         other = self.random_peer(peer)

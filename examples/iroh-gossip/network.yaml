@@ -1,5 +1,5 @@
 name: HyParView and Plumtree
-about: The protocol core of iroh-gossip. Its nodes choose their neighbours among all, and spread messages along trees.
+about: The protocol core of iroh-gossip. Its nodes choose their neighbors among all, and spread messages along trees.
 nodes: 50
 topology: complete # a node links itself with some of the others
 links: { delay: 10-30 ms }

@@ -1,10 +1,10 @@
-# A broadcast: each message reaches all nodes, though every node knows only its neighbours.
+# A broadcast: each message reaches all nodes, though every node knows only its neighbors.
 name: broadcast
-about: Thirty messages from random nodes with four neighbours each. How soon do all nodes hold them, and at what cost?
+about: Thirty messages from random nodes with four neighbors each. How soon do all nodes hold them, and at what cost?
 
 nodes: 30
 topology: regular:4
-spreading: mongering # each node sends a message to one random neighbour at a time
+spreading: mongering # each node sends a message to one random neighbor at a time
 links: { delay: 20-40 ms }
 
 workload:

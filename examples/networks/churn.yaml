@@ -1,6 +1,6 @@
 # Churn: nodes crash, restart and have lost their memory. Messages survive in the others.
 name: churn
-about: Now and then a node crashes and comes back empty. It is brought up to date by its neighbours.
+about: Now and then a node crashes and comes back empty. It is brought up to date by its neighbors.
 
 nodes: 30
 topology: regular:4

@@ -109,7 +109,7 @@ func (g *gossiper) sendRumor(reason, peer string, rumor *gossipnode.RumorMessage
 	g.inFlight = append(g.inFlight, f)
 }
 
-// flipCoin is called once for each flight: at the acknowledgement, or when none has come. With heads the rumor goes on to another peer.
+// flipCoin is called once for each flight: at the acknowledgment, or when none has come. With heads the rumor goes on to another peer.
 func (g *gossiper) flipCoin(f *flight) {
 	f.timer.Stop()
 	g.inFlight = slices.DeleteFunc(g.inFlight, func(each *flight) bool { return each == f })

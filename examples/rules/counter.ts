@@ -1,5 +1,5 @@
 // Rumor mongering with feedback and a counter (Demers et al. 1987, "Epidemic algorithms for replicated database maintenance"): in each cycle a node sends a
-// rumor to a random neighbour, until k of them in a row have held it already.
+// rumor to a random neighbor, until k of them in a row have held it already.
 //
 //   peerster network run examples/networks/counter.yaml
 import type { RuleNode, Rumor, SpreadingRule } from 'peerster';
@@ -10,7 +10,7 @@ export const parameters = { k: 2, cycle: 1_000 };
 /** A rumor that this node spreads. */
 interface Spreading {
   readonly rumor: Rumor;
-  /** Neighbours in a row that have held it already. */
+  /** Neighbors in a row that have held it already. */
   known: number;
   /** Whether that is so of the last one. */
   wasKnown: boolean;

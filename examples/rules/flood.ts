@@ -1,4 +1,4 @@
-// A flood: a new rumor goes to every other neighbour, once.
+// A flood: a new rumor goes to every other neighbor, once.
 //
 //   peerster network run examples/networks/flood.yaml
 //   peerster node -spreading=examples/rules/flood.ts

@@ -1,10 +1,10 @@
 // HyParView (Leitão, Pereira and Rodrigues 2007, "HyParView: a membership protocol for reliable gossip-based broadcast"): a node has a small active view, whose links
-// both ends know and all rumors take, and a larger passive view, from which it replaces neighbours that are gone. A node joins by the first one that it knows.
+// both ends know and all rumors take, and a larger passive view, from which it replaces neighbors that are gone. A node joins by the first one that it knows.
 //
 //   peerster network run examples/networks/hyparview.yaml
 import type { Peer, RuleNode, SpreadingRule } from 'peerster';
 
-/** With the names of the paper. `joining`: ms in which all nodes join. `period`: ms between shuffles; a neighbour that is silent for so long is gone. */
+/** With the names of the paper. `joining`: ms in which all nodes join. `period`: ms between shuffles; a neighbor that is silent for so long is gone. */
 export const parameters = { active: 5, passive: 30, arwl: 6, prwl: 3, ka: 3, kp: 4, joining: 10_000, period: 1_000 };
 
 const KINDS = ['JOIN', 'FORWARDJOIN', 'CONNECT', 'DISCONNECT', 'NEIGHBOR', 'SHUFFLE', 'SHUFFLEREPLY', 'ALIVE'] as const;
@@ -14,11 +14,11 @@ export default (node: RuleNode<typeof parameters>): SpreadingRule => {
   const { parameters: size, random } = node;
   const active = new Map<string, Peer>();
   const passive = new Set<string>();
-  /** Neighbours that have shown in this period that they are there. */
+  /** Neighbors that have shown in this period that they are there. */
   const alive = new Set<string>();
   /** How many nodes have shown that this one is in their active views. */
   let inDegree = 0;
-  /** Whom this node has asked to be its neighbours, and who have not answered yet. */
+  /** Whom this node has asked to be its neighbors, and who have not answered yet. */
   let candidates: string[] = [];
 
   const tell = (to: Peer | undefined, kind: Kind, steps = 0, addresses: readonly string[] = []): void => {

@@ -1,5 +1,5 @@
 // The peer sampling service (Jelasity et al. 2007, "Gossip-based peer sampling"): each node has a view of a few others, and in each cycle exchanges half of it with one of
-// them. So views change all the time, and are nearly random samples of all nodes. They begin with the neighbours of the topology.
+// them. So views change all the time, and are nearly random samples of all nodes. They begin with the neighbors of the topology.
 //
 //   peerster network run examples/networks/peer-sampling.yaml
 import type { Peer, RuleNode, SpreadingRule } from 'peerster';

@@ -1,10 +1,10 @@
-// Plumtree (Leitão et al. 2007, "Epidemic broadcast trees"): rumors go at once along a tree, which forms by itself, and all other neighbours are only told
+// Plumtree (Leitão et al. 2007, "Epidemic broadcast trees"): rumors go at once along a tree, which forms by itself, and all other neighbors are only told
 // that they are there. Who has been told and does not get a rumor asks for it, and so mends the tree.
 //
 //   peerster network run examples/networks/plumtree.yaml
 import type { Peer, RuleNode, Rumor, SpreadingRule } from 'peerster';
 
-/** ms that a node waits for a rumor of which it was told, and then for each neighbour that it asks. */
+/** ms that a node waits for a rumor of which it was told, and then for each neighbor that it asks. */
 export const parameters = { patience: 500, retry: 250 };
 
 type Kind = 'IHAVE' | 'GRAFT' | 'PRUNE';
@@ -17,7 +17,7 @@ interface Missing {
 
 export default (node: RuleNode<typeof parameters>): SpreadingRule => {
   const { patience, retry } = node.parameters;
-  /** Whether a neighbour gets rumors at once. */
+  /** Whether a neighbor gets rumors at once. */
   const eager = node.perPeer(() => true);
   const missing = new Map<string, Missing>();
 

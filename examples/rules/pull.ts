@@ -1,5 +1,5 @@
 // Pull with feedback and a counter (Demers et al. 1987, "Epidemic algorithms for replicated database maintenance", table 3): in each cycle every node asks a random
-// neighbour for rumors. That one sends those that it still spreads, and stops spreading a rumor after k cycles in which all who got it had it already.
+// neighbor for rumors. That one sends those that it still spreads, and stops spreading a rumor after k cycles in which all who got it had it already.
 //
 //   peerster network run examples/networks/pull.yaml
 import type { RuleNode, Rumor, SpreadingRule } from 'peerster';

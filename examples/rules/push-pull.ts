@@ -1,4 +1,4 @@
-// Push-pull (Karp et al. 2000, "Randomized rumor spreading"): in each round every node calls a random neighbour, and each of the two sends the other the
+// Push-pull (Karp et al. 2000, "Randomized rumor spreading"): in each round every node calls a random neighbor, and each of the two sends the other the
 // rumors that it had when the round began.
 //
 //   peerster network run examples/networks/push-pull.yaml

@@ -1,5 +1,5 @@
 // Push-sum (Kempe, Dobra and Gehrke 2003, "Gossip-based computation of aggregate information"): every node learns the mean of all numbers. It has a sum, at first
-// its own number, and a weight, at first 1. In each round it sends half of both to a random neighbour, which adds them to its own. As nothing gets lost, sum / weight
+// its own number, and a weight, at first 1. In each round it sends half of both to a random neighbor, which adds them to its own. As nothing gets lost, sum / weight
 // goes to the mean everywhere.
 //
 //   peerster network run examples/networks/push-sum.yaml

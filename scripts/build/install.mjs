@@ -19,13 +19,13 @@ const QUIET = ['--no-audit', '--no-fund', '--no-update-notifier', '--loglevel=er
 const BEGINNING = 'Peerster installs its packages and builds itself: 10 to 30 seconds, this once.';
 /** What a first user reads in the meantime: `make run` shows it a few seconds later. */
 const INTRODUCTION = `
-  What you will see: ten nodes in a ring, each of which knows only its two neighbours.
+  What you will see: ten nodes in a ring, each of which knows only its two neighbors.
 
      rumor                     n1 n2 n3 n4 n5      A row is a message, a column a node.
      n2:1 hello, anybody?      ●  ◆  ●  ·  ·       ◆ wrote it, ● has heard it, · has not.
 
-  Who hears something new passes it on to a neighbour, drawn at random. Then the ring is
-  cut in two: messages stop at the cut. After it is healed, neighbours compare what they
+  Who hears something new passes it on to a neighbor, drawn at random. Then the ring is
+  cut in two: messages stop at the cut. After it is healed, neighbors compare what they
   have, and everybody catches up. Nobody is in charge, and nothing is lost.
 `;
 

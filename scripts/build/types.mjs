@@ -5,7 +5,7 @@ import { join } from 'node:path';
 
 /**
  * Makes the types of the repository at `root`. Where TypeScript is not installed npm gets it for this once if they are needed. Else there are none
- * afterwards, not even old ones, and that is said.
+ * afterward, not even old ones, and that is said.
  */
 export function buildTypes(root, { isNeeded = false } = {}) {
   const tsc = join(root, 'node_modules/.bin/tsc');

@@ -36,7 +36,7 @@ const PICTURES = {
     ],
   },
   coin: {
-    about: 'Ann flips a coin after each acknowledgement: heads, the rumor goes to another peer; tails, she stops',
+    about: 'Ann flips a coin after each acknowledgment: heads, the rumor goes to another peer; tails, she stops',
     nodes: ['Bob', 'Ann', 'Cat'],
     steps: [
       ['Ann', 'Bob', 'rumor Ann 1'],

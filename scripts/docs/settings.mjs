@@ -47,10 +47,10 @@ function memoryRows(bounds) {
     ['origins, with their routes, keys and places in trees', 'core/rumors/rumors.ts', bounds.origins, 2_200],
     ['rumors before their turn', 'core/rumors/rumors.ts', bounds.heldRumors, 1_000],
     ['their texts', 'core/rumors/rumors.ts', bounds.heldBytes, 2],
-    ['learnt peers, with their sessions', 'core/peers/peers.ts', bounds.learntPeers, 16_000],
+    ['learned peers, with their sessions', 'core/peers/peers.ts', bounds.learnedPeers, 16_000],
     ['origins on which peers are behind', 'core/dissemination/replicator.ts', behind, 150],
     [
-      'wishes of neighbours in trees',
+      'wishes of neighbors in trees',
       'core/dissemination/tree.ts',
       constantOf('core/dissemination/tree.ts', 'MOST_WISHES'),
       8,
@@ -137,7 +137,7 @@ ${Object.entries(BOUNDS)
 What a node keeps at most of all that others send it, in MB. A process that may take less than 2 GiB keeps fewer messages and origins: the last column is for 1 GiB
 (\`--max-old-space-size=1024\`). \`make verify CHECK=fuzz\` compares it with nodes under attack. What the node's own user asks for, by the API, comes on top.
 The bytes of messages and origins rest on measurements, the others are estimates. Left out is what waits for a quarter of a second at most: entries on new rumors for
-neighbours in trees, for each neighbour as many as there may be origins.
+neighbors in trees, for each neighbor as many as there may be origins.
 
 | what | \`src/\` | most | bytes each | MB | with 1 GiB |
 | --- | --- | --: | --: | --: | --: |

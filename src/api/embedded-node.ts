@@ -1,6 +1,6 @@
 import type { CreateRule } from '../core/dissemination/spreading-rule.js';
 import type { SPREADING_RULES } from '../core/dissemination/spreading-rules.js';
-import type { OwnFile } from '../core/files/catalogue.js';
+import type { OwnFile } from '../core/files/catalog.js';
 import { formatAddress } from '../core/protocol/address.js';
 import type { EventKind, Match, NodeEvent } from '../core/protocol/events.js';
 import type { Entry, EntryKind, Log } from '../core/rumors/log.js';
@@ -16,7 +16,7 @@ import type { GrpcServer } from './serve-node.js';
 export interface PeerSummary {
   /** `ip:port`. */
   readonly address: string;
-  /** Given by the user; otherwise learnt from a datagram. */
+  /** Given by the user; otherwise learned from a datagram. */
   readonly configured: boolean;
   /** Undefined: never. */
   readonly lastHeard: Date | undefined;
@@ -24,7 +24,7 @@ export interface PeerSummary {
 
 export interface RouteSummary {
   readonly destination: string;
-  /** `ip:port` of the neighbour that packets for it go to. */
+  /** `ip:port` of the neighbor that packets for it go to. */
   readonly nextHop: string;
 }
 
@@ -164,7 +164,7 @@ export class EmbeddedNode implements AsyncDisposable {
 
   /** Calls `listener` with the lines that `peerster node` prints, as they come, each with its line end. Returns the way to stop it. */
   onLines(listener: (lines: string) => void): () => void {
-    const lines = new LineFormatter(() => this.udp.query((node) => node.neighbours));
+    const lines = new LineFormatter(() => this.udp.query((node) => node.neighbors));
     return this.udp.onEvent(PRINTED_KINDS, (event) => {
       const text = lines.format(event);
       if (text !== '') listener(text);

@@ -95,7 +95,7 @@ class MessageSender {
     const wait = waitOf(request, call);
     checkCopies(this.context.control, request);
     if (!this.answers.has(requestId)) {
-      // Neighbours may hold another text under an id that this node has forgotten: that would pass for a copy.
+      // Neighbors may hold another text under an id that this node has forgotten: that would pass for a copy.
       await this.awaitCopies(0, copies, ({ areIdsFinal }) => areIdsFinal, wait);
     }
     const response = await this.publishOnce(request, call.signal);
@@ -103,7 +103,7 @@ class MessageSender {
     return response;
   }
 
-  /** Sees to it that neighbours get the own rumor of an id, or for 0 say which they hold, until `holds`. Throws TIMED_OUT. */
+  /** Sees to it that neighbors get the own rumor of an id, or for 0 say which they hold, until `holds`. Throws TIMED_OUT. */
   private async awaitCopies(id: number, copies: number, holds: (node: Node) => boolean, wait: Wait): Promise<void> {
     const { control, notifier } = this.context;
     const callOff = control.command((node) => node.copies.demand(id, id === 0 ? Number.POSITIVE_INFINITY : copies - 1));
@@ -111,7 +111,7 @@ class MessageSender {
     const held = id === 0 ? 0 : 1 + control.query((node) => node.copies.holdersOf(id));
     const sentence: ApiSentence = (say) =>
       id === 0
-        ? `the text is not published: too few neighbours have answered; a repeat with the same ${say('request_id')} is safe`
+        ? `the text is not published: too few neighbors have answered; a repeat with the same ${say('request_id')} is safe`
         : `${held} of ${copies} nodes hold the text so far; a repeat with the same ${say('request_id')} goes on waiting`;
     throw apiError('TIMED_OUT', sentence, { copies: String(held), id: String(id) });
   }
@@ -119,7 +119,7 @@ class MessageSender {
   private publishOnce(message: SendMessageRequest, signal: AbortSignal): Promise<SendMessageResponse> {
     const { text, destination, requestId } = message;
     if (requestId === '') return this.publish(message, signal);
-    // The answer belongs to the id: that the first call is cancelled must not fail its repeats.
+    // The answer belongs to the id: that the first call is canceled must not fail its repeats.
     const content = destination === '' ? text : `${destination}\0${text}`;
     const request = { requestId, fingerprint: fingerprint(content) };
     return this.answers.answer(requestId, content, () => this.publish(message, this.context.ending, request));
@@ -152,18 +152,18 @@ class MessageSender {
   }
 }
 
-/** Throws TOO_FEW_PEERS, and INVALID_REQUEST for a text that no neighbour acknowledges. */
+/** Throws TOO_FEW_PEERS, and INVALID_REQUEST for a text that no neighbor acknowledges. */
 function checkCopies(control: NodeControl, { copies, destination }: SendMessageRequest): void {
-  const { simple, neighbours } = control.query((node) => node);
+  const { simple, neighbors } = control.query((node) => node);
   if (simple || destination !== '')
     throw apiError(
       'INVALID_REQUEST',
-      (say) => `no neighbour keeps a ${simple ? 'simple' : 'private'} message: leave ${say('copies')} out`,
+      (say) => `no neighbor keeps a ${simple ? 'simple' : 'private'} message: leave ${say('copies')} out`,
     );
-  const peers = neighbours.length;
+  const peers = neighbors.length;
   if (copies <= peers + 1) return;
   const sentence: ApiSentence = (say) =>
-    `${say('copies')} is ${copies}, but this node and its neighbours are only ${peers + 1}: ask for fewer, or add peers`;
+    `${say('copies')} is ${copies}, but this node and its neighbors are only ${peers + 1}: ask for fewer, or add peers`;
   throw apiError('TOO_FEW_PEERS', sentence, { peers: String(peers) });
 }
 

@@ -70,7 +70,7 @@ export function answerError(
   onInternalError: OnInternalError,
 ): ServerError {
   if (error instanceof ServerError) return error;
-  const status = error instanceof PeersterError ? toStatus(error) : signal.aborted ? cancelled() : internal();
+  const status = error instanceof PeersterError ? toStatus(error) : signal.aborted ? canceled() : internal();
   if (status.error.code === Status.INTERNAL) onInternalError('a call of the control API failed', error);
   trailer.set(DETAILS_KEY, status.details);
   return status.error;
@@ -85,8 +85,8 @@ function internal(): DetailedStatus {
   return detailed(Status.INTERNAL, 'INTERNAL', 'Peerster has a fault here; the log of its process has the details');
 }
 
-function cancelled(): DetailedStatus {
-  return detailed(Status.CANCELLED, 'CANCELLED', 'the caller cancelled the call');
+function canceled(): DetailedStatus {
+  return detailed(Status.CANCELLED, 'CANCELLED', 'the caller canceled the call');
 }
 
 /** Characters of a status message and of one fact. They travel in HTTP/2 trailers, of which clients accept about 8 KiB. */

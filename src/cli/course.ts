@@ -35,10 +35,10 @@ export const courseCommand = commanderCommand((io: Io) =>
         .description('Starts a node, until Ctrl-C.')
         .option('--nodeaddr <address>', 'UDP address', '127.0.0.1:0')
         .option('--proxyaddr <address>', 'address for HTTP', '127.0.0.1:0')
-        .addOption(duration('--antientropy', 'between two Statuses to a random neighbour; 0: none', '0s'))
+        .addOption(duration('--antientropy', 'between two Statuses to a random neighbor; 0: none', '0s'))
         .addOption(duration('--heartbeat', 'between two messages that show others the way here; 0: none', '0s'))
         .addOption(
-          duration('--acktimeout', 'after which a rumor without acknowledgement goes to another neighbour', '3s'),
+          duration('--acktimeout', 'after which a rumor without acknowledgment goes to another neighbor', '3s'),
         )
         .option(
           '--continuemongering <probability>',

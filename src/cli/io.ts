@@ -97,7 +97,7 @@ function endByWriteError({ code, message }: NodeJS.ErrnoException): void {
   process.exit(1);
 }
 
-/** Whether output may have colours: https://no-color.org, where any value but the empty one forbids them. */
+/** Whether output may have colors: https://no-color.org, where any value but the empty one forbids them. */
 export function allowsColor({ env }: Pick<Io, 'env'>): boolean {
   return (env.NO_COLOR ?? '') === '';
 }

@@ -35,7 +35,7 @@ export type { Published } from './rumors/log.js';
  * anything else in a step, `endTurn` at the end of a turn, and wakes it at `nextDeadline`.
  *
  * A node may have been here before, under the same name. So it begins unsettled, and issues its first own id once peers have shown which ids are free
- * (`SequenceRecovery`). In simple mode it has no ids: texts go to every neighbour, and nothing else does.
+ * (`SequenceRecovery`). In simple mode it has no ids: texts go to every neighbor, and nothing else does.
  *
  * Must hold: everything leaves through `NodeParts.send`, so that no stranger gets more than it may, and nothing that a crash could take back.
  *
@@ -109,20 +109,20 @@ export class Node {
     return this.sequenceRecovery?.isSettled ?? true;
   }
 
-  /** Whether own ids that are issued now are free for certain: all neighbours have said which they know, or had the time for it. */
+  /** Whether own ids that are issued now are free for certain: all neighbors have said which they know, or had the time for it. */
   get areIdsFinal(): boolean {
     return (
-      this.isSettled && (this.sequenceRecovery?.isFinal !== false || this.copies.holdersOf(0) >= this.neighbours.length)
+      this.isSettled && (this.sequenceRecovery?.isFinal !== false || this.copies.holdersOf(0) >= this.neighbors.length)
     );
   }
 
-  /** Which neighbours hold own rumors; noted from the first call on. */
+  /** Which neighbors hold own rumors; noted from the first call on. */
   get copies(): Copies {
     this.knownCopies ??= new Copies(this.parts, this);
     return this.knownCopies;
   }
 
-  /** Changes whenever more or fewer neighbours are known to hold own rumors. */
+  /** Changes whenever more or fewer neighbors are known to hold own rumors. */
   get copiesVersion(): number {
     return this.knownCopies?.version ?? 0;
   }
@@ -222,7 +222,7 @@ export class Node {
     return this.signer && { key: this.signer.options.signatures.key, forkedOrigins: this.signer.chains.forked };
   }
 
-  /** Which neighbour packets for a node go to. */
+  /** Which neighbor packets for a node go to. */
   get routes(): RoutingTable {
     return this.receiver.routes;
   }
@@ -247,7 +247,7 @@ export class Node {
     return this.parts.peers.can(peer, ability);
   }
 
-  /** Whether nothing shows yet that a learnt peer is at its address. */
+  /** Whether nothing shows yet that a learned peer is at its address. */
   isStranger(peer: Peer): boolean {
     return this.parts.peers.isStranger(peer);
   }
@@ -284,8 +284,8 @@ export class Node {
     return this.parts.peers.remove(peer);
   }
 
-  /** The neighbours, configured ones first; not to be changed by the caller. */
-  get neighbours(): PeerList {
+  /** The neighbors, configured ones first; not to be changed by the caller. */
+  get neighbors(): PeerList {
     return this.parts.peers.all;
   }
 
@@ -375,7 +375,7 @@ export class Node {
     const { peers } = this.parts;
     const unanswered = peers.unansweredBefore(status, from);
     if (unanswered !== undefined) this.rule.onStatus(unanswered, from); // while it has no place in trees: nothing is on its way to it yet
-    peers.recognise(status, from);
+    peers.recognize(status, from);
     this.checkAddress(status, from);
     this.compare(status, from);
   }
@@ -401,7 +401,7 @@ export class Node {
 
   /**
    * Answers a question for this node's address, and for what it holds of the origins that are listed with it. Asks a stranger that reads it for its own
-   * address: one that has just been sent a rumor shows it by the acknowledgement too.
+   * address: one that has just been sent a rumor shows it by the acknowledgment too.
    */
   private checkAddress(status: Status, from: Peer): void {
     const { peers, outbox, vector } = this.parts;

@@ -28,7 +28,7 @@ export class Endpoint implements Outbox {
     this.node = new Node({ ...options, outbox: this });
   }
 
-  /** Reads a datagram. What is not understood is counted and changes nothing. `bytes` must not change afterwards: a rumor is passed on in them. */
+  /** Reads a datagram. What is not understood is counted and changes nothing. `bytes` must not change afterward: a rumor is passed on in them. */
   onDatagram(bytes: Uint8Array, from: Peer, now: number): void {
     if (this.options.isSelf(from)) return this.drop('own-address', from, bytes.length);
     const packet = decode(bytes, this.node.peerDialect(from));

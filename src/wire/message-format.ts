@@ -232,7 +232,7 @@ export const DATA_REPLY = new MessageFormat<DataReply>(dataReply('', '', 0, NOTH
   data: block(5),
   more: each({
     ...message(16, DATA_BLOCK),
-    /** Measured first: to move 8 KiB up for their length afterwards costs more. */
+    /** Measured first: to move 8 KiB up for their length afterward costs more. */
     write(target, at, tag, value) {
       const size = bytesFieldSize(value.hashValue.length) + bytesFieldSize(value.data.length);
       return DATA_BLOCK.write(value, target, writeVarint(target, writeVarint(target, at, tag), size));

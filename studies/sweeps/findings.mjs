@@ -31,7 +31,7 @@ function fanOut(select) {
   const [times, costs] = [TIME, COST].map((column) => ratios(one, four, column));
   return {
     text:
-      `**The fan-out buys time.** A node that sends a new text to 4 neighbours at once, not to 1, has it everywhere in ${percents(times)} of the time, ` +
+      `**The fan-out buys time.** A node that sends a new text to 4 neighbors at once, not to 1, has it everywhere in ${percents(times)} of the time, ` +
       `for ${percents(costs.map((ratio) => ratio - 1))} more datagrams.`,
     holds: Math.max(...times) < 0.8 && Math.min(...costs) > 1,
   };

@@ -1,6 +1,6 @@
 import { copiesOf, lateness, playTexts, quantile, seededLinks, type TextSpread } from '../../test/support/spread.js';
 
-/** One large network in which rumors spread along trees; each node has five neighbours, links take 50 ms. */
+/** One large network in which rumors spread along trees; each node has five neighbors, links take 50 ms. */
 interface LargeNetwork {
   readonly nodes: number;
   /** Nodes that publish once; a tenth of them then publishes five times more. */

@@ -108,7 +108,7 @@ test('the longest timeout there is waits', async () => {
   expect((await call).origins).toEqual([{ origin: 'bob', lastId: 1 }]);
 });
 
-test('a cancelled call waits no longer', async () => {
+test('a canceled call waits no longer', async () => {
   const { client, control } = await startTestServer();
   const caller = new AbortController();
   const call = client.awaitRumors({ origins: [{ origin: 'bob', lastId: 1 }] }, { signal: caller.signal });

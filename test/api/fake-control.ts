@@ -156,7 +156,7 @@ export class FakeControl implements NodeControl {
       routes: idle.routes,
       issueRoute: () => {},
       services: idle.services,
-      neighbours: idle.neighbours,
+      neighbors: idle.neighbors,
     };
   }
 

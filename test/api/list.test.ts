@@ -70,14 +70,14 @@ test('with wait, a page after the last message comes once there is one, or empty
   control.accept('bob', 'of another one');
   control.accept('ann', 'awaited');
   expect(await page).toMatchObject({ messages: [{ text: 'awaited' }] });
-  const backwards = client.listMessages({ newestFirst: true, wait: { seconds: 1n, nanos: 0 } });
-  expect(await callError(backwards)).toMatchObject({
+  const backward = client.listMessages({ newestFirst: true, wait: { seconds: 1n, nanos: 0 } });
+  expect(await callError(backward)).toMatchObject({
     reason: 'INVALID_REQUEST',
     message: expect.stringMatching(/leave newest_first out/),
   });
 });
 
-test('newest_first reads the log backwards, without a gap and without a repeat', async () => {
+test('newest_first reads the log backward, without a gap and without a repeat', async () => {
   const { client } = await startTestServer(filled(25));
   const pages = await allPages(client, { pageSize: 10, newestFirst: true });
   expect(pages.map((page) => page.length)).toEqual([10, 10, 5]);

@@ -101,7 +101,7 @@ test('a repeat with the same request id returns the first answer and publishes n
   expect(await client.sendMessage({ text: 'once', requestId: 'r2' })).toMatchObject({ id: 2 });
 });
 
-test('a repeat while the first is on its way gets the same answer, also if the first is cancelled', async () => {
+test('a repeat while the first is on its way gets the same answer, also if the first is canceled', async () => {
   const { client, control } = await startTestServer(new FakeControl({ settled: false }));
   const caller = new AbortController();
   const first = client.sendMessage({ text: 'once', requestId: 'r' }, { signal: caller.signal });

@@ -199,7 +199,7 @@ function toCommand({
     const { unit } = definitions[name] as KindFields[string];
     return [
       name === 'from' ? 'node' : name,
-      name === 'neighbours' ? value : (MESSAGES[unit]?.(value as never) ?? value),
+      name === 'neighbors' ? value : (MESSAGES[unit]?.(value as never) ?? value),
     ] as const;
   });
   return { $case: kind, value: values.length === 1 ? values[0]?.[1] : Object.fromEntries(values) };

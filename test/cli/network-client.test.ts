@@ -241,7 +241,7 @@ describe('the verbs of a server of networks', () => {
     ['a fault that does not exist', ['fault', 'lss', '5%'], /a fault has no "lss"; did you mean loss\?/],
     ['a share above 1', ['fault', 'loss', '1.5'], /loss: 1\.5 must be a share, as 0\.2 or 20%/],
     [
-      'a delay that goes backwards',
+      'a delay that goes backward',
       ['fault', 'delay', '80-20'],
       /delay: "80-20" must be a duration or an ascending range with a unit/,
     ],

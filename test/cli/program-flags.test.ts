@@ -149,7 +149,7 @@ describe('peerster conform', () => {
     expect(parseProfile(text)).toEqual(profile);
   });
 
-  test.each(['0', 'fast', 'ack=', 'acknowledgement=1', 'ack=1;anti-entropy=2', '9999'])(
+  test.each(['0', 'fast', 'ack=', 'acknowledgment=1', 'ack=1;anti-entropy=2', '9999'])(
     '--profile %j is refused',
     (text) => {
       expect(() => parseProfile(text)).toThrow('is no profile');

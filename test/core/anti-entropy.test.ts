@@ -57,7 +57,7 @@ test('without peers nothing is sent, and the first peer that comes is told in it
 describe('an early Status', () => {
   const [a, b, c, d] = peers(4) as [Peer, Peer, Peer, Peer];
 
-  /** A node with four neighbours, all heard; its coins show tails. Nothing but early Statuses goes to anybody by itself. */
+  /** A node with four neighbors, all heard; its coins show tails. Nothing but early Statuses goes to anybody by itself. */
   function node(settings = {}): NodeHarness {
     const harness = new NodeHarness({
       peers: [a, b, c, d],
@@ -81,7 +81,7 @@ describe('an early Status', () => {
       .map(({ to }) => to);
 
   describe('when the mongering of a rumor has ended', () => {
-    test('the neighbours that may lack it get a Status soon, each once', () => {
+    test('the neighbors that may lack it get a Status soon, each once', () => {
       const harness = node();
       const to = endMongering(harness);
       const others = [b, c, d].filter((peer) => peer !== to);
@@ -89,7 +89,7 @@ describe('an early Status', () => {
       expect(told(harness, 10_000)).toEqual([]);
     });
 
-    test('a neighbour that shows its vector in the meantime gets none', () => {
+    test('a neighbor that shows its vector in the meantime gets none', () => {
       const harness = node();
       const to = endMongering(harness);
       const [one, other] = [b, c, d].filter((peer) => peer !== to) as [Peer, Peer];
@@ -97,7 +97,7 @@ describe('an early Status', () => {
       expect(told(harness, 1_000)).toEqual([other]);
     });
 
-    test('a neighbour that spoke of something else may lack it still', () => {
+    test('a neighbor that spoke of something else may lack it still', () => {
       const harness = node();
       const to = endMongering(harness);
       const others = [b, c, d].filter((peer) => peer !== to) as [Peer, Peer];

@@ -38,10 +38,10 @@ describe('the log', () => {
         const found: number[] = [];
         for (let at = log.seek(log.oldest, 'private'); at < log.end; at = log.seek(at + 1, 'private')) found.push(at);
         expect(found).toEqual(kinds.flatMap((isPrivate, at) => (isPrivate && at >= log.oldest ? [at] : [])));
-        const backwards: number[] = [];
+        const backward: number[] = [];
         for (let at = log.seekBack(log.end - 1, 'private'); at >= log.oldest; at = log.seekBack(at - 1, 'private'))
-          backwards.push(at);
-        expect(backwards).toEqual(found.toReversed());
+          backward.push(at);
+        expect(backward).toEqual(found.toReversed());
         expect(log.seek(log.oldest, 'rumor')).toBe(log.oldest);
       }),
     );

@@ -68,19 +68,19 @@ describe('a route rumor of a reference node', () => {
 });
 
 describe('a Status with a route that is not empty', () => {
-  const acknowledgement = status([], undefined, 0, 'Ann');
+  const acknowledgment = status([], undefined, 0, 'Ann');
 
   test('is no vector: it draws nothing and no one is in sync by it', () => {
     const node = new NodeHarness({ peers: [b] }).receive(b, rumor('Bob', 1, 'x'));
     node.skip();
-    expect(node.receive(a, acknowledgement).takeSent()).toEqual([]);
+    expect(node.receive(a, acknowledgment).takeSent()).toEqual([]);
     expect(node.takeEvents('in-sync')).toEqual([]);
   });
 
   test('acknowledges the route rumor of that origin that is in flight: one coin', () => {
     const node = new NodeHarness({ peers: [a, b], settings: { coin: 0 } }).receive(b, rumor('Ann', 1, ''));
     expect(rumorsOf(node)).toEqual(['Ann 1 to 1']);
-    expect(coinsOf(node.skip().receive(a, acknowledgement))).toEqual(['Ann 1']);
+    expect(coinsOf(node.skip().receive(a, acknowledgment))).toEqual(['Ann 1']);
     expect(node.wait(5_000).takeEvents('coin')).toEqual([]);
   });
 });

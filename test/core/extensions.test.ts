@@ -58,8 +58,8 @@ describe('a Status that speaks only of some origins', () => {
   });
 });
 
-describe('towards a peer that reads them', () => {
-  test('an acknowledgement has the whole vector, and so shows what else either of the two lacks', () => {
+describe('toward a peer that reads them', () => {
+  test('an acknowledgment has the whole vector, and so shows what else either of the two lacks', () => {
     const node = knowing()
       .receive(a, ours(undefined, 'Ann', 4, 'Bob', 2))
       .skip();
@@ -70,14 +70,14 @@ describe('towards a peer that reads them', () => {
     });
   });
 
-  test('under load an acknowledgement names only the origins concerned: each lacks what is on its way', () => {
+  test('under load an acknowledgment names only the origins concerned: each lacks what is on its way', () => {
     const node = knowing().receive(a, ours(undefined, 'Ann', 4, 'Bob', 2));
     node.receive(b, ...Array.from({ length: 100 }, (_, at) => rumor('Kim', at + 1, 'x'))).takeSent();
     const [answer] = node.receive(a, rumor('Zoe', 1, 'v')).takeStatuses();
     expect(answer).toMatchObject({ to: a, status: { scope: LISTED_ORIGINS, want: [want('Zoe', 2)] } });
   });
 
-  test('with a vector too large for that an acknowledgement names the origins that changed last', () => {
+  test('with a vector too large for that an acknowledgment names the origins that changed last', () => {
     const node = knowing().receive(a, ours(undefined, 'Ann', 4, 'Bob', 2));
     const origin = (at: number) => `an origin with a name of some length, number ${at}`;
     for (let at = 0; at < 300; at++) node.wait(10).receive(b, rumor(origin(at), 1, 'x'));
@@ -89,7 +89,7 @@ describe('towards a peer that reads them', () => {
     expect(named).not.toContain(origin(150));
   });
 
-  test('under load an acknowledgement waits a little for more, and one Status then answers all', () => {
+  test('under load an acknowledgment waits a little for more, and one Status then answers all', () => {
     const burst = Array.from({ length: 100 }, (_, at) => rumor('Bea', at + 1, 'x'));
     const node = knowing({ ackDelay: 2 }).receive(a, ours(undefined, 'Ann', 4, 'Bob', 2));
     const answersIn = (ms: number) => node.wait(ms).takeStatuses();

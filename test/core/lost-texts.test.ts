@@ -130,7 +130,7 @@ describe.each([{ extensions: 1 }, { extensions: 0 }])('a node with a damaged log
     expect(textsOf(node, 'Bob')).toEqual(LINES);
   });
 
-  test('asks also while rumors come, after which neighbours get its vector early', () => {
+  test('asks also while rumors come, after which neighbors get its vector early', () => {
     const peers = [ann, bob, cid, elsewhere];
     const storage = new SavedLog({ entries: texts(1, 2, 5, 6), losses: 'all' });
     const node = new NodeHarness({ peers, storage, settings: { coin: 0, antiEntropy: 1_000, ...settings } });

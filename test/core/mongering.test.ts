@@ -72,7 +72,7 @@ describe('the answer to a rumor', () => {
   });
 });
 
-describe('the acknowledgement', () => {
+describe('the acknowledgment', () => {
   /** A node whose own rumors 1 to `count` are in flight to its one peer. */
   function inFlight(count: number, coin = 1): NodeHarness {
     const node = new NodeHarness({ peers: [a], settings: { coin } });

@@ -26,7 +26,7 @@ test('the source of every valid packet joins the list, behind the configured pee
   expect(node.takeEvents('peer-learnt').map((event) => event.peer)).toEqual([a, b]);
 });
 
-test('a learnt peer is a peer: rumors go to it', () => {
+test('a learned peer is a peer: rumors go to it', () => {
   expect(rumorsOf(new NodeHarness().receive(a, vector()).publish('x'))).toEqual(['Me 1 to 1']);
 });
 
@@ -36,7 +36,7 @@ test('a peer named twice is one peer, and our own address is none', () => {
   expect(addresses(node)).toEqual(['1 configured']);
 });
 
-test('a learnt peer that is added is a configured one from then on', () => {
+test('a learned peer that is added is a configured one from then on', () => {
   const node = new NodeHarness({ peers: [c] }).receive(a, vector()).receive(b, vector());
   node.node.addPeer(b);
   expect(addresses(node)).toEqual(['3 configured', '2 configured', '1']);
@@ -51,28 +51,28 @@ test('a removed peer is sent nothing more, until it is heard from again', () => 
   expect(addresses(node.receive(a, vector()))).toEqual(['1']);
 });
 
-test('a full list drops the learnt peer that was silent longest; configured ones stay', () => {
+test('a full list drops the learned peer that was silent longest; configured ones stay', () => {
   const node = new NodeHarness({ peers: [c] });
-  for (let i = 0; i < BOUNDS.learntPeers; i++) node.receive(peer(10_000 + i), vector()).wait(1);
+  for (let i = 0; i < BOUNDS.learnedPeers; i++) node.receive(peer(10_000 + i), vector()).wait(1);
   node.receive(peer(10_000), vector()).wait(1).receive(a, vector());
   const list = addresses(node);
-  expect(list).toHaveLength(BOUNDS.learntPeers + 1);
+  expect(list).toHaveLength(BOUNDS.learnedPeers + 1);
   expect(list[0]).toBe('3 configured');
   expect(list).toContain('10000');
   expect(list).not.toContain('10001');
   expect(list).toContain('1');
 });
 
-test('the next ones to be dropped are those that are still there, learnt and silent', () => {
+test('the next ones to be dropped are those that are still there, learned and silent', () => {
   const node = new NodeHarness({ peers: [c] });
-  for (let i = 0; i < BOUNDS.learntPeers; i++) node.receive(peer(10_000 + i), vector()).wait(1);
+  for (let i = 0; i < BOUNDS.learnedPeers; i++) node.receive(peer(10_000 + i), vector()).wait(1);
   node.receive(a, vector()).wait(1).receive(peer(10_001), vector()).wait(1);
   node.node.addPeer(peer(10_002));
   node.node.removePeer(peer(10_003));
   node.takeEvents('peer-removed');
-  for (let i = 0; i < 2 * BOUNDS.learntPeers; i++) node.receive(peer(20_000 + i), vector()).wait(1);
+  for (let i = 0; i < 2 * BOUNDS.learnedPeers; i++) node.receive(peer(20_000 + i), vector()).wait(1);
   const dropped = node.takeEvents('peer-removed').map((event) => event.peer.port);
-  const silent = Array.from({ length: BOUNDS.learntPeers - 4 }, (_, i) => 10_004 + i);
+  const silent = Array.from({ length: BOUNDS.learnedPeers - 4 }, (_, i) => 10_004 + i);
   expect(dropped.slice(0, silent.length + 3)).toEqual([...silent, 1, 10_001, 20_000]);
   expect(addresses(node).slice(0, 2)).toEqual(['3 configured', '10002 configured']);
 });
@@ -87,14 +87,14 @@ test('a long list knows its peers before and after changes', () => {
   expect(addresses(node)).toEqual([...configured.map((port) => `${port} configured`), '160']);
 });
 
-test('a learnt peer that has been silent for many periods is chosen ever more rarely, and a configured one as before', () => {
+test('a learned peer that has been silent for many periods is chosen ever more rarely, and a configured one as before', () => {
   const settings = { antiEntropy: 1_000, antiEntropyJitter: 0, silentPeriods: 10 };
   const node = new NodeHarness({ peers: [b, c], settings }).receive(a, vector()).skip();
-  const toLearnt = (ms: number) => {
+  const toLearned = (ms: number) => {
     const told = node.wait(ms).takeStatuses();
     return told.filter(({ to }) => to === a).length;
   };
-  const [early, late] = [toLearnt(10_000), (node.wait(990_000), node.takeSent(), toLearnt(300_000))];
+  const [early, late] = [toLearned(10_000), (node.wait(990_000), node.takeSent(), toLearned(300_000))];
   expect(early).toBeGreaterThan(0);
   expect(late / 300).toBeLessThan(0.03);
 });
@@ -175,7 +175,7 @@ describe('strangers', () => {
 
     test('gets nothing once it had to make room for others, though a rumor of its is still waiting for an earlier one', () => {
       const node = guarded().receive(stranger, rumor('Zoe', 2, 'too early'));
-      for (let other = 0; other < BOUNDS.learntPeers; other++) node.receive(peer(10 + other), vector());
+      for (let other = 0; other < BOUNDS.learnedPeers; other++) node.receive(peer(10 + other), vector());
       node.skip();
       expect(sentTo(node.receive(friend, rumor('Zoe', 1, 'x')).wait(1))).toEqual([]);
       expect(node.node.nextId('Zoe')).toBe(3);
@@ -296,7 +296,7 @@ describe('strangers', () => {
   });
 });
 
-test('copies are held by neighbours: neither by an address that has acknowledged nothing nor by a peer that was removed', () => {
+test('copies are held by neighbors: neither by an address that has acknowledged nothing nor by a peer that was removed', () => {
   const node = new NodeHarness({ peers: [a], settings: { strangerFactor: 3 } }).publish('x');
   const { copies } = node.node;
   node.receive(b, vector('Me', 2));

@@ -15,7 +15,7 @@ const routes = (harness: NodeHarness) =>
   harness.node.routes.list().map(({ destination, nextHop, id }) => [destination, nextHop, id]);
 
 describe('the routing table', () => {
-  test('names the neighbour that delivered the newest rumor of an origin, with or without a text', () => {
+  test('names the neighbor that delivered the newest rumor of an origin, with or without a text', () => {
     const node = new NodeHarness().receive(a, rumor('Ann', 1, 'x'));
     expect(routes(node)).toEqual([['Ann', a, 1]]);
     expect(routes(node.receive(b, rumor('Ann', 2, '')))).toEqual([['Ann', b, 2]]);
@@ -85,7 +85,7 @@ describe('the way back to a node that has published nothing', () => {
     expect(node.takePackets('private').map(({ to }) => to)).toEqual([a]);
   });
 
-  test('is not diverted by a packet that comes by another neighbour while it is in use', () => {
+  test('is not diverted by a packet that comes by another neighbor while it is in use', () => {
     const node = new NodeHarness().receive(a, request).wait(9_000).receive(a, request).wait(9_000);
     expect(routes(node.receive(b, request))).toEqual([['Ann', a, 0]]);
     expect(routes(node.wait(1_001).receive(b, request))).toEqual([['Ann', b, 0]]);
@@ -96,7 +96,7 @@ describe('the way back to a node that has published nothing', () => {
     expect(routes(node.wait(60_000).receive(c, request))).toEqual([['Ann', b, 1]]);
   });
 
-  test('does not lead through a peer that was removed, and another neighbour may show it at once', () => {
+  test('does not lead through a peer that was removed, and another neighbor may show it at once', () => {
     const node = new NodeHarness().receive(a, request);
     node.node.removePeer(a);
     expect(routes(node)).toEqual([]);
@@ -132,7 +132,7 @@ describe("a reference node's route rumor", () => {
     expect(routes(node.receive(a, rumor('Ref', 2, '')))).toEqual([['Ref', a, 2]]);
   });
 
-  test('keeps the route when it comes again by another neighbour, or after a newer one', () => {
+  test('keeps the route when it comes again by another neighbor, or after a newer one', () => {
     const node = heard()
       .receive(b, { ...vector(), route: '' })
       .receive(a, rumor('Ref', 1, ''));

@@ -77,7 +77,7 @@ describe('rumors of others', () => {
     expect(node.receive(b, rumor('Ann', 1, 'first')).takeEvents('collision')).toEqual([]);
   });
 
-  test('id 0, an id that no Status could count and a name that is none are dropped, and the sender is no neighbour for it', () => {
+  test('id 0, an id that no Status could count and a name that is none are dropped, and the sender is no neighbor for it', () => {
     const none = [
       rumor('Ann', 0, 'x'),
       rumor('Ann', 2 ** 32 - 1, 'x'),
@@ -197,21 +197,21 @@ describe('new origins', () => {
     return node.node.vector().length - before;
   }
 
-  test('of one peer that nobody named fill half of the learnt peers’ room at the most, and leave the named ones theirs', () => {
+  test('of one peer that nobody named fill half of the learned peers’ room at the most, and leave the named ones theirs', () => {
     const node = new NodeHarness({ peers: [a] });
-    const half = BOUNDS.originsOfLearntPeers / 2;
-    expect(taken(node, b, 'b', BOUNDS.originsOfLearntPeers)).toBe(half);
-    expect(taken(node, c, 'c', BOUNDS.originsOfLearntPeers)).toBeLessThan(half);
-    expect(taken(node, a, 'a', BOUNDS.originsOfLearntPeers)).toBe(BOUNDS.originsOfLearntPeers);
+    const half = BOUNDS.originsOfLearnedPeers / 2;
+    expect(taken(node, b, 'b', BOUNDS.originsOfLearnedPeers)).toBe(half);
+    expect(taken(node, c, 'c', BOUNDS.originsOfLearnedPeers)).toBeLessThan(half);
+    expect(taken(node, a, 'a', BOUNDS.originsOfLearnedPeers)).toBe(BOUNDS.originsOfLearnedPeers);
   });
 
   test('may come from anybody where the user has named nobody', () => {
-    expect(taken(new NodeHarness(), b, 'b', BOUNDS.originsOfLearntPeers)).toBe(BOUNDS.originsOfLearntPeers);
+    expect(taken(new NodeHarness(), b, 'b', BOUNDS.originsOfLearnedPeers)).toBe(BOUNDS.originsOfLearnedPeers);
   });
 
   test('without room are not asked for, and called held to a peer that reads differences', () => {
     const node = new NodeHarness({ peers: [a], settings: { extensions: 1, ackDelay: 0 } });
-    taken(node, b, 'b', BOUNDS.originsOfLearntPeers);
+    taken(node, b, 'b', BOUNDS.originsOfLearnedPeers);
     node.receive(b, bundles).takeSent();
     node.receive(b, rumor('refused', 1, 'x'));
     expect(node.takeStatuses().map((one) => one.status.want)).toEqual([[{ identifier: 'refused', nextId: 2 }]]);
@@ -225,7 +225,7 @@ describe('new origins', () => {
 
   test('without room are acknowledged to others once in a while, or they would be sent for ever', () => {
     const node = new NodeHarness({ peers: [a] });
-    taken(node, b, 'b', BOUNDS.originsOfLearntPeers);
+    taken(node, b, 'b', BOUNDS.originsOfLearnedPeers);
     node.node.endTurn();
     node.wait(2_000).takeSent();
     for (let time = 0; time < 100; time++) node.receive(b, rumor('refused', 1, 'x')).wait(10);

@@ -83,7 +83,7 @@ test('an own route rumor uses up its id after a restart, too', () => {
   expect(open(next).publish('text').node.nextId('Me')).toBe(3);
 });
 
-test('it knows its routes and its learnt peers, and trusts them', () => {
+test('it knows its routes and its learned peers, and trusts them', () => {
   const origins = [{ name: 'Bob', nextId: 4, nextHop: b }];
   const { node } = new NodeHarness({
     storage: new SavedLog({ entries: [rumorEntry('Ann', 1, 'x', a)], origins, peers: [a, b] }),

@@ -48,9 +48,9 @@ describe('the shares of a budget', () => {
 
   test('are one less than it together, differ by one at the most, and are none below', () => {
     fc.assert(
-      fc.property(budget, fc.integer({ min: 1, max: 40 }), fc.nat(), (whole, neighbours, seed) => {
-        const all = splitBudget(whole, neighbours, new Random(seed));
-        expect(all).toHaveLength(neighbours);
+      fc.property(budget, fc.integer({ min: 1, max: 40 }), fc.nat(), (whole, neighbors, seed) => {
+        const all = splitBudget(whole, neighbors, new Random(seed));
+        expect(all).toHaveLength(neighbors);
         expect(all.reduce((sum, share) => sum + BigInt(share), 0n)).toBe(BigInt(Math.max(0, whole - 1)));
         expect(Math.max(...all) - Math.min(...all)).toBeLessThanOrEqual(1);
         expect(Math.min(...all)).toBeGreaterThanOrEqual(0);
@@ -58,7 +58,7 @@ describe('the shares of a budget', () => {
     );
   });
 
-  test('go to nobody where there is no neighbour', () => {
+  test('go to nobody where there is no neighbor', () => {
     expect(splitBudget(10, 0, new Random(1))).toEqual([]);
   });
 

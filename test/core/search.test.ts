@@ -59,7 +59,7 @@ describe('a search without a budget', () => {
 });
 
 describe('a search with a budget', () => {
-  test('asks in one round, with its rest split evenly over the neighbours', () => {
+  test('asks in one round, with its rest split evenly over the neighbors', () => {
     const node = new NodeHarness({ peers: [a, b, c] });
     search(node, ['f'], 10);
     expect(
@@ -197,12 +197,12 @@ describe('a reply', () => {
   );
 });
 
-describe('a search that is cancelled', () => {
-  test('asks no more, tells of nothing, and cannot be cancelled again', () => {
+describe('a search that is canceled', () => {
+  test('asks no more, tells of nothing, and cannot be canceled again', () => {
     const { node, one } = searching();
     const cancel = () => node.run(({ services }) => services.searches.cancel(one.id));
     expect([cancel(), cancel()]).toEqual([true, false]);
-    expect(one.verdict).toBe('cancelled');
+    expect(one.verdict).toBe('canceled');
     node.takeSent();
     expect(budgets(node.wait(60_000))).toEqual([]);
     expect(lines(node.receive(a, reply('Ann', 'f1', X, [1], 1), reply('Bob', 'f1', X, [1], 1)))).toEqual([]);
@@ -243,7 +243,7 @@ describe("others' search requests", () => {
   const request = (origin: string, budget: number, ...keywords: readonly string[]) =>
     searchRequest(origin, budget, keywords);
 
-  test('go on to all neighbours but the sender, with the rest of their budget', () => {
+  test('go on to all neighbors but the sender, with the rest of their budget', () => {
     const node = new NodeHarness({ peers: [a, b, c] }).receive(a, request('Ann', 5, 'f', 'g'));
     expect(asked(node).map(({ packet: { origin, budget, keywords }, to }) => [to, origin, budget, keywords])).toEqual([
       [b, 'Ann', 2, ['f', 'g']],
@@ -303,7 +303,7 @@ describe("others' search requests", () => {
     expect(dropsOf(new NodeHarness({ peers: [a, b] }).receive(a, request('', 5, 'f')))).toEqual(['bad-name']);
   });
 
-  test('in any number from one neighbour are taken at the rate for that, and those of others besides', () => {
+  test('in any number from one neighbor are taken at the rate for that, and those of others besides', () => {
     const node = new NodeHarness({ peers: [a, b, c], settings: { searchRate: 10 } });
     for (let count = 0; count < 20; count++) node.receive(a, request(`Ann${count}`, 3, 'f'));
     expect(budgets(node)).toHaveLength(20);

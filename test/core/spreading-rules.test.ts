@@ -71,7 +71,7 @@ const TEXT = rumor('n0', 1, 'hello');
 /** A rule that spreads nothing. */
 const idle: CreateRule = () => ({});
 
-/** Every new rumor goes to every other neighbour, once. */
+/** Every new rumor goes to every other neighbor, once. */
 const flood: CreateRule = (node) => ({
   onRumor(each, from) {
     for (const peer of node.peers) if (peer !== from) node.send(each, peer);
@@ -146,7 +146,7 @@ describe('a rule of the user', () => {
     expect(textsOf(ring)).toEqual(ring.nodes.map(() => ['hi', 'there']));
   });
 
-  test('is alone without anti-entropy: what it does not send comes nowhere, though acknowledgements show what is missing', () => {
+  test('is alone without anti-entropy: what it does not send comes nowhere, though acknowledgments show what is missing', () => {
     const second: CreateRule = (node) => ({
       onRumor: (each) => {
         if (each.id > 1) for (const peer of node.peers) node.send(each, peer);
@@ -283,7 +283,7 @@ describe('a rule of the user', () => {
 });
 
 describe('a flood', () => {
-  test('tells every neighbour but the sender, once', () => {
+  test('tells every neighbor but the sender, once', () => {
     const ring = openRing(Array.from({ length: 6 }, () => flood));
     ring.nodes[0]?.publish('hi');
     ring.network.run(5_000);

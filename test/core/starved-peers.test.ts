@@ -1,4 +1,4 @@
-// What a peer refuses, or what somebody claims to lack, must not keep others from their texts: a node and its neighbours, all real ones, a ms apart.
+// What a peer refuses, or what somebody claims to lack, must not keep others from their texts: a node and its neighbors, all real ones, a ms apart.
 import { describe, expect, test } from 'vitest';
 import { type Packet, type Rumor, rumor } from '../../src/core/protocol/packet.js';
 import { encodedSize } from '../../src/wire/codec.js';
@@ -68,7 +68,7 @@ class Star {
   }
 }
 
-describe('a neighbour on the plain wire gets new texts', () => {
+describe('a neighbor on the plain wire gets new texts', () => {
   test.each([1, 2, 3, 4])('though others are too large for the way there, seed %i', (seed) => {
     const star = new Star(1, {
       settings: { extensions: 0 },
@@ -116,7 +116,7 @@ describe('a neighbour on the plain wire gets new texts', () => {
 });
 
 test.each([1_000, 1_500, 3_000])(
-  'a neighbour that was away for %i ms has refused nothing, and gets its texts at once',
+  'a neighbor that was away for %i ms has refused nothing, and gets its texts at once',
   (outage) => {
     const star = new Star(1).run(3_000);
     for (let time = 0; time < 20; time++) star.hub.publish('before');
@@ -129,7 +129,7 @@ test.each([1_000, 1_500, 3_000])(
   },
 );
 
-test('a text that replaces a route rumor reaches all neighbours, also where they are many and have just got other texts', () => {
+test('a text that replaces a route rumor reaches all neighbors, also where they are many and have just got other texts', () => {
   const star = new Star(70).run(3_000);
   star.hub.receive(SOURCE, rumor('Ref', 1, ''), ...[1, 2, 3, 4, 5, 6].map((id) => rumor('Bob', id, 'x')));
   star.run(3_000);

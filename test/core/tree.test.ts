@@ -17,14 +17,14 @@ import { NodeHarness, peer, peers, rumorsOf } from './node-harness.js';
 const [a, b, c] = [peer(1), peer(2), peer(3)];
 const KNOWS_TREES = status([], ALL_ORIGINS, Ability.bundles | Ability.trees);
 
-/** A node whose neighbours know trees. */
-function inTree(...neighbours: readonly Peer[]): NodeHarness {
-  const node = new NodeHarness({ rule: SPREADING_RULES.tree, peers: neighbours, settings: { extensions: 1 } });
-  for (const neighbour of neighbours) node.receive(neighbour, KNOWS_TREES);
+/** A node whose neighbors know trees. */
+function inTree(...neighbors: readonly Peer[]): NodeHarness {
+  const node = new NodeHarness({ rule: SPREADING_RULES.tree, peers: neighbors, settings: { extensions: 1 } });
+  for (const neighbor of neighbors) node.receive(neighbor, KNOWS_TREES);
   return node.skip();
 }
 
-/** What a neighbour says of one origin. */
+/** What a neighbor says of one origin. */
 function says(origin: string, nextId: number, isWanted = false, age = 0, hops = 0) {
   return treeStatus([{ origin, nextId, age, isWanted, hops }]);
 }
@@ -38,7 +38,7 @@ function told(node: NodeHarness): readonly string[] {
     .flatMap(({ packet, to }) => (packet.kind === 'tree' ? packet.entries.map((entry) => format(entry, to)) : []));
 }
 
-/** The neighbours that were sent a rumor, or an entry. */
+/** The neighbors that were sent a rumor, or an entry. */
 function reachedBy(node: NodeHarness): ReadonlySet<Peer> {
   return new Set(
     node.takeSent().flatMap(({ packet, to }) => (packet.kind === 'rumor' || packet.kind === 'tree' ? [to] : [])),
@@ -53,7 +53,7 @@ function unreadable(node: NodeHarness): readonly Packet[] {
 }
 
 describe('a rumor in a tree', () => {
-  test('of our own goes to every neighbour at once, and later only to those that want it from here', () => {
+  test('of our own goes to every neighbor at once, and later only to those that want it from here', () => {
     const node = inTree(a, b, c);
     expect(rumorsOf(node.publish('x'))).toEqual(['Me 1 to 1', 'Me 1 to 2', 'Me 1 to 3']);
     node
@@ -70,7 +70,7 @@ describe('a rumor in a tree', () => {
 
   // The parent and 14 others have their states in bits.
   test.each([1, 14, 15, 20])(
-    'is shown once to the last of %i neighbours, unless that one has shown to hold as much',
+    'is shown once to the last of %i neighbors, unless that one has shown to hold as much',
     (count) => {
       const [parent, last] = [peer(99), peer(count)];
       const node = inTree(parent, ...Array.from({ length: count }, (_, at) => peer(at + 1)));
@@ -111,53 +111,53 @@ describe('a rumor in a tree', () => {
     expect(meet('Bob', 6)).toEqual([]);
   });
 
-  test('is announced to every neighbour that may have no other one, however many they are', () => {
-    const neighbours = peers(100);
-    expect(reachedBy(inTree(...neighbours).receive(a, rumor('Ann', 1, 'x')))).toEqual(new Set(neighbours.slice(1)));
+  test('is announced to every neighbor that may have no other one, however many they are', () => {
+    const neighbors = peers(100);
+    expect(reachedBy(inTree(...neighbors).receive(a, rumor('Ann', 1, 'x')))).toEqual(new Set(neighbors.slice(1)));
   });
 
-  test('is announced also to neighbours that get others from nodes behind them, for only this node links them with the rest', () => {
-    const neighbours = peers(40);
-    const node = inTree(...neighbours);
-    for (const each of neighbours)
+  test('is announced also to neighbors that get others from nodes behind them, for only this node links them with the rest', () => {
+    const neighbors = peers(40);
+    const node = inTree(...neighbors);
+    for (const each of neighbors)
       node.receive(each, rumor(`behind ${each.port}`, 1, 'x'), says(`behind ${each.port}`, 2, false, 0, 2));
     node.wait(1_000).skip();
-    expect(reachedBy(node.receive(a, rumor('Ann', 1, 'x')))).toEqual(new Set(neighbours.slice(1)));
+    expect(reachedBy(node.receive(a, rumor('Ann', 1, 'x')))).toEqual(new Set(neighbors.slice(1)));
   });
 
-  test('is asked for where a neighbour tells of it whose abilities are not known yet', () => {
+  test('is asked for where a neighbor tells of it whose abilities are not known yet', () => {
     const node = new NodeHarness({ rule: SPREADING_RULES.tree, peers: [a], settings: { extensions: 1 } }).skip();
     expect(told(node.receive(a, says('Ann', 2)).wait(1))).toEqual(['Ann 1 wanted of 1']);
   });
 
-  test('is wanted of the neighbour that brought it together with its first entries', () => {
+  test('is wanted of the neighbor that brought it together with its first entries', () => {
     const node = new NodeHarness({ rule: SPREADING_RULES.tree, peers: [a], settings: { extensions: 1 } }).skip();
     expect(told(node.receive(a, rumor('Ann', 1, 'x'), says('Ann', 2, false, 0, 1), KNOWS_TREES).wait(1_000))).toEqual([
       'Ann 2 wanted of 1',
     ]);
   });
 
-  test('is wanted of the neighbour that brought it first, and not of the next one', () => {
+  test('is wanted of the neighbor that brought it first, and not of the next one', () => {
     const node = inTree(a, b)
       .receive(a, rumor('Ann', 1, 'x'))
       .receive(b, rumor('Ann', 1, 'x'));
     expect(told(node.wait(1_000))).toEqual(expect.arrayContaining(['Ann 2 wanted of 1', 'Ann 2 told to 2']));
   });
 
-  test('is wanted of the quicker neighbour whichever of a hundred it is', () => {
-    const neighbours = peers(100);
-    const node = inTree(...neighbours)
+  test('is wanted of the quicker neighbor whichever of a hundred it is', () => {
+    const neighbors = peers(100);
+    const node = inTree(...neighbors)
       .wait(1_000)
       .receive(a, rumor('Ann', 1, 'x'))
       .wait(100)
       .skip();
-    for (const { port } of neighbours.slice(1))
-      node.receive(neighbours[port - 1] as Peer, says('Ann', 2, false, port === 100 ? 400 : 0));
+    for (const { port } of neighbors.slice(1))
+      node.receive(neighbors[port - 1] as Peer, says('Ann', 2, false, port === 100 ? 400 : 0));
     expect(told(node.wait(1_000))).toContain('Ann 2 wanted of 100');
   });
 
   test.each([2, 50])(
-    'is wanted of another neighbour as soon as that one would have brought it earlier: the last of %i',
+    'is wanted of another neighbor as soon as that one would have brought it earlier: the last of %i',
     (count) => {
       const node = inTree(...peers(count))
         .wait(1_000)
@@ -170,7 +170,7 @@ describe('a rumor in a tree', () => {
     },
   );
 
-  test('is wanted of a neighbour that knows trees, though another brought it first', () => {
+  test('is wanted of a neighbor that knows trees, though another brought it first', () => {
     const node = inTree(a)
       .receive(b, status([]), rumor('Ann', 1, 'x'))
       .receive(a, rumor('Ann', 1, 'x'));
@@ -197,7 +197,7 @@ describe('a rumor in a tree', () => {
     expect(told(node)).toContain('Ann 151 wanted of 1');
   });
 
-  test('that one neighbour brings now and the other then is wanted of both, but under load of one: there it only waits for its turn', () => {
+  test('that one neighbor brings now and the other then is wanted of both, but under load of one: there it only waits for its turn', () => {
     const bring = (every: number) => {
       const node = inTree(a, b);
       for (let id = 1; id <= 100; id++) node.receive(id % 2 === 0 ? a : b, rumor('Ann', id, 'x')).wait(every);
@@ -240,7 +240,7 @@ describe('a rumor in a tree', () => {
     expect(rumorsOf(node.receive(b, says('Me', 2, true)))).toEqual(['Me 2 to 2']);
   });
 
-  test('of our own goes to neighbours that have never been heard, too: they may not know this node, and then never ask', () => {
+  test('of our own goes to neighbors that have never been heard, too: they may not know this node, and then never ask', () => {
     const unmet = peers(12);
     const node = new NodeHarness({ rule: SPREADING_RULES.tree, peers: unmet, settings: { extensions: 1 } }).skip();
     expect(new Set(rumorsOf(node.publish('x'))).size).toBe(12);
@@ -263,7 +263,7 @@ test('entries of a node on trees can be read after months in which their origin 
   expect(unreadable(node)).toEqual([]);
 });
 
-describe('in a tree, a neighbour that is removed', () => {
+describe('in a tree, a neighbor that is removed', () => {
   test('is the parent no longer, though it had only brought rumors and said nothing of trees', () => {
     const node = inTree(a, b)
       .receive(a, rumor('Ann', 1, 'x'))
@@ -285,7 +285,7 @@ describe('in a tree, a neighbour that is removed', () => {
   });
 });
 
-describe('in a tree, a hostile neighbour', () => {
+describe('in a tree, a hostile neighbor', () => {
   test('that claims to hold the rumors of names that it invents is asked a bounded number of times', () => {
     const node = inTree(a);
     for (let from = 0; from < 10_000; from += 100)
@@ -307,7 +307,7 @@ describe('in a tree, a hostile neighbour', () => {
     expect(node.node.vector()).toEqual([]);
   });
 
-  test('that has one entry queued and cancelled without end fills no memory: the queue leaves early', () => {
+  test('that has one entry queued and canceled without end fills no memory: the queue leaves early', () => {
     const node = inTree(a, b)
       .receive(b, rumor('Ann', 1, 'x'))
       .skip();
@@ -315,7 +315,7 @@ describe('in a tree, a hostile neighbour', () => {
     expect(told(node.receive(a, KNOWS_TREES))).toContain('Ann 2 told to 1');
   });
 
-  test('that invents names without end keeps no neighbour from being asked for what it has', () => {
+  test('that invents names without end keeps no neighbor from being asked for what it has', () => {
     const node = inTree(a, b).receive(b, rumor('Ann', 1, 'x'));
     const invented = Array.from({ length: 5_000 }, (_, at) => ({
       origin: `x${at}`,

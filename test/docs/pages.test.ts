@@ -77,7 +77,7 @@ it('CONTRIBUTING.md and ARCHITECTURE.md name files that there are', () => {
 describe('pictures', () => {
   const PICTURES = readdirSync(join(ROOT, 'docs/media')).filter((name) => name.endsWith('.svg'));
 
-  it.each(PICTURES)('%s has its colours in itself: many programs know no CSS variables', (name) => {
+  it.each(PICTURES)('%s has its colors in itself: many programs know no CSS variables', (name) => {
     expect(read(`docs/media/${name}`)).not.toContain('var(');
   });
 

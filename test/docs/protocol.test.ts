@@ -55,7 +55,7 @@ describe('docs/protocol.md', () => {
       'origins',
       'heldRumors',
       'heldAhead',
-      'learntPeers',
+      'learnedPeers',
       'privateIds',
       'fileBytes',
       'keywordBytes',

@@ -71,7 +71,7 @@ within: 20 s
 assert: [inOrder, noneLost, delivered]
 `;
 
-test('a network file is played on nodes that run already, over TLS; afterwards every node is as it was', async () => {
+test('a network file is played on nodes that run already, over TLS; afterward every node is as it was', async () => {
   const tls = join(folder, 'certificates');
   const nodes = await startNodes(['n1', 'n2', 'n3', 'n4'], `-tls=${tls}`);
   const run = await runCommand(
@@ -167,7 +167,7 @@ test('nodes that cannot be had are named, with what to do', async () => {
   );
   expect(await refusal(n1, { ...n2, api: n3.api })).toMatch(/the node at .* is n3, not n2: .*-name=n2/);
   expect(await refusal(n1, { ...n2, gossip: n3.gossip }, { ...n3, gossip: n2.gossip })).toMatch(
-    /reaches (n3 at .*, not n2|n2 at .*, not n3): correct "gossip"/, // of whichever neighbour hears first
+    /reaches (n3 at .*, not n2|n2 at .*, not n3): correct "gossip"/, // of whichever neighbor hears first
   );
   expect((await runLine(2, [n1])).complaints.at(-1)).toMatch(/the list of attached nodes has 1, and not n2/);
 

@@ -95,7 +95,7 @@ describe('peerster conform', () => {
     expect(lines.join('\n')).toContain('0 kept, 0 broken, 1 not judged');
   });
 
-  test('a node that sends some rumors back to their sender has learnt its peers all the same', async () => {
+  test('a node that sends some rumors back to their sender has learned its peers all the same', async () => {
     const node = `
       const socket = require('dgram').createSocket('udp4').on('message', (datagram, { port }) => {
         if (datagram[0] !== 0x12) return;

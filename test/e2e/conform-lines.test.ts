@@ -9,7 +9,7 @@ import { requires } from '../support/requires.js';
 import { buildGoNode } from './tools.js';
 
 /** Of variants.go: the others differ in how they use sockets, threads and clocks. */
-const VARIANTS = ['', 'forwards-early', 'late-acknowledgement', 'forgets-its-ids', 'debug-lines'];
+const VARIANTS = ['', 'forwards-early', 'late-acknowledgment', 'forgets-its-ids', 'debug-lines'];
 
 const FAULTS = Object.entries(GO_MUTANTS).filter(([mutant]) => !ONLY_ON_SOCKETS.includes(mutant));
 
@@ -67,7 +67,7 @@ describe('a node in Go that answers by lines, judged in virtual time', requires(
     });
 
     test.each([
-      ['no-acknowledgement', 'G5'],
+      ['no-acknowledgment', 'G5'],
       ['never-asks-for-what-it-lacks', 'G11'],
     ] as const)('is still reported if it has the fault %s', async (mutant, requirement) => {
       for (const interval of INTERVALS_MS)

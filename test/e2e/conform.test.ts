@@ -105,7 +105,7 @@ describe.concurrent('a node in Go', requires('go'), () => {
 
   test('that answers no rumor is not convicted of what it shows in other ways', async ({ expect }) => {
     const only = new Set<Requirement>(['G2', 'G5', 'B1']);
-    const { requirements } = await judgeGo('-mutant=no-acknowledgement', { only, attempts: 1 });
+    const { requirements } = await judgeGo('-mutant=no-acknowledgment', { only, attempts: 1 });
     const convicted = requirements.filter(({ state }) => state === 'broken');
     expect(convicted.map(({ requirement }) => requirement)).toEqual(['G5']);
   });

@@ -97,7 +97,7 @@ describe('programs that answer by lines of JSON', () => {
       'nodes: 3\ntopology: ring\nlinks: { delay: 5-30 ms }\nworkload: { every: 100 ms, messages: 2 }\nend: 2 s';
     const run = (node: string) => ({ scenario: parseNetworkFile(withPrograms(network, node), 'file'), seed: 1 });
     const { signal } = new AbortController();
-    const { differences } = await diffRuns([run(NODE), run(`${NODE} --fault no-acknowledgement`)], { signal });
+    const { differences } = await diffRuns([run(NODE), run(`${NODE} --fault no-acknowledgment`)], { signal });
     const [{ before, after }] = differences as [NodeDifference];
     expect(before.slice(-2)).toMatchObject([{ kind: 'got' }, { kind: 'sent' }]); // a rumor, which goes on to another node
     expect(describeEntry(after[0][0] as NodeHistoryEntry)).toMatch(/^sends status \{ want/);
@@ -118,7 +118,7 @@ describe('programs that answer by lines of JSON', () => {
     const scenario = parseNetworkFile(
       withPrograms(
         `${FAIR.replace('messages: 3', 'messages: 20')}end: 20 s\nlinks: { loss: 20% }`,
-        `${NODE} --reusable --fault no-acknowledgement`,
+        `${NODE} --reusable --fault no-acknowledgment`,
       ),
       'file',
     );

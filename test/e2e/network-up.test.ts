@@ -96,9 +96,9 @@ describe.concurrent('peerster network up', () => {
     await shows(run, '"hello from outside"');
     expect(await run.stop('SIGINT'), run.stderr).toBe(0);
     expect(run.stderr).toBe('');
-    const [, afterwards, ...more] = run.stdout.split('The cut is healed.');
+    const [, afterward, ...more] = run.stdout.split('The cut is healed.');
     expect(more).toEqual([]);
-    expect(afterwards).toContain('all nodes have all its messages.');
-    expect(afterwards).not.toContain('its side of the cut');
+    expect(afterward).toContain('all nodes have all its messages.');
+    expect(afterward).not.toContain('its side of the cut');
   });
 });

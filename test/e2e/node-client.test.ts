@@ -32,7 +32,7 @@ describe('the friendly verbs', () => {
     expect((await runCommand('messages', '--json', '--origin', 'bob', ...atBob)).lines).toEqual([]);
 
     expect((await runCommand('peers', ...at)).lines[1]).toMatch(
-      new RegExp(`^${bob.is.gossipAddress} +learnt +[\\d.]+ s ago +peerster$`),
+      new RegExp(`^${bob.is.gossipAddress} +learned +[\\d.]+ s ago +peerster$`),
     );
     expect((await runCommand('peers', 'add', '127.0.0.1:9', ...at)).lines).toEqual(['added 127.0.0.1:9']);
     const itself = await runCommand('peers', 'add', alice.is.gossipAddress, ...at);

@@ -157,18 +157,18 @@ describe('a harness written for the Go programs', () => {
     for (const node of NAMES) {
       for (const origin of NAMES) if (origin !== node) await harness.grep(node, `ID 1 contents Hello from ${origin}\n`);
     }
-    const neighboursOf = (i: number) =>
+    const neighborsOf = (i: number) =>
       [gossip[i - 1], gossip[i + 1]].filter((port) => port !== undefined).map((port) => `127.0.0.1:${port}`);
     for (const [i, node] of NAMES.entries()) {
-      for (const neighbour of neighboursOf(i)) await harness.grep(node, `IN SYNC WITH ${neighbour}\n`);
+      for (const neighbor of neighborsOf(i)) await harness.grep(node, `IN SYNC WITH ${neighbor}\n`);
     }
     expect(await harness.end()).toEqual([0, 0, 0]);
     for (const [i, name] of NAMES.entries()) {
       const lines = harness.output(name).split('\n').slice(0, -1);
       expect(lines.filter((line) => !LINE.test(line))).toEqual([]);
       expect(lines.filter((line) => line === `CLIENT MESSAGE Hello from ${name}`)).toHaveLength(1);
-      expect(lines).toContain(`PEERS ${neighboursOf(i).join(',')}`);
-      for (const neighbour of neighboursOf(i)) expect(harness.output(name)).toContain(`STATUS from ${neighbour}`);
+      expect(lines).toContain(`PEERS ${neighborsOf(i).join(',')}`);
+      for (const neighbor of neighborsOf(i)) expect(harness.output(name)).toContain(`STATUS from ${neighbor}`);
       expect(lines.some((line) => line.startsWith('MONGERING with '))).toBe(true);
     }
     const b = harness.output('B');

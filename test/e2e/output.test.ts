@@ -34,7 +34,7 @@ describe('a node with -output=json', () => {
     expect(lines).toContainEqual(
       expect.objectContaining({ message: 'rumor', origin: 'bob', id: 1, text: 'hello', peer: other.is.gossipAddress }),
     );
-    expect(lines).toContainEqual(expect.objectContaining({ message: 'learnt a peer', peer: other.is.gossipAddress }));
+    expect(lines).toContainEqual(expect.objectContaining({ message: 'learned a peer', peer: other.is.gossipAddress }));
   });
 
   test('says so in the same way when it cannot start', async () => {

@@ -28,7 +28,7 @@ test('a program that answers by lines of JSON is played in virtual time, also as
   const { network } = await networks.createNetwork(lineOf(LINES_NODE));
   expect(network?.engine).toBe(NetworkEngine.NETWORK_ENGINE_EMULATED);
   await networks.addNodes({
-    nodes: [{ neighbours: ['n2'], program: { ...LINES_NODE, node: 'node node.mjs --reusable' } }],
+    nodes: [{ neighbors: ['n2'], program: { ...LINES_NODE, node: 'node node.mjs --reusable' } }],
   });
   await node('n1').sendMessage({ text: 'by lines' });
   await networks.awaitConverged({ timeout: { seconds: 60n } });
@@ -37,7 +37,7 @@ test('a program that answers by lines of JSON is played in virtual time, also as
 
 test('nodes of ours may be joined by one from the beginning on, and by none later', async () => {
   const { networks, node } = await startServer();
-  const joining = NewNode.fromPartial({ name: 'other', neighbours: ['n2'], program: LINES_NODE });
+  const joining = NewNode.fromPartial({ name: 'other', neighbors: ['n2'], program: LINES_NODE });
   await networks.createNetwork(
     networkRequest('line', 2, { engine: NetworkEngine.NETWORK_ENGINE_UNSPECIFIED, nodes: [joining] }),
   );

@@ -43,19 +43,19 @@ export const CORE = [
     'withAnother(this.behind, { origin, from: from + 1 })',
   ],
   [
-    'lost-acknowledgement-ends-mongering',
+    'lost-acknowledgment-ends-mongering',
     'dissemination/session.ts',
     'this.rule.flip(rumor, session.peer);',
     'void rumor;',
   ],
   [
-    'acknowledgement-one-id-too-far',
+    'acknowledgment-one-id-too-far',
     'dissemination/session.ts',
     'while (progress.firstInFlightId < nextId) {',
     'while (progress.firstInFlightId <= nextId) {',
   ],
   [
-    'acknowledgement-one-id-too-short',
+    'acknowledgment-one-id-too-short',
     'dissemination/session.ts',
     'while (progress.firstInFlightId < nextId) {',
     'while (progress.firstInFlightId < nextId - 1) {',
@@ -106,12 +106,12 @@ export const CORE = [
     'this.extraParents',
   ],
   [
-    'full-window-waits-for-its-acknowledgement',
+    'full-window-waits-for-its-acknowledgment',
     'dissemination/tree-updates.ts',
     'isHalfFull ? 0 : ACK_DELAY',
     'ACK_DELAY',
   ],
-  ['cancelled-entry-is-sent', 'dissemination/tree-updates.ts', 'this.stateOf(branch) === OPTIONAL', 'false'],
+  ['canceled-entry-is-sent', 'dissemination/tree-updates.ts', 'this.stateOf(branch) === OPTIONAL', 'false'],
   [
     'requested-origin-is-queued-twice',
     'dissemination/tree-updates.ts',
@@ -178,7 +178,7 @@ export const CORE = [
     'this.parts.context.timers.arm(this, now + Math.ceil(wait));',
     'void wait;',
   ],
-  ['peers-are-not-learnt', 'peers/peers.ts', 'this.learn(peer);', ';'],
+  ['peers-are-not-learned', 'peers/peers.ts', 'this.learn(peer);', ';'],
   ['own-address-is-a-peer', 'peers/peer-table.ts', '.filter((peer) => !isSelf(peer))', ''],
   ['route-by-an-older-rumor', 'unicast/routing-table.ts', 'if (freshness <= entry.freshness || ', 'if ('],
   [
@@ -191,11 +191,11 @@ export const CORE = [
   [
     'route-through-a-removed-peer',
     'unicast/routing-table.ts',
-    'this.entries.find(destination)?.nextHop;\n    return nextHop !== undefined && this.neighbours.has(nextHop) ?',
+    'this.entries.find(destination)?.nextHop;\n    return nextHop !== undefined && this.neighbors.has(nextHop) ?',
     'this.entries.find(destination)?.nextHop;\n    return nextHop !== undefined ?',
   ],
   [
-    'route-stays-with-the-first-neighbour',
+    'route-stays-with-the-first-neighbor',
     'unicast/routing-table.ts',
     'entry.nextHop = from;',
     'entry.nextHop ??= from;',
@@ -290,7 +290,7 @@ export const CORE = [
   [
     'remainder-goes-to-the-first',
     'search/search-requests.ts',
-    'if (random.below(neighbours - at) >= left) continue;',
+    'if (random.below(neighbors - at) >= left) continue;',
     '',
   ],
   ['empty-shares-are-sent', 'search/search-requests.ts', 'if (share > 0) this', 'this'],
@@ -364,7 +364,7 @@ export const CORE = [
   [
     'late-replies-are-ignored',
     'search/searches.ts',
-    "({ verdict }) => verdict !== 'cancelled'",
+    "({ verdict }) => verdict !== 'canceled'",
     '({ verdict }) => verdict === undefined',
   ],
   ['finds-are-not-remembered', 'search/searches.ts', 'this.matchIndex.put(match);', ''],

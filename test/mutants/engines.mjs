@@ -46,7 +46,7 @@ export const ENGINES = [
   [
     'copy-arrives-with-its-original',
     'sockets/proxy/link-player.ts',
-    'this.forward(from, to, bytes, link, now, behaviour.transitTime(from, to, bytes.length, now));',
+    'this.forward(from, to, bytes, link, now, behavior.transitTime(from, to, bytes.length, now));',
     'this.forward(from, to, bytes, link, now, delay);',
   ],
   [
@@ -87,9 +87,9 @@ export const ENGINES = [
     '',
   ],
   [
-    'node-of-a-run-keeps-a-neighbour-without-a-link',
+    'node-of-a-run-keeps-a-neighbor-without-a-link',
     'attached/node/attachable-node.ts',
-    'for (const peer of this.peers) if (!neighbours.includes(peer)) node.command((core) => core.removePeer(peer));',
+    'for (const peer of this.peers) if (!neighbors.includes(peer)) node.command((core) => core.removePeer(peer));',
     '',
   ],
   [

@@ -43,7 +43,7 @@ export const NODE = [
   ],
   [
     'removed-peer-is-back-after-a-restart',
-    'storage/neighbourhood.ts',
+    'storage/neighborhood.ts',
     'if (!peers.has(address)) this.store.setFact(PEER + address, undefined);',
     'void address;',
   ],

@@ -13,7 +13,7 @@ export const TESTBED = [
     'bytes + packets * HEADER_BYTES',
     'bytes + HEADER_BYTES',
   ],
-  ['acknowledgements-count-as-the-rules', 'recording/link-history.ts', "  'status',\n", ''],
+  ['acknowledgments-count-as-the-rules', 'recording/link-history.ts', "  'status',\n", ''],
   [
     'node-that-joins-late-is-slow-from-its-first-ms',
     'recording/recorder.ts',

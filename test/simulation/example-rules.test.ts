@@ -110,7 +110,7 @@ describe('pull with a counter', () => {
 });
 
 describe('HyParView', () => {
-  test('gives nearly every node five neighbours that know it, and a full passive view', async () => {
+  test('gives nearly every node five neighbors that know it, and a full passive view', async () => {
     const { measures, numbers } = await play('hyparview.yaml', 'nodes=300', 'timeline=[]');
     expect(measures['in_degree']).toMatchObject({ median: 5 });
     expect(measures['in_degree']?.mean).toBeGreaterThan(4.8);

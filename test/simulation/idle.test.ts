@@ -12,7 +12,7 @@ import { sampleOf } from '../support/thorough.js';
 const ORIGINS = 5_000;
 const NODES = 4;
 
-/** Gives a node the rumors `id` of these origins, as a peer that is gone afterwards. */
+/** Gives a node the rumors `id` of these origins, as a peer that is gone afterward. */
 function give(network: MemoryNetwork, node: MemoryNode, id: number, from: number, to: number): void {
   const giver = network.peer(99 + from);
   for (let first = from; first < to; first += 50) {

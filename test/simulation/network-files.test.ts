@@ -5,7 +5,7 @@ import { ROOT } from '../architecture/sources.js';
 import { runCommand } from '../support/run-command.js';
 import { sampleOf } from '../support/thorough.js';
 
-/** Of seed 1. A change of the protocol's behaviour changes them: renew them then, and say in the commit why. */
+/** Of seed 1. A change of the protocol's behavior changes them: renew them then, and say in the commit why. */
 const DIGESTS = JSON.parse(readFileSync(new URL('network-digests.json', import.meta.url), 'utf8')) as Record<
   string,
   string

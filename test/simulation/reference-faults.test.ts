@@ -28,7 +28,7 @@ describe.each(WIRES)('on $wire, what the reference node gets wrong', ({ extensio
     expect(rate(network, nodes, 60)).toBeLessThan(60);
   });
 
-  it('route rumors of a reference neighbour, which never use up their id, do not storm either', () => {
+  it('route rumors of a reference neighbor, which never use up their id, do not storm either', () => {
     const network = new MemoryNetwork(1);
     const reference = new GoNode(network, { name: 'ref', index: 2, peers: [0, 1], reference: true, routeEvery: 1_000 });
     const nodes = [0, 1].map((index) =>

@@ -13,7 +13,7 @@ const DELAY = 100;
 /** Ms: one period of anti-entropy at its longest; then the way of a Status, of a request, and of the texts through the network. */
 const PATIENCE = 1_100 + 8 * DELAY;
 
-/** 25 nodes with four neighbours each, links of 100 ms and 20 texts a second, whose invariants are checked after every turn. */
+/** 25 nodes with four neighbors each, links of 100 ms and 20 texts a second, whose invariants are checked after every turn. */
 class FaultyNetwork {
   /** The longest that a node had to wait for a text, from when both were there and no link was cut: ms. */
   longestWait = 0;
@@ -37,7 +37,7 @@ class FaultyNetwork {
       settings: settings({}),
       nodes: names.map((name) => ({ name })),
       links: seededLinks('regular:4', NODES, seed),
-      behaviour: this.faults,
+      behavior: this.faults,
       audit: { digest: undefined, invariants: true },
       rule: SPREADING_RULES.tree,
     });

@@ -13,7 +13,7 @@ import {
 } from '../support/spread.js';
 import { sampleOf, thoroughly } from '../support/thorough.js';
 
-/** 25 nodes with four neighbours each, links of 100 ms, 50 texts a second. */
+/** 25 nodes with four neighbors each, links of 100 ms, 50 texts a second. */
 function playSmall(seed: number, changes: Partial<SpreadOptions> = {}): Spread {
   return playTexts({ links: seededLinks('regular:4', 25, seed), delay: 100, texts: 300, every: 20, seed, ...changes });
 }
@@ -61,12 +61,12 @@ test.each(sampleOf(['star', 'complete'], (topology) => topology === 'star'))(
 
 test.each([
   { who: 'a node', publisher: 0 },
-  { who: 'one of its neighbours', publisher: 1 },
-])('the only text of $who reaches its 20 neighbours soon, though the others do not know it', ({ publisher }) => {
+  { who: 'one of its neighbors', publisher: 1 },
+])('the only text of $who reaches its 20 neighbors soon, though the others do not know it', ({ publisher }) => {
   const network = new MemoryNetwork(1, { delay: { least: 10, most: 30 } });
-  const neighbours = Array.from({ length: 20 }, (_, at) => at + 1);
-  const peersOf = (index: number) => (index === 0 ? neighbours : index === 1 ? [0] : []);
-  const nodes = [0, ...neighbours].map((index) =>
+  const neighbors = Array.from({ length: 20 }, (_, at) => at + 1);
+  const peersOf = (index: number) => (index === 0 ? neighbors : index === 1 ? [0] : []);
+  const nodes = [0, ...neighbors].map((index) =>
     network.spawn({ name: `n${index}`, index, peers: peersOf(index), rule: SPREADING_RULES.tree }),
   );
   network.run(300);

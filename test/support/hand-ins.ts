@@ -5,7 +5,7 @@ import { ROOT } from '../architecture/sources.js';
 /** Writes a submission to the folder that it is given. */
 export type HandIn = (folder: string) => void;
 
-/** The Go node of the tests as a program that was handed in built. `goNode`: the folder with it. `flags`: of all its nodes, as `-mutant=no-acknowledgement`. */
+/** The Go node of the tests as a program that was handed in built. `goNode`: the folder with it. `flags`: of all its nodes, as `-mutant=no-acknowledgment`. */
 export function builtNode(goNode: string, ...flags: readonly string[]): HandIn {
   return (folder) => {
     cpSync(join(goNode, 'Peerster'), join(folder, 'bin/gossip'));

@@ -1,7 +1,7 @@
-import { DROP, type LinkBehaviour, type LinkRule, PASS } from '../../src/testbed/scenario/links/link-rule.js';
+import { DROP, type LinkBehavior, type LinkRule, PASS } from '../../src/testbed/scenario/links/link-rule.js';
 
-/** A `LinkBehaviour` made of rules, which may be added and lifted while traffic flows. */
-export class LinkRules implements LinkBehaviour {
+/** A `LinkBehavior` made of rules, which may be added and lifted while traffic flows. */
+export class LinkRules implements LinkBehavior {
   private rules: readonly LinkRule[];
 
   constructor(...rules: LinkRule[]) {

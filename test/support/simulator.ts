@@ -5,7 +5,7 @@ import type { Digest } from '../../src/testbed/engines/digest.js';
 import { EmulatedNetwork } from '../../src/testbed/engines/emulated/emulated-network.js';
 import type { Datagram } from '../../src/testbed/engines/emulated/emulated-node.js';
 import type { NetworkObserver } from '../../src/testbed/engines/network-observer.js';
-import { type LinkBehaviour, type LinkRule, PASS } from '../../src/testbed/scenario/links/link-rule.js';
+import { type LinkBehavior, type LinkRule, PASS } from '../../src/testbed/scenario/links/link-rule.js';
 import type { Links } from '../../src/testbed/scenario/topology/links.js';
 import { type CountedKind, PacketCounters } from '../../src/wire/packet-counters.js';
 
@@ -16,7 +16,7 @@ export interface SimulatorOptions {
   readonly spreadingRule?: DisseminationFactory;
   /** Without one everything arrives at the time at which it was sent. */
   readonly linkRule?: LinkRule;
-  readonly copies?: LinkBehaviour['extraCopies'];
+  readonly copies?: LinkBehavior['extraCopies'];
   /** Packets are encoded where they leave, and decoded where they arrive. */
   readonly encoded?: boolean;
   readonly observer?: NetworkObserver;
@@ -48,7 +48,7 @@ export class Simulator {
       seed,
       settings,
       nodes: Array.from({ length: links.nodes }, (_, node) => ({ name: `n${node + 1}` })),
-      behaviour: { transitTime: linkRule, extraCopies: copies, changeOf: () => undefined },
+      behavior: { transitTime: linkRule, extraCopies: copies, changeOf: () => undefined },
       rule: spreadingRule && { name: 'tested', ...spreadingRule },
       audit: { digest, invariants },
       createObservers: () => ({ datagramObservers: encoded === true ? [{}] : [] }),

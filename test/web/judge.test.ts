@@ -5,24 +5,24 @@ import { judge } from '../../src/web/rule-editor/judge.js';
 
 const [everybody, lossy, frugal] = CHALLENGES as readonly [Challenge, Challenge, Challenge];
 
-/** Sends each message to all other neighbours. */
+/** Sends each message to all other neighbors. */
 const flood: CreateRule = (node) => ({
   onRumor(rumor, from) {
     for (const peer of node.peers) if (peer !== from) node.send(rumor, peer);
   },
 });
 
-test('the first wrong step of a rule is a neighbour that it left out, a datagram that did not arrive, or one that nobody needed', async () => {
+test('the first wrong step of a rule is a neighbor that it left out, a datagram that did not arrive, or one that nobody needed', async () => {
   const toOne: CreateRule = (node) => ({ onRumor: (rumor, from) => void node.send(rumor, node.randomPeer(from)!) });
   const wrong = async (rule: CreateRule, challenge: Challenge) => (await judge({ default: rule }, challenge)).wrong;
   expect((await wrong(toOne, everybody))?.text).toMatch(
-    /^n\d+ never got message 1 of n1\. Its neighbour n1 had it, and did not send it there\.$/,
+    /^n\d+ never got message 1 of n1\. Its neighbor n1 had it, and did not send it there\.$/,
   );
   const lost = await wrong(flood, lossy);
   const isLost =
-    /^(n\d+) never got message \d+ of n\d+\. Its neighbour (n\d+) had it, and sent it there, but it was lost, and not sent again/;
-  const [, node, neighbour] = isLost.exec(lost?.text as string) as unknown as [string, string, string];
-  expect(lost?.datagrams).toContainEqual(expect.stringMatching(new RegExp(`^\\d+ ms: ${neighbour} → ${node}, lost$`)));
+    /^(n\d+) never got message \d+ of n\d+\. Its neighbor (n\d+) had it, and sent it there, but it was lost, and not sent again/;
+  const [, node, neighbor] = isLost.exec(lost?.text as string) as unknown as [string, string, string];
+  expect(lost?.datagrams).toContainEqual(expect.stringMatching(new RegExp(`^\\d+ ms: ${neighbor} → ${node}, lost$`)));
   expect((await wrong(flood, frugal))?.text).toMatch(
     /^n\d+ sent message 1 of n1 to n\d+, which got it from another node/,
   );
@@ -51,7 +51,7 @@ test('32 datagrams a message are enough for a rule that learns a tree for each o
   expect((await judge({ default: tree }, frugal)).wrong).toBeUndefined();
 });
 
-test('a rule that answers each datagram with others, one that is async and one that looks for other neighbours are refused', async () => {
+test('a rule that answers each datagram with others, one that is async and one that looks for other neighbors are refused', async () => {
   const play = (rule: CreateRule) => judge({ default: rule }, everybody);
   const echo: CreateRule = (node) => ({
     ...flood(node),

@@ -130,15 +130,15 @@ describe('an address', () => {
 
 const css = readFileSync(new URL('../../src/web/ui/page.css', import.meta.url), 'utf8');
 
-/** Colours by name: of the light page first, and those that the dark one changes. */
+/** Colors by name: of the light page first, and those that the dark one changes. */
 const [light = {}, changes = {}] = [...css.matchAll(/:root \{([^}]*)\}/g)].map(
   ([, block = '']): Record<string, string> =>
-    Object.fromEntries([...block.matchAll(/--([\w-]+): (#[0-9a-f]{6});/g)].map(([, name, colour]) => [name, colour])),
+    Object.fromEntries([...block.matchAll(/--([\w-]+): (#[0-9a-f]{6});/g)].map(([, name, color]) => [name, color])),
 );
 
 /** What is written on what. */
-const TEXTS = ['text', 'quiet', 'accent', 'bad', 'good', 'source'].flatMap((colour) =>
-  ['ground', 'panel'].map((on) => [colour, on]),
+const TEXTS = ['text', 'quiet', 'accent', 'bad', 'good', 'source'].flatMap((color) =>
+  ['ground', 'panel'].map((on) => [color, on]),
 );
 const ON_BUTTONS = [
   ['text', 'button'],
@@ -150,7 +150,7 @@ const ON_BUTTONS = [
 ];
 /** What must be told from its ground, without being read. */
 const SHAPES = [
-  ...['edge', 'link', 'node-edge', 'reached', 'source', 'misled', 'down', 'accent'].map((colour) => [colour, 'ground']),
+  ...['edge', 'link', 'node-edge', 'reached', 'source', 'misled', 'down', 'accent'].map((color) => [color, 'ground']),
   ...['rumor', 'status', 'private', 'file', 'search'].map((kind) => [`packet-${kind}`, 'ground']),
   ['edge', 'panel'],
   ['reached', 'node'],
@@ -158,9 +158,9 @@ const SHAPES = [
 ];
 
 /** WCAG 2.2, relative luminance. */
-function luminance(colour: string): number {
+function luminance(color: string): number {
   const [red, green, blue] = [1, 3, 5].map((at) => {
-    const share = Number.parseInt(colour.slice(at, at + 2), 16) / 255;
+    const share = Number.parseInt(color.slice(at, at + 2), 16) / 255;
     return share <= 0.04045 ? share / 12.92 : ((share + 0.055) / 1.055) ** 2.4;
   }) as [number, number, number];
   return 0.2126 * red + 0.7152 * green + 0.0722 * blue;
@@ -174,9 +174,9 @@ function contrast(one: string, other: string): number {
 describe.each([
   ['light', light],
   ['dark', { ...light, ...changes }],
-])('on the %s page', (_, colours) => {
-  const contrastOf = ([colour, on]: readonly string[]): number =>
-    contrast(colours[colour as string] as string, colours[on as string] as string);
+])('on the %s page', (_, colors) => {
+  const contrastOf = ([color, on]: readonly string[]): number =>
+    contrast(colors[color as string] as string, colors[on as string] as string);
 
   test.each([...TEXTS, ...ON_BUTTONS])('%s can be read on %s', (...pair) => {
     expect(contrastOf(pair)).toBeGreaterThanOrEqual(4.5);

@@ -82,17 +82,17 @@ describe('the API of the emulator behind messages', () => {
   });
 });
 
-test('an upload that is cancelled is not shared', async () => {
+test('an upload that is canceled is not shared', async () => {
   const api = openApi();
   await api.networks.createNetwork(FOUR_NODES);
   const node = api.node({ network: 'four', node: 'n1' });
-  const cancelling = new AbortController();
+  const canceling = new AbortController();
   async function* pieces() {
     yield { content: { case: 'name' as const, value: 'half.txt' } };
     yield { content: { case: 'data' as const, value: new Uint8Array(10) } };
-    cancelling.abort();
+    canceling.abort();
   }
-  await expect(node.shareFile(pieces(), { signal: cancelling.signal })).rejects.toMatchObject({ code: Code.Canceled });
+  await expect(node.shareFile(pieces(), { signal: canceling.signal })).rejects.toMatchObject({ code: Code.Canceled });
   expect((await node.listFiles({})).files).toEqual([]);
 });
 

@@ -172,7 +172,7 @@ describe('a rumor', () => {
     expect(read('120b0a014110011a04efbbbf41')).toEqual(rumor('A', 1, '\ufeffA'));
   });
 
-  it('keeps its bytes inside a bundle too, and its neighbours keep none', () => {
+  it('keeps its bytes inside a bundle too, and its neighbors keep none', () => {
     const other = field('0a', '1001 0a0141 1a03486579');
     const own = field('0a', '0a0142 1001 1a0158');
     const hex = field('8201', other, own);

@@ -291,7 +291,7 @@ const (
 	EventKind_EVENT_KIND_COIN EventKind = 6
 	// A peer holds what this node holds.
 	EventKind_EVENT_KIND_IN_SYNC EventKind = 7
-	// A peer was learnt.
+	// A peer was learned.
 	EventKind_EVENT_KIND_PEER_LEARNT EventKind = 8
 	// A peer was removed or fell out.
 	EventKind_EVENT_KIND_PEER_REMOVED EventKind = 9
@@ -301,7 +301,7 @@ const (
 	EventKind_EVENT_KIND_DROPPED EventKind = 11
 	// A rumor held for want of earlier ones was accepted (it came before, as an EVENT_KIND_RUMOR that was not new).
 	EventKind_EVENT_KIND_RELEASED EventKind = 12
-	// A newer rumor of its origin came: packets for that node go to this neighbour from now on.
+	// A newer rumor of its origin came: packets for that node go to this neighbor from now on.
 	EventKind_EVENT_KIND_ROUTE EventKind = 13
 	// A private message for this node came.
 	EventKind_EVENT_KIND_PRIVATE EventKind = 14
@@ -309,7 +309,7 @@ const (
 	EventKind_EVENT_KIND_DOWNLOADING EventKind = 15
 	// A download is done.
 	EventKind_EVENT_KIND_RECONSTRUCTED EventKind = 16
-	// A download failed, or was cancelled.
+	// A download failed, or was canceled.
 	EventKind_EVENT_KIND_DOWNLOAD_FAILED EventKind = 17
 	// A search found a file at a node, or other chunks of it.
 	EventKind_EVENT_KIND_FOUND EventKind = 18
@@ -1237,7 +1237,7 @@ type SendMessageRequest struct {
 	// Optional, up to 128 characters. A repeat with the same id and text returns the first answer and publishes nothing; the last
 	// 4,096 ids are remembered, after a restart too where the node has a log on disk.
 	RequestId string `protobuf:"bytes,3,opt,name=request_id,json=requestId,proto3" json:"request_id,omitempty"`
-	// How many nodes are to hold the text before the call returns: this one, and neighbours. 0 and 1: this one alone. Only for rumors.
+	// How many nodes are to hold the text before the call returns: this one, and neighbors. 0 and 1: this one alone. Only for rumors.
 	Copies uint32 `protobuf:"varint,4,opt,name=copies,proto3" json:"copies,omitempty"`
 	// How long to wait for the copies; unset: the call's own deadline.
 	Timeout       *durationpb.Duration `protobuf:"bytes,5,opt,name=timeout,proto3" json:"timeout,omitempty"`
@@ -1447,7 +1447,7 @@ type ListMessagesRequest struct {
 	PageToken string `protobuf:"bytes,2,opt,name=page_token,json=pageToken,proto3" json:"page_token,omitempty"`
 	// Which messages.
 	Filter *MessageFilter `protobuf:"bytes,3,opt,name=filter,proto3" json:"filter,omitempty"`
-	// From the end of the log backwards, e.g. to show the last messages and earlier ones on demand. The same for all pages.
+	// From the end of the log backward, e.g. to show the last messages and earlier ones on demand. The same for all pages.
 	NewestFirst bool `protobuf:"varint,4,opt,name=newest_first,json=newestFirst,proto3" json:"newest_first,omitempty"`
 	// Where nothing follows yet, returns once something does, or empty after this time. It is that of the network: an emulated one runs
 	// meanwhile, and no further. Unset: returns at once.
@@ -2153,7 +2153,7 @@ func (x *ListPeersRequest) GetPageToken() string {
 // A page of peers.
 type ListPeersResponse struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// Configured first, in the order they were given; then learnt.
+	// Configured first, in the order they were given; then learned.
 	Peers []*Peer `protobuf:"bytes,1,rep,name=peers,proto3" json:"peers,omitempty"`
 	// For the next page; empty after the last.
 	NextPageToken string `protobuf:"bytes,2,opt,name=next_page_token,json=nextPageToken,proto3" json:"next_page_token,omitempty"`
@@ -2205,12 +2205,12 @@ func (x *ListPeersResponse) GetNextPageToken() string {
 	return ""
 }
 
-// A neighbour.
+// A neighbor.
 type Peer struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// host:port.
 	Address string `protobuf:"bytes,1,opt,name=address,proto3" json:"address,omitempty"`
-	// Given by the user; otherwise learnt from a datagram.
+	// Given by the user; otherwise learned from a datagram.
 	Configured bool `protobuf:"varint,2,opt,name=configured,proto3" json:"configured,omitempty"`
 	// Unset: never.
 	LastHeardTime *timestamppb.Timestamp `protobuf:"bytes,3,opt,name=last_heard_time,json=lastHeardTime,proto3" json:"last_heard_time,omitempty"`
@@ -2901,7 +2901,7 @@ type Route struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// Its name.
 	Destination string `protobuf:"bytes,1,opt,name=destination,proto3" json:"destination,omitempty"`
-	// host:port of the neighbour that delivered its newest rumor or, while there is none, other packets of it.
+	// host:port of the neighbor that delivered its newest rumor or, while there is none, other packets of it.
 	NextHop string `protobuf:"bytes,2,opt,name=next_hop,json=nextHop,proto3" json:"next_hop,omitempty"`
 	// Of that rumor; 0 while there is none.
 	Id            uint32 `protobuf:"varint,3,opt,name=id,proto3" json:"id,omitempty"`

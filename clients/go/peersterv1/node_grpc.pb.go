@@ -86,9 +86,9 @@ type NodeServiceClient interface {
 	// Ends with UNAVAILABLE when the node shuts down. OUT_OF_RANGE as for ListMessages.
 	// A server of networks takes `peerster-node: *`, too: what all nodes accept, in one stream, across their crashes and restarts.
 	WatchRumors(ctx context.Context, in *WatchRumorsRequest, opts ...grpc.CallOption) (grpc.ServerStreamingClient[WatchRumorsResponse], error)
-	// Adds a peer by address, or makes a learnt one a configured one. INVALID_ARGUMENT: not an address, or the node's own.
+	// Adds a peer by address, or makes a learned one a configured one. INVALID_ARGUMENT: not an address, or the node's own.
 	AddPeer(ctx context.Context, in *AddPeerRequest, opts ...grpc.CallOption) (*AddPeerResponse, error)
-	// Forgets a peer, if it is one; it is learnt again if it is heard from.
+	// Forgets a peer, if it is one; it is learned again if it is heard from.
 	RemovePeer(ctx context.Context, in *RemovePeerRequest, opts ...grpc.CallOption) (*RemovePeerResponse, error)
 	// A page of the peers, configured ones first. INVALID_ARGUMENT here and in other lists: the page token is of another list or filter
 	// (ListMessages takes any `next`).
@@ -100,13 +100,13 @@ type NodeServiceClient interface {
 	SearchFiles(ctx context.Context, in *SearchFilesRequest, opts ...grpc.CallOption) (grpc.ServerStreamingClient[SearchFilesResponse], error)
 	// Ends a search, if it is not over. NOT_FOUND: there was no such search.
 	CancelSearch(ctx context.Context, in *CancelSearchRequest, opts ...grpc.CallOption) (*CancelSearchResponse, error)
-	// A page of the routing table: for each node of which something came the neighbour that packets for it go to.
+	// A page of the routing table: for each node of which something came the neighbor that packets for it go to.
 	ListRoutes(ctx context.Context, in *ListRoutesRequest, opts ...grpc.CallOption) (*ListRoutesResponse, error)
 	// Issues a rumor without a text, by which all nodes learn a route to this one: for private messages to a node that has published nothing. A node can do
 	// so by itself from time to time (`-rtimer`). FAILED_PRECONDITION: the node is in simple mode.
 	AnnounceRoute(ctx context.Context, in *AnnounceRouteRequest, opts ...grpc.CallOption) (*AnnounceRouteResponse, error)
 	// Shares a file with other nodes: one under the node's shared folder by its path, or bytes that the client streams under a name. The
-	// content is copied into the node's store first: what happens to the file afterwards changes nothing. INVALID_ARGUMENT: no such name,
+	// content is copied into the node's store first: what happens to the file afterward changes nothing. INVALID_ARGUMENT: no such name,
 	// an empty file or one above 1 GiB. NOT_FOUND: no such file. FAILED_PRECONDITION: it cannot be read. ABORTED: it changed meanwhile.
 	ShareFile(ctx context.Context, opts ...grpc.CallOption) (grpc.ClientStreamingClient[ShareFileRequest, ShareFileResponse], error)
 	// A page of what the node has: files that it shares, and those that it downloads or has downloaded, unfinished ones included.
@@ -408,9 +408,9 @@ type NodeServiceServer interface {
 	// Ends with UNAVAILABLE when the node shuts down. OUT_OF_RANGE as for ListMessages.
 	// A server of networks takes `peerster-node: *`, too: what all nodes accept, in one stream, across their crashes and restarts.
 	WatchRumors(*WatchRumorsRequest, grpc.ServerStreamingServer[WatchRumorsResponse]) error
-	// Adds a peer by address, or makes a learnt one a configured one. INVALID_ARGUMENT: not an address, or the node's own.
+	// Adds a peer by address, or makes a learned one a configured one. INVALID_ARGUMENT: not an address, or the node's own.
 	AddPeer(context.Context, *AddPeerRequest) (*AddPeerResponse, error)
-	// Forgets a peer, if it is one; it is learnt again if it is heard from.
+	// Forgets a peer, if it is one; it is learned again if it is heard from.
 	RemovePeer(context.Context, *RemovePeerRequest) (*RemovePeerResponse, error)
 	// A page of the peers, configured ones first. INVALID_ARGUMENT here and in other lists: the page token is of another list or filter
 	// (ListMessages takes any `next`).
@@ -422,13 +422,13 @@ type NodeServiceServer interface {
 	SearchFiles(*SearchFilesRequest, grpc.ServerStreamingServer[SearchFilesResponse]) error
 	// Ends a search, if it is not over. NOT_FOUND: there was no such search.
 	CancelSearch(context.Context, *CancelSearchRequest) (*CancelSearchResponse, error)
-	// A page of the routing table: for each node of which something came the neighbour that packets for it go to.
+	// A page of the routing table: for each node of which something came the neighbor that packets for it go to.
 	ListRoutes(context.Context, *ListRoutesRequest) (*ListRoutesResponse, error)
 	// Issues a rumor without a text, by which all nodes learn a route to this one: for private messages to a node that has published nothing. A node can do
 	// so by itself from time to time (`-rtimer`). FAILED_PRECONDITION: the node is in simple mode.
 	AnnounceRoute(context.Context, *AnnounceRouteRequest) (*AnnounceRouteResponse, error)
 	// Shares a file with other nodes: one under the node's shared folder by its path, or bytes that the client streams under a name. The
-	// content is copied into the node's store first: what happens to the file afterwards changes nothing. INVALID_ARGUMENT: no such name,
+	// content is copied into the node's store first: what happens to the file afterward changes nothing. INVALID_ARGUMENT: no such name,
 	// an empty file or one above 1 GiB. NOT_FOUND: no such file. FAILED_PRECONDITION: it cannot be read. ABORTED: it changed meanwhile.
 	ShareFile(grpc.ClientStreamingServer[ShareFileRequest, ShareFileResponse]) error
 	// A page of what the node has: files that it shares, and those that it downloads or has downloaded, unfinished ones included.

@@ -445,7 +445,7 @@ const (
 	ObstacleKind_OBSTACLE_KIND_CUT ObstacleKind = 5
 	// A fault drops a part of what travels on a link over which it could come.
 	ObstacleKind_OBSTACLE_KIND_LOSSY ObstacleKind = 6
-	// A neighbour holds it: it comes with that one's next anti-entropy at the latest.
+	// A neighbor holds it: it comes with that one's next anti-entropy at the latest.
 	ObstacleKind_OBSTACLE_KIND_WAITING ObstacleKind = 7
 	// It is on its way: nodes between the node and the holders are still to get it.
 	ObstacleKind_OBSTACLE_KIND_ON_ITS_WAY ObstacleKind = 8
@@ -1978,8 +1978,8 @@ type NewNode struct {
 	Settings map[string]float64 `protobuf:"bytes,2,rep,name=settings,proto3" json:"settings,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"fixed64,2,opt,name=value"`
 	// How it spreads rumors, as CreateNetworkRequest.spreading. Empty: as its network.
 	Spreading string `protobuf:"bytes,3,opt,name=spreading,proto3" json:"spreading,omitempty"`
-	// Names of its neighbours, of the same request also.
-	Neighbours []string `protobuf:"bytes,4,rep,name=neighbours,proto3" json:"neighbours,omitempty"`
+	// Names of its neighbors, of the same request also.
+	Neighbors []string `protobuf:"bytes,4,rep,name=neighbors,proto3" json:"neighbors,omitempty"`
 	// An external program in place of Peerster's own, on the engine of its interface. UNIMPLEMENTED unless the server was told to start such programs
 	// (`--programs`): it runs whatever these commands say.
 	Program       *ExternalProgram `protobuf:"bytes,5,opt,name=program,proto3" json:"program,omitempty"`
@@ -2038,9 +2038,9 @@ func (x *NewNode) GetSpreading() string {
 	return ""
 }
 
-func (x *NewNode) GetNeighbours() []string {
+func (x *NewNode) GetNeighbors() []string {
 	if x != nil {
-		return x.Neighbours
+		return x.Neighbors
 	}
 	return nil
 }
@@ -4695,7 +4695,7 @@ type TimelineEntry_Remove struct {
 }
 
 type TimelineEntry_Link struct {
-	// Two nodes become neighbours.
+	// Two nodes become neighbors.
 	Link *NetworkLink `protobuf:"bytes,10,opt,name=link,proto3,oneof"`
 }
 
@@ -7250,7 +7250,7 @@ type ListLinesRequest struct {
 	// The last so many; 0: all that are kept.
 	Limit uint32 `protobuf:"varint,3,opt,name=limit,proto3" json:"limit,omitempty"`
 	// Only the lines of rumors, messages, files and errors, so that a person sees what happened. Those of Statuses, peers, coins and routes are
-	// left out, and a neighbour has its name in place of its address. As many of them are kept as of all lines together.
+	// left out, and a neighbor has its name in place of its address. As many of them are kept as of all lines together.
 	Notable       bool `protobuf:"varint,4,opt,name=notable,proto3" json:"notable,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -8391,14 +8391,12 @@ const file_peerster_v1alpha_network_proto_rawDesc = "" +
 	"\x11program_interface\x18\b \x01(\x0e2\".peerster.v1alpha.ProgramInterfaceR\x10programInterface\x12\x1c\n" +
 	"\tsandboxed\x18\t \x01(\bR\tsandboxed\x12\x14\n" +
 	"\x05holds\x18\n" +
-	" \x01(\tR\x05holds\"\x9a\x02\n" +
+	" \x01(\tR\x05holds\"\x98\x02\n" +
 	"\aNewNode\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12C\n" +
 	"\bsettings\x18\x02 \x03(\v2'.peerster.v1alpha.NewNode.SettingsEntryR\bsettings\x12\x1c\n" +
-	"\tspreading\x18\x03 \x01(\tR\tspreading\x12\x1e\n" +
-	"\n" +
-	"neighbours\x18\x04 \x03(\tR\n" +
-	"neighbours\x12;\n" +
+	"\tspreading\x18\x03 \x01(\tR\tspreading\x12\x1c\n" +
+	"\tneighbors\x18\x04 \x03(\tR\tneighbors\x12;\n" +
 	"\aprogram\x18\x05 \x01(\v2!.peerster.v1alpha.ExternalProgramR\aprogram\x1a;\n" +
 	"\rSettingsEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +

@@ -112,7 +112,7 @@ type NetworkServiceClient interface {
 	PauseNodes(ctx context.Context, in *PauseNodesRequest, opts ...grpc.CallOption) (*PauseNodesResponse, error)
 	// Paused nodes go on. FAILED_PRECONDITION: one is down.
 	ResumeNodes(ctx context.Context, in *ResumeNodesRequest, opts ...grpc.CallOption) (*ResumeNodesResponse, error)
-	// Makes nodes neighbours of one another.
+	// Makes nodes neighbors of one another.
 	AddLinks(ctx context.Context, in *AddLinksRequest, opts ...grpc.CallOption) (*AddLinksResponse, error)
 	// Cuts links, and makes their nodes forget one another.
 	RemoveLinks(ctx context.Context, in *RemoveLinksRequest, opts ...grpc.CallOption) (*RemoveLinksResponse, error)
@@ -496,7 +496,7 @@ type NetworkServiceServer interface {
 	PauseNodes(context.Context, *PauseNodesRequest) (*PauseNodesResponse, error)
 	// Paused nodes go on. FAILED_PRECONDITION: one is down.
 	ResumeNodes(context.Context, *ResumeNodesRequest) (*ResumeNodesResponse, error)
-	// Makes nodes neighbours of one another.
+	// Makes nodes neighbors of one another.
 	AddLinks(context.Context, *AddLinksRequest) (*AddLinksResponse, error)
 	// Cuts links, and makes their nodes forget one another.
 	RemoveLinks(context.Context, *RemoveLinksRequest) (*RemoveLinksResponse, error)

@@ -67,7 +67,7 @@ async def wait_twice(address: str) -> None:
         assert (await anext(watch)).text == "hello"
 
 
-def test_who_waits_while_the_client_is_closed_gets_an_error_and_is_not_cancelled(alice: SyncNode) -> None:
+def test_who_waits_while_the_client_is_closed_gets_an_error_and_is_not_canceled(alice: SyncNode) -> None:
     asyncio.run(close_while_waiting(alice.address))
 
 

@@ -52,7 +52,7 @@ def test_a_paused_node_waits(create_network: StartNetwork) -> None:
 
 def test_nodes_and_links_come_and_go(create_network: StartNetwork) -> None:
     network = create_network("line", nodes=2)
-    added = network.add_node("late", neighbours=["n2"])
+    added = network.add_node("late", neighbors=["n2"])
     network["n1"].send("hello")
     added.await_rumors({"n1": 1})
     network.unlink("n2", "late")

@@ -43,11 +43,11 @@ def test_a_call_that_runs_out_of_time_says_whether_it_may_still_be_carried_out()
 
 def test_peers_are_added_listed_and_removed(create_network: StartNetwork) -> None:
     node = create_network("line", nodes=3)["n1"]
-    [neighbour] = node.peers()
+    [neighbor] = node.peers()
     added = node.add_peer("n3")
-    assert [each.address for each in node.peers()] == [neighbour.address, added.address]
+    assert [each.address for each in node.peers()] == [neighbor.address, added.address]
     node.remove_peer(added.address)
-    assert node.peers() == [neighbour]
+    assert node.peers() == [neighbor]
 
 
 def test_a_list_of_messages_is_read_over_all_its_pages(create_network: StartNetwork) -> None:
@@ -68,7 +68,7 @@ def test_a_file_is_shared_by_its_path_here_and_read_again(alice: Node, tmp_path:
         alice.share(b"bytes")
 
 
-def test_a_search_is_cancelled(alice: Node) -> None:
+def test_a_search_is_canceled(alice: Node) -> None:
     search = alice.search("nothing")
     search.cancel()
     assert list(search) == []

@@ -136,10 +136,10 @@ export class Network implements AsyncDisposable {
     return this.rpc.getNetwork({ network: this.name }, until);
   }
 
-  /** Adds a node, linked with its neighbours. Without a name the server chooses one. */
-  async addNode(name = '', neighbours: readonly string[] = [], until: Until = {}): Promise<Node> {
+  /** Adds a node, linked with its neighbors. Without a name the server chooses one. */
+  async addNode(name = '', neighbors: readonly string[] = [], until: Until = {}): Promise<Node> {
     const { nodes } = await this.rpc.addNodes(
-      { network: this.name, nodes: [{ name, neighbours: [...neighbours] }] },
+      { network: this.name, nodes: [{ name, neighbors: [...neighbors] }] },
       until,
     );
     return this.node(nodes[0]?.name ?? name);
@@ -173,7 +173,7 @@ export class Network implements AsyncDisposable {
     return (await this.rpc.resumeNodes({ network: this.name, nodes: named(names) }, until)).names;
   }
 
-  /** Makes two nodes neighbours of one another. */
+  /** Makes two nodes neighbors of one another. */
   async link(a: string, b: string, until: Until = {}): Promise<void> {
     await this.rpc.addLinks({ network: this.name, links: [{ a, b }] }, until);
   }

@@ -36,7 +36,7 @@ export interface SendOptions extends Until {
   readonly to?: string | undefined;
   /** With one, the call may be repeated safely. */
   readonly requestId?: string | undefined;
-  /** Resolves once so many nodes hold the text: this one, and neighbours. The reason TIMED_OUT comes with `copies`: how many do. */
+  /** Resolves once so many nodes hold the text: this one, and neighbors. The reason TIMED_OUT comes with `copies`: how many do. */
   readonly copies?: number | undefined;
   /** Ms to wait for the copies: 10,000 unless told otherwise. */
   readonly timeout?: number | undefined;
@@ -139,7 +139,7 @@ export class Node implements AsyncDisposable {
     return (await this.rpc.addPeer({ address }, until)).peer as Peer;
   }
 
-  /** Forgets a peer; it is learnt again if it is heard from. */
+  /** Forgets a peer; it is learned again if it is heard from. */
   async removePeer(address: string, until: Until = {}): Promise<void> {
     await this.rpc.removePeer({ address }, until);
   }
@@ -149,7 +149,7 @@ export class Node implements AsyncDisposable {
     return readAll((page) => this.rpc.listPeers(page, until), 'peers');
   }
 
-  /** For each node of which something came the neighbour that what is for it goes to. */
+  /** For each node of which something came the neighbor that what is for it goes to. */
   routes(until: Until = {}): Promise<readonly Route[]> {
     return readAll((page) => this.rpc.listRoutes(page, until), 'routes');
   }

@@ -267,7 +267,7 @@ export class Subscription implements AsyncIterableIterator<NodeMessage> {
 
 /**
  * Which rumors were seen, as a vector. Within one log nothing comes twice, so it is only asked after a restart of the node, whose
- * new log tells the network's rumors again. Messages without ids (simple mode) cannot be recognised and pass.
+ * new log tells the network's rumors again. Messages without ids (simple mode) cannot be recognized and pass.
  */
 export class Seen {
   private readonly highest = new Map<string, number>();

@@ -8,7 +8,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::net::UdpSocket;
 use std::time::{Duration, Instant};
 
-/// A member by its name, because each neighbour knows it by another address, and how often it came back after it was declared down.
+/// A member by its name, because each neighbor knows it by another address, and how often it came back after it was declared down.
 #[derive(Clone, Debug, PartialEq, Eq, serde::Serialize, serde::Deserialize)]
 struct Member(String, u32);
 
@@ -27,7 +27,7 @@ impl Identity for Member {
 
 struct Node {
     foca: Foca<Member, PostcardCodec, StdRng, NoCustomBroadcast>,
-    /// The names of neighbours by their addresses; empty where it is not known yet.
+    /// The names of neighbors by their addresses; empty where it is not known yet.
     names: BTreeMap<String, String>,
 }
 
@@ -69,7 +69,7 @@ impl Node {
         self.actions(runtime)
     }
 
-    /// Asks neighbours for their names, until all have answered.
+    /// Asks neighbors for their names, until all have answered.
     fn greet(&self) -> Vec<Value> {
         let unknown = self.names.iter().filter(|(_, name)| name.is_empty());
         let mut actions: Vec<_> = unknown.map(|(address, _)| self.send(address, b"name?")).collect();

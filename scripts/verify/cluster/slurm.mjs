@@ -13,7 +13,7 @@ import { installMissing } from '../containers/install.mjs';
 
 const PACKAGES = { slurmctld: 'slurmctld', slurmd: 'slurmd', sbatch: 'slurm-client', munged: 'munge' };
 
-/** Runs `use` with the environment variables by which Slurm's commands find the cluster, and ends it afterwards. */
+/** Runs `use` with the environment variables by which Slurm's commands find the cluster, and ends it afterward. */
 export async function withSlurm(use) {
   await installMissing(PACKAGES);
   const folder = mkdtempSync(join(tmpdir(), 'slurm-'));

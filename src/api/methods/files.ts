@@ -1,6 +1,6 @@
 // The methods of a node for files: sharing, reading, searching and downloading.
 import type { CallContext } from 'nice-grpc-common';
-import type { OwnFile } from '../../core/files/catalogue.js';
+import type { OwnFile } from '../../core/files/catalog.js';
 import type { Download } from '../../core/files/download.js';
 import { invalidRequest, PeersterError } from '../../core/protocol/errors.js';
 import type { Search } from '../../core/search/searches.js';

@@ -80,13 +80,13 @@ function readLog(
   start: number,
   filter: EntryFilter,
   most: Portion,
-  isBackwards = false,
+  isBackward = false,
 ): { readonly found: readonly number[]; readonly position: number; readonly hasMore: boolean } {
-  const seek = (from: number): number => (isBackwards ? log.seekBack(from, filter.kind) : log.seek(from, filter.kind));
+  const seek = (from: number): number => (isBackward ? log.seekBack(from, filter.kind) : log.seek(from, filter.kind));
   const found: number[] = [];
   let bytes = 0;
   let position = seek(start);
-  const hasMore = (): boolean => (isBackwards ? position >= log.oldest : position < log.end);
+  const hasMore = (): boolean => (isBackward ? position >= log.oldest : position < log.end);
   for (
     let looked = 0;
     hasMore() && looked < most.entries && found.length < most.messages && bytes < most.bytes;
@@ -97,15 +97,15 @@ function readLog(
       found.push(position);
       bytes += roughBytes(entry);
     }
-    position = seek(position + (isBackwards ? -1 : 1));
+    position = seek(position + (isBackward ? -1 : 1));
   }
   return { found, position, hasMore: hasMore() };
 }
 
-/** The position after the message that a token names, in this direction. Backwards, what is no longer kept would have come last: nothing follows. */
-function startAfter(token: string, isBackwards: boolean, { log, incarnation }: ReadonlyServiceContext): number {
+/** The position after the message that a token names, in this direction. Backward, what is no longer kept would have come last: nothing follows. */
+function startAfter(token: string, isBackward: boolean, { log, incarnation }: ReadonlyServiceContext): number {
   const { number, restarted } = findNext(token, log, incarnation, 'page_token');
-  if (!restarted && (isBackwards || number >= log.oldest)) return isBackwards ? number - 2 : number;
+  if (!restarted && (isBackward || number >= log.oldest)) return isBackward ? number - 2 : number;
   throw gone(
     `what follows page_token is ${restarted ? 'in another log' : 'no longer kept'}; begin again without one`,
     log,

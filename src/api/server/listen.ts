@@ -198,7 +198,7 @@ const passDeadline: ServerInterceptor = (_method, call) => {
 
 /**
  * Hands on the end of a stream of requests only where the client has ended it in order. A connection that breaks ends its streams too; and some
- * clients, grpc-js among them, cancel a call by ending its stream and resetting it right afterwards.
+ * clients, grpc-js among them, cancel a call by ending its stream and resetting it right afterward.
  *
  * HTTP/2 keeps the order of what a client sends, so two round trips show it: the client answers the first ping after the step in which it ended the
  * stream, together with the reset at the latest, and the second one after that. The library itself shows only the end.
@@ -211,7 +211,7 @@ const confirmStreamEnds: ServerInterceptor = (method, call) => {
   });
 };
 
-/** Calls `pass` unless the stream is cancelled: then the library tells that. */
+/** Calls `pass` unless the stream is canceled: then the library tells that. */
 function confirmEnd(stream: ServerHttp2Stream, pass: () => void): void {
   const { session } = stream;
   if (stream.closed || session === undefined) return;

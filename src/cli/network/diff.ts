@@ -180,7 +180,7 @@ function formatDiff(asked: BothRuns<AskedRun>, diff: RunsDiff): string {
   const [first, ...others] = differences;
   const body =
     first === undefined ? formatSame(diff) : [...formatFirst(first, others), ...formatOthers(others, diff.nodes)];
-  const remarks = asked[0].seed !== asked[1].seed && !diff.haveSameNeighbours ? OTHER_LINKS : [];
+  const remarks = asked[0].seed !== asked[1].seed && !diff.haveSameNeighbors ? OTHER_LINKS : [];
   const ends = runs[0].digest === runs[1].digest ? '' : `\nIn the end\n${formatEnds(runs)}`;
   return `${[...heads, '', ...body, ...remarks, ...runs.flatMap(formatViolations)].map(printable).join('\n')}\n${ends}`;
 }

@@ -277,7 +277,7 @@ async function playScript(demo: Demo): Promise<void> {
   const { display, pace } = demo;
   const allNodes = demo.board.names.map((_, node) => node);
   display.explain(
-    `${demo.description.sentence}. Each knows only its neighbours. Messages are handed to them from outside.`,
+    `${demo.description.sentence}. Each knows only its neighbors. Messages are handed to them from outside.`,
   );
   await pauseToRead(demo);
   await sendMessages(demo, 0, pace.messagesBefore, () => allNodes);
@@ -322,7 +322,7 @@ function cut(
     stopListening();
     display.cut(undefined);
     if (!signal.aborted)
-      display.explain('The cut is healed. Neighbours compare what they have and hand over what was missed.');
+      display.explain('The cut is healed. Neighbors compare what they have and hand over what was missed.');
   });
   return () => {
     if (faults.isInForce(id)) faults.remove(id);
@@ -406,7 +406,7 @@ export function formatNodeRanges(names: readonly string[], nodes: readonly numbe
 const DEMO_TEXTS = [
   'hello, is anybody there?',
   'I heard it from a friend',
-  'tell your neighbours',
+  'tell your neighbors',
   'a rumor needs no leader',
   'pass it on',
   'old news travels too',

@@ -130,7 +130,7 @@ export const sendCommand = commanderCommand((io) =>
     .option('--request-id <id>', 'a repeat with the same id publishes nothing and returns the first answer')
     .option(
       '--copies <number>',
-      'wait until this node and neighbours, so many together, hold the text; for 10 s at the most',
+      'wait until this node and neighbors, so many together, hold the text; for 10 s at the most',
       integerParser(1, 1_000),
     )
     .action((words: string[], flags: SendFlags) => sendText(singleText(words), flags, io)),
@@ -262,7 +262,7 @@ async function removePeer(peer: string, { json, ...to }: NodeClientFlags, io: Io
 
 function peerCells({ address, configured, lastHeardTime, dialect }: Peer): string[] {
   const shownDialect = dialect === PeerDialect.PEER_DIALECT_UNSPECIFIED ? '-' : toWord(PeerDialect, dialect);
-  return [address, configured ? 'configured' : 'learnt', formatAge(lastHeardTime), shownDialect];
+  return [address, configured ? 'configured' : 'learned', formatAge(lastHeardTime), shownDialect];
 }
 
 function formatAge(time: Peer['lastHeardTime']): string {

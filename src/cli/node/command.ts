@@ -269,7 +269,7 @@ interface Outputs {
 function writeEvents(node: UdpNode, output: Output, writer: LineWriter): void {
   if (output === 'none') return;
   if (output === 'lines') {
-    const formatter = new LineFormatter(() => node.query((core) => core.neighbours));
+    const formatter = new LineFormatter(() => node.query((core) => core.neighbors));
     node.onEvent(PRINTED_KINDS, (event) => writer.write(formatter.format(event)));
     return;
   }

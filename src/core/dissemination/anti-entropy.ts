@@ -22,7 +22,7 @@ export class AntiEntropy implements Timer {
   deadline = 0;
   isArmed = false;
   next: Timer | undefined = undefined;
-  /** Not picked twice in a row: of two neighbours, each gets the vector within two periods. */
+  /** Not picked twice in a row: of two neighbors, each gets the vector within two periods. */
   private lastPeer: Peer | undefined = undefined;
 
   constructor(
@@ -181,7 +181,7 @@ export class Reconciliation {
 
   private bytesLeft(peer: Peer): number {
     const { context, settings } = this.parts;
-    if (context.now >= this.periodEndsAt || this.costs.size > BOUNDS.learntPeers) {
+    if (context.now >= this.periodEndsAt || this.costs.size > BOUNDS.learnedPeers) {
       this.costs.clear();
       this.periodEndsAt = context.now + (settings.antiEntropy || 1_000);
     }

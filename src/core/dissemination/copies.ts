@@ -4,18 +4,18 @@ import type { Timer } from '../protocol/timers.js';
 import { type Dissemination, type Parts, QUESTION, questionFor } from './dissemination.js';
 
 /**
- * Which neighbours hold this node's own rumors, as their Statuses show. While somebody waits for copies, neighbours are offered what they lack, whatever the
+ * Which neighbors hold this node's own rumors, as their Statuses show. While somebody waits for copies, neighbors are offered what they lack, whatever the
  * spreading rule does, and asked what they hold: on trees they would say so late. Made when somebody first asks for copies: other nodes pay nothing for it.
  */
 export class Copies implements Timer {
   deadline = 0;
   isArmed = false;
   next: Timer | undefined = undefined;
-  /** Grows with every change of what neighbours are known to hold, and now and then while somebody waits. */
+  /** Grows with every change of what neighbors are known to hold, and now and then while somebody waits. */
   version = 0;
-  /** For each neighbour the first own id that it lacks, by its last Status. */
+  /** For each neighbor the first own id that it lacks, by its last Status. */
   private readonly nextIds = new Map<Peer, number>();
-  /** Somebody waits until so many neighbours hold the own rumor of an id. */
+  /** Somebody waits until so many neighbors hold the own rumor of an id. */
   private readonly demands = new Set<{ readonly id: number; readonly holders: number }>();
 
   constructor(
@@ -23,14 +23,14 @@ export class Copies implements Timer {
     private readonly node: { readonly rule: Dissemination; nextId(origin: string): number },
   ) {}
 
-  /** How many neighbours hold the own rumors up to an id; for 0, how many have said what they hold. */
+  /** How many neighbors hold the own rumors up to an id; for 0, how many have said what they hold. */
   holdersOf(id: number): number {
     let holders = 0;
     for (const nextId of this.nextIds.values()) if (nextId > id) holders++;
     return holders;
   }
 
-  /** Sees to it that so many neighbours get the own rumor of this id, or for 0 say what they hold. Returns the way to call it off. */
+  /** Sees to it that so many neighbors get the own rumor of this id, or for 0 say what they hold. Returns the way to call it off. */
   demand(id: number, holders: number): () => void {
     const { now, timers } = this.parts.context;
     const demand = { id, holders };
@@ -69,7 +69,7 @@ export class Copies implements Timer {
     this.parts.context.timers.arm(this, now + PAUSE);
   }
 
-  /** Asks the neighbours that are not known to hold an id. Those of other programs acknowledge each rumor at once. */
+  /** Asks the neighbors that are not known to hold an id. Those of other programs acknowledge each rumor at once. */
   private ask(id: number): void {
     const { peers, vector, context } = this.parts;
     const question = { ...vector.alone(want(context.name, this.node.nextId(context.name))), challenge: QUESTION };
@@ -82,5 +82,5 @@ export class Copies implements Timer {
   }
 }
 
-/** Ms until neighbours are asked again. */
+/** Ms until neighbors are asked again. */
 const PAUSE = 100;

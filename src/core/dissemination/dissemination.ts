@@ -17,7 +17,7 @@ export interface Parts {
   readonly vector: Vector;
   /** What a peer can do that has not shown it yet. Undefined where only the peer itself can say that. */
   readonly abilitiesOf: ((peer: Peer) => number | undefined) | undefined;
-  /** Undefined where a rule cannot choose its neighbours. */
+  /** Undefined where a rule cannot choose its neighbors. */
   readonly connections: Connections | undefined;
 }
 
@@ -77,7 +77,7 @@ export interface Dissemination {
   onNew(rumor: Rumor, from: Peer): void;
   /** A text came under the id of a route rumor. No vector shows which peers lack it: with the route rumor they hold the id. */
   onReplaced(rumor: Rumor, from: Peer): void;
-  /** A rumor came that is known, buffered or refused: there is nothing to spread, but the sender waits for an acknowledgement. */
+  /** A rumor came that is known, buffered or refused: there is nothing to spread, but the sender waits for an acknowledgment. */
   onKnown(rumor: Rumor, from: Peer): void;
   /** Sends a rumor to all peers, of many to some, whichever the rule would choose. */
   offerToAll(rumor: Rumor, except?: Peer): void;
@@ -87,7 +87,7 @@ export interface Dissemination {
   onTreeStatus?(status: TreeStatus, from: Peer): void;
   /** A rule of a user's own has sent this. Returns whether it is for this rule. */
   onRuleMessage?(message: RuleMessage, from: Peer): boolean;
-  /** A peer is no neighbour any more: drop all state of it. */
+  /** A peer is no neighbor any more: drop all state of it. */
   onRemoved(peer: Peer): void;
   /** The turn is over: acknowledge what came in it. */
   endTurn(): void;

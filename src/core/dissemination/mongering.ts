@@ -12,7 +12,7 @@ import { Replicator, type StatusPolicy } from './replicator.js';
  * rules: protocol.md, "Gossip".
  *
  * A new rumor goes to a random peer. Once that has acknowledged it, or has not in time, this node flips a coin: with heads the rumor goes to another
- * peer, and with tails its mongering ends here. Then a few neighbours that may have been left out get an early Status (`EarlyStatuses`). What is still
+ * peer, and with tails its mongering ends here. Then a few neighbors that may have been left out get an early Status (`EarlyStatuses`). What is still
  * missing somewhere is found by anti-entropy. How a rumor gets to a single peer is told in `session.ts`.
  *
  * Invariant: for each rumor in flight one coin is flipped: when a Status covers it, or when the time for that is over.
@@ -84,7 +84,7 @@ export class Mongering extends Replicator implements Dissemination {
     return this.only === undefined ? this.parts.peers.pick(except) : this.only.pick(except);
   }
 
-  /** Flips the coin after an acknowledgement or a timeout. Heads: the rumor goes to another peer. Tails: this node stops spreading it. */
+  /** Flips the coin after an acknowledgment or a timeout. Heads: the rumor goes to another peer. Tails: this node stops spreading it. */
   flip(rumor: Rumor, after: Peer, isAcknowledged = false): void {
     if (this.only?.hasUnmet === false && !this.only.includes(after)) return;
     this.coin ??= this.parts.context.random.fork('coin');
@@ -104,7 +104,7 @@ export class Mongering extends Replicator implements Dissemination {
     return this.vectorSentAt >= 0 && this.vectorSentAt >= since;
   }
 
-  /** Many rumors come at the moment, and neighbours lack what is on its way to them. */
+  /** Many rumors come at the moment, and neighbors lack what is on its way to them. */
   get isLoaded(): boolean {
     return this.sessions.isLoaded;
   }
@@ -142,7 +142,7 @@ export class Mongering extends Replicator implements Dissemination {
 /** The peers that a node mongers to, where those are not all. */
 export interface MongeringPeers {
   includes(peer: Peer): boolean;
-  /** Whether nothing was heard yet of some. With its first acknowledgement a peer may cease to be one of these, and mongering must go on to the others. */
+  /** Whether nothing was heard yet of some. With its first acknowledgment a peer may cease to be one of these, and mongering must go on to the others. */
   readonly hasUnmet: boolean;
   /** A random one other than `except`; undefined where there is none. */
   pick(except: Peer | undefined): Peer | undefined;
@@ -151,15 +151,15 @@ export interface MongeringPeers {
 }
 
 /**
- * A round of early Statuses. Mongering leaves some neighbours out, and the next Status of anti-entropy may be a second away. So once the
- * mongering of a rumor has ended here, a few neighbours that have sent nothing since the rumor came get a Status: one after the other, so that a
+ * A round of early Statuses. Mongering leaves some neighbors out, and the next Status of anti-entropy may be a second away. So once the
+ * mongering of a rumor has ended here, a few neighbors that have sent nothing since the rumor came get a Status: one after the other, so that a
  * rumor or a Status of theirs saves some of them.
  */
 class EarlyStatuses implements Timer {
   deadline = 0;
   isArmed = false;
   next: Timer | undefined = undefined;
-  /** Neighbours heard after that time know what ended here: ms. */
+  /** Neighbors heard after that time know what ended here: ms. */
   private since = -1;
   /** Who brought the last rumor that ended here, at that very time. */
   private bringer: Peer | undefined = undefined;
@@ -169,7 +169,7 @@ class EarlyStatuses implements Timer {
   private startedAt = -1;
   /** The longest wait between two Statuses: ms. */
   private pause = 0;
-  /** The place of the next neighbour, and how many are still to be looked at. */
+  /** The place of the next neighbor, and how many are still to be looked at. */
   private at: number;
   private left = 0;
   /** How many may still get a Status. */
@@ -195,7 +195,7 @@ class EarlyStatuses implements Timer {
     }
     this.left = Math.min(peers.count, MOST_LOOKED_AT);
     this.allowance = MOST_STATUSES;
-    // Others need as long as this node did, and may reach a neighbour in that time.
+    // Others need as long as this node did, and may reach a neighbor in that time.
     this.pause = Math.max(settings.earlyStatus, Math.min(context.now - at, LONGEST_PAUSE));
     if (!this.isArmed) this.wait();
   }
@@ -212,7 +212,7 @@ class EarlyStatuses implements Timer {
     this.wait();
   }
 
-  /** Under load all lack what is on its way to them. Who was heard says little then: afterwards everybody may lack something. */
+  /** Under load all lack what is on its way to them. Who was heard says little then: afterward everybody may lack something. */
   private postpone(now: number): void {
     this.since = now + LOAD_PAUSE;
     this.bringer = undefined;
@@ -224,7 +224,7 @@ class EarlyStatuses implements Timer {
     timers.arm(this, now + Math.ceil(random.fraction() * this.pause));
   }
 
-  /** The next neighbour that may lack something. */
+  /** The next neighbor that may lack something. */
   private nextPeer(): Peer | undefined {
     const { peers } = this.parts;
     for (; this.left > 0 && peers.count > 0; this.left--, this.at++) {
@@ -254,10 +254,10 @@ class EarlyStatuses implements Timer {
   }
 }
 
-/** Neighbours that get a Status for one rumor. More of them where one of these asks for it. */
+/** Neighbors that get a Status for one rumor. More of them where one of these asks for it. */
 const MOST_STATUSES = 2;
 
-/** Neighbours that are looked at for one rumor. */
+/** Neighbors that are looked at for one rumor. */
 const MOST_LOOKED_AT = 64;
 
 /** Ms. */

@@ -5,7 +5,7 @@ import { Ability, type Rumor, type Scope, type Status, type Want, want } from '.
 import { utf8Length } from '../protocol/utf8.js';
 import type { Origin } from '../rumors/origin.js';
 import { indexAfter, MAX_WANTS } from '../rumors/vector.js';
-import { Acknowledgements } from './acknowledgements.js';
+import { Acknowledgments } from './acknowledgments.js';
 import { askStranger, endFor, type Parts, wholeVector } from './dissemination.js';
 import { type PeerSession, PeerSessions, type SessionRule } from './session.js';
 
@@ -25,13 +25,13 @@ export interface StatusPolicy {
  */
 export abstract class Replicator implements SessionRule {
   readonly sessions: PeerSessions;
-  private readonly acknowledgements: Acknowledgements;
+  private readonly acknowledgments: Acknowledgments;
   /** Undefined until there are many origins. */
   private unlisted: UnlistedOrigins | undefined = undefined;
 
   constructor(protected readonly parts: Parts) {
     this.sessions = new PeerSessions(parts, this);
-    this.acknowledgements = new Acknowledgements(parts, this.sessions);
+    this.acknowledgments = new Acknowledgments(parts, this.sessions);
   }
 
   /** See `Dissemination`. */
@@ -44,7 +44,7 @@ export abstract class Replicator implements SessionRule {
 
   /** Acknowledges a rumor. Under load, notes that the sender holds it and all before it of that origin. */
   onReceived(rumor: Rumor, from: Peer, isNew: boolean): void {
-    this.acknowledgements.add(from, rumor, isNew);
+    this.acknowledgments.add(from, rumor, isNew);
     if (this.sessions.isLoaded) this.sessions.noteHeld(rumor, from);
     else if (isNew) this.sessions.onBrought(from);
   }
@@ -67,12 +67,12 @@ export abstract class Replicator implements SessionRule {
   }
 
   onRemoved(peer: Peer): void {
-    this.acknowledgements.forget(peer);
+    this.acknowledgments.forget(peer);
     this.sessions.remove(peer);
   }
 
   endTurn(): void {
-    this.acknowledgements.endTurn();
+    this.acknowledgments.endTurn();
   }
 
   tidy(): void {
@@ -89,7 +89,7 @@ export abstract class Replicator implements SessionRule {
     return status.route ? this.acknowledgeRoute(status.route, from) : this.compare(status, from, policy);
   }
 
-  /** A reference node's acknowledgement of a route rumor: it holds the origin's name and no vector. */
+  /** A reference node's acknowledgment of a route rumor: it holds the origin's name and no vector. */
   private acknowledgeRoute(name: string, from: Peer): readonly Rumor[] {
     const acknowledged: Rumor[] = [];
     const session = this.sessions.getOrOpen(from);
@@ -236,7 +236,7 @@ export abstract class Replicator implements SessionRule {
 
   /**
    * Announces once to a peer that reads bundles that this node does too, or it would acknowledge rumors one by one. A stranger gets a rumor
-   * instead: by its acknowledgement it is a stranger no longer.
+   * instead: by its acknowledgment it is a stranger no longer.
    */
   private announceAbilities(peer: Peer): void {
     if (
@@ -262,8 +262,8 @@ const MANY_ORIGINS = 1_024;
 const SOME_ORIGINS = 512;
 /** ms in which a peer may have as many compared as there are. */
 const SHARE_PERIOD = 250;
-/** How many times as many all learnt peers together may have compared. */
-const SHARES_OF_LEARNT = 4;
+/** How many times as many all learned peers together may have compared. */
+const SHARES_OF_LEARNED = 4;
 
 /** Origins that are compared though a Status does not list them. */
 interface Unlisted {
@@ -285,11 +285,11 @@ function originsIn(sorted: readonly Origin[], after: string, upTo: string | unde
 
 /**
  * Which of many origins that a Status does not list are compared. It may have a few bytes and come again and again, so each peer has a share of this work, and
- * all learnt ones together have one, too. Then only some are compared, and with each Status others.
+ * all learned ones together have one, too. Then only some are compared, and with each Status others.
  */
 class UnlistedOrigins {
   private readonly shares = new Map<Peer, Share>();
-  private readonly learnt: Share = { left: 0, renewedAt: Number.NEGATIVE_INFINITY, next: 0 };
+  private readonly learned: Share = { left: 0, renewedAt: Number.NEGATIVE_INFINITY, next: 0 };
 
   constructor(private readonly parts: Parts) {}
 
@@ -309,7 +309,7 @@ class UnlistedOrigins {
   /** Whether the shares allow so many comparisons. */
   private spend(count: number, share: Share, from: Peer): boolean {
     const { peers } = this.parts;
-    const shares = peers.isConfigured(from) ? [share] : [share, this.renew(this.learnt, SHARES_OF_LEARNT)];
+    const shares = peers.isConfigured(from) ? [share] : [share, this.renew(this.learned, SHARES_OF_LEARNED)];
     const isAllowed = count <= SOME_ORIGINS || (!peers.isStranger(from) && shares.every(({ left }) => count <= left));
     if (isAllowed) for (const each of shares) each.left -= count;
     return isAllowed;
@@ -318,7 +318,7 @@ class UnlistedOrigins {
   private shareOf(peer: Peer): Share {
     let share = this.shares.get(peer);
     if (share !== undefined) return share;
-    if (this.shares.size >= BOUNDS.learntPeers) this.shares.clear();
+    if (this.shares.size >= BOUNDS.learnedPeers) this.shares.clear();
     this.shares.set(peer, (share = { left: 0, renewedAt: Number.NEGATIVE_INFINITY, next: 0 }));
     return share;
   }

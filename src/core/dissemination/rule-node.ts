@@ -111,13 +111,13 @@ export class RuleNodeView implements RuleNode {
   }
 }
 
-/** The values that a rule keeps for neighbours; those of others are not kept. */
+/** The values that a rule keeps for neighbors; those of others are not kept. */
 class PeerValues<T> implements PerPeer<T> {
   private readonly values = new Map<Peer, T>();
 
   constructor(
     private readonly create: (peer: Peer) => T,
-    private readonly isNeighbour: (peer: Peer) => boolean,
+    private readonly isNeighbor: (peer: Peer) => boolean,
   ) {}
 
   get(peer: Peer): T {
@@ -128,7 +128,7 @@ class PeerValues<T> implements PerPeer<T> {
   }
 
   set(peer: Peer, value: T): void {
-    if (this.isNeighbour(peer)) this.values.set(peer, value);
+    if (this.isNeighbor(peer)) this.values.set(peer, value);
   }
 
   forget(peer: Peer): void {
@@ -277,7 +277,7 @@ class RuleTimers implements Timer {
  */
 function checkPeer(peer: Peer | undefined): Peer {
   if (typeof peer?.port === 'number') return peer;
-  const advice = peer === undefined ? '; randomPeer returns undefined where there is no other neighbour' : '';
+  const advice = peer === undefined ? '; randomPeer returns undefined where there is no other neighbor' : '';
   throw new TypeError(
     `a peer is one of node.peers, or the "from" of a call; this one is ${describeValue(peer)}${advice}`,
   );

@@ -105,7 +105,7 @@ export class RttEstimator {
   }
 
   /**
-   * Before the first sample each retransmission doubles the wait (those within one wait count once). Afterwards losses do not slow
+   * Before the first sample each retransmission doubles the wait (those within one wait count once). Afterward losses do not slow
    * things down; but many of them without a sample mean that the round trip has become another one.
    */
   private increaseBackoff(now: number, max: number): void {

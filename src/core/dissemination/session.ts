@@ -210,7 +210,7 @@ const KEPT_PROGRESS = 64;
 export interface SessionRule {
   /** Decides whether a rumor goes on to another peer. */
   flip(rumor: Rumor, after: Peer): void;
-  /** Ms for which a peer gathers acknowledgements: nothing is sent again before that (`max_ack_delay` in RFC 9002). */
+  /** Ms for which a peer gathers acknowledgments: nothing is sent again before that (`max_ack_delay` in RFC 9002). */
   ackDelayOf?(peer: Peer): number;
 }
 
@@ -470,7 +470,7 @@ export class PeerSessions implements Timer {
   }
 
   /**
-   * Whether other neighbours are bringing the peer up to date. Under load several see the same lack at the same time; this node then waits
+   * Whether other neighbors are bringing the peer up to date. Under load several see the same lack at the same time; this node then waits
    * until the peer's progress stops.
    */
   private isFedByOthers(session: PeerSession, progress: Progress): boolean {

@@ -4,7 +4,7 @@ import type { Context, Peer } from '../protocol/context.js';
 import { type SimpleMessage, simple } from '../protocol/packet.js';
 import type { Log } from '../rumors/log.js';
 
-/** Simple mode (section S of docs/protocol.md): every text goes to every neighbour, without memory. Meant for trees and rings. */
+/** Simple mode (section S of docs/protocol.md): every text goes to every neighbor, without memory. Meant for trees and rings. */
 export class SimpleMode {
   constructor(
     private readonly context: Context,
@@ -33,7 +33,7 @@ export class SimpleMode {
   }
 
   private forward(message: SimpleMessage, except: Peer | undefined): void {
-    const count = Math.min(this.peers.count, this.peers.configuredCount + BOUNDS.simpleLearntPeers);
+    const count = Math.min(this.peers.count, this.peers.configuredCount + BOUNDS.simpleLearnedPeers);
     for (let at = 0; at < count; at++)
       if (this.peers.at(at) !== except) this.context.outbox.send(message, this.peers.at(at));
   }

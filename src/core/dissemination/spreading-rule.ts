@@ -15,7 +15,7 @@ export interface SpreadingRule {
   onMessage?(content: Uint8Array, from: Peer): void;
   /** A peer has shown what it holds. The node answers by itself. */
   onStatus?(status: Status, from: Peer): void;
-  /** A peer is no neighbour any more. What `perPeer` keeps of it is gone. */
+  /** A peer is no neighbor any more. What `perPeer` keeps of it is gone. */
   onPeerRemoved?(peer: Peer): void;
 }
 
@@ -36,22 +36,22 @@ export interface RuleNode<Parameters = RuleParameters> {
   readonly now: number;
   /** Random numbers that depend on the seed of the run alone; `fork(name)` makes independent ones. */
   readonly random: Random;
-  /** The neighbours. */
+  /** The neighbors. */
   readonly peers: PeerList;
-  /** A random neighbour other than `except`; undefined where there is none. */
+  /** A random neighbor other than `except`; undefined where there is none. */
   randomPeer(except?: Peer): Peer | undefined;
   /** The address of a peer, for messages to others. */
   addressOf(peer: Peer): string;
   /**
-   * Makes the node at an address a neighbour, whoever has told of it, and returns it. Undefined for this node itself, and for what is no address: anybody can
+   * Makes the node at an address a neighbor, whoever has told of it, and returns it. Undefined for this node itself, and for what is no address: anybody can
    * send such texts.
    */
   connect(address: string): Peer | undefined;
-  /** Lets a neighbour go. It is one again when it sends something. */
+  /** Lets a neighbor go. It is one again when it sends something. */
   disconnect(peer: Peer): void;
   /** A rumor that the node holds. */
   rumor(origin: string, id: number): Rumor | undefined;
-  /** Sends a rumor. Returns false where it is not sent: to a peer that is no neighbour, or has not yet shown that it is at its address. */
+  /** Sends a rumor. Returns false where it is not sent: to a peer that is no neighbor, or has not yet shown that it is at its address. */
   send(rumor: Rumor, to: Peer): boolean;
   /** Sends up to 1,024 bytes to the same rule at a peer. Returns false for a peer that has another rule. */
   sendMessage(content: Uint8Array, to: Peer): boolean;
@@ -61,11 +61,11 @@ export interface RuleNode<Parameters = RuleParameters> {
   every(ms: number, action: () => void): () => void;
   /** Records a measure of the rule's own, as `view_size`, when its value has changed. Reports of networks show it over all nodes. */
   record(name: string, value: number): void;
-  /** Keeps a value for each neighbour until it is removed. `create` makes the first one. */
+  /** Keeps a value for each neighbor until it is removed. `create` makes the first one. */
   perPeer<T>(create: (peer: Peer) => T): PerPeer<T>;
 }
 
-/** A value for each neighbour. */
+/** A value for each neighbor. */
 export interface PerPeer<T> {
   get(peer: Peer): T;
   set(peer: Peer, value: T): void;

@@ -2,7 +2,7 @@ import type { Peer } from '../protocol/context.js';
 import type { Origin } from '../rumors/origin.js';
 
 /**
- * The neighbours that send a node the rumors of one origin: the parent, which brings them first, and extra parents where links lose much. The
+ * The neighbors that send a node the rumors of one origin: the parent, which brings them first, and extra parents where links lose much. The
  * entries of the others show when they would have brought a rumor. One that would have been quicker is tried: it sends the next rumor as well, and
  * becomes the parent only by being first. So no claim can cut a node off.
  */
@@ -18,7 +18,7 @@ class ParentChoice {
   /** Ms at which the parent brought it or would have brought it; NaN for not yet. */
   private parentAt = Number.NaN;
   private hasParentBrought = false;
-  /** The neighbour that would have been quicker than the parent: for how many rumors in a row, and the id of the last of them. */
+  /** The neighbor that would have been quicker than the parent: for how many rumors in a row, and the id of the last of them. */
   private rival: Peer | undefined = undefined;
   private lead = 0;
   private lastLeadId = 0;
@@ -32,7 +32,7 @@ class ParentChoice {
     return peer === this.parent || this.isTried(peer) || this.extraParents.includes(peer);
   }
 
-  /** Makes a neighbour the parent where there is none, and returns whether that was so. The first rumor may have come from a peer without trees. */
+  /** Makes a neighbor the parent where there is none, and returns whether that was so. The first rumor may have come from a peer without trees. */
   adopt(peer: Peer): boolean {
     if (this.parent !== undefined) return false;
     this.parent = peer;
@@ -46,7 +46,7 @@ class ParentChoice {
 
   /**
    * A rumor came for the first time. Returns whether the parent had brought the one before it; undefined for the first rumors, which come by
-   * chance. `from`: undefined for a neighbour that does not know trees, and so brings the next one only by chance.
+   * chance. `from`: undefined for a neighbor that does not know trees, and so brings the next one only by chance.
    */
   onNew(id: number, from: Peer | undefined, now: number): boolean | undefined {
     const outcome = this.count >= CHANCE_RUMORS ? this.hasParentBrought : undefined;
@@ -68,7 +68,7 @@ class ParentChoice {
     return this.compare(id, from, now);
   }
 
-  /** A neighbour brought a rumor at this time, or would have brought it. Returns the neighbour to be tried from now on, if there is one. */
+  /** A neighbor brought a rumor at this time, or would have brought it. Returns the neighbor to be tried from now on, if there is one. */
   compare(id: number, from: Peer, at: number): Peer | undefined {
     if (id !== this.lastId) return undefined;
     if (from === this.parent) this.parentAt = at;
@@ -82,7 +82,7 @@ class ParentChoice {
     return this.noteLead(earliest, id) ? earliest : undefined;
   }
 
-  /** Tries a neighbour: it is to send all rumors after `id`. */
+  /** Tries a neighbor: it is to send all rumors after `id`. */
   try(peer: Peer, id: number): void {
     if (peer === this.parent) return;
     this.rival = peer;
@@ -109,7 +109,7 @@ class ParentChoice {
     return peer === this.rival && this.lead >= MIN_LEAD;
   }
 
-  /** The neighbour on trial brought a rumor: it is the parent from now on if the parent had not. */
+  /** The neighbor on trial brought a rumor: it is the parent from now on if the parent had not. */
   private endTrial(peer: Peer): void {
     this.rival = undefined;
     if (this.hasParentBrought) return;
@@ -117,7 +117,7 @@ class ParentChoice {
     this.extraParents = without(this.extraParents, peer);
   }
 
-  /** Returns whether the neighbour has now been quicker often enough to be tried: a delay that varies must not change the tree each time. */
+  /** Returns whether the neighbor has now been quicker often enough to be tried: a delay that varies must not change the tree each time. */
   private noteLead(peer: Peer, id: number): boolean {
     if (this.rival !== peer) this.lead = this.count > FIRST_RUMORS ? 0 : MIN_LEAD - 1;
     else if (this.lastLeadId === id) return false;
@@ -128,15 +128,15 @@ class ParentChoice {
 }
 
 /**
- * A node's place in the tree of one origin: which neighbours send it the rumors, and which it sends them to. It extends the choice of parents because each
+ * A node's place in the tree of one origin: which neighbors send it the rumors, and which it sends them to. It extends the choice of parents because each
  * rumor and entry needs both, and would wait for two objects (docs/decisions/large-networks.md).
  */
 export class Branch extends ParentChoice {
   /** Links between the origin and this node, by the way that the first rumor took; 0: not known. */
   hops = 0;
-  /** Kept by `EntryQueue`: two bits for each of the first neighbours. */
+  /** Kept by `EntryQueue`: two bits for each of the first neighbors. */
   entryStates = 0;
-  /** The neighbours that have said what they want: first those that want the rumors from this node, then those that get them elsewhere. */
+  /** The neighbors that have said what they want: first those that want the rumors from this node, then those that get them elsewhere. */
   private wishers: readonly Peer[] = NOBODY;
   private childCount = 0;
 
@@ -144,7 +144,7 @@ export class Branch extends ParentChoice {
     super();
   }
 
-  /** Whether a neighbour wants the rumors from this node; undefined: it has not said. */
+  /** Whether a neighbor wants the rumors from this node; undefined: it has not said. */
   wish(peer: Peer): boolean | undefined {
     const at = this.wishers.indexOf(peer);
     return at < 0 ? undefined : at < this.childCount;
@@ -176,14 +176,14 @@ const NOBODY: readonly Peer[] = [];
 /** Ms, the most that an entry can have: 49 days. */
 const LONGEST_AGE = 2 ** 32 - 1;
 
-/** Ms by which another neighbour must be quicker. */
+/** Ms by which another neighbor must be quicker. */
 const MARGIN = 1;
 
 /** Rumors of an origin that come by chance: who brings these shows nothing of losses. */
 const CHANCE_RUMORS = 2;
 
-/** Rumors of an origin during which a quicker neighbour is tried at once. */
+/** Rumors of an origin during which a quicker neighbor is tried at once. */
 const FIRST_RUMORS = 6;
 
-/** Rumors in a row on which a neighbour must be quicker afterwards. */
+/** Rumors in a row on which a neighbor must be quicker afterward. */
 const MIN_LEAD = 3;

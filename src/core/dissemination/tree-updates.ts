@@ -25,13 +25,13 @@ interface PeerUpdates {
   sentAt: number;
 }
 
-/** A queue of tree entries for neighbours. They leave many at a time: late, or with the next rumor for a neighbour. */
+/** A queue of tree entries for neighbors. They leave many at a time: late, or with the next rumor for a neighbor. */
 export class TreeUpdates implements Timer {
   deadline = 0;
   isArmed = false;
   next: Timer | undefined = undefined;
   private readonly byPeer = new Map<Peer, PeerUpdates>();
-  /** Those that have a time: of ten thousand neighbours, few at a moment. */
+  /** Those that have a time: of ten thousand neighbors, few at a moment. */
   private readonly waiting = new Set<PeerUpdates>();
   /** Ms at which the first entries are due; Infinity for never. */
   private nextDueAt = Number.POSITIVE_INFINITY;
@@ -49,7 +49,7 @@ export class TreeUpdates implements Timer {
     const updates = this.updatesFor(peer);
     updates.queue.add(branch, isAwaited);
     this.hasten(updates, Math.max(this.context.now + ACK_DELAY, updates.sentAt + this.settings.treeUpdates));
-    if (updates.queue.length >= BOUNDS.origins) this.hasten(updates, this.context.now); // a peer can have one origin cancelled and added without end
+    if (updates.queue.length >= BOUNDS.origins) this.hasten(updates, this.context.now); // a peer can have one origin canceled and added without end
   }
 
   /** What waits for the peer acknowledges one more of its rumors, and leaves soon: under load its window is full long before the next update. */
@@ -157,11 +157,11 @@ const AWAITED = 2;
 const QUEUES_IN_BITS = 15;
 
 /**
- * The origins on which one neighbour is to get entries, each once, in the order in which they were added. The first queues that a node ever has keep their
+ * The origins on which one neighbor is to get entries, each once, in the order in which they were added. The first queues that a node ever has keep their
  * states in the branches, which are at hand: a Map for each costs a text on sockets a few percent of its time (docs/decisions/large-networks.md).
  */
 class EntryQueue {
-  /** What is cancelled stays here. If it is added again, its last place counts. */
+  /** What is canceled stays here. If it is added again, its last place counts. */
   private subjects: readonly Subject[] = NOTHING;
   /** Of names, and of branches where this queue has no bits. */
   private states: Map<Subject, number> | undefined = undefined;
@@ -169,7 +169,7 @@ class EntryQueue {
   /** `index`: from 0; no other queue of the node has had it. */
   constructor(private readonly index: number) {}
 
-  /** With what is cancelled. */
+  /** With what is canceled. */
   get length(): number {
     return this.subjects.length;
   }
@@ -216,7 +216,7 @@ class EntryQueue {
   }
 }
 
-/** A neighbour that holds rumors which this node lacks: all below `nextId`. `at`: ms at which it would have brought the last of them. */
+/** A neighbor that holds rumors which this node lacks: all below `nextId`. `at`: ms at which it would have brought the last of them. */
 export interface RumorHolder {
   readonly peer: Peer;
   readonly nextId: number;
@@ -232,7 +232,7 @@ interface Missing {
   dueAt: number;
 }
 
-/** Rumors that neighbours hold and that have not come. After a short wait one of these neighbours is asked for them, then the next. */
+/** Rumors that neighbors hold and that have not come. After a short wait one of these neighbors is asked for them, then the next. */
 export class MissingRumors implements Timer {
   deadline = 0;
   isArmed = false;
@@ -304,7 +304,7 @@ const NO_HOLDERS: readonly RumorHolder[] = [];
 /** Origins whose rumors may be waited for. Anybody can invent names: those of further origins are asked for at once, and only once. */
 const MOST_ORIGINS = 4_096;
 
-/** Neighbours that are remembered for the rumors of one origin: many more than are asked. */
+/** Neighbors that are remembered for the rumors of one origin: many more than are asked. */
 const MOST_HOLDERS = 64;
 
 /** Requests for the rumors of one origin; then they are left to anti-entropy. */

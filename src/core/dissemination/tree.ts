@@ -20,11 +20,11 @@ import { Branch } from './tree-branch.js';
 import { ACK_DELAY, MissingRumors, type RumorHolder, type Subject, TreeUpdates } from './tree-updates.js';
 
 /**
- * One tree per origin (after Plumtree: Leitão et al. 2007, "Epidemic broadcast trees"): one neighbour, the parent, sends a node the rumors of an
+ * One tree per origin (after Plumtree: Leitão et al. 2007, "Epidemic broadcast trees"): one neighbor, the parent, sends a node the rumors of an
  * origin as soon as they come. The others send entries, late and many at a time, that show which rumors they hold. protocol.md, "Trees".
  *
- * For each origin (`Branch`) a neighbour has said that it wants the rumors from this node, or that it gets them elsewhere, or nothing yet. Only the
- * first rumors of an origin depend on chance (`FirstRumors`). What neighbours hold and the parent has not brought is asked for (`MissingRumors`).
+ * For each origin (`Branch`) a neighbor has said that it wants the rumors from this node, or that it gets them elsewhere, or nothing yet. Only the
+ * first rumors of an origin depend on chance (`FirstRumors`). What neighbors hold and the parent has not brought is asked for (`MissingRumors`).
  * Peers that do not know trees get rumors by mongering, which also keeps the sessions with all: what is in flight, lost, or queued.
  *
  * Invariant: a node has asked its parent for new rumors, or asks for those that it lacks. So a tree may be wrong, but is not broken for long.
@@ -35,7 +35,7 @@ export class Tree implements Dissemination, StatusPolicy {
   private readonly mongering: Mongering;
   private readonly updates: TreeUpdates;
   private readonly missing: MissingRumors;
-  /** Neighbours that get from others what this node does not have from them. For the rest it may be the only way. */
+  /** Neighbors that get from others what this node does not have from them. For the rest it may be the only way. */
   private readonly servedElsewhere = new Set<Peer>();
   private readonly firstRumors: FirstRumors;
   private readonly losses = new LossEstimate();
@@ -169,7 +169,7 @@ export class Tree implements Dissemination, StatusPolicy {
     if (nextId === heldNextId) this.compare(branch, nextId - 1, from, at);
   }
 
-  /** Notes whether a neighbour wants the rumors of an origin from here, and how far away that origin is. */
+  /** Notes whether a neighbor wants the rumors of an origin from here, and how far away that origin is. */
   private noteWish({ isWanted, hops }: TreeEntry, branch: Branch, from: Peer): void {
     const known = branch.wish(from);
     const hasRoom = known !== undefined || this.wishCount < MOST_WISHES || this.parts.peers.isConfigured(from);
@@ -182,7 +182,7 @@ export class Tree implements Dissemination, StatusPolicy {
     this.firstRumors.addOrigin(branch.hops);
   }
 
-  /** Notes a neighbour that may hold more of an origin: it is asked for that if it does not come. Returns the next id of this node. */
+  /** Notes a neighbor that may hold more of an origin: it is asked for that if it does not come. Returns the next id of this node. */
   private noteHolder(origin: string, holder: RumorHolder): number {
     const { rumors, settings } = this.parts;
     const heldNextId = rumors.find(origin)?.nextId ?? 1;
@@ -191,7 +191,7 @@ export class Tree implements Dissemination, StatusPolicy {
     return heldNextId;
   }
 
-  /** A neighbour would have brought a rumor at this time. */
+  /** A neighbor would have brought a rumor at this time. */
   private compare(branch: Branch, id: number, peer: Peer, at: number): void {
     this.announceTrial(branch, branch.compare(id, peer, at));
     if (branch.addExtra(peer, this.extraParents)) this.updates.addAtOnce(peer, branch);
@@ -202,7 +202,7 @@ export class Tree implements Dissemination, StatusPolicy {
     return this.mongering.sessions.isLoaded ? 0 : this.losses.extraParents;
   }
 
-  /** A neighbour that is tried as the parent gets an entry that says so, and some others one that shows that the rumors come earlier now. */
+  /** A neighbor that is tried as the parent gets an entry that says so, and some others one that shows that the rumors come earlier now. */
   private announceTrial(branch: Branch, tried: Peer | undefined): void {
     if (tried === undefined) return;
     const { peers } = this.parts;
@@ -221,7 +221,7 @@ export class Tree implements Dissemination, StatusPolicy {
     this.updates.acknowledgeSoon(from);
   }
 
-  /** Sends a new rumor to the neighbours that want it, or probably lack it. Some of the others get an entry that shows it. */
+  /** Sends a new rumor to the neighbors that want it, or probably lack it. Some of the others get an entry that shows it. */
   private spread(rumor: Rumor, branch: Branch, from: Peer | undefined): void {
     const { count, validated } = this.parts.peers;
     const first = validated.length > MOST_ADVERTISED ? this.random.below(validated.length) : 0;
@@ -253,18 +253,18 @@ export class Tree implements Dissemination, StatusPolicy {
   private isSentTo(peer: Peer, branch: Branch, wish: boolean | undefined, isOwn: boolean): boolean {
     if (wish !== undefined) return wish;
     if (isOwn) return true;
-    const neighbours = Math.max(1, this.parts.peers.count - 1);
-    return !branch.isChosen(peer) && this.firstRumors.isSent(branch.hops, neighbours, 1 + this.extraParents);
+    const neighbors = Math.max(1, this.parts.peers.count - 1);
+    return !branch.isChosen(peer) && this.firstRumors.isSent(branch.hops, neighbors, 1 + this.extraParents);
   }
 
-  /** A neighbour that has not said what it wants learns how far away the origin is. */
+  /** A neighbor that has not said what it wants learns how far away the origin is. */
   private send(rumor: Rumor, branch: Branch, wish: boolean | undefined, peer: Peer): void {
     this.mongering.sessions.offer(rumor, peer, true);
     if (wish === undefined) this.updates.addAtOnce(peer, branch);
     else this.updates.expedite(peer);
   }
 
-  /** A neighbour that has not said what it wants may be waiting. */
+  /** A neighbor that has not said what it wants may be waiting. */
   private advertise(branch: Branch, wish: boolean | undefined, peer: Peer): void {
     if (wish === undefined) this.updates.addAtOnce(peer, branch);
     else this.updates.add(peer, branch, false);
@@ -289,7 +289,7 @@ export class Tree implements Dissemination, StatusPolicy {
     return { origin, nextId: this.parts.rumors.find(origin)?.nextId ?? 1, age: 0, isWanted: true, hops: 0 };
   }
 
-  /** Links between the origin and a neighbour that gets its rumors from here; 0: not known, or the neighbour has said what it wants. */
+  /** Links between the origin and a neighbor that gets its rumors from here; 0: not known, or the neighbor has said what it wants. */
   private hopsTo(peer: Peer, branch: Branch): number {
     if (branch.origin.name === this.parts.context.name) return FROM_ORIGIN;
     return branch.hops > 0 && branch.wish(peer) === undefined ? branch.hops + 1 : 0;
@@ -342,7 +342,7 @@ function statusOf(entries: readonly TreeEntry[]): Status {
   );
 }
 
-/** Wishes that are remembered: any number of learnt peers can have one on every origin. 8 bytes each. */
+/** Wishes that are remembered: any number of learned peers can have one on every origin. 8 bytes each. */
 const MOST_WISHES = 2_097_152;
 
 /** Ms for which a rumor may be on its way to all. */
@@ -354,10 +354,10 @@ const FROM_ORIGIN = 1;
 /** Anybody can claim a distance. */
 const MOST_HOPS = 64;
 
-/** Neighbours that get an entry on a rumor that others bring them. Each of these sends as many, so that hardly a node hears of it from nobody. */
+/** Neighbors that get an entry on a rumor that others bring them. Each of these sends as many, so that hardly a node hears of it from nobody. */
 const MOST_ADVERTISED = 8;
 
-/** The neighbours that do not know trees, and strangers. A node on trees mongers to them. */
+/** The neighbors that do not know trees, and strangers. A node on trees mongers to them. */
 class MongeredPeers implements MongeringPeers {
   /** Set with each rumor that the node spreads. */
   hasUnmet = false;
@@ -384,7 +384,7 @@ class MongeredPeers implements MongeringPeers {
 const MOST_DRAWS = 16;
 
 /**
- * Decides to which neighbours the first rumor of an origin goes: they have not said yet whether they want its rumors from this node. The distances of
+ * Decides to which neighbors the first rumor of an origin goes: they have not said yet whether they want its rumors from this node. The distances of
  * the known origins show whether a rumor is still near its own, where few nodes hold it.
  */
 class FirstRumors {
@@ -401,13 +401,13 @@ class FirstRumors {
   }
 
   /**
-   * Whether the rumor goes to one of `neighbours`. `hops`: links that it has gone; 0 where that is not known, and then about one neighbour gets it.
+   * Whether the rumor goes to one of `neighbors`. `hops`: links that it has gone; 0 where that is not known, and then about one neighbor gets it.
    * `copies`: how many of them a node needs where links lose much.
    */
-  isSent(hops: number, neighbours: number, copies: number): boolean {
-    if (hops === 0) return this.random.chance(1 / neighbours);
+  isSent(hops: number, neighbors: number, copies: number): boolean {
+    if (hops === 0) return this.random.chance(1 / neighbors);
     const share = (this.shareBeyond(hops) * copies - FEW) / (MANY - FEW);
-    return this.random.chance(Math.min(1, share) * Math.min(1, MOST_SENT / neighbours));
+    return this.random.chance(Math.min(1, share) * Math.min(1, MOST_SENT / neighbors));
   }
 
   /** The share of origins that are further away. About the same share of all nodes lacks a rumor that has come over so many links. */
@@ -418,11 +418,11 @@ class FirstRumors {
   }
 }
 
-/** It goes to every neighbour while so large a share of all nodes lacks it, and to none once only a few do: these ask for it. */
+/** It goes to every neighbor while so large a share of all nodes lacks it, and to none once only a few do: these ask for it. */
 const MANY = 0.32;
 const FEW = 0.12;
 
-/** Neighbours, on average, that get it where a node has many. */
+/** Neighbors, on average, that get it where a node has many. */
 const MOST_SENT = 4;
 
 /** The share while no origin is known. Later it weighs as much as so many origins. */
@@ -439,7 +439,7 @@ class LossEstimate {
     this.share += ((isLost ? 1 : 0) - this.share) / Math.min(MEMORY, this.count + FIRST_WEIGHT);
   }
 
-  /** How many neighbours beside the parent are to bring each rumor, so that hardly one is late. */
+  /** How many neighbors beside the parent are to bring each rumor, so that hardly one is late. */
   get extraParents(): number {
     let extra = 0;
     if (this.share >= NEGLIGIBLE)

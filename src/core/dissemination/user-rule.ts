@@ -20,7 +20,7 @@ interface UserRuleOptions {
 }
 
 /**
- * A spreading rule of the user's own at one node. The rule decides to whom rumors go; acknowledgements and repairs are the node's, whatever the rule
+ * A spreading rule of the user's own at one node. The rule decides to whom rumors go; acknowledgments and repairs are the node's, whatever the rule
  * does. Without anti-entropy there are no repairs, so that the rule can be measured alone.
  */
 class UserRule extends Replicator implements Dissemination {

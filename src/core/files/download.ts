@@ -1,6 +1,6 @@
 import { PeersterError } from '../protocol/errors.js';
 import { CHUNK_BYTES } from './blocks.js';
-import { OwnFile } from './catalogue.js';
+import { OwnFile } from './catalog.js';
 import { type FilePart, HashTree } from './hash-tree.js';
 import {
   type BlockReceiver,
@@ -120,7 +120,7 @@ export class Download implements BlockReceiver {
   }
 
   cancel(): void {
-    if (!this.isOver) this.fail('DOWNLOAD_CANCELLED', `the download of ${this.order.name} was cancelled`);
+    if (!this.isOver) this.fail('DOWNLOAD_CANCELLED', `the download of ${this.order.name} was canceled`);
   }
 
   fail(code: PeersterError['code'], why: string): void {
@@ -202,9 +202,9 @@ export class Download implements BlockReceiver {
 
   private findOrAddFile(): OwnFile {
     const { name, metahash } = this.order;
-    const known = this.shared.catalogue.find(metahash);
+    const known = this.shared.catalog.find(metahash);
     if (known?.name === name) return known;
-    return this.shared.catalogue.put(
+    return this.shared.catalog.put(
       OwnFile.partial(name, metahash, this.hashTree.chunkCount as number, this.hashTree.size),
     );
   }

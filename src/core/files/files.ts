@@ -9,7 +9,7 @@ import type { Settings } from '../protocol/settings.js';
 import type { Timer } from '../protocol/timers.js';
 import { baseName } from './base-name.js';
 import { CHUNK_BYTES } from './blocks.js';
-import { Catalogue, OwnFile } from './catalogue.js';
+import { Catalog, OwnFile } from './catalog.js';
 import { Download } from './download.js';
 import { type FileHost, PendingReads } from './file-host.js';
 import type { BlockReceiver, BlockRequest, DownloadContext, HolderFinder } from './request-scheduler.js';
@@ -42,24 +42,24 @@ export class Files implements Timer {
   ) {
     const reads = new PendingReads(host);
     this.requestHandler = new DataRequestHandler(context, settings, host, reads, router);
-    const catalogue = new Catalogue();
+    const catalog = new Catalog();
     const requests = new Map<string, BlockRequest>();
-    this.shared = { context, settings, host, reads, router, finder, catalogue, requests, running: this.downloads };
+    this.shared = { context, settings, host, reads, router, finder, catalog, requests, running: this.downloads };
   }
 
   /** What this node has, in order of appearance. */
   get own(): Iterable<OwnFile> {
-    return this.shared.catalogue.all;
+    return this.shared.catalog.all;
   }
 
   /** `metahash`: 64 hex digits, lower case. */
   find(metahash: string): OwnFile | undefined {
-    return this.shared.catalogue.find(metahash);
+    return this.shared.catalog.find(metahash);
   }
 
   /** Offers a file to others. Throws TOO_MANY_FILES. */
   share({ name, metahash, chunkCount, size }: SharedFile): OwnFile {
-    return this.shared.catalogue.put(OwnFile.complete(name, metahash, chunkCount, size));
+    return this.shared.catalog.put(OwnFile.complete(name, metahash, chunkCount, size));
   }
 
   /**
@@ -191,7 +191,7 @@ class DataRequestHandler {
     private readonly reads: PendingReads,
     private readonly router: PacketRouter,
   ) {
-    // A request is small and its answer large: so many a second for each neighbour, and no more at once than in a tenth of it.
+    // A request is small and its answer large: so many a second for each neighbor, and no more at once than in a tenth of it.
     this.rateLimiter = new RateLimiter(settings.dataRate, settings.dataRate / 10);
   }
 

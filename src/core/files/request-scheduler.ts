@@ -3,7 +3,7 @@ import type { Context, PacketRouter } from '../protocol/context.js';
 import { dataRequest } from '../protocol/packet.js';
 import type { Settings } from '../protocol/settings.js';
 import { METAFILE_CHUNKS } from './blocks.js';
-import type { Catalogue } from './catalogue.js';
+import type { Catalog } from './catalog.js';
 import type { FileHost, PendingReads } from './file-host.js';
 import type { FilePart } from './hash-tree.js';
 
@@ -476,7 +476,7 @@ export interface DownloadContext {
   readonly reads: PendingReads;
   readonly router: PacketRouter;
   readonly finder: HolderFinder;
-  readonly catalogue: Catalogue;
+  readonly catalog: Catalog;
   /** Every block that is asked for, by its hash in hex. */
   readonly requests: Map<string, BlockRequest>;
   /** Downloads that run, by metahash. */

@@ -100,7 +100,7 @@ export class RumorReceiver {
 
   /**
    * A stranger that has sent no Status yet may be a reference node. A course node sends its route rumor again at once, because the
-   * acknowledgement lacks it; the fourth is taken, for those before may be copies that the network made. The first id is taken at once: course
+   * acknowledgment lacks it; the fourth is taken, for those before may be copies that the network made. The first id is taken at once: course
    * nodes open with it.
    */
   private isDoubtful(rumor: Rumor, from: Peer): boolean {

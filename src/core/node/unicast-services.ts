@@ -1,5 +1,5 @@
 import type { Parts } from '../dissemination/dissemination.js';
-import type { OwnFile } from '../files/catalogue.js';
+import type { OwnFile } from '../files/catalog.js';
 import type { FileHost } from '../files/file-host.js';
 import { Files } from '../files/files.js';
 import { BOUNDS } from '../protocol/bounds.js';

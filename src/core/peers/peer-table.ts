@@ -1,7 +1,7 @@
 import type { Peer, PeerList } from '../protocol/context.js';
 
 /**
- * The list of neighbours: configured ones first, learnt ones after them.
+ * The list of neighbors: configured ones first, learned ones after them.
  *
  * Invariant: a peer is in the list once; one's own address is never in it.
  */

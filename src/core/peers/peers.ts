@@ -8,20 +8,20 @@ import { PeerStates, PeerTable } from './peer-table.js';
 import { Strangers } from './strangers.js';
 
 /**
- * The neighbours, and all that is known of each: when it was heard, its dialect, its abilities.
+ * The neighbors, and all that is known of each: when it was heard, its dialect, its abilities.
  *
- * A peer is configured, if the user has named it, or learnt from a datagram. Anybody can write any address into one, so a learnt peer begins as a stranger
+ * A peer is configured, if the user has named it, or learned from a datagram. Anybody can write any address into one, so a learned peer begins as a stranger
  * and gets little until it has acknowledged something. Beside that a peer is new or has returned from an absence until it is brought up to date.
  *
  * Invariant 1: a peer is in the list once; one's own address is never in it.
- * Invariant 2: configured peers stay until they are removed; learnt ones are at most BOUNDS.learntPeers.
- * Invariant 3: a learnt peer is a stranger until it has acknowledged something.
+ * Invariant 2: configured peers stay until they are removed; learned ones are at most BOUNDS.learnedPeers.
+ * Invariant 3: a learned peer is a stranger until it has acknowledged something.
  */
 export class Peers extends PeerTable {
   /** None while nobody was heard. */
   private states: PeerStates | undefined = undefined;
   private random: Random | undefined = undefined;
-  /** Made with the first learnt peer. */
+  /** Made with the first learned peer. */
   private strangers: Strangers | undefined = undefined;
   /** See `validated`; undefined once that changes. */
   private validatedPeers: PeerList | undefined = undefined;
@@ -38,9 +38,9 @@ export class Peers extends PeerTable {
     super(configured, isSelf);
   }
 
-  /** Takes back learnt peers of an earlier run. They are no strangers: they had shown then that they are at their addresses. */
-  restore(learnt: readonly Peer[]): void {
-    for (const peer of learnt)
+  /** Takes back learned peers of an earlier run. They are no strangers: they had shown then that they are at their addresses. */
+  restore(learned: readonly Peer[]): void {
+    for (const peer of learned)
       if (!this.has(peer) && !this.isSelf(peer)) this.insertWithState(this.list.length, peer, []);
   }
 
@@ -50,7 +50,7 @@ export class Peers extends PeerTable {
     this.strangers?.onHeard(packet, bytes, peer);
   }
 
-  /** Makes a neighbour of a peer of which this node was only told. To a stranger a greeting may go, and more once it has answered. Returns false for oneself. */
+  /** Makes a neighbor of a peer of which this node was only told. To a stranger a greeting may go, and more once it has answered. Returns false for oneself. */
   meet(peer: Peer): boolean {
     if (this.isSelf(peer)) return false;
     if (!this.has(peer)) this.addHeard(peer);
@@ -130,7 +130,7 @@ export class Peers extends PeerTable {
   }
 
   /** Reads from a Status what kind of node sent it, and whether it has received what it was sent. It was heard. */
-  recognise(status: Status, from: Peer): void {
+  recognize(status: Status, from: Peer): void {
     if (this.strangers?.isAcknowledgedBy(status, from)) this.trust(from);
     const abilities = this.settings.extensions === 0 ? 0 : status.abilities & ABILITIES_MASK;
     const dialect = status.route === undefined ? COURSE : REFERENCE;
@@ -195,7 +195,7 @@ export class Peers extends PeerTable {
   }
 
   /**
-   * A random peer other than `except`; undefined when there is none. Learnt peers that have been silent for long are tried ever
+   * A random peer other than `except`; undefined when there is none. Learned peers that have been silent for long are tried ever
    * more rarely: one silent for k times the limit is taken with probability 1/k.
    */
   pick(except: Peer | undefined): Peer | undefined {
@@ -221,7 +221,7 @@ export class Peers extends PeerTable {
   }
 
   /**
-   * From how many of the list to pick. Anybody can invent addresses, and so learnt peers in any number: where they are the most, every
+   * From how many of the list to pick. Anybody can invent addresses, and so learned peers in any number: where they are the most, every
    * other pick is among those that the user named.
    */
   private candidateCount(except: Peer | undefined): number {
@@ -231,9 +231,9 @@ export class Peers extends PeerTable {
     return others > 0 && (this.random as Random).chance(0.5) ? configured : list.length;
   }
 
-  private isWorthTrying(learnt: Peer): boolean {
-    if (this.strangers?.isWorthTrying(learnt) === false) return false;
-    const silence = this.context.now - (this.lastHeard(learnt) ?? Number.NEGATIVE_INFINITY);
+  private isWorthTrying(learned: Peer): boolean {
+    if (this.strangers?.isWorthTrying(learned) === false) return false;
+    const silence = this.context.now - (this.lastHeard(learned) ?? Number.NEGATIVE_INFINITY);
     const limit = this.settings.silentPeriods * (this.settings.antiEntropy || 1_000);
     return silence <= limit || (this.random as Random).chance(limit / silence);
   }
@@ -261,7 +261,7 @@ export class Peers extends PeerTable {
 
   private learn(peer: Peer): void {
     const { outbox } = this.context;
-    const isFull = this.list.length - this.configured >= BOUNDS.learntPeers;
+    const isFull = this.list.length - this.configured >= BOUNDS.learnedPeers;
     const dropped = isFull ? this.replaceLongestSilent(peer) : undefined;
     if (!isFull) this.insertWithState(this.list.length, peer, []);
     if (this.settings.strangerFactor > 0 && this.abilitiesOf?.(peer) === undefined) {

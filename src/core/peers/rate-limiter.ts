@@ -1,13 +1,13 @@
 import { BOUNDS } from '../protocol/bounds.js';
 import type { Peer } from '../protocol/context.js';
 
-/** The answers that a neighbour may still get, as of a time. */
+/** The answers that a neighbor may still get, as of a time. */
 interface TokenBucket {
   tokens: number;
   at: number;
 }
 
-/** A rate limit for each neighbour: so many answers a second, and at most `burst` at once (token buckets). */
+/** A rate limit for each neighbor: so many answers a second, and at most `burst` at once (token buckets). */
 export class RateLimiter {
   private readonly buckets = new Map<Peer, TokenBucket>();
 
@@ -27,7 +27,7 @@ export class RateLimiter {
   }
 
   private addBucket(peer: Peer, at: number): TokenBucket {
-    if (this.buckets.size >= BOUNDS.servedNeighbours) this.buckets.delete(this.buckets.keys().next().value as Peer);
+    if (this.buckets.size >= BOUNDS.servedNeighbors) this.buckets.delete(this.buckets.keys().next().value as Peer);
     const bucket = { tokens: this.burst, at };
     this.buckets.set(peer, bucket);
     return bucket;

@@ -31,7 +31,7 @@ interface Allowance {
 }
 
 /**
- * The peers whose addresses are not validated: learnt ones that have acknowledged nothing yet. Anybody can write another's address into a
+ * The peers whose addresses are not validated: learned ones that have acknowledged nothing yet. Anybody can write another's address into a
  * datagram, and the answers then hit that one. So a stranger gets at most `strangerFactor` times the bytes that came from it (the anti-amplification limit
  * of QUIC: RFC 9000, section 8). An empty Status pays for a short rumor, which it acknowledges, or for a Status with one origin that it lacks. It answers that
  * one too, which pays for more.

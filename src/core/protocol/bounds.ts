@@ -8,13 +8,13 @@ export const BOUNDS = {
   textBytes: 8_192,
   /** Origins a node keeps a row for: about 300 bytes each. */
   origins: 131_072,
-  /** Those of them that learnt peers may bring, where a user has named peers: anybody can be a learnt peer and invent names. */
-  originsOfLearntPeers: 16_384,
+  /** Those of them that learned peers may bring, where a user has named peers: anybody can be a learned peer and invent names. */
+  originsOfLearnedPeers: 16_384,
   /** Rumors buffered because earlier ones are missing, over all origins; the oldest goes first. */
   heldRumors: 4_096,
   /** About the bytes of their texts: a text of a datagram's length is none of ours, but lawful. */
   heldBytes: 8_388_608,
-  /** Bytes of a message between spreading rules of users: it fits every link, and a notice to many neighbours stays cheap. */
+  /** Bytes of a message between spreading rules of users: it fits every link, and a notice to many neighbors stays cheap. */
   ruleMessageBytes: 1_024,
   /** Such messages that wait until a peer has shown whether it has the same rule, for each peer. */
   waitingRuleMessages: 16,
@@ -29,8 +29,8 @@ export const BOUNDS = {
   heldAhead: 1_024,
   /** Peers that a user may configure. */
   configuredPeers: 65_536,
-  /** Peers learnt from datagrams; the longest silent goes first. Configured peers are not counted. */
-  learntPeers: 1_024,
+  /** Peers learned from datagrams; the longest silent goes first. Configured peers are not counted. */
+  learnedPeers: 1_024,
   /** Blocks a second that go to all addresses together which have acknowledged nothing yet, beyond what `strangerFactor` allows them. */
   strangerBlocks: 64,
   /** Greetings a second, of 100 bytes at most, to all addresses together of which a spreading rule was only told. */
@@ -39,8 +39,8 @@ export const BOUNDS = {
   strangerBudget: 32,
   /** The same of any other peer. A request that goes round a large ring is a new one each time, until its budget is used up. */
   searchBudget: 1_024,
-  /** Learnt peers that a node in simple mode sends to: nothing is acknowledged there, and so no address can be validated. */
-  simpleLearntPeers: 32,
+  /** Learned peers that a node in simple mode sends to: nothing is acknowledged there, and so no address can be validated. */
+  simpleLearnedPeers: 32,
   /** The largest id ever issued or accepted: ids are uint32 and a Status speaks of id + 1. */
   lastId: 2 ** 32 - 2,
   /** That a packet of another node still goes on from here, unless `hopLimit` is higher. Forged routes may lead round a loop. */
@@ -63,8 +63,8 @@ export const BOUNDS = {
   chunkMap: 4_096,
   /** Chunk numbers remembered of what searches found, and of what one found: 8 MB. A match counts as 64 more. */
   foundChunks: 1_048_576,
-  /** Neighbours whose requests are counted, to limit the answers. */
-  servedNeighbours: 256,
+  /** Neighbors whose requests are counted, to limit the answers. */
+  servedNeighbors: 256,
   /** Request ids remembered to answer a repeated SendMessage; the oldest goes first. */
   requestIds: 4_096,
   /** UTF-16 units of a request id: a UUID is 36; the remembered ones take under a megabyte. */

@@ -22,7 +22,7 @@ export interface GuardedOutbox extends Outbox {
   send(packet: Packet, to: Peer): boolean;
 }
 
-/** Sends a packet towards its destination. Returns the neighbour that it went to, or why it was not sent. */
+/** Sends a packet toward its destination. Returns the neighbor that it went to, or why it was not sent. */
 export interface PacketRouter {
   send(packet: UnicastPacket): Peer | DropReason;
 }

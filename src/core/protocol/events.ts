@@ -43,7 +43,7 @@ export interface Match {
 }
 
 /** `found`: there are enough full matches. `exhausted`: no more answers come, and there are not enough. */
-export type SearchVerdict = 'found' | 'exhausted' | 'cancelled';
+export type SearchVerdict = 'found' | 'exhausted' | 'canceled';
 
 /** An event of a node, to be printed, counted or watched. */
 export type NodeEvent =
@@ -56,12 +56,12 @@ export type NodeEvent =
   | { readonly kind: 'released'; readonly rumor: Rumor; readonly from: Peer }
   | { readonly kind: 'status'; readonly status: Status; readonly from: Peer }
   | { readonly kind: 'mongering'; readonly rumor: Rumor; readonly to: Peer }
-  /** The coin after an acknowledgement or a timeout. Heads names the peer that gets the rumor next; tails has none. */
+  /** The coin after an acknowledgment or a timeout. Heads names the peer that gets the rumor next; tails has none. */
   | { readonly kind: 'coin'; readonly heads: boolean; readonly rumor: Rumor; readonly to: Peer | undefined }
   | { readonly kind: 'in-sync'; readonly with: Peer }
   /** A private message for this node came. */
   | { readonly kind: 'private'; readonly message: PrivateMessage; readonly from: Peer }
-  /** A newer rumor of its origin came: what is for that node goes to this neighbour from now on. */
+  /** A newer rumor of its origin came: what is for that node goes to this neighbor from now on. */
   | { readonly kind: 'route'; readonly rumor: Rumor; readonly nextHop: Peer }
   /** A chunk (from 1; 0: the metafile) of a download is asked of this node for the first time. */
   | {

@@ -330,7 +330,7 @@ const NO_HASHES: readonly Uint8Array[] = [];
 const NO_BLOCKS: readonly DataBlock[] = [];
 const NO_RESULTS: readonly SearchResult[] = [];
 
-/** Whether a Status is a vector, and not the acknowledgement of a reference node's route rumor. */
+/** Whether a Status is a vector, and not the acknowledgment of a reference node's route rumor. */
 export function isVector(packet: Packet): packet is Status {
   return packet.kind === 'status' && (packet.route === undefined || packet.route === '');
 }

@@ -5,7 +5,7 @@ export interface Peer {
 }
 
 /**
- * Neighbours in their order, as a host hands them over. An array is such a list; so is a view of a graph, which stores nothing. A list
+ * Neighbors in their order, as a host hands them over. An array is such a list; so is a view of a graph, which stores nothing. A list
  * that is no array has nobody twice and not the node itself.
  */
 export interface PeerList extends Iterable<Peer> {

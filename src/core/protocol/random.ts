@@ -47,7 +47,7 @@ export class Random {
   }
 }
 
-/** Spreads every bit of a word over all of it (MurmurHash3's finaliser). */
+/** Spreads every bit of a word over all of it (MurmurHash3's finalizer). */
 function mix(word: number): number {
   let h = word;
   h = Math.imul(h ^ (h >>> 16), 0x85ebca6b);

@@ -52,7 +52,7 @@ export const CONSTANTS = {
   earlyStatus: {
     unit: 'ms',
     about:
-      'that a neighbour which mongering may have missed waits for a Status at most, or for one to another neighbour; 0 turns it off',
+      'that a neighbor which mongering may have missed waits for a Status at most, or for one to another neighbor; 0 turns it off',
     value: 30,
     min: 0,
     max: 60_000,
@@ -60,7 +60,7 @@ export const CONSTANTS = {
   },
   silentPeriods: {
     unit: 'periods',
-    about: 'of silence after which a learnt peer is chosen last',
+    about: 'of silence after which a learned peer is chosen last',
     value: 10,
     min: 1,
     max: 1_000_000,
@@ -199,7 +199,7 @@ export const CONSTANTS = {
   },
   dataRate: {
     unit: 'blocks/s',
-    about: 'that one neighbour is answered with at most',
+    about: 'that one neighbor is answered with at most',
     value: 50_000,
     min: 10,
     max: 1_000_000,
@@ -250,14 +250,14 @@ export const CONSTANTS = {
   },
   searchRate: {
     unit: 'requests/s',
-    about: 'of searches that are taken from one neighbour',
+    about: 'of searches that are taken from one neighbor',
     value: 200,
     min: 1,
     max: 1_000_000,
   },
   treeUpdates: {
     unit: 'ms',
-    about: 'between two packets that only tell a neighbour what a node holds, where rumors spread along trees',
+    about: 'between two packets that only tell a neighbor what a node holds, where rumors spread along trees',
     value: 250,
     min: 1,
     max: 60_000,
@@ -265,7 +265,7 @@ export const CONSTANTS = {
   },
   treePatience: {
     unit: 'ms',
-    about: 'that a rumor may be later than by another neighbour, before that one is asked for it',
+    about: 'that a rumor may be later than by another neighbor, before that one is asked for it',
     value: 50,
     min: 0,
     max: 60_000,

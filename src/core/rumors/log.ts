@@ -77,7 +77,7 @@ export class Log {
     return kind === 'private' ? Math.min(this.privatePositions?.from(position) ?? this.end, this.end) : position;
   }
 
-  /** Returns a position from which to read entries of a kind backwards: from `position` down, at or after the last; below the oldest if there is none. */
+  /** Returns a position from which to read entries of a kind backward: from `position` down, at or after the last; below the oldest if there is none. */
   seekBack(position: number, kind: EntryKind | undefined): number {
     return kind === 'private' ? Math.max(this.privatePositions?.upTo(position) ?? -1, this.oldest - 1) : position;
   }
@@ -241,7 +241,7 @@ export interface RestoredState {
   readonly entries: RestoredEntries;
   /** What was known of origins beside their texts. */
   readonly origins: Iterable<RestoredOrigin>;
-  /** Learnt peers that had shown that they are at their addresses. */
+  /** Learned peers that had shown that they are at their addresses. */
   readonly peers: readonly Peer[];
   /** The first own id that is free, where the disk shows that beside the log: the log may be an old backup, and end below it. */
   readonly nextOwnId?: number | undefined;

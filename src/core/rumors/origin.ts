@@ -23,7 +23,7 @@ export class Origin {
   stamp = 0;
   /** The next id that it was listed with. */
   statedNextId = 0;
-  /** For the routing table: the neighbour that delivered the newest rumor, and how new that is. */
+  /** For the routing table: the neighbor that delivered the newest rumor, and how new that is. */
   nextHop: Peer | undefined = undefined;
   freshness = 0;
   /** Of its rumors that wait for their turn, though a spreading rule has got them. */
@@ -40,7 +40,7 @@ export class Origin {
   private texts: Rumor[] = [];
   /** Whether `texts` may have a route rumor. Most never do, and reading their last rumor would cost a cache miss with each new one. */
   private hasKeptRouteRumor = false;
-  /** The text that was appended last, with its id: most acknowledgements are of it, and need not wait for `texts` then. */
+  /** The text that was appended last, with its id: most acknowledgments are of it, and need not wait for `texts` then. */
   private newest: Rumor | undefined = undefined;
   private newestId = 0;
   /** What an earlier run has left. */

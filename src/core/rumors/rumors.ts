@@ -38,8 +38,8 @@ export class Rumors {
   private sortedCache: readonly Origin[] = NOTHING;
   /** How many origins each peer introduced; counted once the table is half full, because it does not matter before. */
   private countByIntroducer: Map<Peer, number> | undefined = undefined;
-  /** Origins that learnt peers introduced. */
-  private countByLearntPeers = 0;
+  /** Origins that learned peers introduced. */
+  private countByLearnedPeers = 0;
 
   constructor(
     private readonly context: Context,
@@ -162,15 +162,15 @@ export class Rumors {
     const isNamed = this.peers.isNamed(from);
     const free = Math.min(
       this.bounds.origins - this.origins.length,
-      isNamed ? this.bounds.origins : BOUNDS.originsOfLearntPeers - this.countByLearntPeers,
+      isNamed ? this.bounds.origins : BOUNDS.originsOfLearnedPeers - this.countByLearnedPeers,
     );
-    if ((isNamed ? this.origins.length : this.countByLearntPeers) < free) return true;
+    if ((isNamed ? this.origins.length : this.countByLearnedPeers) < free) return true;
     this.countByIntroducer ??= countByPeer(this.origins);
     return (this.countByIntroducer.get(from) ?? 0) < free;
   }
 
   private admit(name: string, from: Peer | undefined, isNamed: boolean): Origin {
-    if (!isNamed) this.countByLearntPeers++;
+    if (!isNamed) this.countByLearnedPeers++;
     if (from !== undefined) this.countByIntroducer?.set(from, (this.countByIntroducer.get(from) ?? 0) + 1);
     const origin = new Origin(name, from, this.origins.length);
     this.origins = withAnother(this.origins, origin);

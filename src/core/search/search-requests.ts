@@ -32,7 +32,7 @@ export class SearchRequestHandler {
   receive(request: SearchRequest, from: Peer): DropReason | undefined {
     const { name, now } = this.context;
     if (request.origin === name) return 'copy';
-    // Before it is noted as taken: the same request may come by a neighbour that asks less.
+    // Before it is noted as taken: the same request may come by a neighbor that asks less.
     if (keywordBytes(request) > BOUNDS.keywordBytes || !this.rateLimiter.tryAcquire(from, now)) return 'busy';
     if (this.recentRequests.isRepeated(request, now)) return 'copy';
     this.flood.send(
@@ -145,19 +145,19 @@ function contains(name: string, keyword: string): boolean {
   return true;
 }
 
-/** Sends search requests on to the neighbours, each with its share of the budget. Strangers that may be sent next to nothing now get none: anybody can invent any number of them. */
+/** Sends search requests on to the neighbors, each with its share of the budget. Strangers that may be sent next to nothing now get none: anybody can invent any number of them. */
 export class SearchFlood {
   private random: Random | undefined = undefined;
 
   constructor(
     private readonly context: Context,
-    private readonly neighbours: Pick<Peers, 'all' | 'roomFor'>,
+    private readonly neighbors: Pick<Peers, 'all' | 'roomFor'>,
   ) {}
 
   /** `except`: whom the request came from. */
   send({ origin, budget, keywords }: SearchRequest, except: Peer | undefined): void {
-    const others = [...this.neighbours.all].filter(
-      (peer) => peer !== except && this.neighbours.roomFor(peer) >= QUESTION_BYTES,
+    const others = [...this.neighbors.all].filter(
+      (peer) => peer !== except && this.neighbors.roomFor(peer) >= QUESTION_BYTES,
     );
     this.random ??= this.context.random.fork('search');
     splitBudget(budget, others.length, this.random).forEach((share, at) => {
@@ -168,24 +168,24 @@ export class SearchFlood {
 
 /**
  * How a search budget goes on from a node: it takes 1 for itself and splits the rest as evenly as possible, the remainder to random ones.
- * Returns the share of each of so many neighbours, in order; their sum is at most `budget` − 1, so that a budget of B makes fewer than B
+ * Returns the share of each of so many neighbors, in order; their sum is at most `budget` − 1, so that a budget of B makes fewer than B
  * packets.
  */
-export function splitBudget(budget: number, neighbours: number, random: Random): readonly number[] {
+export function splitBudget(budget: number, neighbors: number, random: Random): readonly number[] {
   const rest = Math.max(0, budget - 1);
-  if (neighbours === 0) return [];
-  const remainder = rest % neighbours;
-  const shares = new Array<number>(neighbours).fill((rest - remainder) / neighbours);
+  if (neighbors === 0) return [];
+  const remainder = rest % neighbors;
+  const shares = new Array<number>(neighbors).fill((rest - remainder) / neighbors);
   for (let left = remainder, at = 0; left > 0; at++) {
-    // Each neighbour that is left gets one of the units that are left with the same chance (Knuth, selection sampling).
-    if (random.below(neighbours - at) >= left) continue;
+    // Each neighbor that is left gets one of the units that are left with the same chance (Knuth, selection sampling).
+    if (random.below(neighbors - at) >= left) continue;
     shares[at] = (shares[at] as number) + 1;
     left--;
   }
   return shares;
 }
 
-/** Recognises repeated search requests: the same one comes by several ways. */
+/** Recognizes repeated search requests: the same one comes by several ways. */
 class RecentRequests {
   /** Ms at which each was taken, in that order. */
   private readonly takenAt = new Map<number, number>();

@@ -52,7 +52,7 @@ export class Searches implements Timer {
   cancel(id: number): boolean {
     const search = this.find(id);
     if (search === undefined || search.verdict !== undefined) return false;
-    this.end(search, 'cancelled');
+    this.end(search, 'canceled');
     this.rearm();
     return true;
   }
@@ -105,10 +105,10 @@ export class Searches implements Timer {
    * matches; and of the last one of all where none does, for others may match by rules of their own.
    */
   private searchesFor({ fileName, metahash }: Match): readonly Search[] {
-    const notCancelled = this.searches.filter(({ verdict }) => verdict !== 'cancelled');
-    const matching = notCancelled.filter(({ keywords }) => isSoughtBy(keywords, fileName, metahash));
+    const notCanceled = this.searches.filter(({ verdict }) => verdict !== 'canceled');
+    const matching = notCanceled.filter(({ keywords }) => isSoughtBy(keywords, fileName, metahash));
     const running = matching.filter(({ verdict }) => verdict === undefined);
-    return running.length > 0 ? running : (matching.length > 0 ? matching : notCancelled).slice(-1);
+    return running.length > 0 ? running : (matching.length > 0 ? matching : notCanceled).slice(-1);
   }
 
   /** Told once, when there are enough full matches: also when the search is over by then. */

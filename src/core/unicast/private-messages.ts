@@ -71,7 +71,7 @@ function noRoute(destination: string, ownName: string): PeersterError {
   return new PeersterError('NO_ROUTE', `there is no route to "${destination}": ${reason}`, { destination });
 }
 
-/** Recognises copies of a private message that the network made, by its id. Only nodes of this program give it one. */
+/** Recognizes copies of a private message that the network made, by its id. Only nodes of this program give it one. */
 class DuplicateFilter {
   private readonly seen = new Set<number>();
 

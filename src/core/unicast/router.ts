@@ -22,7 +22,7 @@ interface PeerAbilities {
 
 /**
  * Forwards packets to the next hop. Every node that sends a packet takes 1 off its hop limit, the origin included
- * (docs/protocol.md, M2): a direct neighbour of the origin sees 9 of 10.
+ * (docs/protocol.md, M2): a direct neighbor of the origin sees 9 of 10.
  */
 export class Router {
   constructor(
@@ -37,7 +37,7 @@ export class Router {
     return this.nextHops.nextHop(destination) !== undefined;
   }
 
-  /** Returns the neighbour that it was sent to, or why it was not sent. */
+  /** Returns the neighbor that it was sent to, or why it was not sent. */
   send(packet: UnicastPacket): Peer | Extract<DropReason, 'hop-limit' | 'no-route' | 'busy'> {
     if (packet.hopLimit <= 0) return 'hop-limit';
     const nextHop = this.nextHops.nextHop(packet.destination);
@@ -48,7 +48,7 @@ export class Router {
     return this.context.outbox.send(copy, nextHop) ? nextHop : 'busy';
   }
 
-  /** Splits a request or reply with several blocks for a neighbour that would read the first one only. Of more than there may be the rest is left out. */
+  /** Splits a request or reply with several blocks for a neighbor that would read the first one only. Of more than there may be the rest is left out. */
   private sendOneByOne(packet: DataRequest | DataReply): ReturnType<Router['send']> {
     const { origin, destination, hopLimit, hashValue } = packet;
     if (packet.kind === 'dataRequest') {

@@ -8,7 +8,7 @@ import type { Timer } from '../protocol/timers.js';
 interface RoutingEntry {
   readonly name: string;
   readonly nextId: number;
-  /** The neighbour that delivered the newest rumor; undefined while none did. */
+  /** The neighbor that delivered the newest rumor; undefined while none did. */
   nextHop: Peer | undefined;
   /** How new that rumor is: twice its id, or one less where it does not use its id up. 0: there is no route. */
   freshness: number;
@@ -19,7 +19,7 @@ interface RoutingEntries {
   readonly origins: readonly RoutingEntry[];
 }
 
-interface NeighbourSet {
+interface NeighborSet {
   has(peer: Peer): boolean;
 }
 
@@ -31,8 +31,8 @@ export interface Route {
 }
 
 /**
- * Where packets for a node go next: to the neighbour that delivered its newest rumor (after Perkins and Bhagwat 1994,
- * "Destination-Sequenced Distance-Vector routing", with rumor ids as sequence numbers). While there is none, to the neighbour that delivered
+ * Where packets for a node go next: to the neighbor that delivered its newest rumor (after Perkins and Bhagwat 1994,
+ * "Destination-Sequenced Distance-Vector routing", with rumor ids as sequence numbers). While there is none, to the neighbor that delivered
  * other packets of it, so that answers find their way back in a network where nobody has published anything.
  *
  * Invariant 1: an entry is replaced only by that of a newer rumor.
@@ -48,7 +48,7 @@ export class RoutingTable {
   constructor(
     private readonly context: Context,
     private readonly entries: RoutingEntries,
-    private readonly neighbours: NeighbourSet,
+    private readonly neighbors: NeighborSet,
     private readonly returnSilence: number,
   ) {}
 
@@ -69,11 +69,11 @@ export class RoutingTable {
   /** A packet of `origin` came that is no rumor. */
   learnReturn(origin: string, from: Peer): void {
     if (origin === this.context.name || this.nextHopByRumor(origin) !== undefined) return;
-    this.returnRoutes ??= new ReturnRoutes(this.neighbours, this.returnSilence);
+    this.returnRoutes ??= new ReturnRoutes(this.neighbors, this.returnSilence);
     this.returnRoutes.learn(origin, from, this.context.now);
   }
 
-  /** Undefined when there is no route: nothing of the destination has come yet, or the neighbour is one no longer. */
+  /** Undefined when there is no route: nothing of the destination has come yet, or the neighbor is one no longer. */
   nextHop(destination: string): Peer | undefined {
     return this.nextHopByRumor(destination) ?? this.returnRoutes?.nextHop(destination);
   }
@@ -88,7 +88,7 @@ export class RoutingTable {
   list(): readonly Route[] {
     const routes: Route[] = [];
     for (const { name, nextHop, freshness } of this.entries.origins)
-      if (nextHop !== undefined && this.neighbours.has(nextHop))
+      if (nextHop !== undefined && this.neighbors.has(nextHop))
         routes.push({ destination: name, nextHop, id: Math.ceil(freshness / 2) });
     for (const destination of this.returnRoutes?.destinations ?? []) {
       const nextHop = this.returnRoutes?.nextHop(destination);
@@ -100,7 +100,7 @@ export class RoutingTable {
 
   private nextHopByRumor(destination: string): Peer | undefined {
     const nextHop = this.entries.find(destination)?.nextHop;
-    return nextHop !== undefined && this.neighbours.has(nextHop) ? nextHop : undefined;
+    return nextHop !== undefined && this.neighbors.has(nextHop) ? nextHop : undefined;
   }
 
   private put(entry: RoutingEntry, rumor: Rumor, from: Peer, freshness: number): void {
@@ -113,17 +113,17 @@ export class RoutingTable {
 
 interface ReturnRoute {
   nextHop: Peer;
-  /** Ms at which this neighbour last delivered something of the destination. */
+  /** Ms at which this neighbor last delivered something of the destination. */
   heardAt: number;
 }
 
-/** The ways back to nodes that have published nothing: the neighbour that delivered their packets (docs/protocol.md, R10). */
+/** The ways back to nodes that have published nothing: the neighbor that delivered their packets (docs/protocol.md, R10). */
 class ReturnRoutes {
   private readonly routes = new Map<string, ReturnRoute>();
 
-  /** `silence`: ms without a packet after which a route gives way to another neighbour. */
+  /** `silence`: ms without a packet after which a route gives way to another neighbor. */
   constructor(
-    private readonly neighbours: NeighbourSet,
+    private readonly neighbors: NeighborSet,
     private readonly silence: number,
   ) {}
 
@@ -135,7 +135,7 @@ class ReturnRoutes {
   learn(origin: string, from: Peer, now: number): void {
     const route = this.routes.get(origin);
     if (route === undefined) return this.add(origin, { nextHop: from, heardAt: now });
-    const isInUse = now - route.heardAt <= this.silence && this.neighbours.has(route.nextHop);
+    const isInUse = now - route.heardAt <= this.silence && this.neighbors.has(route.nextHop);
     if (route.nextHop !== from && isInUse) return;
     route.nextHop = from;
     route.heardAt = now;
@@ -143,7 +143,7 @@ class ReturnRoutes {
 
   nextHop(destination: string): Peer | undefined {
     const nextHop = this.routes.get(destination)?.nextHop;
-    return nextHop !== undefined && this.neighbours.has(nextHop) ? nextHop : undefined;
+    return nextHop !== undefined && this.neighbors.has(nextHop) ? nextHop : undefined;
   }
 
   private add(origin: string, route: ReturnRoute): void {

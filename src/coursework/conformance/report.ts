@@ -114,7 +114,7 @@ function requirementTable(results: readonly RequirementResult[]): readonly Line[
   );
 }
 
-/** Splits a list where two neighbours do not belong together. */
+/** Splits a list where two neighbors do not belong together. */
 function inRuns<T>(items: readonly T[], isTogether: (one: T, next: T) => boolean): readonly (readonly T[])[] {
   const runs: T[][] = [];
   for (const [at, item] of items.entries())

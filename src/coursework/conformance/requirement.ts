@@ -4,7 +4,7 @@ import type { Packet } from '../../core/protocol/packet.js';
 /** A requirement of docs/protocol.md by its number, as `G5`. */
 export type Requirement = `${string}${number}`;
 
-/** The behaviour that a requirement demands: in words, with the expected packet if there is one. */
+/** The behavior that a requirement demands: in words, with the expected packet if there is one. */
 export type Expectation = string | readonly [words: string, packet: Packet];
 
 /** A violation of a requirement. */

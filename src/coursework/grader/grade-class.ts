@@ -115,7 +115,7 @@ function scoreRequirements(
   };
 }
 
-/** Half a step is rounded upwards. */
+/** Half a step is rounded upward. */
 function totalOf(parts: readonly GradedPart[], { rounding, maximum }: Grading): number {
   const earnedInAll = parts.reduce((sum, { earned }) => sum + earned, 0);
   const exact = Math.min(maximum, earnedInAll);

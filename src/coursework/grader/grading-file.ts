@@ -29,7 +29,7 @@ export interface Grading {
   readonly asked: ReadonlySet<Requirement>;
   /** A failure that many have in the same words costs them their points. */
   readonly sharesFailures: boolean;
-  /** Totals are rounded to a multiple of this, a half upwards. */
+  /** Totals are rounded to a multiple of this, a half upward. */
   readonly rounding: number;
   /** What no total exceeds; all points together unless the file says less. */
   readonly maximum: number;
@@ -150,8 +150,8 @@ const points = number(0, 1_000_000);
 
 /** What a requirement demands, in words; undefined: neither `peerster conform` nor the traffic of networks shows whether it is kept. */
 export function statementOf(requirement: Requirement): string | undefined {
-  const behaviour = describeRequirement(requirement);
-  return behaviour === '' ? TRAFFIC_REQUIREMENTS[requirement as TrafficRequirement] : `a node ${behaviour}`;
+  const behavior = describeRequirement(requirement);
+  return behavior === '' ? TRAFFIC_REQUIREMENTS[requirement as TrafficRequirement] : `a node ${behavior}`;
 }
 
 const sectionFields = Object.entries(SECTIONS)

@@ -134,7 +134,7 @@ export function chooseJobs(): number {
   return Math.max(1, Math.min(JOBS_PER_PROCESSOR * availableParallelism(), Math.floor(freemem() / MEMORY_PER_JOB)));
 }
 
-/** What a busy machine has left without a judgement: networks by their names, and `conform`. */
+/** What a busy machine has left without a judgment: networks by their names, and `conform`. */
 interface Undecided {
   readonly networks: ReadonlySet<string>;
   readonly conformance: boolean;
@@ -421,7 +421,7 @@ interface WorkerOptions {
 }
 
 /**
- * Plays a built submission in a process of its own, which has a time limit and, inside walls, no network but its own. Nothing is left of it afterwards. Throws where
+ * Plays a built submission in a process of its own, which has a time limit and, inside walls, no network but its own. Nothing is left of it afterward. Throws where
  * the signal ends it, or this program is to blame.
  */
 async function runWorkerProcess(job: GradingJob, options: WorkerOptions): Promise<Observed> {

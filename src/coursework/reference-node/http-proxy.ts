@@ -78,7 +78,7 @@ const PATHS: Readonly<Record<string, Path>> = {
   ),
 };
 
-/** Serves the paths for a node; the caller lets it listen. It goes on when the node has stopped: lists are read afterwards. */
+/** Serves the paths for a node; the caller lets it listen. It goes on when the node has stopped: lists are read afterward. */
 export function createHttpProxy(node: JsonNode): Server {
   return createServer((request, response) => {
     answer(node, request, response).catch(() => response.destroy()); // the caller is gone

@@ -25,7 +25,7 @@ export interface FileOptions {
 /** The node that shares the files. */
 interface Host {
   readonly address: string;
-  readonly neighbours: readonly string[];
+  readonly neighbors: readonly string[];
   /** `nextHop`: that of its table, unless told otherwise. Throws NO_ROUTE. */
   unicast(destination: string, message: JsonMessage, nextHop?: string): void;
 }
@@ -201,7 +201,7 @@ export class JsonFiles {
   private async *search(Pattern: string, Budget: number, timeout: number): AsyncGenerator<FoundFile, void> {
     const RequestID = randomUUID();
     const answers = on(this.answers, `search ${RequestID}`, { signal: timeoutSignal(timeout) });
-    this.forward({ RequestID, Origin: this.host.address, Pattern, Budget }, this.host.neighbours);
+    this.forward({ RequestID, Origin: this.host.address, Pattern, Budget }, this.host.neighbors);
     try {
       for await (const [files] of answers) yield* files as readonly FoundFile[];
     } catch {
@@ -209,12 +209,12 @@ export class JsonFiles {
     }
   }
 
-  /** Splits the budget of a request as evenly as possible; what is left over goes to random neighbours. */
+  /** Splits the budget of a request as evenly as possible; what is left over goes to random neighbors. */
   private forward(
     request: Pick<Payload, 'RequestID' | 'Origin' | 'Pattern' | 'Budget'>,
-    neighbours: readonly string[],
+    neighbors: readonly string[],
   ): void {
-    const shuffled = neighbours.map((node) => [Math.random(), node] as const).toSorted(([a], [b]) => a - b);
+    const shuffled = neighbors.map((node) => [Math.random(), node] as const).toSorted(([a], [b]) => a - b);
     const { length } = shuffled;
     for (const [at, [, node]] of shuffled.entries()) {
       const Budget = Math.floor(request.Budget / length) + (at < request.Budget % length ? 1 : 0);
@@ -224,7 +224,7 @@ export class JsonFiles {
 
   /** A request that has come back on a circle is not passed on again. It may have the id of an earlier round, which was seconds ago. */
   private answerSearch(request: Payload, { Source, RelayedBy }: JsonPacket['Header']): void {
-    const others = this.host.neighbours.filter((node) => node !== RelayedBy && node !== Source);
+    const others = this.host.neighbors.filter((node) => node !== RelayedBy && node !== Source);
     const { RequestID, Origin, Pattern, Budget } = request;
     if (Budget > 1 && !this.isCopy(RequestID)) this.forward({ ...request, Budget: Budget - 1 }, others);
     for (const Responses of inDatagrams(compile(Pattern) === undefined ? [] : this.ownFiles(Pattern)))

@@ -19,7 +19,7 @@ export interface JsonNodeOptions extends FileOptions {
   readonly continuemongering: number;
 }
 
-/** With these the core answers as nodes of the course do. They have no window: with a small one, texts would wait for a neighbour that is gone. */
+/** With these the core answers as nodes of the course do. They have no window: with a small one, texts would wait for a neighbor that is gone. */
 const PLAIN = { extensions: 0, window: 64, settleTime: 0, statusAnswerEvery: 0, strangerFactor: 0, greet: 0 };
 /** The longest wait of the core, ms. */
 const LONGEST_WAIT = 3_600_000;
@@ -32,7 +32,7 @@ export class JsonNode {
   readonly processed = new RecentList<JsonMessage>();
   /** Called with each packet as its message is processed. */
   readonly watchers = new Set<(packet: JsonPacket) => void>();
-  /** The next hop by destination. A neighbour is its own. */
+  /** The next hop by destination. A neighbor is its own. */
   readonly routes = new Map<string, string>();
   /** `ip:port`, which is also its name. */
   readonly address: string;
@@ -77,7 +77,7 @@ export class JsonNode {
     return new JsonNode(core, socket as unknown as JsonSocket, options);
   }
 
-  get neighbours(): readonly string[] {
+  get neighbors(): readonly string[] {
     return [...this.routes.keys()].filter((node) => this.routes.get(node) === node && node !== this.address);
   }
 

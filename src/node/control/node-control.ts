@@ -1,4 +1,4 @@
-import type { OwnFile } from '../../core/files/catalogue.js';
+import type { OwnFile } from '../../core/files/catalog.js';
 import type { Node, PeerInfo } from '../../core/node.js';
 import type { Peer } from '../../core/protocol/context.js';
 import type { PeersterError } from '../../core/protocol/errors.js';

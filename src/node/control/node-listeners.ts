@@ -40,7 +40,7 @@ export abstract class ListenedNode {
     });
   }
 
-  /** Calls `listener` after each turn in which the log, the vector or the copies at neighbours have changed. Returns the way to stop it. */
+  /** Calls `listener` after each turn in which the log, the vector or the copies at neighbors have changed. Returns the way to stop it. */
   onChange(listener: () => void): () => void {
     const registered = (): void => listener(); // the same function may be added twice
     this.changeListeners.add(registered);

@@ -16,7 +16,7 @@ export function createEventLogger(logger: Logger, now = (): number => performanc
   const counts = { collision: 0, namesake: 0 };
   const refusals = new RefusalWarnings(logger, now);
   return (event) => {
-    if (event.kind === 'peer-learnt') logger.log('info', 'learnt a peer', { peer: formatAddress(event.peer) });
+    if (event.kind === 'peer-learnt') logger.log('info', 'learned a peer', { peer: formatAddress(event.peer) });
     else if (event.kind === 'peer-removed') logger.log('info', 'forgot a peer', { peer: formatAddress(event.peer) });
     else if (event.kind === 'dropped') {
       refusals.add(event);

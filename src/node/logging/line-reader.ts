@@ -56,8 +56,8 @@ const STARTS = new RegExp(
 /** Beginnings that are tried in one line; more are none of a logger's. */
 const MOST_TRIED = 4;
 
-/** Colours of a terminal. */
-const COLOURS = /\u001B\[[0-9;]*[A-Za-z]/g;
+/** Colors of a terminal. */
+const COLORS = /\u001B\[[0-9;]*[A-Za-z]/g;
 
 /** A line without what a logger puts around it; one of no known form as it is. */
 export function bareLine(line: string): string {
@@ -71,7 +71,7 @@ export function parseLine(line: string): ParsedLine | undefined {
 
 /** The line begins where it has a form. Before that a logger may have put words that look like a beginning, as the name of a module. */
 function readLine(line: string): { readonly bare: string; readonly parsed?: ParsedLine } {
-  const plain = (line.includes('\u001B') ? line.replace(COLOURS, '') : line).replace(/\r$/, '');
+  const plain = (line.includes('\u001B') ? line.replace(COLORS, '') : line).replace(/\r$/, '');
   let first: string | undefined;
   let tried = 0;
   for (const { 0: start, index } of plain.matchAll(STARTS)) {

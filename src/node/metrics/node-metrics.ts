@@ -15,7 +15,7 @@ export function addNodeMetrics(metrics: MetricRegistry, control: NodeControl): v
   addIdentity(metrics, control);
   addTraffic(metrics, control);
   addMessages(metrics, control);
-  addNeighbourhood(metrics, control);
+  addNeighborhood(metrics, control);
   addLog(metrics, control);
 }
 
@@ -97,11 +97,11 @@ function addMessages(metrics: MetricRegistry, control: NodeControl): void {
   control.onEvent(new Set(['rumor']), (event) => event.kind === 'rumor' && event.rumor.text !== '' && countReceived());
 }
 
-function addNeighbourhood(metrics: MetricRegistry, control: NodeControl): void {
+function addNeighborhood(metrics: MetricRegistry, control: NodeControl): void {
   metrics.gauge(
     {
       name: 'peerster_peers',
-      help: 'Peers: configured or learnt ones, heard recently or silent for far longer than anti-entropy explains.',
+      help: 'Peers: configured or learned ones, heard recently or silent for far longer than anti-entropy explains.',
       labelNames: ['kind', 'state'],
     },
     () => countPeers(control),
@@ -130,7 +130,7 @@ function addNeighbourhood(metrics: MetricRegistry, control: NodeControl): void {
 function countPeers(control: NodeControl): readonly Sample[] {
   const peers = control.query((node) => node.listPeers());
   const silentSince = control.clock.now() - silenceLimit(control, peers.length);
-  return ['configured', 'learnt'].flatMap((kind) => {
+  return ['configured', 'learned'].flatMap((kind) => {
     const ofKind = peers.filter(({ configured }) => configured === (kind === 'configured'));
     const heard = ofKind.filter(({ heardAt = Number.NEGATIVE_INFINITY }) => heardAt >= silentSince).length;
     return [
@@ -144,7 +144,7 @@ function countPeers(control: NodeControl): readonly Sample[] {
 const LEAST_SILENCE = 30_000;
 
 /**
- * Ms of silence after which a peer counts as silent. A peer with as many neighbours as this node sends it a Status once in so many periods of
+ * Ms of silence after which a peer counts as silent. A peer with as many neighbors as this node sends it a Status once in so many periods of
  * anti-entropy on average; of 22,000 such peers one is silent for ten times as long.
  */
 function silenceLimit(control: NodeControl, peers: number): number {

@@ -14,7 +14,7 @@ export function ensureFolder(path: string, mode = 0o777): void {
   if (still !== undefined) throw still;
 }
 
-/** Returns what kept it from being there afterwards. */
+/** Returns what kept it from being there afterward. */
 function makeFolder(path: string, mode: number): NodeJS.ErrnoException | undefined {
   try {
     mkdirSync(path, { mode });

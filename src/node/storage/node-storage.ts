@@ -8,7 +8,7 @@ import type { MessageRequest, StorageControl, StoredAnswer } from '../control/no
 import type { LogDisk, Progress, SyncMode } from './log/log-disk.js';
 import type { LogStore } from './log/log-store.js';
 import type { Fact } from './log/records.js';
-import type { Neighbourhood } from './neighbourhood.js';
+import type { Neighborhood } from './neighborhood.js';
 import type { NodeStorageOptions, StorageClock, StoredNode } from './storage-host.js';
 
 /** Ms between two syncs with `interval`: what a crash of the machine may take. */
@@ -68,7 +68,7 @@ export class NodeStorage implements DurableLog, StorageControl {
     readonly name: string,
     private readonly disk: Pick<LogDisk, 'noteProgress'>,
     private readonly store: LogStore,
-    private readonly neighbourhood: Neighbourhood,
+    private readonly neighborhood: Neighborhood,
     private readonly options: NodeStorageOptions,
     private restored: RestoredState | undefined,
   ) {
@@ -120,7 +120,7 @@ export class NodeStorage implements DurableLog, StorageControl {
 
   /** The peers that a user has added in an earlier run, as written. */
   get configuredPeers(): readonly string[] {
-    return this.neighbourhood.peersOf('configured');
+    return this.neighborhood.peersOf('configured');
   }
 
   /** For the node that is made now, and only once: what is held longer than the log needs it takes memory. */
@@ -217,7 +217,7 @@ export class NodeStorage implements DurableLog, StorageControl {
   /** `isLast`: the node ends. */
   notePeers(isLast = false): void {
     const { node } = this;
-    node?.step((core) => this.neighbourhood.note(core, (peer) => node.nameOf(peer), isLast));
+    node?.step((core) => this.neighborhood.note(core, (peer) => node.nameOf(peer), isLast));
   }
 
   /** To be called once, while the node can still make a step. Resolves when all is saved, as far as the disk does it, and the files are closed. */

@@ -11,7 +11,7 @@ import type { LogDisk } from './log/log-disk.js';
 import { type LogStore, openLogStore } from './log/log-store.js';
 import { LEFT_OUT, type LogReader } from './log/read-log.js';
 import { MessageRecord } from './log/records.js';
-import { LOSSES, Neighbourhood } from './neighbourhood.js';
+import { LOSSES, Neighborhood } from './neighborhood.js';
 import { NodeStorage, VOUCHED } from './node-storage.js';
 import type { NodeStorageOptions, StorageClock } from './storage-host.js';
 
@@ -31,10 +31,10 @@ export function openNodeStorage(disk: LogDisk, options: NodeStorageOptions): Nod
   const { progress } = disk;
   const lacksOwn = progress !== undefined && progress.nextOwnId > (store.nextIds.get(name) ?? 1);
   const losses = doubt === LEFT_OUT ? 'all' : (store.facts.get(LOSSES) ?? (lacksOwn ? 'own' : undefined));
-  store.setFact(LOSSES, losses); // until neighbours have sent what is lost, over restarts
-  const neighbourhood = new Neighbourhood(store, options.givenPeers, options.forgetsPeers);
+  store.setFact(LOSSES, losses); // until neighbors have sent what is lost, over restarts
+  const neighborhood = new Neighborhood(store, options.givenPeers, options.forgetsPeers);
   const { nextIds, entries } = restorer;
-  const origins: RestoredOrigin[] = neighbourhood.listOrigins(peerOf);
+  const origins: RestoredOrigin[] = neighborhood.listOrigins(peerOf);
   for (const [origin, nextId] of restorer.routeIds) origins.push({ name: origin, nextId, nextHop: undefined });
   for (const [key, value] of store.facts)
     if (key.startsWith(VOUCHED))
@@ -44,11 +44,11 @@ export function openNodeStorage(disk: LogDisk, options: NodeStorageOptions): Nod
         nextHop: undefined,
         vouched: JSON.parse(value) as IdRange,
       });
-  const storage = new NodeStorage(name, disk, store, neighbourhood, options, {
+  const storage = new NodeStorage(name, disk, store, neighborhood, options, {
     nextIds,
     entries,
     origins,
-    peers: neighbourhood.peersOf('learnt').map(peerOf),
+    peers: neighborhood.peersOf('learnt').map(peerOf),
     nextOwnId: progress?.nextOwnId,
     losses: losses as Losses | undefined,
     isDoubtful: doubt !== undefined,

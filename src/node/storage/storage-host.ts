@@ -39,7 +39,7 @@ export interface NodeStorageOptions extends Pick<LogStoreOptions, 'sync' | 'rete
   readonly peerOf: (address: string) => Peer;
   /** The peers that the user names at each start, as written. */
   readonly givenPeers: ReadonlySet<string>;
-  /** See `Neighbourhood`. */
+  /** See `Neighborhood`. */
   readonly forgetsPeers?: boolean;
   readonly newIncarnation: () => string;
   /** Called where messages may be missing, with the reason as a sentence. */

@@ -206,7 +206,7 @@ async function loadSigning(
 
 /**
  * The chunks and the log in a data folder, which is this node's alone. `peers` gets the peers that the log speaks of, of which `book` must have the same
- * objects until the node knows its neighbours. Throws DISK_FAILED, INVALID_NAME.
+ * objects until the node knows its neighbors. Throws DISK_FAILED, INVALID_NAME.
  */
 async function openData(folder: string, options: CheckedOptions, book: AddressBook, peers: Map<string, UdpPeer>) {
   const { memory, configured, report } = options;

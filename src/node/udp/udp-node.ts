@@ -302,7 +302,7 @@ export class UdpNode extends ListenedNode implements NodeControl {
 
   /** The peers that the address book must keep. */
   *pinnedPeers(): Iterable<UdpPeer> {
-    yield* this.endpoint.node.neighbours as readonly UdpPeer[];
+    yield* this.endpoint.node.neighbors as readonly UdpPeer[];
     yield* this.hostnames.peers();
   }
 }

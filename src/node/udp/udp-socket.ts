@@ -52,7 +52,7 @@ export class UdpSocket {
     this.socket.on('message', (bytes, source) => onDatagram(bytes, source.address, source.port));
   }
 
-  /** Hands a datagram to the system. `bytes` must not change afterwards: the system may still be holding them. */
+  /** Hands a datagram to the system. `bytes` must not change afterward: the system may still be holding them. */
   send(bytes: Uint8Array, to: UdpPeer): void {
     if (this.closed) return;
     if (this.pendingSends >= MAX_PENDING_SENDS || this.pendingBytes >= MAX_PENDING_BYTES) {

@@ -96,7 +96,7 @@ export function lastHeld(engine: Engine, origin: string): number {
 /** Why a node does not hold a rumor yet. Nodes are numbers; `from` is on the side of the holders. */
 export type Obstacle =
   | { readonly kind: 'node-down' | 'node-paused' | 'no-holder' }
-  /** `silent`: neighbours of the part that is cut off, which are down or paused. */
+  /** `silent`: neighbors of the part that is cut off, which are down or paused. */
   | { readonly kind: 'no-path'; readonly silent: readonly number[] }
   | { readonly kind: 'cut'; readonly from: number; readonly to: number; readonly faults: readonly string[] }
   | {
@@ -172,8 +172,8 @@ export class ObstacleFinder {
       inside++
     ) {
       if (reachable[inside] === -1) continue;
-      remaining -= engine.neighbours(inside).size;
-      for (const outside of engine.neighbours(inside)) {
+      remaining -= engine.neighbors(inside).size;
+      for (const outside of engine.neighbors(inside)) {
         if (reachable[outside] !== -1) continue;
         if (engine.state(outside) !== 'up') silent.add(outside);
         else if (cuts.length < MOST_OBSTACLES)
@@ -183,10 +183,10 @@ export class ObstacleFinder {
     return cuts.length > 0 ? cuts : [{ kind: 'no-path', silent: [...silent].slice(0, MOST_OBSTACLES) }];
   }
 
-  /** The cuts between the node and neighbours that hold the rumor: for networks with too many links to examine all. */
+  /** The cuts between the node and neighbors that hold the rumor: for networks with too many links to examine all. */
   private cutsBeside(node: number, hops: Int32Array): readonly Obstacle[] {
     const cuts: Obstacle[] = [];
-    for (const from of this.engine.neighbours(node)) {
+    for (const from of this.engine.neighbors(node)) {
       if (hops[from] !== 0 || !this.isCut(from, node)) continue;
       if (cuts.push({ kind: 'cut', from, to: node, faults: this.lossBetween(from, node).faults }) === MOST_OBSTACLES)
         break;
@@ -194,9 +194,9 @@ export class ObstacleFinder {
     return cuts.length > 0 ? cuts : this.obstaclesBeside(node, hops);
   }
 
-  /** The obstacles where a neighbour holds the rumor. */
+  /** The obstacles where a neighbor holds the rumor. */
   private obstaclesBeside(node: number, hops: Int32Array): readonly Obstacle[] {
-    const near = [...this.engine.neighbours(node)].filter((other) => hops[other] === 0);
+    const near = [...this.engine.neighbors(node)].filter((other) => hops[other] === 0);
     const waiting = near.map(
       (from): Obstacle => ({ kind: 'waiting', from, to: node, due: this.nextAntiEntropy(from, node) }),
     );
@@ -206,7 +206,7 @@ export class ObstacleFinder {
   /** The links that lose the rumor, or the Status that asks for it. */
   private lossesBeside(node: number, hops: Int32Array): Obstacle[] {
     const lossy: Obstacle[] = [];
-    for (const from of this.engine.neighbours(node)) {
+    for (const from of this.engine.neighbors(node)) {
       if ((hops[from] ?? -1) < 0) continue;
       for (const sender of [from, node]) {
         const receiver = sender === from ? node : from;
@@ -270,7 +270,7 @@ function hopsFrom(
   const { up } = countNetwork(engine);
   for (let read = 0, walked = 0; read < queue.length && queue.length < up; read++) {
     const node = queue[read] as number;
-    for (const next of engine.neighbours(node)) {
+    for (const next of engine.neighbors(node)) {
       if (++walked > MOST_LINKS_WALKED) return { byNode: hops, isComplete: false };
       if (hops[next] !== -1 || engine.state(next) !== 'up' || !isOpen(node, next)) continue;
       hops[next] = (hops[node] as number) + 1;
@@ -302,8 +302,8 @@ export function formatObstacle(obstacle: Obstacle, nameOf: NameOf): string {
       return `${formatPercent(obstacle.share)} of what ${nameOf(obstacle.from)} sends to ${nameOf(obstacle.to)} is lost${formatFaults(obstacle.faults)}`;
     case 'waiting':
       if (obstacle.due === Number.POSITIVE_INFINITY)
-        return `neighbour ${nameOf(obstacle.from)} holds it, and anti-entropy is off`;
-      return `neighbour ${nameOf(obstacle.from)} holds it${obstacle.due === undefined ? ': anti-entropy will bring it' : `; one of the two tells what it holds in ${Math.ceil(obstacle.due)} ms`}`;
+        return `neighbor ${nameOf(obstacle.from)} holds it, and anti-entropy is off`;
+      return `neighbor ${nameOf(obstacle.from)} holds it${obstacle.due === undefined ? ': anti-entropy will bring it' : `; one of the two tells what it holds in ${Math.ceil(obstacle.due)} ms`}`;
     case 'on-its-way':
       return `on its way: the nearest node that holds it is ${obstacle.hops} hops away`;
   }

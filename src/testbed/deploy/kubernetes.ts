@@ -67,7 +67,7 @@ function nodeSets(scenario: Scenario, common: Omit<NodeSet, 'name' | 'group'>): 
 
 function service(name: string, labels: Readonly<Record<string, string>>): object {
   const ports = NODE_PORTS.map(({ containerPort, ...port }) => ({ ...port, port: containerPort }));
-  const publishNotReadyAddresses = true; // a node that is not ready yet needs to hear its neighbours
+  const publishNotReadyAddresses = true; // a node that is not ready yet needs to hear its neighbors
   return {
     apiVersion: 'v1',
     kind: 'Service',

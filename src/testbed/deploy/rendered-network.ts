@@ -5,7 +5,7 @@ import { isRuleName } from '../../core/dissemination/spreading-rules.js';
 import { invalidRequest, PeersterError } from '../../core/protocol/errors.js';
 import { settings } from '../../core/protocol/settings.js';
 import { sizeProblem } from '../scenario/checks/scenario.js';
-import { RELIABLE_DISK } from '../scenario/disk-behaviour.js';
+import { RELIABLE_DISK } from '../scenario/disk-behavior.js';
 import { checkAttachedFault } from '../scenario/faults/fault.js';
 import { addedNodes, applyOverrides, hasExternalNodes, type Scenario } from '../scenario/scenario.js';
 import type { ScenarioNode } from '../scenario/scenario-node.js';
@@ -34,7 +34,7 @@ export interface RenderedNode {
   readonly flags: readonly string[];
 }
 
-/** All nodes of a scenario, those that join later, too. They know no neighbours: a run links them. Throws UNSUPPORTED. */
+/** All nodes of a scenario, those that join later, too. They know no neighbors: a run links them. Throws UNSUPPORTED. */
 export function renderNodes(scenario: Scenario): RenderedNode[] {
   checkRenderable(scenario);
   const nodes = [...scenario.nodes.map((node) => applyOverrides(node, scenario.overrides)), ...addedNodes(scenario)];

@@ -26,7 +26,7 @@ export interface NetworkCounts {
 }
 
 /** Numbers of nodes, and how many. */
-export interface Neighbours extends Iterable<number> {
+export interface Neighbors extends Iterable<number> {
   readonly size: number;
 }
 
@@ -53,13 +53,13 @@ export interface Engine {
   /** Stops a node but keeps its socket: datagrams wait in the buffer, or are lost when it is full. */
   pause(node: number): Promise<void>;
   resume(node: number): Promise<void>;
-  /** Makes two nodes neighbours. Throws WRONG_STATE where they are already. */
+  /** Makes two nodes neighbors. Throws WRONG_STATE where they are already. */
   link(a: number, b: number): Promise<void>;
   /** Cuts the link between two nodes and removes each from the peers of the other. Throws WRONG_STATE where there is none. */
   unlink(a: number, b: number): Promise<void>;
   areLinked(a: number, b: number): boolean;
-  /** The neighbours of a node, in no order. */
-  neighbours(node: number): Neighbours;
+  /** The neighbors of a node, in no order. */
+  neighbors(node: number): Neighbors;
   /** Undefined where the engine keeps no counts. Large networks do, to avoid a walk through a million nodes. */
   readonly counts?: NetworkCounts;
 
@@ -85,7 +85,7 @@ export interface Engine {
   gossipAddress(node: number): string | undefined;
   /** The last printed lines of a process, oldest first; undefined for a node in this process, which prints nothing. */
   printed(node: number): Promise<readonly PrintedLine[]> | undefined;
-  /** The node behind a peer in an event: neighbours know one another by other addresses than their own. */
+  /** The node behind a peer in an event: neighbors know one another by other addresses than their own. */
   nodeOf(peer: Peer): number | undefined;
 
   /** Adds an observer. Returns a function that removes it. */
@@ -111,7 +111,7 @@ export function countNetwork(engine: Engine): NetworkCounts {
     if (state === 'gone') continue;
     nodes++;
     if (state === 'up') up++;
-    ends += engine.neighbours(node).size;
+    ends += engine.neighbors(node).size;
   }
   return { nodes, up, links: ends / 2 };
 }

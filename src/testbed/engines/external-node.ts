@@ -55,7 +55,7 @@ export abstract class ExternalNode {
 
   /** `number`: of the node in its network. */
   constructor(
-    protected readonly network: { readonly time: Time; neighbours(node: number): { readonly size: number } },
+    protected readonly network: { readonly time: Time; neighbors(node: number): { readonly size: number } },
     protected readonly number: number,
     facts: ExternalNodeFacts,
   ) {
@@ -85,7 +85,7 @@ export abstract class ExternalNode {
   abstract terminate(): Promise<void>;
 
   /**
-   * Publishes a text; returns its id, 0 in simple mode and where it has no neighbour, so that nothing can be seen. Throws PROGRAM_FAILED
+   * Publishes a text; returns its id, 0 in simple mode and where it has no neighbor, so that nothing can be seen. Throws PROGRAM_FAILED
    * where its client fails or no rumor with the text leaves it, CLOSED where it ends meanwhile.
    */
   async publish(text: string): Promise<number> {
@@ -100,7 +100,7 @@ export abstract class ExternalNode {
       const giving = this.give(given);
       if (giving !== undefined) await giving; // else virtual time stands still
       if (record.simple) record.publishSimple(this.name, text, time.now);
-      if (record.simple || network.neighbours(this.number).size === 0) return 0; // no datagram leaves it that would show the id
+      if (record.simple || network.neighbors(this.number).size === 0) return 0; // no datagram leaves it that would show the id
       return await this.awaitId(published, over);
     } finally {
       over.abort();

@@ -3,9 +3,9 @@ import { PeersterError } from '../../core/protocol/errors.js';
 import { Random } from '../../core/protocol/random.js';
 import { type Settings, settings } from '../../core/protocol/settings.js';
 import type { AttachedNode } from '../scenario/attached-node.js';
-import type { DiskBehaviour } from '../scenario/disk-behaviour.js';
+import type { DiskBehavior } from '../scenario/disk-behavior.js';
 import type { ActiveFaults } from '../scenario/faults/active-faults.js';
-import type { LinkBehaviour } from '../scenario/links/link-rule.js';
+import type { LinkBehavior } from '../scenario/links/link-rule.js';
 import type { ExternalProgram, ProgramAssignment } from '../scenario/programs/external-program.js';
 import type { NamedSpreadingRule, ScenarioNode } from '../scenario/scenario-node.js';
 import type { DescribedLink } from '../scenario/topology/formats/named-graph.js';
@@ -35,7 +35,7 @@ export interface EngineOptions {
   /** As many as `links` has nodes. */
   readonly nodes: readonly ScenarioNode[];
   readonly links: Links;
-  readonly behaviour: LinkBehaviour;
+  readonly behavior: LinkBehavior;
   /** The same as data, for nodes that play it on links of their own. */
   readonly playedLinks?: { readonly faults: ActiveFaults; readonly described: readonly DescribedLink[] } | undefined;
   /** Where nodes are that run already. */
@@ -62,10 +62,10 @@ export interface EngineOptions {
   /** Whether the APIs of the nodes answer this process alone: for a server that asks who calls. External programs answer everybody. */
   readonly hasPrivateNodes?: boolean | undefined;
   /** The disks on which nodes have their logs: a restarted one goes on with it. Unset: none. Real disks are as they are. */
-  readonly data?: DiskBehaviour | undefined;
+  readonly data?: DiskBehavior | undefined;
   /** Where nodes with real sockets have their data and their keys, to come back with them in another process. Unset: a folder that ends with the network. */
   readonly dataFolder?: string | undefined;
-  /** Slices and cancellation of the set-up. If it is cancelled, nothing is left of the network. */
+  /** Slices and cancellation of the set-up. If it is canceled, nothing is left of the network. */
   readonly setUp?: SlicingOptions | undefined;
 }
 

@@ -38,7 +38,7 @@ export class HttpInstance extends SupervisedInstance {
     super(init, { ...facts, inferredState: texts });
   }
 
-  /** To be called once its ports are open: says who its neighbours are. */
+  /** To be called once its ports are open: says who its neighbors are. */
   async begin(): Promise<void> {
     if (this.init.peers.length > 0) await this.post('/messaging/peers', this.init.peers);
     this.texts.table.watchFiles((content, name) => void this.download(content, name).catch(() => {})); // it lacks it then

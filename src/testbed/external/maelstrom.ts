@@ -98,7 +98,7 @@ export class MaelstromInstance extends SupervisedInstance {
     readonly socket = UdpSocket.open({ host: '127.0.0.1', port: 0, family: 4 }, () => {}),
   ) {
     super(init, { ...place, inferredState: texts, gossipAddress: formatAddress(socket.address) });
-    this.linked = new Set(this.neighboursOf(init.node));
+    this.linked = new Set(this.neighborsOf(init.node));
     socket.receive((bytes, host, port) => {
       const message = unseal(bytes);
       if (message !== undefined && init.network.nodeOf({ host, port }) !== undefined) write(message);
@@ -140,7 +140,7 @@ export class MaelstromInstance extends SupervisedInstance {
   }
 
   async addPeer(): Promise<void> {
-    for (const name of this.neighboursOf(this.number)) this.linked.add(name);
+    for (const name of this.neighborsOf(this.number)) this.linked.add(name);
     void this.sendTopology();
   }
 
@@ -184,25 +184,25 @@ export class MaelstromInstance extends SupervisedInstance {
     return this.init.time.now;
   }
 
-  /** Sends the node the neighbours of all nodes. */
+  /** Sends the node the neighbors of all nodes. */
   private sendTopology(): Promise<void> {
     const { network } = this.init;
-    const topology = network.names.map((name, node) => [name, this.neighboursOf(node)]);
+    const topology = network.names.map((name, node) => [name, this.neighborsOf(node)]);
     return this.request({ type: 'topology', topology: Object.fromEntries(topology) });
   }
 
-  private neighboursOf(node: number): readonly string[] {
+  private neighborsOf(node: number): readonly string[] {
     const { network } = this.init;
-    return [...network.neighbours(node)].map((neighbour) => network.names[neighbour] as string);
+    return [...network.neighbors(node)].map((neighbor) => network.names[neighbor] as string);
   }
 
-  /** Sends a message to a node. One to a former neighbour is lost. Throws MessageError where it can reach nobody. */
+  /** Sends a message to a node. One to a former neighbor is lost. Throws MessageError where it can reach nobody. */
   private send(message: string, to: string): void {
     const node = this.init.network.find(to);
     if (node === undefined) throw new MessageError(`a message to "${to}", and there is no such node`);
     if (!this.linked.has(to)) {
-      const advice = 'a node that chooses its neighbours itself needs "topology: complete"';
-      throw new MessageError(`a message to "${to}", which is no neighbour of it: ${advice}`);
+      const advice = 'a node that chooses its neighbors itself needs "topology: complete"';
+      throw new MessageError(`a message to "${to}", which is no neighbor of it: ${advice}`);
     }
     const bytes = seal(message);
     if (bytes.length > BOUNDS.datagramBytes)
@@ -283,7 +283,7 @@ function isObject(value: unknown): value is Readonly<Record<string, unknown>> {
 /** The first number that is broadcast in the place of a text: many nodes take nothing else. Six digits are hardly ever anything else in a message. */
 const FIRST_NUMBER = 100_000;
 
-/** ms after its acknowledgement from which a node must have a text in every answer: it may store what it has acknowledged a moment later. */
+/** ms after its acknowledgment from which a node must have a text in every answer: it may store what it has acknowledged a moment later. */
 const STORING_TIME = 1_000;
 
 /**

@@ -73,7 +73,7 @@ export class LinkHistory implements NetworkObserver {
       isQueued[node] = 0; // it comes again if a lower cost is found
       const changed = this.changes.size === 0 ? undefined : this.changes.get(node);
       for (let at = 0, degree = node < links.nodes ? links.degree(node) : 0; at < degree; at++) {
-        const other = links.neighbour(node, at);
+        const other = links.neighbor(node, at);
         reach(node, other, changed?.get(other) ?? NO_CHANGES, true);
       }
       if (changed !== undefined)

@@ -111,7 +111,7 @@ export class Recorder implements NetworkObserver {
 const MOST_PAIRS = 16_000_000;
 
 /**
- * A table of rumors and nodes: when each node accepted each rumor, and from which neighbour. Coverage, hops and spreading trees are read
+ * A table of rumors and nodes: when each node accepted each rumor, and from which neighbor. Coverage, hops and spreading trees are read
  * from it. It keeps `MOST_PAIRS` pairs; what goes beyond is only counted.
  */
 class DeliveryTable {

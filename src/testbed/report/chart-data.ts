@@ -56,7 +56,7 @@ function isTree(rumor: RumorRecord, holders: readonly number[]): boolean {
 function mapOf({ engine, recorder }: RecordedNetwork, living: readonly number[]): ChartData['map'] {
   const places = new Map(living.map((node, place) => [node, place]));
   const links = living.flatMap((node, place) =>
-    [...engine.neighbours(node)].flatMap((other) => {
+    [...engine.neighbors(node)].flatMap((other) => {
       const end = places.get(other);
       return end !== undefined && place < end ? [[place, end] as const] : [];
     }),

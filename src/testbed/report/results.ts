@@ -127,7 +127,7 @@ interface Summary {
   readonly runs: number;
   /** Over all runs: Infinity stands for one that never got there. `runs`: those that did; undefined: none did. */
   readonly numbers: Readonly<Record<SummaryNumber, (Distribution & { readonly runs: number }) | undefined>>;
-  readonly measures: ReturnType<typeof summariseMeasures>;
+  readonly measures: ReturnType<typeof summarizeMeasures>;
   /** Coverage at so many equal steps up to the latest last delivery of all runs, by step. */
   readonly curve: {
     readonly step: number;
@@ -139,7 +139,7 @@ interface Summary {
 
 const STEPS = 60;
 
-export function summarise(runs: Reports): Summary {
+export function summarize(runs: Reports): Summary {
   const names = Object.keys(NUMBERS) as SummaryNumber[];
   const numbers = Object.fromEntries(
     names.map((name) => [name, distributionOf(runs.map(({ report }) => numberOf(report, name)))]),
@@ -147,7 +147,7 @@ export function summarise(runs: Reports): Summary {
   return {
     runs: runs.length,
     numbers: numbers as Summary['numbers'],
-    measures: summariseMeasures(runs),
+    measures: summarizeMeasures(runs),
     curve: curveOf(runs),
   };
 }
@@ -222,7 +222,7 @@ function shareAt({ step, shares }: NetworkReport['curve'], ms: number): number {
 }
 
 /** By name, at the end; undefined: no node that is up has a value. */
-export function summariseMeasures(runs: Reports): Readonly<Record<string, Distribution | undefined>> {
+export function summarizeMeasures(runs: Reports): Readonly<Record<string, Distribution | undefined>> {
   const names = new Set(runs.flatMap(({ report }) => Object.keys(report.measures)));
   return Object.fromEntries(
     [...names].map((name) => [name, distribution(runs.flatMap(({ report }) => report.measures[name]?.values ?? []))]),
@@ -246,7 +246,7 @@ export function measureTable(runs: Reports): readonly (readonly string[])[] {
   ];
   const cellsOf = (over: Distribution | undefined) =>
     (['mean', 'median', 'p10', 'p90', 'variance'] as const).map((part) => formatNumber(over?.[part] ?? Number.NaN));
-  return [heads, ...Object.entries(summariseMeasures(runs)).map(([name, over]) => [name, ...cellsOf(over)])];
+  return [heads, ...Object.entries(summarizeMeasures(runs)).map(([name, over]) => [name, ...cellsOf(over)])];
 }
 
 /** Averages the statistics of a measure over the runs at each time. A finished run keeps its last values. */

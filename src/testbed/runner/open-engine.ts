@@ -4,7 +4,7 @@ import type { OpenedPrograms } from '../engines/emulated/program-nodes.js';
 import type { Engine } from '../engines/engine.js';
 import type { EngineOptions } from '../engines/options.js';
 import { runInSlices } from '../engines/time-slicing.js';
-import { RELIABLE_DISK } from '../scenario/disk-behaviour.js';
+import { RELIABLE_DISK } from '../scenario/disk-behavior.js';
 import { checkCompany, checkEngine } from '../scenario/programs/program-check.js';
 import { hasExternalNodes } from '../scenario/scenario.js';
 import type { EngineKind } from '../scenario/scenario-node.js';

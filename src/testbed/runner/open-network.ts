@@ -141,7 +141,7 @@ export async function withProgramPool<T>(
   }
 }
 
-/** Calls `use` with the programs as they have been built, in folders that are removed afterwards. Throws PROGRAM_FAILED, INVALID_REQUEST. */
+/** Calls `use` with the programs as they have been built, in folders that are removed afterward. Throws PROGRAM_FAILED, INVALID_REQUEST. */
 export async function withBuiltPrograms<T>(
   programs: Scenario['programs'],
   signal: AbortSignal | undefined,
@@ -191,10 +191,10 @@ function namesOf({ nodes }: Scenario): readonly string[] {
 function linkOptions(
   scenario: Scenario,
   faults: ActiveFaults,
-): Pick<EngineOptions, 'behaviour' | 'playedLinks' | 'attached'> {
+): Pick<EngineOptions, 'behavior' | 'playedLinks' | 'attached'> {
   const { describedLinks: described, attached } = scenario;
-  const behaviour = described.length === 0 ? faults : new DescribedLinks(described, namesOf(scenario), faults);
-  return { behaviour, playedLinks: { faults, described }, attached };
+  const behavior = described.length === 0 ? faults : new DescribedLinks(described, namesOf(scenario), faults);
+  return { behavior, playedLinks: { faults, described }, attached };
 }
 
 /** Whether nodes send bytes: emulated ones of this program send objects among themselves. */
@@ -290,7 +290,7 @@ function hasBranchedCircle(links: Links, start: number, parents: Int32Array): bo
   for (let node = open.pop(); node !== undefined; node = open.pop()) {
     hasBranch ||= links.degree(node) > 2;
     for (let at = 0; at < links.degree(node); at++) {
-      const next = links.neighbour(node, at);
+      const next = links.neighbor(node, at);
       if (parents[next] === UNSEEN) {
         parents[next] = node;
         open.push(next);

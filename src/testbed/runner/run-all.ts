@@ -3,7 +3,7 @@ import { Digest } from '../engines/digest.js';
 import type { RunObserverFactory } from '../engines/network-observer.js';
 import type { ProgramPool } from '../external/stdio/program-pool.js';
 import type { TurnLog } from '../external/stdio/turn-log.js';
-import { passRateOf, type ScenarioRun, type ScenarioRuns, summarise } from '../report/results.js';
+import { passRateOf, type ScenarioRun, type ScenarioRuns, summarize } from '../report/results.js';
 import type { AssertionResult } from '../scenario/assertion.js';
 import { needsRecipe } from '../scenario/programs/external-program.js';
 import type { Scenario } from '../scenario/scenario.js';
@@ -36,7 +36,7 @@ interface RunAllOptions {
 export async function runAll(scenario: Scenario, options: RunAllOptions): Promise<ScenarioRuns> {
   const runs = (await runWithPrograms(scenario, options)) as ScenarioRuns['runs'];
   const rate = passRateOf(runs.map(({ result }) => result.outcome));
-  return { engine: options.engine, runs, rate, summary: summarise(runs) };
+  return { engine: options.engine, runs, rate, summary: summarize(runs) };
 }
 
 /** Builds external programs once for all runs, and starts those of emulated nodes no more often than necessary. */

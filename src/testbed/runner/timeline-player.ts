@@ -205,12 +205,12 @@ export class TimelinePlayer {
 
   /** Adds and links at the same time: virtual time does not wait for promises. The node has its number at once. */
   private add(action: TimelineAction & { do: 'add' }): Promise<unknown> {
-    const { do: _, neighbours, ...node } = action;
+    const { do: _, neighbors, ...node } = action;
     const added = this.engine.add(node);
     if (this.engine.find(node.name) === undefined) return added; // which rejects, and says why
     return Promise.all([
       added,
-      ...neighbours.map((neighbour) => this.engine.link(this.find(node.name), this.find(neighbour))),
+      ...neighbors.map((neighbor) => this.engine.link(this.find(node.name), this.find(neighbor))),
     ]);
   }
 

@@ -3,7 +3,7 @@
 import { invalidRequest, type PeersterError } from '../../core/protocol/errors.js';
 import { type AddNote, lineError, parseRows, type TextRow } from './text-rows.js';
 
-/** Characters by which a form is recognised. */
+/** Characters by which a form is recognized. */
 export const HEAD_LENGTH = 4_096;
 
 /** How a form begins, what it is called, and Python that reads it: what `networkx.Graph` takes, with all nodes, or the lines of a trace. */
@@ -34,7 +34,7 @@ const LGL =
 export function checkGraphForm(text: string): void {
   const head = text.slice(0, HEAD_LENGTH);
   const [, name, python] = GRAPHS.find(([begin]) => begin.test(head)) ?? [];
-  if (name === 'Pajek' && /^\*(?:edges|arcs)list/im.test(text)) throw refusedGraph(name); // of each list NetworkX reads one neighbour
+  if (name === 'Pajek' && /^\*(?:edges|arcs)list/im.test(text)) throw refusedGraph(name); // of each list NetworkX reads one neighbor
   if (name !== undefined) throw refusedGraph(name, python);
 }
 
@@ -88,17 +88,17 @@ export function checkBrackets(rows: readonly TextRow[]): void {
     );
 }
 
-/** Throws INVALID_REQUEST for lines as `a:b,c`, each of another node, where one of these is a neighbour, too. Names may have colons, as addresses have. */
+/** Throws INVALID_REQUEST for lines as `a:b,c`, each of another node, where one of these is a neighbor, too. Names may have colons, as addresses have. */
 function checkColons(rows: readonly TextRow[]): void {
   if (!rows.every(({ text, fields: [first = ''] }) => first.includes(':') && text.split(':').length === 2)) return;
   const lists = rows.map(({ fields }) => fields.join(':').split(':'));
   if (new Set(lists.map(([node]) => node)).size < rows.length) return;
-  const neighbours = new Set(lists.flatMap(([node, ...others]) => others.filter((other) => other !== node)));
-  const row = rows[lists.findIndex(([node = '']) => neighbours.has(node))];
+  const neighbors = new Set(lists.flatMap(([node, ...others]) => others.filter((other) => other !== node)));
+  const row = rows[lists.findIndex(([node = '']) => neighbors.has(node))];
   if (row !== undefined)
     throw lineError(
       row.line,
-      `"${row.text}": if neighbours follow the colon, write a blank behind it in each line; else call the columns source and target in a first line`,
+      `"${row.text}": if neighbors follow the colon, write a blank behind it in each line; else call the columns source and target in a first line`,
     );
 }
 
@@ -153,24 +153,24 @@ function isTgf(text: string): boolean {
 }
 
 /**
- * Throws INVALID_REQUEST for lines as `# ann`, each with the neighbours of that node below it, a line for each, maybe with a weight. Where names and weights
+ * Throws INVALID_REQUEST for lines as `# ann`, each with the neighbors of that node below it, a line for each, maybe with a weight. Where names and weights
  * are numbers, these may as well be links under comments, and a note says so.
  */
 function checkLgl(text: string, rows: readonly TextRow[], addNote: AddNote): void {
-  const isNeighbour = ({ fields, separator }: TextRow): boolean =>
+  const isNeighbor = ({ fields, separator }: TextRow): boolean =>
     fields.length === 1 || (fields.length === 2 && separator === ' ' && isNumber(fields[1]));
-  if (rows.length < 2 || !/^\s*#[ \t]+\S+[ \t]*[\r\n]/.test(text) || !rows.every(isNeighbour)) return;
+  if (rows.length < 2 || !/^\s*#[ \t]+\S+[ \t]*[\r\n]/.test(text) || !rows.every(isNeighbor)) return;
   if (!rows.some(({ fields }) => fields.length === 2 && isNumber(fields[0])))
     throw refusedGraph('LGL (if its lines with # are comments, leave them out)', LGL);
   const areLinks = !/^\s*#\s+\d+\s/.test(text) && rows.every(({ fields }) => /^\d+ \d+$/.test(fields.join(' ')));
   if (!areLinks) addNote('lines as "# 1" are read as comments; if this is LGL, save the graph as an edge list');
 }
 
-/** Whether each neighbour of a node has this node among its own, too: so it is in full lists of neighbours, and hardly ever in lists of links. */
+/** Whether each neighbor of a node has this node among its own, too: so it is in full lists of neighbors, and hardly ever in lists of links. */
 export function areMutual(lists: readonly (readonly string[])[]): boolean {
-  const neighbours = new Map(lists.map(([node, ...others]) => [node, new Set(others)]));
+  const neighbors = new Map(lists.map(([node, ...others]) => [node, new Set(others)]));
   return lists.every(([node = '', ...others]) =>
-    others.every((each) => each !== node && neighbours.get(each)?.has(node)),
+    others.every((each) => each !== node && neighbors.get(each)?.has(node)),
   );
 }
 

@@ -45,7 +45,7 @@ export interface UnitValues {
   readonly nodes: NodePatterns;
   /** Of a node. */
   readonly name: string;
-  /** The names of two neighbours. */
+  /** The names of two neighbors. */
   readonly ends: readonly [string, string];
   /** Ids of faults; none: all. */
   readonly ids: readonly string[];

@@ -2,7 +2,7 @@ import type { Settings } from '../../core/protocol/settings.js';
 import type { Assertion } from './assertion.js';
 import type { AttachedNode } from './attached-node.js';
 import type { Churn } from './churn/churn.js';
-import type { DiskBehaviour } from './disk-behaviour.js';
+import type { DiskBehavior } from './disk-behavior.js';
 import type { LinkFault } from './faults/fault.js';
 import type { Mobility } from './mobility/plan-mobility.js';
 import { isNamed, type NodePatterns } from './node-patterns.js';
@@ -65,7 +65,7 @@ export interface Scenario {
   /** How nodes spread rumors: the name of a rule, or the absolute path of a user's module; undefined: see `spreadingOf`. */
   readonly spreading: string | undefined;
   /** The disks on which nodes have their logs, so that a restarted one goes on with it; undefined: none. */
-  readonly data: DiskBehaviour | undefined;
+  readonly data: DiskBehavior | undefined;
   /** Where the nodes are that run already, for the engine `attached`. */
   readonly attached: readonly AttachedNode[];
   /** A folder for captures of every link. */

@@ -10,7 +10,7 @@ export const TRAFFIC_REQUIREMENTS = {
   G3: 'a rumor whose id is the next of its origin is stored, and sent to one other peer',
   G5: 'a rumor is answered with a Status to its sender',
   G10: 'a peer that lacks something is sent the first that it lacks',
-  G13: 'the coin of a rumor is flipped once for each acknowledgement',
+  G13: 'the coin of a rumor is flipped once for each acknowledgment',
   G14: 'a Status without progress is not answered by a Status',
   A1: 'a Status is sent in each period of anti-entropy',
   I1: 'names have 1 to 255 bytes',

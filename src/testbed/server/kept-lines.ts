@@ -72,7 +72,7 @@ export class KeptLines {
   }
 
   private startBuffer(node: number): NodeLines {
-    const lines = new LineFormatter(() => this.engine.control(node)?.query(({ neighbours }) => neighbours) ?? []);
+    const lines = new LineFormatter(() => this.engine.control(node)?.query(({ neighbors }) => neighbors) ?? []);
     const nodeLines = { lines, all: new RecentLines(this.count), notable: new RecentLines(this.count) };
     this.byNode.set(node, nodeLines);
     return nodeLines;
@@ -82,7 +82,7 @@ export class KeptLines {
 /** What nodes print of every packet, also while nothing happens, and where a process is reached. */
 const QUIET_LINE = /^(STATUS from|PEERS|MONGERING with|FLIPPED COIN sending|IN SYNC WITH|DSDV|\{"ready":true)\b/;
 
-/** The line of a rumor up to the address of the neighbour that it came from. */
+/** The line of a rumor up to the address of the neighbor that it came from. */
 const RECEIVED_LINE = /^((?:RUMOR|SIMPLE MESSAGE) origin .*? from )(\S+):(\d+)(?= )/;
 
 /** Whether a line says what happened: a rumor, a file, an error. */
@@ -90,8 +90,8 @@ export function isNotable(line: string): boolean {
   return !QUIET_LINE.test(line);
 }
 
-/** A line with the name of the neighbour in place of its address. */
-export function nameNeighbour(line: string, engine: Engine): string {
+/** A line with the name of the neighbor in place of its address. */
+export function nameNeighbor(line: string, engine: Engine): string {
   return line.replace(RECEIVED_LINE, (all, start: string, host: string, port: string) => {
     // An emulated address has the node's number.
     const node = host === 'virtual' ? Number(port) : engine.nodeOf({ host, port: Number(port) });

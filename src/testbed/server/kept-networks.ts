@@ -141,7 +141,7 @@ export async function restoreNetwork(
   inForce.noteEnded(endedFaults);
   const asAdded = new Map(added.map((node) => api.NewNode.fromJSON(node)).map((node) => [node.name, node]));
   const missing = nodes.filter(({ name }) => engine.find(name) === undefined);
-  const toAdd = missing.map(({ name }) => api.NewNode.fromPartial({ ...asAdded.get(name), name, neighbours: [] })); // its file may have added it
+  const toAdd = missing.map(({ name }) => api.NewNode.fromPartial({ ...asAdded.get(name), name, neighbors: [] })); // its file may have added it
   if (toAdd.length > 0) await service.addNodes({ network, nodes: toAdd }, call);
   const had = new Set(nodes.flatMap(({ name, links }) => links.map((other) => formatLink(name, other))));
   const has = new Set(
@@ -176,9 +176,9 @@ function withoutTimePassed(fault: api.Fault, ms: number): api.Fault[] {
   return left > 0 ? [{ ...fault, duration: toDuration(left) }] : [];
 }
 
-/** The names of the neighbours that were added later, so that each link is listed once. */
+/** The names of the neighbors that were added later, so that each link is listed once. */
 function linksOf(engine: Engine, node: number): string[] {
-  return [...engine.neighbours(node)].filter((other) => other > node).map((other) => engine.names[other] as string);
+  return [...engine.neighbors(node)].filter((other) => other > node).map((other) => engine.names[other] as string);
 }
 
 /** The same for both directions. */

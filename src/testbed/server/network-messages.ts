@@ -54,13 +54,13 @@ export function toNodeMessage(engine: Engine, node: number): api.NetworkNode {
     state: toEnum(api.NodeState, engine.state(node)),
     gossipAddress: engine.gossipAddress(node) ?? '',
     uiAddress: engine.uiAddress(node) ?? '',
-    links: engine.state(node) === 'gone' ? 0 : engine.neighbours(node).size,
+    links: engine.state(node) === 'gone' ? 0 : engine.neighbors(node).size,
   };
 }
 
 /** The links of a node to nodes with a higher number, so that each link is listed once. */
 export function toLinkMessages(engine: Engine, node: number): api.NetworkLink[] {
-  const others = [...engine.neighbours(node)].filter((other) => other > node).sort((a, b) => a - b);
+  const others = [...engine.neighbors(node)].filter((other) => other > node).sort((a, b) => a - b);
   return others.map((other) => ({ a: engine.names[node] as string, b: engine.names[other] as string }));
 }
 

@@ -70,7 +70,7 @@ function resolveName(engine: Engine, text: string): number[] {
 
 function nodesInRange(engine: Engine, first: string, last: string): number[] {
   const [from, to] = [nodeNumber(engine, first), nodeNumber(engine, last)];
-  if (from > to) throw invalidRequest(`"${first}..${last}" goes backwards; write ${last}..${first}`);
+  if (from > to) throw invalidRequest(`"${first}..${last}" goes backward; write ${last}..${first}`);
   return presentNodes(engine).filter((node) => node >= from && node <= to);
 }
 

@@ -35,7 +35,7 @@ const upload: FileTransfer['upload'] = (file, to, onProgress, signal) =>
       request.status === 200 ? resolve() : reject(new ConnectError(messageOf(request.responseText), Code.Unknown)),
     );
     request.addEventListener('error', () => reject(noAnswer()));
-    request.addEventListener('abort', () => reject(new ConnectError('cancelled', Code.Canceled)));
+    request.addEventListener('abort', () => reject(new ConnectError('canceled', Code.Canceled)));
     signal?.addEventListener('abort', () => request.abort(), { once: true });
     request.send(file);
   });

@@ -22,7 +22,7 @@ warmUp: 0
       isOver: ({ model }) => model.rumors.newest.length > 0,
     },
     {
-      say: 'It told one neighbour. Whoever hears it tells the next.',
+      say: 'It told one neighbor. Whoever hears it tells the next.',
       isOver: ({ model }) => model.rumors.newest.some((rumor) => isEverywhere(rumor, model)),
     },
     {
@@ -43,7 +43,7 @@ warmUp: 0
       say: 'It went another way. Press the red link to heal it.',
       isOver: ({ model }) => model.changes.faults.size === 0,
     },
-    { say: 'That is gossip: no centre, no list, and hard to stop.' },
+    { say: 'That is gossip: no center, no list, and hard to stop.' },
   ],
 };
 
@@ -62,7 +62,7 @@ warmUp: 0
 `,
   steps: [
     {
-      say: 'Whoever hears it tells one neighbour, and tosses a coin: with heads, it tells another one. Who will know what n1 says?',
+      say: 'Whoever hears it tells one neighbor, and tosses a coin: with heads, it tells another one. Who will know what n1 says?',
       answers: ['All 20', 'Most of them', 'Only a few'],
       act: (story) => story.speak('n1'),
       isOver: ({ model }) => model.rumors.newest.length > 0,
@@ -113,7 +113,7 @@ timeline:
       act: (story) => story.speak('west2'),
       isOver: ({ model }) => model.rumors.newest.length > 0,
     },
-    { say: 'It goes from neighbour to neighbour.', isOver: ({ model }) => countHolders(model) >= 5 },
+    { say: 'It goes from neighbor to neighbor.', isOver: ({ model }) => countHolders(model) >= 5 },
     {
       say: 'Only the west knows it. If the links are healed and nobody says it again: will the east hear it?',
       answers: ['Yes', 'No'],
@@ -121,12 +121,12 @@ timeline:
       isOver: ({ model }) => model.changes.faults.size === 0,
     },
     {
-      say: 'The links are healed. Neighbours compare what they hold.',
+      say: 'The links are healed. Neighbors compare what they hold.',
       isOver: ({ model }) => isEverywhere(model.rumors.newest[0], model),
     },
     {
       say: (story) =>
-        `${story.guess(2)}Everybody heard it: neighbours compare what they hold, and so find what was missed.`,
+        `${story.guess(2)}Everybody heard it: neighbors compare what they hold, and so find what was missed.`,
     },
   ],
 };
@@ -146,7 +146,7 @@ workload: { from: ann, once: 500 ms, text: remember me }
 `,
   steps: [
     {
-      say: 'ann tells her neighbours something, once.',
+      say: 'ann tells her neighbors something, once.',
       isOver: ({ model }) => isEverywhere(model.rumors.newest[0], model),
     },
     {
@@ -161,12 +161,12 @@ workload: { from: ann, once: 500 ms, text: remember me }
         model.changes.changes.some((change) => change.kind === 'node' && change.change === 'reborn'),
     },
     {
-      say: 'ann is back, and knows nothing. She compares with her neighbours.',
+      say: 'ann is back, and knows nothing. She compares with her neighbors.',
       isOver: ({ model }) => isEverywhere(model.rumors.newest[0], model),
     },
     {
       say: (story) =>
-        `${story.guess(1)}Her neighbours told her what she once said: what all keep, no single one can lose.`,
+        `${story.guess(1)}Her neighbors told her what she once said: what all keep, no single one can lose.`,
     },
   ],
 };
@@ -179,11 +179,11 @@ const traffic: Lesson = {
   writeFile: () => trafficFile(0),
   steps: [
     {
-      say: 'n1 says something, once. Here neighbours never compare what they hold.',
+      say: 'n1 says something, once. Here neighbors never compare what they hold.',
       isOver: ({ model }) => isQuiet(model),
     },
     {
-      say: 'Comparing finds what was missed, but each time costs datagrams. How often should neighbours compare?',
+      say: 'Comparing finds what was missed, but each time costs datagrams. How often should neighbors compare?',
       answers: ['Never', 'Once a second', '20 times a second'],
       act: (story) =>
         story.compare([

@@ -130,17 +130,17 @@ export function commandNodes(
   );
 }
 
-/** Adds nodes, each with so many random neighbours that are up. */
-export async function addNodes(session: NetworkSession, count: number, neighbours: number): Promise<void> {
+/** Adds nodes, each with so many random neighbors that are up. */
+export async function addNodes(session: NetworkSession, count: number, neighbors: number): Promise<void> {
   const { model, api, name: network } = session;
   const nodes = Array.from({ length: count }, () => ({
-    neighbours: model.nodes.namesOf(drawNodes(session, neighbours)),
+    neighbors: model.nodes.namesOf(drawNodes(session, neighbors)),
   }));
   let added: string[] = [];
   const add = async (): Promise<void> => {
     added = (await api.networks.addNodes({ network, nodes })).nodes.map(({ name }) => name);
   };
-  await giveCommand(session, add, () => afterAdding(added, [...new Set(nodes.flatMap((node) => node.neighbours))]));
+  await giveCommand(session, add, () => afterAdding(added, [...new Set(nodes.flatMap((node) => node.neighbors))]));
 }
 
 function drawNodes({ model }: NetworkSession, count: number): readonly number[] {
@@ -153,7 +153,7 @@ function drawNodes({ model }: NetworkSession, count: number): readonly number[] 
 
 export function linkNodes(session: NetworkSession, a: string, b: string): Promise<void> {
   const link = (): Promise<unknown> => session.api.networks.addLinks({ network: session.name, links: [{ a, b }] });
-  return giveCommand(session, link, () => `${a} and ${b} are neighbours now, and compare what they hold.`);
+  return giveCommand(session, link, () => `${a} and ${b} are neighbors now, and compare what they hold.`);
 }
 
 export function unlinkNodes(session: NetworkSession, a: string, b: string): Promise<void> {
@@ -161,7 +161,7 @@ export function unlinkNodes(session: NetworkSession, a: string, b: string): Prom
   return giveCommand(session, unlink, afterParting(a, b, `${a} and ${b} have forgotten one another.`));
 }
 
-/** The names of two neighbours; undefined: all links are meant. */
+/** The names of two neighbors; undefined: all links are meant. */
 export type Between = readonly [string, string] | undefined;
 
 /** What is added to a link. */
@@ -202,7 +202,7 @@ export function setQuality(session: NetworkSession, between: Between, quality: L
   return giveCommand(session, replace, () => describeQuality(quality, between));
 }
 
-/** Lets nothing through between two nodes, which stay neighbours. */
+/** Lets nothing through between two nodes, which stay neighbors. */
 export function cutLink(session: NetworkSession, [a, b]: readonly [string, string]): Promise<void> {
   const fault = { kind: { case: 'cut' as const, value: {} }, selection: toSelection([a, b]) };
   const cut = (): Promise<unknown> => session.api.networks.addFaults({ network: session.name, faults: [fault] });

@@ -21,7 +21,7 @@ export const NODE_EFFECTS = {
   restart: (names) => () =>
     `${listNames(names)} ${choose(names, 'is back with what it knew, and asks', 'are back with what they knew, and ask')} for what is new.`,
   forget: (names) => () =>
-    `${listNames(names)} ${choose(names, 'is back and knows', 'are back and know')} nothing: the neighbours send everything again.`,
+    `${listNames(names)} ${choose(names, 'is back and knows', 'are back and know')} nothing: the neighbors send everything again.`,
   remove: (names) => (network) =>
     `${listNames(names)} ${choose(names, 'is', 'are')} gone for good. ${describeParts(network)}`,
 } as const satisfies Readonly<Record<string, (names: readonly string[]) => Effect>>;
@@ -45,11 +45,10 @@ export function afterHealing(): string {
   return 'Healed. Nodes that hear one another again compare what they hold, and send what is missing.';
 }
 
-export function afterAdding(names: readonly string[], neighbours: readonly string[]): string {
+export function afterAdding(names: readonly string[], neighbors: readonly string[]): string {
   const is = `${listNames(names)} ${choose(names, 'is', 'are')} new`;
-  if (neighbours.length === 0)
-    return `${is}, without a neighbour yet: link ${choose(names, 'it', 'them')} with others.`;
-  return `${is}. ${listNames(neighbours)} ${choose(neighbours, 'sends', 'send')} what was said before.`;
+  if (neighbors.length === 0) return `${is}, without a neighbor yet: link ${choose(names, 'it', 'them')} with others.`;
+  return `${is}. ${listNames(neighbors)} ${choose(neighbors, 'sends', 'send')} what was said before.`;
 }
 
 /** Who does not reach whom. */
@@ -69,7 +68,7 @@ function choose(names: readonly string[], one: string, several: string): string 
 
 export type KnownNetwork = Pick<NetworkModel, 'nodes' | 'changes' | 'faultsById'>;
 
-/** The nodes that are up, each with those that hear it: its neighbours on links that are not cut. */
+/** The nodes that are up, each with those that hear it: its neighbors on links that are not cut. */
 type Reach = ReadonlyMap<number, readonly number[]>;
 
 function findReach(network: KnownNetwork): Reach {

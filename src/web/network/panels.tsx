@@ -15,7 +15,7 @@ import { formatTime } from '../ui/text.js';
 import { addNodes, findHalves, healFaults, partition, speak } from './commands.js';
 import { describeHappening, type Happening, happeningsOf } from './happenings.js';
 import { ConvergenceQuestion } from './missing-reasons.js';
-import { type NodeState, neighbourLists } from './model/changes.js';
+import { type NodeState, neighborLists } from './model/changes.js';
 import type { RumorRecord } from './model/rumors.js';
 import { ReportPanel } from './report-panel.js';
 import { NODE_STATES, QualityForm, SelectionPanel } from './selection-panel.js';
@@ -180,7 +180,7 @@ function NodesPanel({ session }: { readonly session: NetworkSession }) {
   const length = useSignal(NODE_PAGE);
   void model.version.value;
   const found = findNodes(session, words.value);
-  const neighbours = neighbourLists(model.shownShape);
+  const neighbors = neighborLists(model.shownShape);
   return (
     <section aria-labelledby="nodes">
       <h2 id="nodes">Nodes</h2>
@@ -193,7 +193,7 @@ function NodesPanel({ session }: { readonly session: NetworkSession }) {
               session={session}
               node={node}
               state={model.shownShape.states[node] as NodeState}
-              links={neighbours.get(node)?.length ?? 0}
+              links={neighbors.get(node)?.length ?? 0}
             />
           ))}
         </Table>
@@ -250,7 +250,7 @@ function NewNodes({ session }: { readonly session: NetworkSession }) {
         onValue={(value) => (count.value = value)}
       />
       <label>
-        Neighbours of each
+        Neighbors of each
         <select value={choice.value} onChange={({ currentTarget }) => (choice.value = currentTarget.value)}>
           <option value="0">none</option>
           <option value="1">1 at random</option>

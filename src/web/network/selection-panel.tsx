@@ -17,7 +17,7 @@ import {
 } from './commands.js';
 import { isCut } from './effects.js';
 import type { NodeState } from './model/changes.js';
-import { linkEnds, linkKey, neighboursOf } from './model/changes.js';
+import { linkEnds, linkKey, neighborsOf } from './model/changes.js';
 import { type NetworkSession } from './session.js';
 
 /** What the user has selected, with what can be done to it. */
@@ -39,7 +39,7 @@ function SelectedNode({ session, node }: SelectedNodeProps) {
   const { model, selection, name: network } = session;
   const name = model.nodes.nameOf(node);
   const state = model.shownShape.states[node] ?? 'gone';
-  const neighbours = neighboursOf(model.shownShape, node);
+  const neighbors = neighborsOf(model.shownShape, node);
   return (
     <section class="selection" aria-labelledby="selection">
       <h2 id="selection">{name}</h2>
@@ -47,10 +47,10 @@ function SelectedNode({ session, node }: SelectedNodeProps) {
         {NODE_STATES[state]}. {describeArrival(session, node)}{' '}
         {state === 'up' && <a href={linkTo(network, name)}>Its messages, peers and files</a>}
       </p>
-      {neighbours.length > 0 && (
+      {neighbors.length > 0 && (
         <p>
           Links with{' '}
-          {neighbours.map((other) => (
+          {neighbors.map((other) => (
             <button
               key={other}
               type="button"
@@ -84,7 +84,7 @@ interface NewLinkProps extends SelectedNodeProps {
 function NewLink({ session, node }: NewLinkProps) {
   const { nodes, changes } = session.model;
   const chosen = useSignal('');
-  const known = new Set([node, ...neighboursOf(changes, node)]);
+  const known = new Set([node, ...neighborsOf(changes, node)]);
   const others = changes.states.flatMap((state, other) =>
     state === 'gone' || known.has(other) ? [] : [nodes.nameOf(other)],
   );
@@ -147,7 +147,7 @@ function LinkCommands({
       <div class="buttons">
         {cuts.length === 0 ? (
           <CommandButton
-            title="Let nothing through. Both stay neighbours and go on trying"
+            title="Let nothing through. Both stay neighbors and go on trying"
             onCommand={() => cutLink(session, between)}
           >
             Cut
@@ -170,7 +170,7 @@ function LinkCommands({
       </div>
       <p class="quiet">
         Over a cut link the two still try to reach one another, as over a broken cable. Without the link they are no
-        neighbours.
+        neighbors.
       </p>
       <QualityForm session={session} between={between} />
     </>

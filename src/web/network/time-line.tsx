@@ -17,7 +17,7 @@ export function TimeLine({ session }: { readonly session: NetworkSession }) {
     <div class="time-line">
       <Track session={session} />
       <div class="time-controls">
-        <button type="button" aria-label="Go to the event before" onClick={() => goToNeighbour(session, 'before')}>
+        <button type="button" aria-label="Go to the event before" onClick={() => goToNeighbor(session, 'before')}>
           <Icon shape="back" />
         </button>
         <button
@@ -27,7 +27,7 @@ export function TimeLine({ session }: { readonly session: NetworkSession }) {
         >
           <Icon shape={playback.isPlaying.value ? 'pause' : 'play'} />
         </button>
-        <button type="button" aria-label="Go to the next event" onClick={() => goToNeighbour(session, 'after')}>
+        <button type="button" aria-label="Go to the next event" onClick={() => goToNeighbor(session, 'after')}>
           <Icon shape="forward" />
         </button>
         <ShownTime playback={playback} />
@@ -104,8 +104,8 @@ const KEYS: readonly TimeKey[] = [
   { key: ' ', act: ({ model }) => model.playback.toggle() },
   { key: 'ArrowLeft', act: (session) => move(session, -STEP) },
   { key: 'ArrowRight', act: (session) => move(session, STEP) },
-  { key: 'Shift+ArrowLeft', act: (session) => goToNeighbour(session, 'before') },
-  { key: 'Shift+ArrowRight', act: (session) => goToNeighbour(session, 'after') },
+  { key: 'Shift+ArrowLeft', act: (session) => goToNeighbor(session, 'before') },
+  { key: 'Shift+ArrowRight', act: (session) => goToNeighbor(session, 'after') },
   { key: 'Home', act: ({ model }) => model.playback.seek(model.begin) },
   { key: 'End', act: ({ model }) => model.playback.goLive() },
 ];
@@ -134,7 +134,7 @@ function useKeys(session: NetworkSession): void {
 }
 
 /** Goes to the last event before the shown time, or to the next one after it. */
-function goToNeighbour({ model }: NetworkSession, side: 'before' | 'after'): void {
+function goToNeighbor({ model }: NetworkSession, side: 'before' | 'after'): void {
   model.playback.seek(happeningsAround(model, model.playback.shown.value)[side]);
 }
 

@@ -73,7 +73,7 @@ export class Downloads {
   async cancel({ metahash }: Download): Promise<void> {
     await this.client.cancelDownload({ metahash });
     const entry = this.entries.value.find((other) => other.metahash === metahash);
-    if (entry?.state.value.kind === 'waiting') entry.state.value = { kind: 'stopped', why: 'cancelled' };
+    if (entry?.state.value.kind === 'waiting') entry.state.value = { kind: 'stopped', why: 'canceled' };
   }
 
   /** Shows a download that has stopped no longer. */

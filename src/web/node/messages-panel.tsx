@@ -189,11 +189,11 @@ function EarlierMessages({ session, conversation, first }: EarlierMessagesProps)
 interface MessageRowProps {
   readonly message: NodeMessage;
   readonly isOwn: boolean;
-  /** Who delivered it: the name of a neighbour where it is known, or its address. */
+  /** Who delivered it: the name of a neighbor where it is known, or its address. */
   readonly via: string;
 }
 
-/** A message with who wrote it, when it came, and by which neighbour. Texts are shown as text, whatever is in them. */
+/** A message with who wrote it, when it came, and by which neighbor. Texts are shown as text, whatever is in them. */
 class MessageRow extends Component<MessageRowProps> {
   /** A message never changes: of a thousand only the new ones are drawn. */
   override shouldComponentUpdate(next: MessageRowProps): boolean {

@@ -59,7 +59,7 @@ function Parts({ session, routes }: { readonly session: NodeSession; readonly ro
   );
 }
 
-/** The routing table, of whose neighbours the names are found out, too. */
+/** The routing table, of whose neighbors the names are found out, too. */
 async function readRoutes({ client, names }: NodeSession, signal: AbortSignal): Promise<readonly Route[]> {
   const routes = await readAll((page) => client.listRoutes(page, { signal }), 'routes');
   names.learn(routes.map(({ nextHop }) => nextHop));
@@ -140,7 +140,7 @@ function StartCommand({ peer }: { readonly peer: string }) {
   const command = `peerster node -UIPort=0 -GUIPort=0 -gossipAddr=127.0.0.1:0 -peers=${peer}`;
   return (
     <details class="start-command">
-      <summary>Start a neighbour</summary>
+      <summary>Start a neighbor</summary>
       <p>
         On this machine, in a terminal: <code>{command}</code> <CopyButton text={command} what="the command" />
       </p>

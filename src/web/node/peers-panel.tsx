@@ -62,11 +62,11 @@ function PeerRow({
   return (
     <tr>
       <th scope="row">{session.names.of(address)}</th>
-      <td>{configured ? 'configured' : 'learnt'}</td>
+      <td>{configured ? 'configured' : 'learned'}</td>
       <td>{lastHeardTime === undefined ? 'never' : formatAge(lastHeardTime)}</td>
       <td>{DIALECTS[dialect]}</td>
       <td>
-        <CommandButton onCommand={remove} title="It is learnt again if it is heard from">
+        <CommandButton onCommand={remove} title="It is learned again if it is heard from">
           Remove
         </CommandButton>
       </td>
@@ -109,7 +109,7 @@ function AddPeer({
 /** Routes that are shown at most. */
 const MOST_ROUTES = 200;
 
-/** The neighbour to which a node gives what is for another one. */
+/** The neighbor to which a node gives what is for another one. */
 function RouteTable({
   session: { names, inbox },
   routes,
@@ -118,7 +118,7 @@ function RouteTable({
   readonly routes: readonly Route[];
 }) {
   if (routes.length === 0)
-    return <p class="quiet">No next hops yet: the way to a node is learnt from what comes from it.</p>;
+    return <p class="quiet">No next hops yet: the way to a node is learned from what comes from it.</p>;
   return (
     <Table caption="Next hops" columns={['To', 'By', 'Newest message']} more={routes.length - MOST_ROUTES}>
       {routes.slice(0, MOST_ROUTES).map(({ destination, nextHop, id }) => (

@@ -1,6 +1,6 @@
 import type { NetworkReport } from '../../testbed/recording/network-report.js';
 
-/** A goal that a spreading rule is to reach among 25 nodes with four neighbours each. */
+/** A goal that a spreading rule is to reach among 25 nodes with four neighbors each. */
 export interface Challenge {
   readonly title: string;
   /** A network file. */
@@ -26,9 +26,9 @@ export const CHALLENGES: readonly [Challenge, ...Challenge[]] = [
 ];
 
 /** By which nodes acknowledge what they have got: every rule has these for nothing. */
-const ACKNOWLEDGEMENTS = ['status', 'tree'];
+const ACKNOWLEDGMENTS = ['status', 'tree'];
 
 /** The datagrams of a rule for each message. */
 export function datagramsOf({ traffic, rumors }: NetworkReport): number {
-  return traffic.reduce((sum, { kind, packets }) => sum + (ACKNOWLEDGEMENTS.includes(kind) ? 0 : packets), 0) / rumors;
+  return traffic.reduce((sum, { kind, packets }) => sum + (ACKNOWLEDGMENTS.includes(kind) ? 0 : packets), 0) / rumors;
 }

@@ -20,7 +20,7 @@ export interface RuleExports {
   parameters?: RuleParameters;
 }
 
-export interface Judgement {
+export interface Judgment {
   /** Of the user's rule, then of `tree` and `mongering`. */
   readonly reports: readonly [NetworkReport, NetworkReport, NetworkReport];
   /** Undefined: the goal is reached. */
@@ -41,13 +41,13 @@ export interface RuleMistake {
 }
 
 /** What the page gets from the worker: signs of life, and then one of the others. */
-export type RuleAnswer = 'going on' | Judgement | RuleMistake;
+export type RuleAnswer = 'going on' | Judgment | RuleMistake;
 
 /** Judges the rule that stands at the beginning of this worker's program, for the page that sends a challenge. `load`: runs its module. */
 export function serveJudge(load: (exports: RuleExports) => void): void {
   addEventListener('message', ({ data: challenge, ports: [port] }) => {
     const answer = (message: RuleAnswer): void => port?.postMessage(message);
-    const run = async (): Promise<Judgement> => {
+    const run = async (): Promise<Judgment> => {
       answer('going on');
       const module: RuleExports = {};
       load(module);
@@ -66,11 +66,7 @@ function describeMistake(error: unknown, lines: number): RuleMistake {
 }
 
 /** Throws what the rule throws. `goOn`: called again and again while calls of the rule return. */
-export async function judge(
-  module: RuleExports,
-  challenge: Challenge,
-  goOn: () => void = () => {},
-): Promise<Judgement> {
+export async function judge(module: RuleExports, challenge: Challenge, goOn: () => void = () => {}): Promise<Judgment> {
   const log = new SendLog();
   const own = await play(challenge, ruleOf(module, log), goOn, log);
   const tree = await play(challenge, SPREADING_RULES.tree, goOn);
@@ -78,7 +74,7 @@ export async function judge(
   return { reports: [own.report(), tree.report(), mongering.report()], wrong: findWrongStep(own, log.sent, challenge) };
 }
 
-/** Plays the network of a challenge to its end. What was recorded can be read afterwards. */
+/** Plays the network of a challenge to its end. What was recorded can be read afterward. */
 async function play(
   { file }: Challenge,
   rule: NamedSpreadingRule,
@@ -124,7 +120,7 @@ class SendLog implements NetworkObserver {
   /** Their datagrams leave at the end of the node's step, in this order. */
   private readonly leaving: Rumor[] = [];
 
-  /** Changes the node that a rule gets, so that its calls are seen. It keeps its neighbours. */
+  /** Changes the node that a rule gets, so that its calls are seen. It keeps its neighbors. */
   watch(node: RuleNode): RuleNode {
     const send = node.send.bind(node);
     const sendNoted: typeof send = (rumor, to) => {
@@ -142,7 +138,7 @@ class SendLog implements NetworkObserver {
   }
 }
 
-/** ms between two neighbours that are more than the way between them takes. */
+/** ms between two neighbors that are more than the way between them takes. */
 const LATE = 101;
 
 function findWrongStep(network: Network, sent: readonly Sent[], { limits }: Challenge): WrongStep | undefined {
@@ -170,10 +166,10 @@ class Way {
     this.sent = sent.filter(({ rumor: { origin, id } }) => origin === message.origin && id === message.id);
   }
 
-  /** The first node whose neighbour got it so many ms later, or never. */
+  /** The first node whose neighbor got it so many ms later, or never. */
   findGap(least: number): WrongStep | undefined {
     for (const from of [...this.engine.names.keys()].sort((a, b) => this.ageAt(a) - this.ageAt(b)))
-      for (const to of this.engine.neighbours(from))
+      for (const to of this.engine.neighbors(from))
         if (this.ageAt(to) - this.ageAt(from) >= least) return this.describeGap(from, to);
     return undefined;
   }
@@ -185,10 +181,7 @@ class Way {
     const did =
       late ?? (tries.length === 0 ? 'did not send it there' : 'sent it there, but it was lost, and not sent again');
     const got = this.message.holds(to) ? `got ${this.title} too late` : `never got ${this.title}`;
-    return this.step(
-      { from, to },
-      (neighbour, node) => `${node} ${got}. Its neighbour ${neighbour} had it, and ${did}.`,
-    );
+    return this.step({ from, to }, (neighbor, node) => `${node} ${got}. Its neighbor ${neighbor} had it, and ${did}.`);
   }
 
   /** The first datagram to a node that got the message from another one. */

@@ -1,6 +1,6 @@
 import { EMULATOR_PROGRAM } from '../playground/emulator-api.js';
 import type { Challenge } from './challenges.js';
-import type { Judgement, RuleAnswer, RuleMistake } from './judge.js';
+import type { Judgment, RuleAnswer, RuleMistake } from './judge.js';
 
 /** Put in by scripts/build/page.mjs: the script of the frame. */
 declare const RULE_FRAME: string;
@@ -12,7 +12,7 @@ const LONGEST_CALL = 3_000;
  * Plays a rule by its text, in a worker of a frame that has no origin: so it reaches neither the network nor this page, nor what the page has stored. What
  * comes back may be made up by the rule, and is shown as text only.
  */
-export async function playRule(source: string, challenge: Challenge): Promise<Judgement | RuleMistake> {
+export async function playRule(source: string, challenge: Challenge): Promise<Judgment | RuleMistake> {
   // The rule comes first, so that errors have the numbers of its lines.
   const program = new Blob([`function peersterRule(exports) {"use strict";${toScript(source)}\n}\n`, EMULATOR_PROGRAM]);
   const frame = document.createElement('iframe');
@@ -37,7 +37,7 @@ function awaitAnswer(
   port: MessagePort,
   frame: HTMLIFrameElement,
   { signal }: AbortController,
-): Promise<Judgement | RuleMistake> {
+): Promise<Judgment | RuleMistake> {
   return new Promise((resolve) => {
     let timer: ReturnType<typeof setTimeout>;
     const tooLong = (): void =>

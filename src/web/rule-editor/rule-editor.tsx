@@ -11,7 +11,7 @@ import { createScale } from '../ui/chart.js';
 import { CommandForm, CopyButton, Details, Table } from '../ui/controls.js';
 import { useTitle } from '../ui/hooks.js';
 import { CHALLENGES, type Challenge, datagramsOf } from './challenges.js';
-import type { Judgement, RuleAnswer } from './judge.js';
+import type { Judgment, RuleAnswer } from './judge.js';
 import { playRule } from './play-rule.js';
 
 /** How the address of this page ends; `#rule=…` has a rule and its challenge. */
@@ -39,7 +39,7 @@ export function RuleEditor({ fragment }: { readonly fragment: string }) {
         <div onInput={() => (answer.value = undefined)}>
           <h1>Your own rule</h1>
           <p>
-            25 nodes have four neighbours each. This rule runs at every node, and decides to whom a message goes.{' '}
+            25 nodes have four neighbors each. This rule runs at every node, and decides to whom a message goes.{' '}
             {isGiven
               ? 'It came with the link, and runs when you press Play, in this page only.'
               : 'Change it, and press Play.'}
@@ -149,11 +149,11 @@ function NextGoal({ place: { value: place }, play }: Pick<ReturnType<typeof useR
 /** The part of docs/rules.md that the goals need. */
 const WORDS = {
   'onRumor(rumor, from)': 'a message is new here; from is undefined where it was published',
-  'onDuplicate(rumor, from)': 'a neighbour has sent one that is here already',
-  'onMessage(bytes, from)': 'a neighbour has sent this by node.sendMessage',
-  'node.send(rumor, peer)': 'sends a message to a neighbour',
-  'node.sendMessage(bytes, peer)': 'sends up to 1,024 bytes to the rule of a neighbour',
-  'node.peers': 'the neighbours; node.randomPeer(except) is one of them',
+  'onDuplicate(rumor, from)': 'a neighbor has sent one that is here already',
+  'onMessage(bytes, from)': 'a neighbor has sent this by node.sendMessage',
+  'node.send(rumor, peer)': 'sends a message to a neighbor',
+  'node.sendMessage(bytes, peer)': 'sends up to 1,024 bytes to the rule of a neighbor',
+  'node.peers': 'the neighbors; node.randomPeer(except) is one of them',
   'node.after(ms, action)': 'calls action later; node.every does so again and again',
   rumor: 'has origin, id and text',
 };
@@ -198,7 +198,7 @@ function AnswerView({ answer, next }: { readonly answer: RuleAnswer; readonly ne
   );
 }
 
-function FigureTable({ reports }: Pick<Judgement, 'reports'>) {
+function FigureTable({ reports }: Pick<Judgment, 'reports'>) {
   const rows = reports.map((report, place) => {
     const arrived =
       report.residue > 0
@@ -225,7 +225,7 @@ function FigureTable({ reports }: Pick<Judgement, 'reports'>) {
 }
 
 /** The share of deliveries over time, by each rule. */
-function Curves({ reports }: Pick<Judgement, 'reports'>) {
+function Curves({ reports }: Pick<Judgment, 'reports'>) {
   const end = Math.max(...reports.map(({ curve }) => curve.step * curve.shares.length));
   const x = createScale(end, CHART_EDGE.left, CHART_SIZE.width - CHART_EDGE.right);
   const y = createScale(1, CHART_SIZE.height - CHART_EDGE.bottom, CHART_EDGE.top);

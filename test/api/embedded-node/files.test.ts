@@ -79,7 +79,7 @@ describe('the files of a node in the library', () => {
     expect(readFileSync(join(folder, 'B', 'copy'))).toHaveLength(5);
   });
 
-  it('go on being downloaded when nobody follows, until they are cancelled, and tell why they are not there', async () => {
+  it('go on being downloaded when nobody follows, until they are canceled, and tell why they are not there', async () => {
     const [a, b] = await pair({ dataRate: 10 });
     const { metahash } = await a.files.shareBytes('film', seededBytes(200 * 8_192));
     const caller = new AbortController();

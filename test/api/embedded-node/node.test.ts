@@ -123,7 +123,7 @@ describe('the library', () => {
     const first = node.search(['f'], { signal: caller.signal }).next();
     caller.abort();
     expect(await first).toMatchObject({ done: true });
-    expect(ends).toEqual(['cancelled']);
+    expect(ends).toEqual(['canceled']);
     await expect(node.search(['']).next()).rejects.toMatchObject({ code: 'INVALID_REQUEST' });
   });
 

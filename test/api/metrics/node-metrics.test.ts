@@ -64,7 +64,7 @@ describe('the metrics of a node', () => {
     expect(valueOf(there, 'peerster_log_oldest_number')).toBe(1);
     expect(valueOf(there, 'peerster_log_memory_bytes')).toBe('onetwothree'.length);
     expect(valueOf(there, 'peerster_routes')).toBe(1);
-    expect(valueOf(there, 'peerster_peers', { kind: 'learnt', state: 'heard' })).toBe(1);
+    expect(valueOf(there, 'peerster_peers', { kind: 'learned', state: 'heard' })).toBe(1);
     expect(valueOf(here, 'peerster_peers', { kind: 'configured', state: 'heard' })).toBe(1);
     const { packetsOut, bytesOut } = ann.node.counters.byKind.status;
     expect(valueOf(await ann.scrape(), 'peerster_datagrams_sent_total', { kind: 'status' })).toBeGreaterThanOrEqual(

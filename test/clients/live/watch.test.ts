@@ -34,7 +34,7 @@ test('a watch that is cut again and again, of a node that is killed, tells every
   const keeper = await start('keeper');
   const options = { peers: [keeper], flags: ['-set=antiEntropy=100'] };
   let node = await start('alice', options);
-  // A node that comes back under its old address is one that its neighbours know.
+  // A node that comes back under its old address is one that its neighbors know.
   options.flags.push(`-gossipAddr=${(await node.info()).gossipAddress}`);
   const proxy = new TcpProxy(node.address);
   const watched = await through(proxy);

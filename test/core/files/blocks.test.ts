@@ -101,7 +101,7 @@ const answer = (results: readonly SearchResult[], trees?: readonly SearchResult[
   searchReply('Ann', 'Bob', 9, results, trees);
 
 describe('a file above 2 MiB', () => {
-  it('is told to a neighbour that knows what it is', () => {
+  it('is told to a neighbor that knows what it is', () => {
     expect(passedOn(answer([small], [large]), 1)).toEqual([searchReply('Ann', 'Bob', 8, [small], [large])]);
   });
 

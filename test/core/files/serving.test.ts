@@ -101,7 +101,7 @@ describe('a node that is asked for blocks', () => {
     expect(passedOn(packet, 0)).toEqual(hashes.map((hash) => dataRequest('Ann', 'Bob', 4, hash)));
   });
 
-  it('gives a neighbour so many blocks a second and no more', () => {
+  it('gives a neighbor so many blocks a second and no more', () => {
     const harness = new FilesHarness({ dataRate: 100 });
     harness.share('film', seededBytes(1));
     const answered = (tries: number) =>

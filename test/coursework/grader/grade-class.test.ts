@@ -223,7 +223,7 @@ test('a submission that does not build has no points, and its reason', () => {
 });
 
 test.each([
-  ['a half is rounded upwards', 'rounding: 1', 5],
+  ['a half is rounded upward', 'rounding: 1', 5],
   ['a quarter is kept', 'rounding: 0.25', 4.5],
   ['no total exceeds the maximum', 'rounding: 1\nmaximum: 4', 4],
 ])('%s', (_, options, total) => {

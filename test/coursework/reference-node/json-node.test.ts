@@ -64,7 +64,7 @@ test('every node processes each broadcast once, in the order of its origin, and 
   await expect.poll(() => newestAt(line[0])).toMatchObject({ kind: 'private', origin: line[3]?.address, text: 'psst' });
 });
 
-test('a rumor that a neighbour does not acknowledge goes to another one, whatever the coin would show', async () => {
+test('a rumor that a neighbor does not acknowledge goes to another one, whatever the coin would show', async () => {
   const [node, living] = await openLine({ antientropy: 0, acktimeout: 50, continuemongering: 0 });
   await node.addPeers(Array.from({ length: 100 }, (_, at) => `127.0.0.${at + 2}:9`));
   const texts = Array.from({ length: 12 }, (_, at) => `text ${at}`);

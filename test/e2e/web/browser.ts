@@ -108,7 +108,7 @@ export class Pages {
 
   constructor(private readonly browser: Browser) {}
 
-  /** A page of its own, as another user has it; `options` say its size, its colours and more. */
+  /** A page of its own, as another user has it; `options` say its size, its colors and more. */
   async open({ draws = false, hasTools = true, ...options }: PageOptions = {}): Promise<Page> {
     const context = await this.browser.newContext({ viewport: SIZE, ...options });
     this.contexts.push(context);

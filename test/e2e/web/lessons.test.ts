@@ -73,7 +73,7 @@ test('a learner guesses, sees what happens, goes on, and finds the progress agai
   expect(await placeOfPicture()).toEqual(before);
   expect(await namesOnNodes(page)).toEqual([]);
   await page.getByRole('link', { name: 'Next: Get a lost memory back' }).click();
-  await page.getByText('ann tells her neighbours something').waitFor();
+  await page.getByText('ann tells her neighbors something').waitFor();
   await page.reload();
   const lessons = page.getByRole('navigation', { name: 'Lessons' });
   await lessons.getByRole('link', { name: 'Survive a cut, done' }).waitFor();

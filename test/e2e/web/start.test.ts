@@ -63,8 +63,8 @@ test('the picture comes back after the graphics card lost it', async ({ pages, s
   await page.goto(server.url);
   await page.addStyleTag({ content: '.handles { display: none }' });
   const canvas = page.getByRole('img', { name: 'The network.' });
-  /** Colours in the picture: an empty one has a single one. */
-  const countColours = async (): Promise<number> =>
+  /** Colors in the picture: an empty one has a single one. */
+  const countColors = async (): Promise<number> =>
     page.evaluate(
       async (picture) => {
         const bitmap = await createImageBitmap(new Blob([Uint8Array.from(picture)]));
@@ -74,7 +74,7 @@ test('the picture comes back after the graphics card lost it', async ({ pages, s
       },
       [...(await canvas.screenshot())],
     );
-  await expect.poll(countColours).toBeGreaterThan(20);
+  await expect.poll(countColors).toBeGreaterThan(20);
   await canvas.evaluate(async (element: HTMLCanvasElement) => {
     const loss = element.getContext('webgl2')?.getExtension('WEBGL_lose_context');
     const next = (name: string): Promise<Event> =>
@@ -86,5 +86,5 @@ test('the picture comes back after the graphics card lost it', async ({ pages, s
     setTimeout(() => loss?.restoreContext());
     await restored;
   });
-  await expect.poll(countColours).toBeGreaterThan(20);
+  await expect.poll(countColors).toBeGreaterThan(20);
 });

@@ -14,14 +14,14 @@ const REPLACEMENTS = {
     [PYTHON, 'PeerStatus(origin, self.next_id(origin))', 'PeerStatus(origin, self.next_id(origin) - 1)'],
     [JAVASCRIPT, '[origin, known.length + 1]', '[origin, known.length]'],
   ],
-  'no-acknowledgement': [
+  'no-acknowledgment': [
     [GO, '\t\tg.accept(rumor, sender)\n\t}\n\tg.sendStatus(sender)\n', '\t\tg.accept(rumor, sender)\n\t}\n'],
     [
       PYTHON,
       '            self.accept(rumor, sender)\n        self.send_status(sender)\n',
       '            self.accept(rumor, sender)\n',
     ],
-    [JAVASCRIPT, "if (fault !== 'no-acknowledgement') this.sendStatus(from);", ''],
+    [JAVASCRIPT, "if (fault !== 'no-acknowledgment') this.sendStatus(from);", ''],
   ],
   'ids-start-at-0': [
     [GO, 'ID: g.nextID(g.Name), Text: text', 'ID: g.nextID(g.Name) - 1, Text: text'],
@@ -62,7 +62,7 @@ const REPLACEMENTS = {
     [PYTHON, 'self.in_flight.pop(key).cancel()', 'self.in_flight.pop(key, None)'],
     [JAVASCRIPT, '    act({ timer: key, after: null });\n', ''],
   ],
-  'one-acknowledgement-a-status': [
+  'one-acknowledgment-a-status': [
     [GO, '\t\t\tg.flipCoin(f)\n\t\t}\n', '\t\t\tg.flipCoin(f)\n\t\t\tbreak\n\t\t}\n'],
     [
       PYTHON,

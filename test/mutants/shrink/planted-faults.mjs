@@ -78,7 +78,7 @@ export const PLANTED_FAULTS = [
     'if (count <= 0 || from < origin.keptFrom || (count === 1 && acts())) return;',
   ),
   planted(
-    'a neighbour that is added later is ignored',
+    'a neighbor that is added later is ignored',
     'peers/peers.ts',
     'if (this.isSelf(peer)) return undefined;',
     'if (this.isSelf(peer) || (this.context.now > 0 && acts())) return undefined;',
@@ -99,13 +99,13 @@ export const PLANTED_FAULTS = [
     const progress = session.progressOf(origin, 1);`,
   ),
   planted(
-    'a neighbour that was away for long is ignored for good',
+    'a neighbor that was away for long is ignored for good',
     'dissemination/replicator.ts',
     'if (wasAway) peers.isBack(from);',
     'if (wasMissing && acts()) return acknowledged;\n    if (wasAway) peers.isBack(from);',
   ),
   planted(
-    'a neighbour that does not answer is given up',
+    'a neighbor that does not answer is given up',
     'dissemination/anti-entropy.ts',
     'const silentPeer = dissemination?.missed();',
     'const silentPeer = dissemination?.missed();\n    if (silentPeer !== undefined && acts()) this.parts.peers.remove(silentPeer);',
@@ -117,7 +117,7 @@ export const PLANTED_FAULTS = [
     'if (!acts()) this.parts.context.timers.arm(this, now + Math.ceil(wait));',
   ),
   planted(
-    'anti-entropy goes to the same neighbour each time',
+    'anti-entropy goes to the same neighbor each time',
     'dissemination/anti-entropy.ts',
     'const peer = this.parts.peers.pick(this.lastPeer) ?? this.lastPeer;',
     'const peer = this.lastPeer !== undefined && this.parts.peers.count > 1 && acts() ? this.lastPeer : (this.parts.peers.pick(this.lastPeer) ?? this.lastPeer);',

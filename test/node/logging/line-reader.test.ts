@@ -100,7 +100,7 @@ describe('what is read of lines', () => {
     ['a date and a time', `2026/11/24 18:15:14 ${LINE}`],
     ['the file that logs', `main.go:212: ${LINE}`],
     ['a level in brackets', `[INFO] ${LINE}`],
-    ['a level with colours', `\u001B[36mINFO\u001B[0m[0001] ${LINE}`],
+    ['a level with colors', `\u001B[36mINFO\u001B[0m[0001] ${LINE}`],
     ['the form of logrus', `time="2026-11-24T18:15:14Z" level=info msg="${LINE}"`],
     ['JSON', `{"level":"info","msg":"${LINE}","time":1}`],
     ['a tag that looks like the beginning of a line', `{"module":"DSDV","msg":"${LINE}"}`],

@@ -79,7 +79,7 @@ const CASES: readonly (readonly [string, NodeEvent, string])[] = [
   ['heads with nobody left', { kind: 'coin', heads: true, rumor: rumor('a', 1, 'x'), to: undefined }, ''],
   ['tails', { kind: 'coin', heads: false, rumor: rumor('a', 1, 'x'), to: undefined }, ''],
   ['being in sync', { kind: 'in-sync', with: B }, 'IN SYNC WITH [::1]:5001\n'],
-  ['a learnt peer', { kind: 'peer-learnt', peer: A }, ''],
+  ['a learned peer', { kind: 'peer-learnt', peer: A }, ''],
   ['a drop', { kind: 'dropped', reason: 'malformed', from: A, bytes: 3 }, ''],
 ];
 
@@ -142,7 +142,7 @@ function printedByThird(): string {
     observer: {
       wants: (kind) => PRINTED_KINDS.has(kind),
       onEvent: (_at, node, event) => {
-        const printer = printers.get(node) ?? new LineFormatter(() => simulator.node(node).neighbours);
+        const printer = printers.get(node) ?? new LineFormatter(() => simulator.node(node).neighbors);
         printers.set(node, printer);
         if (node === 2) lines += printer.format(event);
       },

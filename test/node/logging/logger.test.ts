@@ -106,7 +106,7 @@ describe('the log of a node', () => {
       listener({ kind: 'dropped', reason: 'malformed', from, bytes: 3 });
     });
     expect(lines.map((line) => line.slice(line.indexOf('Z ') + 2))).toEqual([
-      'info [alice] learnt a peer (peer=[::1]:5000)',
+      'info [alice] learned a peer (peer=[::1]:5000)',
       'info [alice] forgot a peer (peer=[::1]:5000)',
       'debug [alice] dropped a datagram (reason=malformed peer=[::1]:5000 bytes=3)',
     ]);

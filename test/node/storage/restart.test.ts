@@ -143,7 +143,7 @@ test('a copy begins another incarnation, and goes on above the ids that its peer
   expect(messagesOf(restored)).toEqual(['0 Ann 1 one', '1 Ann 2 two', '2 Ann 3 three']);
 });
 
-test('a backup that is copied over the folder is recognised by the folder: no id and no position comes twice, and a watch misses nothing', async () => {
+test('a backup that is copied over the folder is recognized by the folder: no id and no position comes twice, and a watch misses nothing', async () => {
   const first = await start();
   await publish(first, 'one');
   const backup = snapshot(join(folder, 'data')); // of a running node
@@ -172,7 +172,7 @@ test('a backup that is copied over the folder is recognised by the folder: no id
   expect(messagesOf(third).at(-1)).toBe('3 Ann 6 six');
 });
 
-test('a disk that was set back is recognised by what peers hold', async () => {
+test('a disk that was set back is recognized by what peers hold', async () => {
   const bob = await startBob();
   const options = { peers: [bob.info.gossipAddress] };
   const first = await start(options);
@@ -229,7 +229,7 @@ test('a paused node shows its messages, and what it holds', async () => {
 });
 
 test.each([0, 1])(
-  'what damage has taken out of a log comes back from neighbours, own texts included: signatures %i',
+  'what damage has taken out of a log comes back from neighbors, own texts included: signatures %i',
   async (signatures) => {
     const settings = { antiEntropy: 100, settleTime: 100, signatures };
     const bob = await startBob({ settings });

@@ -78,7 +78,7 @@ describe('the UDP socket', () => {
     expect(socket.sendErrors).toBe(20_000 - 16_384);
   });
 
-  it('can be closed twice and sends nothing afterwards', async () => {
+  it('can be closed twice and sends nothing afterward', async () => {
     const socket = socketAt('127.0.0.1:0');
     socket.close();
     socket.close();

@@ -89,7 +89,7 @@ export class AttackScenario {
   expectBounded(): void {
     for (const { node } of this.nodes) {
       expect(node.vector().length).toBeLessThanOrEqual(BOUNDS.origins);
-      expect(node.neighbours.length).toBeLessThanOrEqual(2 + BOUNDS.learntPeers);
+      expect(node.neighbors.length).toBeLessThanOrEqual(2 + BOUNDS.learnedPeers);
     }
   }
 

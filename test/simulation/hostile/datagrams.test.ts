@@ -76,7 +76,7 @@ class Target {
 
   private findWrong(right: Right, before: State, after: State, from: Peer, isEmpty: boolean): string | undefined {
     const { node } = this.endpoint;
-    if (node.neighbours.indexOf(from) >= 0 !== (right !== 'nothing')) return 'the peers are wrong';
+    if (node.neighbors.indexOf(from) >= 0 !== (right !== 'nothing')) return 'the peers are wrong';
     if (right === 'nothing' && after.sent !== before.sent) return 'it was answered';
     if (right === 'nothing' && after.dropped === before.dropped && !isEmpty) return 'it was not counted';
     if (right !== 'peers and rumors' && after.vector !== before.vector) return 'the vector changed';

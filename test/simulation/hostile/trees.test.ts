@@ -32,8 +32,8 @@ const LIES: Readonly<Record<string, Lie>> = {
   }),
 };
 
-/** A neighbour that was honest until now. It passes no rumor on any more, and says the same lie to all every 50 ms. */
-class HostileNeighbour {
+/** A neighbor that was honest until now. It passes no rumor on any more, and says the same lie to all every 50 ms. */
+class HostileNeighbor {
   private readonly address: MemoryPeer;
   private readonly nextIds = new Map<string, number>();
 
@@ -81,33 +81,33 @@ function wheel(nodes: number): Links {
 
 const GRAPHS: Readonly<Record<string, (seed: number) => Links>> = {
   'that is linked with all nodes of a ring': () => wheel(11),
-  'that is one of sixteen nodes with four neighbours each': (seed) => seededLinks('regular:4', 16, seed),
+  'that is one of sixteen nodes with four neighbors each': (seed) => seededLinks('regular:4', 16, seed),
 };
 
 /** Ms that the slowest text took to the last honest node, where the last node of the graph lies. */
 function slowestText(links: Links, lie: Lie, seed: number): number {
   const network = new MemoryNetwork(seed, { delay: { least: 10, most: 20 } });
   const hostile = links.nodes - 1;
-  const neighbours = (node: number) => Array.from({ length: links.degree(node) }, (_, at) => links.neighbour(node, at));
+  const neighbors = (node: number) => Array.from({ length: links.degree(node) }, (_, at) => links.neighbor(node, at));
   const nodes: MemoryNode[] = [];
   const publishedAt = new Map<string, number>();
   let slowest = 0;
   for (let index = 0; index < hostile; index++) {
-    const node = network.spawn({ name: `n${index}`, index, peers: neighbours(index), rule: SPREADING_RULES.tree });
+    const node = network.spawn({ name: `n${index}`, index, peers: neighbors(index), rule: SPREADING_RULES.tree });
     node.onEvent = (event) => {
       if (event.kind !== 'released' && !(event.kind === 'rumor' && event.isNew)) return;
       slowest = Math.max(slowest, network.now - (publishedAt.get(event.rumor.text) as number));
     };
     nodes.push(node);
   }
-  const victims = neighbours(hostile);
+  const victims = neighbors(hostile);
   const honestAtFirst = network.spawn({ name: 'hostile', index: hostile, peers: victims, rule: SPREADING_RULES.tree });
   network.run(1_000);
   const texts = 20 * nodes.length;
   for (let text = 0; text < texts; text++) {
     if (text === texts / 4) {
       honestAtFirst.stop();
-      new HostileNeighbour(network, hostile, victims, lie).speak();
+      new HostileNeighbor(network, hostile, victims, lie).speak();
     }
     publishedAt.set(`text ${text}`, network.now);
     nodes[text % nodes.length]?.publish(`text ${text}`);
@@ -117,7 +117,7 @@ function slowestText(links: Links, lie: Lie, seed: number): number {
   return isComplete ? slowest : Number.POSITIVE_INFINITY;
 }
 
-describe.each(Object.keys(GRAPHS))('on trees a neighbour %s', (graph) => {
+describe.each(Object.keys(GRAPHS))('on trees a neighbor %s', (graph) => {
   // Each lie is told in one of the graphs every day.
   const lies = sampleOf(Object.keys(LIES), (lie) => lie.startsWith('claims') === graph.endsWith('ring'));
   test.each(lies)('and %s keeps no text from the others for longer than two periods of anti-entropy', (lie) => {

@@ -89,8 +89,8 @@ describe('what stands between a node and a rumor', () => {
       names: NAMES,
       state: () => 'up',
       nextId: (at: number) => (at === 0 ? 2 : 1),
-      neighbours: (at: number) =>
-        new Set(Array.from({ length: LINKS.degree(at) }, (_, place) => LINKS.neighbour(at, place))),
+      neighbors: (at: number) =>
+        new Set(Array.from({ length: LINKS.degree(at) }, (_, place) => LINKS.neighbor(at, place))),
       control: () => undefined,
     } as unknown as Engine;
     const recorder = new Recorder(NAMES.length);

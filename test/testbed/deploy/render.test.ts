@@ -238,7 +238,7 @@ test('the list has each node with its own port of this machine and its name in t
 });
 
 test('a node that joins later is there from the beginning', () => {
-  const text = 'nodes: 2\ntopology: line\ntimeline: { at: 1 s, add: { name: eve, neighbours: n1 } }\n';
+  const text = 'nodes: 2\ntopology: line\ntimeline: { at: 1 s, add: { name: eve, neighbors: n1 } }\n';
   expect(nodeListOf(render(text)).nodes.map(({ name }) => name)).toEqual(['n1', 'n2', 'eve']);
 });
 

@@ -2,7 +2,7 @@ import { expect, test } from 'vitest';
 import type { NodeEvent } from '../../../src/core/protocol/events.js';
 import { settings } from '../../../src/core/protocol/settings.js';
 import type { NetworkObserver } from '../../../src/testbed/engines/network-observer.js';
-import { RELIABLE_DISK } from '../../../src/testbed/scenario/disk-behaviour.js';
+import { RELIABLE_DISK } from '../../../src/testbed/scenario/disk-behavior.js';
 import { DROP } from '../../../src/testbed/scenario/links/link-rule.js';
 import {
   advance,
@@ -14,7 +14,7 @@ import {
   openTestEngine,
 } from './test-engine.js';
 
-/** What holds of every network whose links ask `EngineOptions.behaviour` of each datagram, and whose nodes may keep their memory across a crash. */
+/** What holds of every network whose links ask `EngineOptions.behavior` of each datagram, and whose nodes may keep their memory across a crash. */
 export function engineStatements(open: OpenEngine): void {
   nodeStatements(open);
   settingStatements(open);
@@ -23,7 +23,7 @@ export function engineStatements(open: OpenEngine): void {
     const engine = await openTestEngine(open);
     expect(engine.names).toEqual(['n0', 'n1', 'n2', 'n3']);
     expect([engine.find('n2'), engine.find('nobody'), engine.state(3)]).toEqual([2, undefined, 'up']);
-    expect(new Set(engine.neighbours(1))).toEqual(new Set([0, 2]));
+    expect(new Set(engine.neighbors(1))).toEqual(new Set([0, 2]));
     expect([engine.areLinked(0, 3), engine.areLinked(0, 2)]).toEqual([true, false]);
   });
 
@@ -38,12 +38,12 @@ export function engineStatements(open: OpenEngine): void {
     }
   });
 
-  test('a node that joins has nothing until it is linked, and everything afterwards', async () => {
+  test('a node that joins has nothing until it is linked, and everything afterward', async () => {
     const engine = await openTestEngine(open);
     await engine.publish(0, 'early');
     expect(await eventuallyConverges(engine)).toBe(true);
     const late = await engine.add({ name: 'late' });
-    expect([late, engine.names[late], engine.state(late), [...engine.neighbours(late)]]).toEqual([4, 'late', 'up', []]);
+    expect([late, engine.names[late], engine.state(late), [...engine.neighbors(late)]]).toEqual([4, 'late', 'up', []]);
     await advance(engine, 300);
     expect(engine.nextId(late, 'n0')).toBe(1);
     await engine.link(late, 2);
@@ -57,7 +57,7 @@ export function engineStatements(open: OpenEngine): void {
     await engine.publish(0, 'before');
     expect(await eventuallyConverges(engine)).toBe(true);
     await engine.unlink(0, 1);
-    expect([engine.areLinked(1, 0), [...engine.neighbours(0)]]).toEqual([false, []]);
+    expect([engine.areLinked(1, 0), [...engine.neighbors(0)]]).toEqual([false, []]);
     await engine.publish(0, 'meanwhile');
     await advance(engine, 1_500);
     expect(engine.nextId(1, 'n0')).toBe(2);
@@ -83,7 +83,7 @@ export function engineStatements(open: OpenEngine): void {
   test('a node that was removed is gone for good, with its links and its name', async () => {
     const engine = await openTestEngine(open);
     await engine.remove(1);
-    expect([engine.state(1), [...engine.neighbours(0)], [...engine.neighbours(1)]]).toEqual(['gone', [3], []]);
+    expect([engine.state(1), [...engine.neighbors(0)], [...engine.neighbors(1)]]).toEqual(['gone', [3], []]);
     expect(await codeOf(engine.add({ name: 'n1' }))).toBe('NAME_TAKEN');
     expect(await codeOf(engine.restart(1, 'kept'))).toBe('WRONG_STATE');
     expect(await codeOf(engine.link(0, 1))).toBe('WRONG_STATE');
@@ -128,7 +128,7 @@ export function engineStatements(open: OpenEngine): void {
     ]);
   });
 
-  behaviourStatements(open);
+  behaviorStatements(open);
 
   test('what is to happen at a time happens then, unless it is called off', async () => {
     const engine = await openTestEngine(open);
@@ -164,7 +164,7 @@ export function engineStatements(open: OpenEngine): void {
  * the same code.
  */
 export function nodeStatements(open: OpenEngine, { remembers: keepsMemory = true } = {}): void {
-  test('a text reaches every node, is told once for each, and who delivered it is a neighbour, as in the events of the nodes', async () => {
+  test('a text reaches every node, is told once for each, and who delivered it is a neighbor, as in the events of the nodes', async () => {
     const engine = await openTestEngine(open);
     const received: { readonly node: number; readonly from: number | undefined }[] = [];
     const observer: NetworkObserver = {
@@ -300,10 +300,10 @@ function recoveryWithoutMemory(open: OpenEngine): void {
   });
 }
 
-function behaviourStatements(open: OpenEngine): void {
+function behaviorStatements(open: OpenEngine): void {
   test('links do to datagrams what they are told to, one direction at a time', async () => {
     const losingLinks = { ...IDEAL_LINKS, transitTime: (from: number) => (from === 1 ? DROP : 0) };
-    const engine = await openTestEngine(open, { nodes: 2, topology: 'line', behaviour: losingLinks });
+    const engine = await openTestEngine(open, { nodes: 2, topology: 'line', behavior: losingLinks });
     const datagrams: { readonly from: number; readonly delay: number; readonly bytes: number }[] = [];
     engine.observe({ onPacket: (_at, from, _to, _kind, bytes, delay) => void datagrams.push({ from, delay, bytes }) });
     await engine.publish(1, 'nobody hears me');
@@ -321,7 +321,7 @@ function behaviourStatements(open: OpenEngine): void {
       ...IDEAL_LINKS,
       changeOf: () => (left-- > 0 ? (bytes: Uint8Array) => bytes.map((byte) => byte ^ 0xff) : undefined),
     };
-    const engine = await openTestEngine(open, { behaviour: corruptingLinks });
+    const engine = await openTestEngine(open, { behavior: corruptingLinks });
     await engine.publish(0, 'hello');
     expect(await eventuallyConverges(engine)).toBe(true);
     expect(engine.vector(3)).toEqual([{ identifier: 'n0', nextId: 2 }]);

@@ -4,14 +4,14 @@ import { settings } from '../../../src/core/protocol/settings.js';
 import { ConvergenceTarget, makeConvergenceCheck } from '../../../src/testbed/engines/convergence.js';
 import type { Engine } from '../../../src/testbed/engines/engine.js';
 import type { EngineOptions } from '../../../src/testbed/engines/options.js';
-import { type LinkBehaviour, PASS } from '../../../src/testbed/scenario/links/link-rule.js';
+import { type LinkBehavior, PASS } from '../../../src/testbed/scenario/links/link-rule.js';
 import { makeLinks } from '../../../src/testbed/scenario/topology/registry.js';
 
 /** Makes the engine that the statements are about. */
 export type OpenEngine<Opened extends Engine = Engine> = (options: EngineOptions) => Opened | Promise<Opened>;
 
 /** Datagrams pass untouched. */
-export const IDEAL_LINKS: LinkBehaviour = {
+export const IDEAL_LINKS: LinkBehavior = {
   transitTime: () => PASS,
   extraCopies: () => 0,
   changeOf: () => undefined,
@@ -35,7 +35,7 @@ export async function openTestEngine<Opened extends Engine>(
   const engine = await open({
     seed: 1,
     settings: settings({}),
-    behaviour: IDEAL_LINKS,
+    behavior: IDEAL_LINKS,
     ...rest,
     nodes: nodeSpecs,
     links,

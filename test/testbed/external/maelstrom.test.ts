@@ -22,7 +22,7 @@ async function instanceOf(name: string) {
   const network = {
     names: NAMES,
     find: (wanted: string) => (NAMES.includes(wanted) ? NAMES.indexOf(wanted) : undefined),
-    neighbours: (node: number) => new Set([[1], [0, 2], [1]][node]),
+    neighbors: (node: number) => new Set([[1], [0, 2], [1]][node]),
     nodeOf: ({ port }: Peer) => open.findIndex(({ socket }) => socket.address.port === port),
   };
   const links = { addressOf: (node: number) => (isCut ? undefined : open[node]?.socket.address) };
@@ -39,7 +39,7 @@ async function instanceOf(name: string) {
   return { instance, written, accepted };
 }
 
-/** n1 and n2, which are neighbours. */
+/** n1 and n2, which are neighbors. */
 async function pair() {
   return { n1: await instanceOf('n1'), n2: await instanceOf('n2') };
 }
@@ -73,7 +73,7 @@ describe('a node by Maelstrom’s protocol', () => {
     expect(accepted).toEqual(['1 of n1: hello']);
   });
 
-  test('reaches its neighbours and itself, with the bytes that it wrote', async () => {
+  test('reaches its neighbors and itself, with the bytes that it wrote', async () => {
     const { n1, n2 } = await pair();
     const message = (dest: string) => `{"src": "n1",  "dest": "${dest}", "body": {"text": "é\\u2028"}}`;
     n1.instance.receive(message('n2'));
@@ -82,7 +82,7 @@ describe('a node by Maelstrom’s protocol', () => {
     expect(n1.written).toEqual([message('n1')]);
   });
 
-  test('loses what it sends to a former neighbour', async () => {
+  test('loses what it sends to a former neighbor', async () => {
     const { n1 } = await pair();
     isCut = true;
     expect(() => n1.instance.receive('{"src":"n1","dest":"n2","body":{}}')).not.toThrow();
@@ -96,7 +96,7 @@ test.each([
   ['{"src":"n1","dest":"n2","body":1}', 'a message whose "body" is no object'],
   ['{"src":"n1","dest":"n9","body":{}}', 'a message to "n9", and there is no such node'],
   ['{"src":"n1","dest":"seq-kv","body":{}}', 'a message to "seq-kv", and there is no such node'],
-  ['{"src":"n1","dest":"n3","body":{}}', 'a message to "n3", which is no neighbour of it'],
+  ['{"src":"n1","dest":"n3","body":{}}', 'a message to "n3", which is no neighbor of it'],
   [
     `{"src":"n1","dest":"n2","body":{"long":"${'x'.repeat(65_507)}"}}`,
     'a message of 65551 bytes to "n2": a datagram takes 65507',

@@ -7,7 +7,7 @@ import { comparisonPage } from '../../../src/testbed/report/html/comparison-page
 import { reportPage } from '../../../src/testbed/report/html/sections.js';
 import { provenanceOf } from '../../../src/testbed/report/provenance.js';
 import type { RecordedNetwork, ScenarioRun } from '../../../src/testbed/report/results.js';
-import { curveOf, numberOf, summarise } from '../../../src/testbed/report/results.js';
+import { curveOf, numberOf, summarize } from '../../../src/testbed/report/results.js';
 import { runAll } from '../../../src/testbed/runner/run-all.js';
 import { EMPTY_SCENARIO, type Scenario } from '../../../src/testbed/scenario/scenario.js';
 import type { Workload } from '../../../src/testbed/scenario/workload.js';
@@ -137,7 +137,7 @@ test('a median says how many runs never have everything', async () => {
     ({ measure }) => measure.name === 'time to 100 %',
   );
   expect(row?.values[0]?.text).toMatch(/^[\d,]+ ms \(1 never\)$/);
-  const { timeTo100 } = summarise([TREE.runs[0], silent.runs[0], silent.runs[0]]).numbers;
+  const { timeTo100 } = summarize([TREE.runs[0], silent.runs[0], silent.runs[0]]).numbers;
   expect(timeTo100).toMatchObject({ median: Number.POSITIVE_INFINITY, runs: 1 });
 });
 

@@ -204,7 +204,7 @@ test('of two with as many values the one with numbers goes across', () => {
   expect(layOutCharts(parameters(['a', 'b'], ['5 ms', '10 ms']))).toEqual({ across: 1, lines: 0, panels: [] });
 });
 
-test('a parameter with more values than there are colours becomes pictures', () => {
+test('a parameter with more values than there are colors becomes pictures', () => {
   const many = Array.from({ length: 8 }, (_, at) => String(at));
   expect(layOutCharts(parameters(many, many, ['a', 'b']))).toEqual({ across: 0, lines: 2, panels: [1] });
 });

@@ -52,7 +52,7 @@ timeline:
   - {at: 1.5 s, say: {from: n1, text: nobody over there hears this}}
   - {at: 2 s, crash: n5}
   - {at: 3 s, restart: n5, memory: lost}
-  - {at: 3 s, add: {name: late, neighbours: [n1]}}
+  - {at: 3 s, add: {name: late, neighbors: [n1]}}
   - {at: 4 s, heal: wall}`);
     expect(report.actions.map(({ at, what }) => `${at}: ${what}`)).toEqual([
       '1000: the cut began (wall)',

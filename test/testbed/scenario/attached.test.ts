@@ -13,7 +13,7 @@ test('nodes that no list has are named before a run, also those that join later'
   expect(problemOf({})).not.toThrow();
   expect(problemOf({ attached: [] })).toThrow('--attach FILE');
   expect(problemOf({ nodes: [...nodes, { name: 'n3' }] })).toThrow('and not n3');
-  expect(problemOf({ timeline: [{ at: 0, action: { do: 'add', name: 'late', neighbours: ['n1'] } }] })).toThrow(
+  expect(problemOf({ timeline: [{ at: 0, action: { do: 'add', name: 'late', neighbors: ['n1'] } }] })).toThrow(
     'and not late',
   );
 });

@@ -37,7 +37,7 @@ const heal = (at: number, ...ids: string[]) => entry(at, { do: 'heal', ids });
 const on = (at: number, command: 'remove' | 'crash' | 'pause' | 'resume', ...nodes: string[]) =>
   entry(at, { do: command, nodes });
 const restart = (at: number, ...nodes: string[]) => entry(at, { do: 'restart', nodes, memory: 'kept' });
-const add = (at: number, name: string, ...neighbours: string[]) => entry(at, { do: 'add', name, neighbours });
+const add = (at: number, name: string, ...neighbors: string[]) => entry(at, { do: 'add', name, neighbors });
 const link = (at: number, a: string, b: string) => entry(at, { do: 'link', ends: [a, b] });
 const unlink = (at: number, a: string, b: string) => entry(at, { do: 'unlink', ends: [a, b] });
 const send = (at: number, node: string, text = 'hello') => entry(at, { do: 'say', from: node, text });
@@ -55,7 +55,7 @@ describe('the plan of a timeline', () => {
   test('names the nodes that a pattern means by then', () => {
     const planned = planTimeline([on(1, 'remove', 'n1'), add(2, 'n4', 'm*'), on(3, 'crash', 'n?')], START);
     expect(planned.at(-1)?.action).toEqual({ do: 'crash', nodes: ['n2', 'n3', 'n4'] });
-    expect(planned[1]?.action).toEqual({ do: 'add', name: 'n4', neighbours: ['m1'] });
+    expect(planned[1]?.action).toEqual({ do: 'add', name: 'n4', neighbors: ['m1'] });
   });
 
   test('draws a share of the nodes to which the command can be done then, and none twice', () => {

@@ -111,7 +111,7 @@ test.each<[string, Partial<Fault>, string, string]>([
     'no node is called "n7"; there are n1, ',
   ],
   [
-    'a range that goes backwards',
+    'a range that goes backward',
     lossAt({ senders: { names: ['n3..n1'], all: false, count: 0 } }),
     'INVALID_REQUEST',
     'write n1..n3',
@@ -153,7 +153,7 @@ test('a timeline that contradicts itself is refused as a whole, by the entry tha
     facts: { entry: '1' },
   });
   const add = (node: object) =>
-    networks.playTimeline({ entries: [{ command: { $case: 'add', value: { neighbours: ['n1'], ...node } } }] });
+    networks.playTimeline({ entries: [{ command: { $case: 'add', value: { neighbors: ['n1'], ...node } } }] });
   expect(await callError(add({ name: '*' }))).toMatchObject({
     message: expect.stringContaining('cannot be called "*"'),
   });
@@ -186,9 +186,9 @@ test('commands on nobody, unknown names and times that cannot be are refused', a
   expect(await refused(networks.addLinks({ links: [{ a: 'n1', b: 'n1' }] }))).toBe(
     'no link leads from n1 to itself; name two nodes',
   );
-  const own = networks.addNodes({ nodes: [{ name: 'x', neighbours: ['x'] }] });
+  const own = networks.addNodes({ nodes: [{ name: 'x', neighbors: ['x'] }] });
   expect(await refused(own)).toBe('no link leads from x to itself; name two nodes');
-  expect(await refused(networks.addNodes({ nodes: [{ name: 'x', neighbours: ['nobody'] }] }))).toContain(
+  expect(await refused(networks.addNodes({ nodes: [{ name: 'x', neighbors: ['nobody'] }] }))).toContain(
     'no node is called "nobody"',
   );
   expect(await refused(networks.healFaults({ ids: ['f'] }))).toBe(

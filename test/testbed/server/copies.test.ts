@@ -53,7 +53,7 @@ test('more copies than there are nodes for them are refused at once, and so are 
   const { node } = await startTestNetwork('line', 3);
   expect(await callError(node('n1').sendMessage({ text: 'x', copies: 3 }))).toMatchObject({
     reason: 'TOO_FEW_PEERS',
-    message: 'copies is 3, but this node and its neighbours are only 2: ask for fewer, or add peers',
+    message: 'copies is 3, but this node and its neighbors are only 2: ask for fewer, or add peers',
     facts: { peers: '1' },
   });
   expect(await callError(node('n1').sendMessage({ text: 'x', copies: 2, destination: 'n2' }))).toMatchObject({

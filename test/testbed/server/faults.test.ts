@@ -48,7 +48,7 @@ test('Explain tells what is down, what is lossy, what is on its way and when ant
   const { text, converged, missing } = await networks.explain({});
   expect(converged).toBe(false);
   expect(text).toMatch(
-    /^n2 lacks rumor 1 of n1: 99.9 % of what n1 sends to n2 is lost \(fault bad\); .*; neighbour n1 holds it; one of the two tells what it holds in \d+ ms$/m,
+    /^n2 lacks rumor 1 of n1: 99.9 % of what n1 sends to n2 is lost \(fault bad\); .*; neighbor n1 holds it; one of the two tells what it holds in \d+ ms$/m,
   );
   expect(text).toMatch(/^n3 lacks rumor 1 of n1: on its way: the nearest node that holds it is 2 hops away$/m);
   expect(text).toMatch(/^n4 lacks rumor 1 of n1: down until a restart$/m);

@@ -100,7 +100,7 @@ test('the stream of all nodes follows them across crashes, takes in new ones, an
   await readUntil(5);
   await networks.restartNodes({ nodes: { names: ['n3'], all: false } });
   await readUntil(6);
-  await networks.addNodes({ nodes: [{ name: 'new', neighbours: ['n1'] }] });
+  await networks.addNodes({ nodes: [{ name: 'new', neighbors: ['n1'] }] });
   await readUntil(8);
   expect(deliveries(seen)).toEqual([
     'a at n1',
@@ -232,7 +232,7 @@ test('messages without an id begin no numbering', () => {
   expect(numberings.of('n1', 1)).toBe(numberings.first);
 });
 
-test('a node that hangs holds up no watch of all, and nothing that it accepts afterwards is left out', async () => {
+test('a node that hangs holds up no watch of all, and nothing that it accepts afterward is left out', async () => {
   const { node, networks } = await startTestNetwork('line', 3, { engine: NetworkEngine.NETWORK_ENGINE_LOCAL });
   await node('n3').sendMessage({ text: 'old' });
   await networks.awaitConverged({});
@@ -281,7 +281,7 @@ test('a network with real sockets comes back with its server, as it stood', asyn
   await first.networks.createNetwork({ name: 'board', ...networkRequest('ring', 4, LOCAL) });
   const board = (server: TestServer, name: string): NodeClient =>
     server.nodes({ 'peerster-node': name, 'peerster-network': 'board' });
-  await first.networks.addNodes({ network: 'board', nodes: [{ name: 'new', neighbours: ['n1'] }] });
+  await first.networks.addNodes({ network: 'board', nodes: [{ name: 'new', neighbors: ['n1'] }] });
   await first.networks.removeNodes({ network: 'board', nodes: { names: ['n2'], all: false } });
   await first.networks.addFaults({ network: 'board', faults: [{ id: 'lossy', kind: { $case: 'loss', value: 0.25 } }] });
   await board(first, 'n1').sendMessage({ text: 'a' });
@@ -347,7 +347,7 @@ test('what has changed by itself is kept, too: faults that ended, nodes that a t
   });
   await first.networks.removeNodes({ nodes: n2 });
   await first.networks.playTimeline({
-    entries: [{ command: { $case: 'add', value: { name: 'new', neighbours: ['n1'] } } }],
+    entries: [{ command: { $case: 'add', value: { name: 'new', neighbors: ['n1'] } } }],
   });
   await first.node('n4').shutdown({});
   const readSaved = () => JSON.parse(readFileSync(join(dataFolder, 'board', 'network.json'), 'utf8')) as SavedNetwork;

@@ -18,7 +18,7 @@ test('a graph may be given link by link, with settings for some nodes and nodes 
   ];
   const nodes = [
     { name: 'bob', settings: { antiEntropy: 0 } },
-    { name: 'dave', neighbours: ['alice', 'carol'] },
+    { name: 'dave', neighbors: ['alice', 'carol'] },
   ];
   await networks.createNetwork({ shape: { $case: 'edges', value: { links } }, nodes });
   const described = await networks.getNetwork({});
@@ -121,7 +121,7 @@ test('nodes crash, come back with or without what they held, pause, go on, come 
   await networks.awaitConverged({ timeout: toDuration(60_000) });
   expect(await held('n3')).toBe(1);
   expect(
-    (await networks.addNodes({ nodes: [{ neighbours: ['n1', 'late'] }, { name: 'late' }] })).nodes.map(
+    (await networks.addNodes({ nodes: [{ neighbors: ['n1', 'late'] }, { name: 'late' }] })).nodes.map(
       ({ name }) => name,
     ),
   ).toEqual(['n6', 'late']);
@@ -164,7 +164,7 @@ test('links come and go', async () => {
 test('a link that is there already stays as it is', async () => {
   const { networks } = await startTestNetwork('ring', 3);
   await networks.addLinks({ links: [{ a: 'n2', b: 'n1' }] });
-  await networks.addNodes({ nodes: [{ neighbours: ['n1', 'n1'] }] });
+  await networks.addNodes({ nodes: [{ neighbors: ['n1', 'n1'] }] });
   expect((await networks.listLinks({})).links).toHaveLength(4);
 });
 
@@ -392,7 +392,7 @@ test('Explain names what did not come, and not what follows it, where the rule t
     await networks.advance({ duration: toDuration(200) });
   }
   expect((await networks.explain({})).text).toBe(
-    'n2 lacks rumor 1 of n1: neighbour n1 holds it, and anti-entropy is off',
+    'n2 lacks rumor 1 of n1: neighbor n1 holds it, and anti-entropy is off',
   );
   const explain = async (id: number) => (await networks.explain({ rumor: { origin: 'n1', id, node: 'n2' } })).text;
   expect([await explain(2), await explain(3)]).toEqual([

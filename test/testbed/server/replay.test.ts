@@ -48,7 +48,7 @@ function command({ networks, node }: TestServer, random: Random): Promise<unknow
   const restart = { nodes, memory: pick(NodeMemory.NODE_MEMORY_KEPT, NodeMemory.NODE_MEMORY_LOST) };
   const added = {
     name: pick('late', 'later'),
-    neighbours: [b],
+    neighbors: [b],
     spreading: pick('', 'mongering'),
     settings: pick({}, { fanOut: 2 }),
   };

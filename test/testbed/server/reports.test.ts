@@ -12,7 +12,7 @@ import { ROOT } from '../../architecture/sources.js';
 import { countSeries, type ReadMetric, readExposition, valueOf } from '../../support/exposition.js';
 import { networkRequest, startTestNetwork, startTestServer } from './test-server.js';
 
-/** Checks that each arrival is one hop after that of a neighbour, and none before its lower bound. */
+/** Checks that each arrival is one hop after that of a neighbor, and none before its lower bound. */
 function expectTree(arrivals: readonly RumorArrival[], source: string): void {
   const byName = new Map(arrivals.map((arrival) => [arrival.node, arrival]));
   const first = byName.get(source) as RumorArrival;

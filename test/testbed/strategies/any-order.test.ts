@@ -92,7 +92,7 @@ test('it counts in full where the rule takes any order: each text that came, onc
     Array.from({ length: TEXTS }, (_, id) => [at + 1, id + 1]).filter(([, id]) => !ids.has(id as number)),
   );
   expect(listed).toEqual(lost);
-  const neighbours = obstacles.flatMap((some, at) =>
+  const neighbors = obstacles.flatMap((some, at) =>
     some.flatMap((one) => {
       const { first } = missing[at] as MissingRumor;
       return one.kind === 'waiting'
@@ -100,5 +100,5 @@ test('it counts in full where the rule takes any order: each text that came, onc
         : [];
     }),
   );
-  expect(new Set(neighbours)).toEqual(new Set(['due in Infinity ms, held: true']));
+  expect(new Set(neighbors)).toEqual(new Set(['due in Infinity ms, held: true']));
 });

@@ -126,12 +126,12 @@ test('a lost memory is given back', async () => {
   const player = await LessonPlayer.start(LESSONS[2] as Lesson);
   await player.until('What will she know after her restart?');
   await player.answer('Nothing');
-  await player.until('Her neighbours told her');
+  await player.until('Her neighbors told her');
 });
 
 test('the three results stand side by side, and no network is left of them', async () => {
   const player = await LessonPlayer.start(LESSONS[3] as Lesson);
-  await player.until('How often should neighbours compare?');
+  await player.until('How often should neighbors compare?');
   const shown = player.model.rumors.newest[0]?.countHolders(player.model.changes.states, player.model.now);
   await player.answer('Never');
   const [never, sometimes, often] = player.story.results.value;

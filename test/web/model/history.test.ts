@@ -9,7 +9,7 @@ import {
   type Shape,
 } from '../../../src/web/network/model/changes.js';
 import {
-  PACKET_COLOURS,
+  PACKET_COLORS,
   PACKET_FIELDS,
   type Packet,
   PacketHistory,
@@ -50,7 +50,7 @@ class Replay {
   }
 }
 
-/** Whether the key is in it afterwards. */
+/** Whether the key is in it afterward. */
 function toggle(members: Set<string>, key: string): boolean {
   if (members.delete(key)) return false;
   members.add(key);
@@ -153,7 +153,7 @@ const packet = (at: number, more: Partial<Packet> = {}): Packet => ({
   to: 1,
   at,
   duration: 10,
-  colour: 'rumor',
+  color: 'rumor',
   isLost: false,
   ...more,
 });
@@ -206,10 +206,10 @@ test('after a day the times of the last half hour are exact to half a ms', () =>
   expect(Math.max(...errors)).toBeLessThanOrEqual(0.5);
 });
 
-test('a lost datagram and its colour are one number for the graphics card', () => {
+test('a lost datagram and its color are one number for the graphics card', () => {
   const history = new PacketHistory();
-  history.add(packet(0, { colour: 'file' }));
-  history.add(packet(0, { colour: 'file', isLost: true }));
-  const file = PACKET_COLOURS.indexOf('file');
-  expect([history.data[4], history.data[PACKET_FIELDS + 4]]).toEqual([file, file + PACKET_COLOURS.length]);
+  history.add(packet(0, { color: 'file' }));
+  history.add(packet(0, { color: 'file', isLost: true }));
+  const file = PACKET_COLORS.indexOf('file');
+  expect([history.data[4], history.data[PACKET_FIELDS + 4]]).toEqual([file, file + PACKET_COLORS.length]);
 });

@@ -169,7 +169,7 @@ describe('what happened to a network', () => {
     ]);
   });
 
-  test('its neighbours in time are found from any time, also from its own', () => {
+  test('its neighbors in time are found from any time, also from its own', () => {
     const model = played();
     expect(happeningsAround(model, 300)).toEqual({ before: 207, after: 400 });
     expect(happeningsAround(model, 400)).toEqual({ before: 207, after: 1_000 });

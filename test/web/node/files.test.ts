@@ -133,14 +133,14 @@ describe('uploads', () => {
     expect(sent).toEqual(['notes (2).txt', 'notes (3).txt']);
   });
 
-  test('an upload that is cancelled ends, and the next one begins', async () => {
+  test('an upload that is canceled ends, and the next one begins', async () => {
     const sent: string[] = [];
     const uploads = uploadsWith(
       ({ name }, _to, _onProgress, signal) =>
         new Promise((resolve, reject) => {
           sent.push(name);
           if (name === 'second') resolve();
-          else signal?.addEventListener('abort', () => reject(new ConnectError('cancelled', Code.Canceled)));
+          else signal?.addEventListener('abort', () => reject(new ConnectError('canceled', Code.Canceled)));
         }),
     );
     uploads.add([new File(['1'], 'first'), new File(['2'], 'second')], NONE);
@@ -184,17 +184,17 @@ describe('downloads', () => {
   function downloadsOf(follow: Follow): {
     readonly downloads: Downloads;
     readonly calls: string[];
-    readonly cancelled: string[];
+    readonly canceled: string[];
   } {
-    const [calls, cancelled]: [string[], string[]] = [[], []];
+    const [calls, canceled]: [string[], string[]] = [[], []];
     const client = {
       async *downloadFile({ name = '' }: { readonly name?: string }, { signal }: { readonly signal: AbortSignal }) {
         calls.push(name);
         for await (const event of follow(name, signal)) yield create(DownloadFileResponseSchema, { event });
       },
-      cancelDownload: async ({ metahash = '' }: { readonly metahash?: string }) => void cancelled.push(metahash),
+      cancelDownload: async ({ metahash = '' }: { readonly metahash?: string }) => void canceled.push(metahash),
     };
-    return { downloads: new Downloads(client as never, stop.signal), calls, cancelled };
+    return { downloads: new Downloads(client as never, stop.signal), calls, canceled };
   }
 
   function order(name: string) {
@@ -259,14 +259,14 @@ describe('downloads', () => {
     expect([attempts, downloads.all.value]).toEqual([2, []]);
   });
 
-  test('a download that waits can be cancelled', async () => {
-    const { downloads, cancelled } = downloadsOf(async function* (name, signal) {
+  test('a download that waits can be canceled', async () => {
+    const { downloads, canceled } = downloadsOf(async function* (name, signal) {
       yield STARTED;
       if (name === 'first') await new Promise((resolve) => signal.addEventListener('abort', resolve));
     });
     for (const name of ['first', 'second']) downloads.start(order(name));
     await downloads.cancel(order('second'));
-    expect([cancelled, states(downloads)]).toEqual([['hash of second'], ['first running', 'second stopped']]);
+    expect([canceled, states(downloads)]).toEqual([['hash of second'], ['first running', 'second stopped']]);
   });
 });
 

@@ -17,7 +17,7 @@ import {
 import { Conversation, Inbox, MessageFollower } from '../../../src/web/node/messages.js';
 import { stubStorage } from '../stub-storage.js';
 
-/** The log of the node `ann` with texts `text 0`, `text 1`, …: it answers ListMessages as a node does, from the newest backwards. */
+/** The log of the node `ann` with texts `text 0`, `text 1`, …: it answers ListMessages as a node does, from the newest backward. */
 export class FakeLog {
   readonly messages: NodeMessage[] = [];
   incarnation = 'first-run';

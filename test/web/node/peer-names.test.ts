@@ -22,7 +22,7 @@ function namesOf(node: string): { readonly names: PeerNames; readonly asked: str
   return { names: new PeerNames(api as unknown as Api, { network: 'net', node }), asked };
 }
 
-test('in virtual time the neighbours have their names', async () => {
+test('in virtual time the neighbors have their names', async () => {
   const { names, asked } = namesOf('n1');
   expect(names.of('virtual:2')).toBe('virtual:2');
   names.learn(['virtual:2', 'virtual:1']);

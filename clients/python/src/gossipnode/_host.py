@@ -47,7 +47,7 @@ class Host(ABC):
 
 
 class Timer:
-    """A call that happens later, unless it is cancelled."""
+    """A call that happens later, unless it is canceled."""
 
     def __init__(self, host: Host, name: str) -> None:
         self._host = host

@@ -37,7 +37,7 @@ class SocketHost(Host):
             pass  # as good as lost on its way
 
     def schedule(self, timer: str, seconds: float | None) -> None:
-        if seconds is not None:  # a cancelled timer fires and calls nothing
+        if seconds is not None:  # a canceled timer fires and calls nothing
             heapq.heappush(self._deadlines, (self.now + seconds, timer))
 
     def serve(self, node: Node) -> None:

@@ -60,7 +60,7 @@ class Seen:
     """A vector of what was seen.
 
     Within one log nothing comes twice, so it is only asked after a restart of the node, whose new log tells the network's rumors again.
-    Messages without ids (simple mode) cannot be recognised and pass.
+    Messages without ids (simple mode) cannot be recognized and pass.
     """
 
     def __init__(self) -> None:

@@ -113,7 +113,7 @@ async function download(harness: Harness, ann: ScriptedPeer, name: string, file:
     ann.packetsOf('dataRequest', mark).some(({ hashValue }) => file.block(hashValue) === undefined);
   await harness.runClient({ file: name, request: file.metahashHex, dest: 'Ann' });
   const isAsked = () => ann.packetsOf('dataRequest', mark).length > 0;
-  await harness.expect('F10', 'a DataRequest to the neighbour that leads to Ann', isAsked);
+  await harness.expect('F10', 'a DataRequest to the neighbor that leads to Ann', isAsked);
   const result = await waitForDownload(
     harness,
     join(harness.folder, '_Downloads', name),
@@ -165,7 +165,7 @@ const answering: Check = {
   requirements: {
     Q1: 'matches keywords anywhere in a name, case-sensitive, with * for anything',
     Q2: 'answers with name, metahash, chunk map from 1 and number of chunks, and forwards the request all the same',
-    Q3: 'takes 1 off the budget and splits the rest as evenly as possible over its other neighbours',
+    Q3: 'takes 1 off the budget and splits the rest as evenly as possible over its other neighbors',
     Q6: 'drops a request that is the same within 0.5 s',
     W7: 'writes chunk maps packed',
   },
@@ -228,7 +228,7 @@ function checkPackedMaps(ann: ScriptedPeer): void {
   }
 }
 
-/** Waits for the shares of the first round, in ascending order, at some neighbours. `right`: the possible ones. */
+/** Waits for the shares of the first round, in ascending order, at some neighbors. `right`: the possible ones. */
 async function checkBudgets(harness: Harness, peers: readonly ScriptedPeer[], right: readonly string[]): Promise<void> {
   const budgets = () =>
     peers.flatMap((peer) => peer.packetsOf('searchRequest').slice(0, 1)).map(({ budget }) => budget);
@@ -240,7 +240,7 @@ async function checkBudgets(harness: Harness, peers: readonly ScriptedPeer[], ri
   if (!right.includes(got))
     throw timingViolation(
       'Q3',
-      `budgets ${right.join(' or ')} at ${peers.length} neighbours`,
+      `budgets ${right.join(' or ')} at ${peers.length} neighbors`,
       harness.deadlines.reply,
       got,
     );
@@ -267,7 +267,7 @@ async function checkPatterns(harness: Harness, ann: ScriptedPeer): Promise<void>
 
 const seeking: Check = {
   requirements: {
-    Q3: 'starts with its own step: of a budget of 5 its neighbours get 4',
+    Q3: 'starts with its own step: of a budget of 5 its neighbors get 4',
     Q5: 'counts a pair of file and node as a full match where that node has every chunk',
     Q7: 'prints a file once for each node that has it, and the end of the search once',
     O16: 'prints what it finds',
@@ -326,7 +326,7 @@ const ring: Check = {
     await harness.waitFor(() => budgets().length > 2, 2 * harness.deadlines.reply);
     const right = harness.deadlines.course.countsOwnStep ? ['1, 3, 7'] : ['1, 3, 7', '2, 4, 8'];
     if (!right.includes(budgets().slice(0, 3).join(', ')))
-      throw timingViolation('Q4', `budgets ${right.join(' or ')} at the only neighbour`, 1_000, budgets().join(', '));
+      throw timingViolation('Q4', `budgets ${right.join(' or ')} at the only neighbor`, 1_000, budgets().join(', '));
   },
   needsSockets: true,
 };

@@ -138,7 +138,7 @@ async function tolerateSlowStart(harness: Harness, runSeries: () => Promise<void
   }
 }
 
-const acknowledgement: Check = {
+const acknowledgment: Check = {
   requirements: { G5: 'answers every rumor, new or known, with a Status to its sender' },
   async run(harness) {
     const a = harness.peer(0);
@@ -264,7 +264,7 @@ const learning: Check = {
 
 const listing: Check = {
   requirements: {
-    P2: 'lists the peers that it was told of first and in that order, then those that it has learnt',
+    P2: 'lists the peers that it was told of first and in that order, then those that it has learned',
     P3: 'leaves its own address out of its peers',
   },
   setup: { ownAddress: true },
@@ -360,7 +360,7 @@ const collision: Check = {
 
 export const GOSSIP_CHECKS: readonly Check[] = [
   ...[missing, asking, ending],
-  ...[ids, vector, spreading, drawing, order, acknowledgement],
+  ...[ids, vector, spreading, drawing, order, acknowledgment],
   ...[learning, listing],
   ...[bounds, restart, collision],
 ];

@@ -39,7 +39,7 @@ const coin: Check = {
 const ACKNOWLEDGED = 14;
 
 const once: Check = {
-  requirements: { G13: 'flips the coin once: not again when the time for the acknowledgement is over' },
+  requirements: { G13: 'flips the coin once: not again when the time for the acknowledgment is over' },
   async run(harness) {
     const syncedPeers = new SyncedPeers(harness);
     for (let id = 1; id <= ACKNOWLEDGED; id++) await syncedPeers.spread(rumor('Ann', id, `text ${id}`));
@@ -62,11 +62,11 @@ async function expectNoMoreRumors(harness: Harness, syncedPeers: SyncedPeers, re
     );
 }
 
-/** Ms in which nothing comes when all coins have been flipped: well below what the node waits for an acknowledgement. */
+/** Ms in which nothing comes when all coins have been flipped: well below what the node waits for an acknowledgment. */
 function quietTime({ deadlines }: Harness): number {
   return Math.min(300, deadlines.profile.ack / 4);
 }
-/** One rumor may be late because an acknowledgement was. */
+/** One rumor may be late because an acknowledgment was. */
 const SEVERAL = 2;
 
 /** Of those that the node takes for not acknowledged half would be sent on. */
@@ -75,7 +75,7 @@ const TOGETHER = 24;
 const RECEIVERS = [1, 2, 3, 4];
 
 const together: Check = {
-  requirements: { G6: 'takes one Status for the acknowledgement of all rumors that it covers' },
+  requirements: { G6: 'takes one Status for the acknowledgment of all rumors that it covers' },
   setup: { configuredPeers: 1 + RECEIVERS.length },
   async run(harness) {
     const sender = harness.peer(0);

@@ -41,8 +41,8 @@ const routeRumors: Check = {
 
 const table: Check = {
   requirements: {
-    R3: 'sends to an origin by the neighbour that delivered its newest rumor, and no older one changes that',
-    M1: 'sends a private message to the neighbour that its table names',
+    R3: 'sends to an origin by the neighbor that delivered its newest rumor, and no older one changes that',
+    M1: 'sends a private message to the neighbor that its table names',
     M2: 'takes 1 off the hop limit of what it sends on',
   },
   async run(harness) {
@@ -123,7 +123,7 @@ export const HOP_LIMIT_CHECK: Check = {
 
 const source: Check = {
   requirements: {
-    M1: "sends a client's private message to the neighbour that has delivered a rumor of its destination",
+    M1: "sends a client's private message to the neighbor that has delivered a rumor of its destination",
     M2: 'sends its own private messages with hop limit 9, or 10 in 2018',
     M4: 'sends nothing without a route',
     M8: 'writes id 0 into its private messages',
@@ -135,7 +135,7 @@ const source: Check = {
     await harness.runClient({ text: 'to Ann', dest: 'Ann' });
     const came = await harness.waitFor(() => findPrivateMessage(a, 'to Ann'));
     const right = privateMessage(harness.name, 0, 'to Ann', 'Ann', 9);
-    const way = 'the private message of the client at the neighbour that has delivered a rumor of Ann';
+    const way = 'the private message of the client at the neighbor that has delivered a rumor of Ann';
     if (came === undefined) throw timingViolation('M1', [way, right], harness.deadlines.reply);
     if (!harness.deadlines.isSourceHopLimit(came.hopLimit))
       throw new ViolationError('M2', ['hop limit 9', right], `hop limit ${came.hopLimit}`);

@@ -352,7 +352,7 @@ const LONGEST_WAIT = 200;
 
 /** What differs between the years of the course. Timeouts are those of the node under test, ms. */
 export interface Profile {
-  /** How long it waits for the acknowledgement of a rumor. */
+  /** How long it waits for the acknowledgment of a rumor. */
   readonly ack: number;
   /** Between two Statuses of anti-entropy. */
   readonly antiEntropy: number;
@@ -388,7 +388,7 @@ export class Deadlines {
     return Math.min(this.reply, this.profile.ack);
   }
 
-  /** Limit for what a node sends after an acknowledgement timeout. */
+  /** Limit for what a node sends after an acknowledgment timeout. */
   get afterAckTimeout(): number {
     return 2 * this.profile.ack + this.reply;
   }

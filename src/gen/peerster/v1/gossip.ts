@@ -133,10 +133,10 @@ export interface PeerStatus {
   nextId?: number | undefined;
 }
 
-/** A vector of what the sender holds; also the acknowledgement of a rumor. */
+/** A vector of what the sender holds; also the acknowledgment of a rumor. */
 export interface StatusPacket {
   want: PeerStatus[];
-  /** Written by reference nodes only, and by them always, even when empty. Not empty: the acknowledgement of a route rumor. */
+  /** Written by reference nodes only, and by them always, even when empty. Not empty: the acknowledgment of a route rumor. */
   route?:
     | string
     | undefined;

@@ -251,7 +251,7 @@ export enum EventKind {
   EVENT_KIND_COIN = 6,
   /** EVENT_KIND_IN_SYNC - A peer holds what this node holds. */
   EVENT_KIND_IN_SYNC = 7,
-  /** EVENT_KIND_PEER_LEARNT - A peer was learnt. */
+  /** EVENT_KIND_PEER_LEARNT - A peer was learned. */
   EVENT_KIND_PEER_LEARNT = 8,
   /** EVENT_KIND_PEER_REMOVED - A peer was removed or fell out. */
   EVENT_KIND_PEER_REMOVED = 9,
@@ -261,7 +261,7 @@ export enum EventKind {
   EVENT_KIND_DROPPED = 11,
   /** EVENT_KIND_RELEASED - A rumor held for want of earlier ones was accepted (it came before, as an EVENT_KIND_RUMOR that was not new). */
   EVENT_KIND_RELEASED = 12,
-  /** EVENT_KIND_ROUTE - A newer rumor of its origin came: packets for that node go to this neighbour from now on. */
+  /** EVENT_KIND_ROUTE - A newer rumor of its origin came: packets for that node go to this neighbor from now on. */
   EVENT_KIND_ROUTE = 13,
   /** EVENT_KIND_PRIVATE - A private message for this node came. */
   EVENT_KIND_PRIVATE = 14,
@@ -269,7 +269,7 @@ export enum EventKind {
   EVENT_KIND_DOWNLOADING = 15,
   /** EVENT_KIND_RECONSTRUCTED - A download is done. */
   EVENT_KIND_RECONSTRUCTED = 16,
-  /** EVENT_KIND_DOWNLOAD_FAILED - A download failed, or was cancelled. */
+  /** EVENT_KIND_DOWNLOAD_FAILED - A download failed, or was canceled. */
   EVENT_KIND_DOWNLOAD_FAILED = 17,
   /** EVENT_KIND_FOUND - A search found a file at a node, or other chunks of it. */
   EVENT_KIND_FOUND = 18,
@@ -577,7 +577,7 @@ export interface SendMessageRequest {
    * 4,096 ids are remembered, after a restart too where the node has a log on disk.
    */
   requestId: string;
-  /** How many nodes are to hold the text before the call returns: this one, and neighbours. 0 and 1: this one alone. Only for rumors. */
+  /** How many nodes are to hold the text before the call returns: this one, and neighbors. 0 and 1: this one alone. Only for rumors. */
   copies: number;
   /** How long to wait for the copies; unset: the call's own deadline. */
   timeout: Duration | undefined;
@@ -613,7 +613,7 @@ export interface ListMessagesRequest {
   filter:
     | MessageFilter
     | undefined;
-  /** From the end of the log backwards, e.g. to show the last messages and earlier ones on demand. The same for all pages. */
+  /** From the end of the log backward, e.g. to show the last messages and earlier ones on demand. The same for all pages. */
   newestFirst: boolean;
   /**
    * Where nothing follows yet, returns once something does, or empty after this time. It is that of the network: an emulated one runs
@@ -724,17 +724,17 @@ export interface ListPeersRequest {
 
 /** A page of peers. */
 export interface ListPeersResponse {
-  /** Configured first, in the order they were given; then learnt. */
+  /** Configured first, in the order they were given; then learned. */
   peers: Peer[];
   /** For the next page; empty after the last. */
   nextPageToken: string;
 }
 
-/** A neighbour. */
+/** A neighbor. */
 export interface Peer {
   /** host:port. */
   address: string;
-  /** Given by the user; otherwise learnt from a datagram. */
+  /** Given by the user; otherwise learned from a datagram. */
   configured: boolean;
   /** Unset: never. */
   lastHeardTime:
@@ -836,7 +836,7 @@ export interface AnnounceRouteResponse {
 export interface Route {
   /** Its name. */
   destination: string;
-  /** host:port of the neighbour that delivered its newest rumor or, while there is none, other packets of it. */
+  /** host:port of the neighbor that delivered its newest rumor or, while there is none, other packets of it. */
   nextHop: string;
   /** Of that rumor; 0 while there is none. */
   id: number;
@@ -7611,7 +7611,7 @@ export const NodeServiceDefinition = {
       responseStream: true,
       options: {},
     },
-    /** Adds a peer by address, or makes a learnt one a configured one. INVALID_ARGUMENT: not an address, or the node's own. */
+    /** Adds a peer by address, or makes a learned one a configured one. INVALID_ARGUMENT: not an address, or the node's own. */
     addPeer: {
       name: "AddPeer",
       requestType: AddPeerRequest as typeof AddPeerRequest,
@@ -7620,7 +7620,7 @@ export const NodeServiceDefinition = {
       responseStream: false,
       options: {},
     },
-    /** Forgets a peer, if it is one; it is learnt again if it is heard from. */
+    /** Forgets a peer, if it is one; it is learned again if it is heard from. */
     removePeer: {
       name: "RemovePeer",
       requestType: RemovePeerRequest as typeof RemovePeerRequest,
@@ -7664,7 +7664,7 @@ export const NodeServiceDefinition = {
       responseStream: false,
       options: {},
     },
-    /** A page of the routing table: for each node of which something came the neighbour that packets for it go to. */
+    /** A page of the routing table: for each node of which something came the neighbor that packets for it go to. */
     listRoutes: {
       name: "ListRoutes",
       requestType: ListRoutesRequest as typeof ListRoutesRequest,
@@ -7687,7 +7687,7 @@ export const NodeServiceDefinition = {
     },
     /**
      * Shares a file with other nodes: one under the node's shared folder by its path, or bytes that the client streams under a name. The
-     * content is copied into the node's store first: what happens to the file afterwards changes nothing. INVALID_ARGUMENT: no such name,
+     * content is copied into the node's store first: what happens to the file afterward changes nothing. INVALID_ARGUMENT: no such name,
      * an empty file or one above 1 GiB. NOT_FOUND: no such file. FAILED_PRECONDITION: it cannot be read. ABORTED: it changed meanwhile.
      */
     shareFile: {
@@ -7810,9 +7810,9 @@ export interface NodeServiceImplementation<CallContextExt = {}> {
     request: WatchRumorsRequest,
     context: CallContext & CallContextExt,
   ): ServerStreamingMethodResult<DeepPartial<WatchRumorsResponse>>;
-  /** Adds a peer by address, or makes a learnt one a configured one. INVALID_ARGUMENT: not an address, or the node's own. */
+  /** Adds a peer by address, or makes a learned one a configured one. INVALID_ARGUMENT: not an address, or the node's own. */
   addPeer(request: AddPeerRequest, context: CallContext & CallContextExt): Promise<DeepPartial<AddPeerResponse>>;
-  /** Forgets a peer, if it is one; it is learnt again if it is heard from. */
+  /** Forgets a peer, if it is one; it is learned again if it is heard from. */
   removePeer(
     request: RemovePeerRequest,
     context: CallContext & CallContextExt,
@@ -7837,7 +7837,7 @@ export interface NodeServiceImplementation<CallContextExt = {}> {
     request: CancelSearchRequest,
     context: CallContext & CallContextExt,
   ): Promise<DeepPartial<CancelSearchResponse>>;
-  /** A page of the routing table: for each node of which something came the neighbour that packets for it go to. */
+  /** A page of the routing table: for each node of which something came the neighbor that packets for it go to. */
   listRoutes(
     request: ListRoutesRequest,
     context: CallContext & CallContextExt,
@@ -7852,7 +7852,7 @@ export interface NodeServiceImplementation<CallContextExt = {}> {
   ): Promise<DeepPartial<AnnounceRouteResponse>>;
   /**
    * Shares a file with other nodes: one under the node's shared folder by its path, or bytes that the client streams under a name. The
-   * content is copied into the node's store first: what happens to the file afterwards changes nothing. INVALID_ARGUMENT: no such name,
+   * content is copied into the node's store first: what happens to the file afterward changes nothing. INVALID_ARGUMENT: no such name,
    * an empty file or one above 1 GiB. NOT_FOUND: no such file. FAILED_PRECONDITION: it cannot be read. ABORTED: it changed meanwhile.
    */
   shareFile(
@@ -7929,9 +7929,9 @@ export interface NodeServiceClient<CallOptionsExt = {}> {
     request: DeepPartial<WatchRumorsRequest>,
     options?: CallOptions & CallOptionsExt,
   ): AsyncIterable<WatchRumorsResponse>;
-  /** Adds a peer by address, or makes a learnt one a configured one. INVALID_ARGUMENT: not an address, or the node's own. */
+  /** Adds a peer by address, or makes a learned one a configured one. INVALID_ARGUMENT: not an address, or the node's own. */
   addPeer(request: DeepPartial<AddPeerRequest>, options?: CallOptions & CallOptionsExt): Promise<AddPeerResponse>;
-  /** Forgets a peer, if it is one; it is learnt again if it is heard from. */
+  /** Forgets a peer, if it is one; it is learned again if it is heard from. */
   removePeer(
     request: DeepPartial<RemovePeerRequest>,
     options?: CallOptions & CallOptionsExt,
@@ -7956,7 +7956,7 @@ export interface NodeServiceClient<CallOptionsExt = {}> {
     request: DeepPartial<CancelSearchRequest>,
     options?: CallOptions & CallOptionsExt,
   ): Promise<CancelSearchResponse>;
-  /** A page of the routing table: for each node of which something came the neighbour that packets for it go to. */
+  /** A page of the routing table: for each node of which something came the neighbor that packets for it go to. */
   listRoutes(
     request: DeepPartial<ListRoutesRequest>,
     options?: CallOptions & CallOptionsExt,
@@ -7971,7 +7971,7 @@ export interface NodeServiceClient<CallOptionsExt = {}> {
   ): Promise<AnnounceRouteResponse>;
   /**
    * Shares a file with other nodes: one under the node's shared folder by its path, or bytes that the client streams under a name. The
-   * content is copied into the node's store first: what happens to the file afterwards changes nothing. INVALID_ARGUMENT: no such name,
+   * content is copied into the node's store first: what happens to the file afterward changes nothing. INVALID_ARGUMENT: no such name,
    * an empty file or one above 1 GiB. NOT_FOUND: no such file. FAILED_PRECONDITION: it cannot be read. ABORTED: it changed meanwhile.
    */
   shareFile(

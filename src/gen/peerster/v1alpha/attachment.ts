@@ -29,7 +29,7 @@ export const protobufFileName = "peerster/v1alpha/attachment.proto";
  * A node has it if it was started with `-faults`. Without that flag every method is answered with UNIMPLEMENTED, and the flag to type.
  *
  * During a run the node plays its part from a clean start: without messages and peers, with the settings and the spreading rule of the run. It
- * exchanges datagrams with its neighbours only, and does to them what the faults say. When the run ends, or has not been heard of for
+ * exchanges datagrams with its neighbors only, and does to them what the faults say. When the run ends, or has not been heard of for
  * the time of its lease, the node begins again as it was started, with the log of its own data folder if it has one.
  *
  * Errors are canonical gRPC codes, each with one google.rpc.ErrorInfo (domain "peerster"). The codes and their reasons:
@@ -75,8 +75,8 @@ export interface AttachResponse {
   node: Node | undefined;
 }
 
-/** A neighbour of a node. */
-export interface AttachedNeighbour {
+/** A neighbor of a node. */
+export interface AttachedNeighbor {
   /** Its name. */
   name: string;
   /** Where this node reaches it, host:port. */
@@ -88,7 +88,7 @@ export interface AttachedLinks {
   /** The names of all nodes, also of those that are gone, in the order in which they joined: patterns in faults mean them. */
   names: string[];
   /** Who may exchange datagrams with the node. */
-  neighbours: AttachedNeighbour[];
+  neighbors: AttachedNeighbor[];
   /** All faults in force in the network, each with an id. The node plays them on what it sends. */
   faults: Fault[];
 }
@@ -112,15 +112,15 @@ export interface UpdateAttachmentResponse {
   /** What it does. */
   state: NodeState;
   /** In the order of the request. */
-  neighbours: AttachedNeighbourState[];
-  /** Where datagrams came from that are of no neighbour, ip:port; the last few. */
+  neighbors: AttachedNeighborState[];
+  /** Where datagrams came from that are of no neighbor, ip:port; the last few. */
   unknownSenders: string[];
   /** Its gossip address, as it writes it itself. */
   gossipAddress: string;
 }
 
-/** What a node knows of a neighbour. */
-export interface AttachedNeighbourState {
+/** What a node knows of a neighbor. */
+export interface AttachedNeighborState {
   /** The address at which it is reached, ip:port: names are resolved. */
   address: string;
   /** The name by which it has answered there; empty: it has not answered yet. */
@@ -535,12 +535,12 @@ export const AttachResponse: MessageFns<AttachResponse> = {
   },
 };
 
-function createBaseAttachedNeighbour(): AttachedNeighbour {
+function createBaseAttachedNeighbor(): AttachedNeighbor {
   return { name: "", address: "" };
 }
 
-export const AttachedNeighbour: MessageFns<AttachedNeighbour> = {
-  encode(message: AttachedNeighbour, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+export const AttachedNeighbor: MessageFns<AttachedNeighbor> = {
+  encode(message: AttachedNeighbor, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
     if (message.name !== "") {
       writer.uint32(10).string(message.name);
     }
@@ -550,7 +550,7 @@ export const AttachedNeighbour: MessageFns<AttachedNeighbour> = {
     return writer;
   },
 
-  decode(input: BinaryReader | Uint8Array, length?: number): AttachedNeighbour {
+  decode(input: BinaryReader | Uint8Array, length?: number): AttachedNeighbor {
     const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
     const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
     if (previousRecursionDepth >= 100) {
@@ -559,7 +559,7 @@ export const AttachedNeighbour: MessageFns<AttachedNeighbour> = {
     (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
     try {
       const end = length === undefined ? reader.len : reader.pos + length;
-      const message = createBaseAttachedNeighbour();
+      const message = createBaseAttachedNeighbor();
       while (reader.pos < end) {
         const tag = reader.uint32();
         switch (tag >>> 3) {
@@ -591,14 +591,14 @@ export const AttachedNeighbour: MessageFns<AttachedNeighbour> = {
     }
   },
 
-  fromJSON(object: any): AttachedNeighbour {
+  fromJSON(object: any): AttachedNeighbor {
     return {
       name: isSet(object.name) ? globalThis.String(object.name) : "",
       address: isSet(object.address) ? globalThis.String(object.address) : "",
     };
   },
 
-  toJSON(message: AttachedNeighbour): unknown {
+  toJSON(message: AttachedNeighbor): unknown {
     const obj: any = {};
     if (message.name !== "") {
       obj.name = message.name;
@@ -609,11 +609,11 @@ export const AttachedNeighbour: MessageFns<AttachedNeighbour> = {
     return obj;
   },
 
-  create(base?: DeepPartial<AttachedNeighbour>): AttachedNeighbour {
-    return AttachedNeighbour.fromPartial(base ?? {});
+  create(base?: DeepPartial<AttachedNeighbor>): AttachedNeighbor {
+    return AttachedNeighbor.fromPartial(base ?? {});
   },
-  fromPartial(object: DeepPartial<AttachedNeighbour>): AttachedNeighbour {
-    const message = createBaseAttachedNeighbour();
+  fromPartial(object: DeepPartial<AttachedNeighbor>): AttachedNeighbor {
+    const message = createBaseAttachedNeighbor();
     message.name = object.name ?? "";
     message.address = object.address ?? "";
     return message;
@@ -621,7 +621,7 @@ export const AttachedNeighbour: MessageFns<AttachedNeighbour> = {
 };
 
 function createBaseAttachedLinks(): AttachedLinks {
-  return { names: [], neighbours: [], faults: [] };
+  return { names: [], neighbors: [], faults: [] };
 }
 
 export const AttachedLinks: MessageFns<AttachedLinks> = {
@@ -629,8 +629,8 @@ export const AttachedLinks: MessageFns<AttachedLinks> = {
     for (const v of message.names) {
       writer.uint32(10).string(v!);
     }
-    for (const v of message.neighbours) {
-      AttachedNeighbour.encode(v!, writer.uint32(18).fork()).join();
+    for (const v of message.neighbors) {
+      AttachedNeighbor.encode(v!, writer.uint32(18).fork()).join();
     }
     for (const v of message.faults) {
       Fault.encode(v!, writer.uint32(26).fork()).join();
@@ -664,7 +664,7 @@ export const AttachedLinks: MessageFns<AttachedLinks> = {
               break;
             }
 
-            message.neighbours.push(AttachedNeighbour.decode(reader, reader.uint32()));
+            message.neighbors.push(AttachedNeighbor.decode(reader, reader.uint32()));
             continue;
           }
           case 3: {
@@ -690,8 +690,8 @@ export const AttachedLinks: MessageFns<AttachedLinks> = {
   fromJSON(object: any): AttachedLinks {
     return {
       names: globalThis.Array.isArray(object?.names) ? object.names.map((e: any) => globalThis.String(e)) : [],
-      neighbours: globalThis.Array.isArray(object?.neighbours)
-        ? object.neighbours.map((e: any) => AttachedNeighbour.fromJSON(e))
+      neighbors: globalThis.Array.isArray(object?.neighbors)
+        ? object.neighbors.map((e: any) => AttachedNeighbor.fromJSON(e))
         : [],
       faults: globalThis.Array.isArray(object?.faults) ? object.faults.map((e: any) => Fault.fromJSON(e)) : [],
     };
@@ -702,8 +702,8 @@ export const AttachedLinks: MessageFns<AttachedLinks> = {
     if (message.names?.length) {
       obj.names = message.names;
     }
-    if (message.neighbours?.length) {
-      obj.neighbours = message.neighbours.map((e) => AttachedNeighbour.toJSON(e));
+    if (message.neighbors?.length) {
+      obj.neighbors = message.neighbors.map((e) => AttachedNeighbor.toJSON(e));
     }
     if (message.faults?.length) {
       obj.faults = message.faults.map((e) => Fault.toJSON(e));
@@ -717,7 +717,7 @@ export const AttachedLinks: MessageFns<AttachedLinks> = {
   fromPartial(object: DeepPartial<AttachedLinks>): AttachedLinks {
     const message = createBaseAttachedLinks();
     message.names = object.names?.map((e) => e) || [];
-    message.neighbours = object.neighbours?.map((e) => AttachedNeighbour.fromPartial(e)) || [];
+    message.neighbors = object.neighbors?.map((e) => AttachedNeighbor.fromPartial(e)) || [];
     message.faults = object.faults?.map((e) => Fault.fromPartial(e)) || [];
     return message;
   },
@@ -811,7 +811,7 @@ export const UpdateAttachmentRequest: MessageFns<UpdateAttachmentRequest> = {
 };
 
 function createBaseUpdateAttachmentResponse(): UpdateAttachmentResponse {
-  return { time: undefined, instance: 0, state: 0, neighbours: [], unknownSenders: [], gossipAddress: "" };
+  return { time: undefined, instance: 0, state: 0, neighbors: [], unknownSenders: [], gossipAddress: "" };
 }
 
 export const UpdateAttachmentResponse: MessageFns<UpdateAttachmentResponse> = {
@@ -825,8 +825,8 @@ export const UpdateAttachmentResponse: MessageFns<UpdateAttachmentResponse> = {
     if (message.state !== 0) {
       writer.uint32(24).int32(message.state);
     }
-    for (const v of message.neighbours) {
-      AttachedNeighbourState.encode(v!, writer.uint32(34).fork()).join();
+    for (const v of message.neighbors) {
+      AttachedNeighborState.encode(v!, writer.uint32(34).fork()).join();
     }
     for (const v of message.unknownSenders) {
       writer.uint32(42).string(v!);
@@ -879,7 +879,7 @@ export const UpdateAttachmentResponse: MessageFns<UpdateAttachmentResponse> = {
               break;
             }
 
-            message.neighbours.push(AttachedNeighbourState.decode(reader, reader.uint32()));
+            message.neighbors.push(AttachedNeighborState.decode(reader, reader.uint32()));
             continue;
           }
           case 5: {
@@ -915,8 +915,8 @@ export const UpdateAttachmentResponse: MessageFns<UpdateAttachmentResponse> = {
       time: isSet(object.time) ? fromJsonTimestamp(object.time) : undefined,
       instance: isSet(object.instance) ? globalThis.Number(object.instance) : 0,
       state: isSet(object.state) ? nodeStateFromJSON(object.state) : 0,
-      neighbours: globalThis.Array.isArray(object?.neighbours)
-        ? object.neighbours.map((e: any) => AttachedNeighbourState.fromJSON(e))
+      neighbors: globalThis.Array.isArray(object?.neighbors)
+        ? object.neighbors.map((e: any) => AttachedNeighborState.fromJSON(e))
         : [],
       unknownSenders: globalThis.Array.isArray(object?.unknownSenders)
         ? object.unknownSenders.map((e: any) => globalThis.String(e))
@@ -942,8 +942,8 @@ export const UpdateAttachmentResponse: MessageFns<UpdateAttachmentResponse> = {
     if (message.state !== 0) {
       obj.state = nodeStateToJSON(message.state);
     }
-    if (message.neighbours?.length) {
-      obj.neighbours = message.neighbours.map((e) => AttachedNeighbourState.toJSON(e));
+    if (message.neighbors?.length) {
+      obj.neighbors = message.neighbors.map((e) => AttachedNeighborState.toJSON(e));
     }
     if (message.unknownSenders?.length) {
       obj.unknownSenders = message.unknownSenders;
@@ -962,19 +962,19 @@ export const UpdateAttachmentResponse: MessageFns<UpdateAttachmentResponse> = {
     message.time = (object.time !== undefined && object.time !== null) ? Timestamp.fromPartial(object.time) : undefined;
     message.instance = object.instance ?? 0;
     message.state = object.state ?? 0;
-    message.neighbours = object.neighbours?.map((e) => AttachedNeighbourState.fromPartial(e)) || [];
+    message.neighbors = object.neighbors?.map((e) => AttachedNeighborState.fromPartial(e)) || [];
     message.unknownSenders = object.unknownSenders?.map((e) => e) || [];
     message.gossipAddress = object.gossipAddress ?? "";
     return message;
   },
 };
 
-function createBaseAttachedNeighbourState(): AttachedNeighbourState {
+function createBaseAttachedNeighborState(): AttachedNeighborState {
   return { address: "", heardName: "" };
 }
 
-export const AttachedNeighbourState: MessageFns<AttachedNeighbourState> = {
-  encode(message: AttachedNeighbourState, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+export const AttachedNeighborState: MessageFns<AttachedNeighborState> = {
+  encode(message: AttachedNeighborState, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
     if (message.address !== "") {
       writer.uint32(10).string(message.address);
     }
@@ -984,7 +984,7 @@ export const AttachedNeighbourState: MessageFns<AttachedNeighbourState> = {
     return writer;
   },
 
-  decode(input: BinaryReader | Uint8Array, length?: number): AttachedNeighbourState {
+  decode(input: BinaryReader | Uint8Array, length?: number): AttachedNeighborState {
     const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
     const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
     if (previousRecursionDepth >= 100) {
@@ -993,7 +993,7 @@ export const AttachedNeighbourState: MessageFns<AttachedNeighbourState> = {
     (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
     try {
       const end = length === undefined ? reader.len : reader.pos + length;
-      const message = createBaseAttachedNeighbourState();
+      const message = createBaseAttachedNeighborState();
       while (reader.pos < end) {
         const tag = reader.uint32();
         switch (tag >>> 3) {
@@ -1025,7 +1025,7 @@ export const AttachedNeighbourState: MessageFns<AttachedNeighbourState> = {
     }
   },
 
-  fromJSON(object: any): AttachedNeighbourState {
+  fromJSON(object: any): AttachedNeighborState {
     return {
       address: isSet(object.address) ? globalThis.String(object.address) : "",
       heardName: isSet(object.heardName)
@@ -1036,7 +1036,7 @@ export const AttachedNeighbourState: MessageFns<AttachedNeighbourState> = {
     };
   },
 
-  toJSON(message: AttachedNeighbourState): unknown {
+  toJSON(message: AttachedNeighborState): unknown {
     const obj: any = {};
     if (message.address !== "") {
       obj.address = message.address;
@@ -1047,11 +1047,11 @@ export const AttachedNeighbourState: MessageFns<AttachedNeighbourState> = {
     return obj;
   },
 
-  create(base?: DeepPartial<AttachedNeighbourState>): AttachedNeighbourState {
-    return AttachedNeighbourState.fromPartial(base ?? {});
+  create(base?: DeepPartial<AttachedNeighborState>): AttachedNeighborState {
+    return AttachedNeighborState.fromPartial(base ?? {});
   },
-  fromPartial(object: DeepPartial<AttachedNeighbourState>): AttachedNeighbourState {
-    const message = createBaseAttachedNeighbourState();
+  fromPartial(object: DeepPartial<AttachedNeighborState>): AttachedNeighborState {
+    const message = createBaseAttachedNeighborState();
     message.address = object.address ?? "";
     message.heardName = object.heardName ?? "";
     return message;
@@ -1638,7 +1638,7 @@ export const AttachmentServiceDefinition = {
       options: {},
     },
     /**
-     * Sets the neighbours of the node and the faults on its links, renews the lease, and returns how the node is. FAILED_PRECONDITION: the node
+     * Sets the neighbors of the node and the faults on its links, renews the lease, and returns how the node is. FAILED_PRECONDITION: the node
      * takes no part in this run, or not any more.
      */
     updateAttachment: {
@@ -1686,7 +1686,7 @@ export interface AttachmentServiceImplementation<CallContextExt = {}> {
    */
   attach(request: AttachRequest, context: CallContext & CallContextExt): Promise<DeepPartial<AttachResponse>>;
   /**
-   * Sets the neighbours of the node and the faults on its links, renews the lease, and returns how the node is. FAILED_PRECONDITION: the node
+   * Sets the neighbors of the node and the faults on its links, renews the lease, and returns how the node is. FAILED_PRECONDITION: the node
    * takes no part in this run, or not any more.
    */
   updateAttachment(
@@ -1714,7 +1714,7 @@ export interface AttachmentServiceClient<CallOptionsExt = {}> {
    */
   attach(request: DeepPartial<AttachRequest>, options?: CallOptions & CallOptionsExt): Promise<AttachResponse>;
   /**
-   * Sets the neighbours of the node and the faults on its links, renews the lease, and returns how the node is. FAILED_PRECONDITION: the node
+   * Sets the neighbors of the node and the faults on its links, renews the lease, and returns how the node is. FAILED_PRECONDITION: the node
    * takes no part in this run, or not any more.
    */
   updateAttachment(

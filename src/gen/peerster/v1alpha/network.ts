@@ -426,7 +426,7 @@ export enum ObstacleKind {
   OBSTACLE_KIND_CUT = 5,
   /** OBSTACLE_KIND_LOSSY - A fault drops a part of what travels on a link over which it could come. */
   OBSTACLE_KIND_LOSSY = 6,
-  /** OBSTACLE_KIND_WAITING - A neighbour holds it: it comes with that one's next anti-entropy at the latest. */
+  /** OBSTACLE_KIND_WAITING - A neighbor holds it: it comes with that one's next anti-entropy at the latest. */
   OBSTACLE_KIND_WAITING = 7,
   /** OBSTACLE_KIND_ON_ITS_WAY - It is on its way: nodes between the node and the holders are still to get it. */
   OBSTACLE_KIND_ON_ITS_WAY = 8,
@@ -831,8 +831,8 @@ export interface NewNode {
   settings: { [key: string]: number };
   /** How it spreads rumors, as CreateNetworkRequest.spreading. Empty: as its network. */
   spreading: string;
-  /** Names of its neighbours, of the same request also. */
-  neighbours: string[];
+  /** Names of its neighbors, of the same request also. */
+  neighbors: string[];
   /**
    * An external program in place of Peerster's own, on the engine of its interface. UNIMPLEMENTED unless the server was told to start such programs
    * (`--programs`): it runs whatever these commands say.
@@ -1288,7 +1288,7 @@ export interface TimelineEntry {
     /** Nodes are removed. */
     { $case: "remove"; value: NodeSelection }
     | //
-    /** Two nodes become neighbours. */
+    /** Two nodes become neighbors. */
     { $case: "link"; value: NetworkLink }
     | //
     /** Two nodes forget one another. */
@@ -1736,7 +1736,7 @@ export interface ListLinesRequest {
   limit: number;
   /**
    * Only the lines of rumors, messages, files and errors, so that a person sees what happened. Those of Statuses, peers, coins and routes are
-   * left out, and a neighbour has its name in place of its address. As many of them are kept as of all lines together.
+   * left out, and a neighbor has its name in place of its address. As many of them are kept as of all lines together.
    */
   notable: boolean;
 }
@@ -4227,7 +4227,7 @@ export const ExternalProgram: MessageFns<ExternalProgram> = {
 };
 
 function createBaseNewNode(): NewNode {
-  return { name: "", settings: {}, spreading: "", neighbours: [], program: undefined };
+  return { name: "", settings: {}, spreading: "", neighbors: [], program: undefined };
 }
 
 export const NewNode: MessageFns<NewNode> = {
@@ -4241,7 +4241,7 @@ export const NewNode: MessageFns<NewNode> = {
     if (message.spreading !== "") {
       writer.uint32(26).string(message.spreading);
     }
-    for (const v of message.neighbours) {
+    for (const v of message.neighbors) {
       writer.uint32(34).string(v!);
     }
     if (message.program !== undefined) {
@@ -4295,7 +4295,7 @@ export const NewNode: MessageFns<NewNode> = {
               break;
             }
 
-            message.neighbours.push(reader.string());
+            message.neighbors.push(reader.string());
             continue;
           }
           case 5: {
@@ -4336,8 +4336,8 @@ export const NewNode: MessageFns<NewNode> = {
         )
         : {},
       spreading: isSet(object.spreading) ? globalThis.String(object.spreading) : "",
-      neighbours: globalThis.Array.isArray(object?.neighbours)
-        ? object.neighbours.map((e: any) => globalThis.String(e))
+      neighbors: globalThis.Array.isArray(object?.neighbors)
+        ? object.neighbors.map((e: any) => globalThis.String(e))
         : [],
       program: isSet(object.program) ? ExternalProgram.fromJSON(object.program) : undefined,
     };
@@ -4360,8 +4360,8 @@ export const NewNode: MessageFns<NewNode> = {
     if (message.spreading !== "") {
       obj.spreading = message.spreading;
     }
-    if (message.neighbours?.length) {
-      obj.neighbours = message.neighbours;
+    if (message.neighbors?.length) {
+      obj.neighbors = message.neighbors;
     }
     if (message.program !== undefined) {
       obj.program = ExternalProgram.toJSON(message.program);
@@ -4385,7 +4385,7 @@ export const NewNode: MessageFns<NewNode> = {
       {},
     );
     message.spreading = object.spreading ?? "";
-    message.neighbours = object.neighbours?.map((e) => e) || [];
+    message.neighbors = object.neighbors?.map((e) => e) || [];
     message.program = (object.program !== undefined && object.program !== null)
       ? ExternalProgram.fromPartial(object.program)
       : undefined;
@@ -14823,7 +14823,7 @@ export const NetworkServiceDefinition = {
       responseStream: false,
       options: {},
     },
-    /** Makes nodes neighbours of one another. */
+    /** Makes nodes neighbors of one another. */
     addLinks: {
       name: "AddLinks",
       requestType: AddLinksRequest as typeof AddLinksRequest,
@@ -15060,7 +15060,7 @@ export interface NetworkServiceImplementation<CallContextExt = {}> {
     request: ResumeNodesRequest,
     context: CallContext & CallContextExt,
   ): Promise<DeepPartial<ResumeNodesResponse>>;
-  /** Makes nodes neighbours of one another. */
+  /** Makes nodes neighbors of one another. */
   addLinks(request: AddLinksRequest, context: CallContext & CallContextExt): Promise<DeepPartial<AddLinksResponse>>;
   /** Cuts links, and makes their nodes forget one another. */
   removeLinks(
@@ -15198,7 +15198,7 @@ export interface NetworkServiceClient<CallOptionsExt = {}> {
     request: DeepPartial<ResumeNodesRequest>,
     options?: CallOptions & CallOptionsExt,
   ): Promise<ResumeNodesResponse>;
-  /** Makes nodes neighbours of one another. */
+  /** Makes nodes neighbors of one another. */
   addLinks(request: DeepPartial<AddLinksRequest>, options?: CallOptions & CallOptionsExt): Promise<AddLinksResponse>;
   /** Cuts links, and makes their nodes forget one another. */
   removeLinks(

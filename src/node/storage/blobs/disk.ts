@@ -1,7 +1,7 @@
 import { openSync, rmSync } from 'node:fs';
 import { readdir, realpath, rename } from 'node:fs/promises';
 import { basename, dirname, isAbsolute, join, relative, resolve, sep } from 'node:path';
-import type { OwnFile } from '../../../core/files/catalogue.js';
+import type { OwnFile } from '../../../core/files/catalog.js';
 import type { Assembly, ChunkRange, FileHost } from '../../../core/files/file-host.js';
 import type { Files, SharedFile } from '../../../core/files/files.js';
 import { PeersterError } from '../../../core/protocol/errors.js';

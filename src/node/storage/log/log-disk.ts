@@ -22,7 +22,7 @@ export interface LogDisk {
   remove(name: string, onDone: OnDone): void;
   /** How far the log has come at least, as was noted beside its files: a backup that is copied over these does not take it away. */
   readonly progress?: Progress | undefined;
-  /** Notes how far the saved log has come, for the next start. Where that fails, only an old backup is harder to recognise. */
+  /** Notes how far the saved log has come, for the next start. Where that fails, only an old backup is harder to recognize. */
   noteProgress?(progress: Progress, onDone: () => void): void;
 }
 
@@ -36,7 +36,7 @@ export interface Progress {
 
 /** A file that only grows. What was written is never written over, but with the same bytes. */
 export interface LogFile {
-  /** Another one for a copy: so a log that was restored from a backup is recognised. */
+  /** Another one for a copy: so a log that was restored from a backup is recognized. */
   readonly identity: string;
   /** In bytes, when it was opened. */
   readonly size: number;

@@ -330,7 +330,7 @@ export function crc32(bytes: Uint8Array, at: number, end: number, seed = 0): num
   return ~crc >>> 0;
 }
 
-/** The seed with which the record at `at` was framed, if it is one that begins a group: its checksum is calculated backwards. */
+/** The seed with which the record at `at` was framed, if it is one that begins a group: its checksum is calculated backward. */
 export function seedOf(bytes: Uint8Array, at: number): number {
   let crc = ~readUint32(bytes, at);
   for (let i = at + GROUP_BYTES - 1; i >= at + 4; i--) {

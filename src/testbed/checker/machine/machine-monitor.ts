@@ -1,4 +1,4 @@
-// Whether the machine was too busy for a fair judgement: late timers, full sockets, floods of datagrams. Then the checker pauses, or says that it
+// Whether the machine was too busy for a fair judgment: late timers, full sockets, floods of datagrams. Then the checker pauses, or says that it
 // cannot tell, and a run ends as INVALID instead of FAIL.
 import { availableParallelism } from 'node:os';
 import type { Packet } from '../../../core/protocol/packet.js';
@@ -199,7 +199,7 @@ function measureSlowdown(): number {
 
 /** Limits above which a machine is not fit to hold nodes to their times. */
 const LIMITS = {
-  /** Lateness of this process, as a share of the acknowledgement timeout. */
+  /** Lateness of this process, as a share of the acknowledgment timeout. */
   late: 0.25,
   /** Slowdown in nine of ten measurements: above it nodes get less than a twentieth of a processor. */
   slowdown: 20,
@@ -215,17 +215,17 @@ const LIMITS = {
  */
 export function unfitReasons(machine: Omit<MachineReport, 'unfit'>, ackTimeout: number, isFlooded = false): string[] {
   const { late, slowdown, stolen = 0, starved, restless } = machine;
-  const isBurnt = restless.length > 0;
+  const isBurned = restless.length > 0;
   return [
-    ...(late.most > LIMITS.late * ackTimeout && !isBurnt ? [`it stood still for ${Math.round(late.most)} ms`] : []),
-    ...(slowdown.p90 > LIMITS.slowdown && !isBurnt
+    ...(late.most > LIMITS.late * ackTimeout && !isBurned ? [`it stood still for ${Math.round(late.most)} ms`] : []),
+    ...(slowdown.p90 > LIMITS.slowdown && !isBurned
       ? [`work took ${slowdown.p90.toFixed(1)} times as long as at best`]
       : []),
     ...(stolen > LIMITS.stolen ? [`other machines took ${Math.round(stolen * 100)} % of its processors`] : []),
     ...(starved > LIMITS.starved
       ? [`other programs kept a processor from nodes or clients for ${Math.round(starved * 100)} % of the time`]
       : []),
-    ...(isFlooded || isBurnt ? [] : lostDatagrams(machine)),
+    ...(isFlooded || isBurned ? [] : lostDatagrams(machine)),
   ];
 }
 

@@ -29,7 +29,7 @@ export interface Seen<P extends Packet = Packet> extends ObservedDatagram {
 
 /** A node as its traffic shows it. */
 class CheckedNode {
-  readonly neighbours = new Set<number>();
+  readonly neighbors = new Set<number>();
   /** Of its present instance. */
   history = new NodeHistory();
   /** ms since which it has been up without a break; undefined: it is down. */
@@ -86,9 +86,9 @@ export class CheckerState {
       [a, b],
       [b, a],
     ] as const) {
-      const { neighbours, history } = this.node(one);
-      if (isUp) neighbours.add(other);
-      else neighbours.delete(other);
+      const { neighbors, history } = this.node(one);
+      if (isUp) neighbors.add(other);
+      else neighbors.delete(other);
       history.forget(other);
     }
   }
@@ -97,13 +97,13 @@ export class CheckerState {
 /** More nodes than a network has. */
 const MOST_NODES = 2 ** 24;
 
-/** The records of one traffic check: one for each node, or for each node and neighbour. */
+/** The records of one traffic check: one for each node, or for each node and neighbor. */
 export class RecordTable<T> {
   /** By one number for two: a Map finds it faster than a text. */
   private readonly records = new Map<number, T>();
 
   /**
-   * `disturb`: what a record loses when the node, its neighbour or their link changes; `stall`: when the machine stood still. By default it is deleted, and
+   * `disturb`: what a record loses when the node, its neighbor or their link changes; `stall`: when the machine stood still. By default it is deleted, and
    * both are the same.
    */
   constructor(
@@ -111,25 +111,25 @@ export class RecordTable<T> {
     private readonly stall = disturb,
   ) {}
 
-  find(node: number, neighbour = node): T | undefined {
-    return this.records.get(node * MOST_NODES + neighbour);
+  find(node: number, neighbor = node): T | undefined {
+    return this.records.get(node * MOST_NODES + neighbor);
   }
 
   /** The record, which is created if there is none. */
-  ensure(create: () => T, node: number, neighbour = node): T {
-    return this.find(node, neighbour) ?? this.set(create(), node, neighbour);
+  ensure(create: () => T, node: number, neighbor = node): T {
+    return this.find(node, neighbor) ?? this.set(create(), node, neighbor);
   }
 
-  set(record: T, node: number, neighbour = node): T {
-    this.records.set(node * MOST_NODES + neighbour, record);
+  set(record: T, node: number, neighbor = node): T {
+    this.records.set(node * MOST_NODES + neighbor, record);
     return record;
   }
 
-  delete(node: number, neighbour = node): void {
-    this.records.delete(node * MOST_NODES + neighbour);
+  delete(node: number, neighbor = node): void {
+    this.records.delete(node * MOST_NODES + neighbor);
   }
 
-  *[Symbol.iterator](): Generator<readonly [record: T, node: number, neighbour: number]> {
+  *[Symbol.iterator](): Generator<readonly [record: T, node: number, neighbor: number]> {
     for (const [key, record] of this.records) yield [record, Math.floor(key / MOST_NODES), key % MOST_NODES];
   }
 
@@ -139,9 +139,9 @@ export class RecordTable<T> {
    */
   reset(changed?: number, isReborn = false): void {
     const change = changed === undefined ? this.stall : this.disturb;
-    for (const [record, node, neighbour] of this) {
-      if (changed !== undefined && changed !== node && changed !== neighbour) continue;
-      if (change === undefined || (isReborn && changed === node)) this.delete(node, neighbour);
+    for (const [record, node, neighbor] of this) {
+      if (changed !== undefined && changed !== node && changed !== neighbor) continue;
+      if (change === undefined || (isReborn && changed === node)) this.delete(node, neighbor);
       else change(record);
     }
   }
@@ -170,8 +170,8 @@ class NodeHistory {
   isIncomplete = false;
   /** By origin, the highest next id in the node's own Statuses. */
   readonly announced = new Map<string, number>();
-  /** By neighbour and origin: the next id in the last Status that came. */
-  private readonly neighbourVectors = new Map<number, Map<string, number>>();
+  /** By neighbor and origin: the next id in the last Status that came. */
+  private readonly neighborVectors = new Map<number, Map<string, number>>();
   /** Ids of own rumors sent with a text. */
   private readonly ownTexts = new Set<number>();
   /** By origin and id. */
@@ -186,9 +186,9 @@ class NodeHistory {
     return this.announced.get(origin) ?? 1;
   }
 
-  /** The next id of an origin in the last Status of a neighbour; undefined: the neighbour has sent none. */
-  nextIdAt(neighbour: number, origin: string): number | undefined {
-    return this.neighbourVectors.get(neighbour)?.get(origin);
+  /** The next id of an origin in the last Status of a neighbor; undefined: the neighbor has sent none. */
+  nextIdAt(neighbor: number, origin: string): number | undefined {
+    return this.neighborVectors.get(neighbor)?.get(origin);
   }
 
   addOwnRumor({ id, text }: Rumor): void {
@@ -208,9 +208,9 @@ class NodeHistory {
     } else if (known.rumor.text !== rumor.text && known.others.length < 4) known.others = [...known.others, rumor];
   }
 
-  addNeighbourStatus(status: Status, { from, bytes }: ObservedDatagram): void {
-    const vector = this.neighbourVectors.get(from) ?? new Map<string, number>();
-    this.neighbourVectors.set(from, vector);
+  addNeighborStatus(status: Status, { from, bytes }: ObservedDatagram): void {
+    const vector = this.neighborVectors.get(from) ?? new Map<string, number>();
+    this.neighborVectors.set(from, vector);
     if (status.scope.kind === 'all' && bytes.length < WHOLE_STATUS_BYTES)
       for (const origin of vector.keys()) vector.set(origin, 1);
     for (const { identifier, nextId } of status.want) vector.set(identifier, nextId);
@@ -221,9 +221,9 @@ class NodeHistory {
       if (nextId > this.announcedNextId(identifier)) this.announced.set(identifier, nextId);
   }
 
-  /** Drops the vector of a neighbour whose link changed: it may be old when the link is back. */
-  forget(neighbour: number): void {
-    this.neighbourVectors.delete(neighbour);
+  /** Drops the vector of a neighbor whose link changed: it may be old when the link is back. */
+  forget(neighbor: number): void {
+    this.neighborVectors.delete(neighbor);
   }
 }
 

@@ -1,4 +1,4 @@
-// What nodes owe for rumors: new ones are passed on and accepted in turn, own ones are given out without gaps, and what a neighbour lacks is sent to
+// What nodes owe for rumors: new ones are passed on and accepted in turn, own ones are given out without gaps, and what a neighbor lacks is sent to
 // it.
 import { isVector, type Rumor, type Status, type Want } from '../../../core/protocol/packet.js';
 import { CheckOfState, KEEP, RecordTable, reliableNextId, type Seen, type TrafficCheck } from './checker-state.js';
@@ -65,14 +65,14 @@ export class MongeringCheck extends CheckOfState implements TrafficCheck {
     if (record.pending !== undefined) record.withheld.push(record.pending.seen);
     record.pending = undefined;
     if (record.passedOn > 0 || (!this.state.isStrict('G3') && record.withheld.length < WITHHELD_LIMIT)) return;
-    const what = `passed on none of ${record.withheld.length} new rumors to another neighbour than the one that each came from`;
+    const what = `passed on none of ${record.withheld.length} new rumors to another neighbor than the one that each came from`;
     this.state.violations.add('G3', node, now, what, record.withheld);
   }
 
-  /** Whether the node has other neighbours, which have been up for a while. */
+  /** Whether the node has other neighbors, which have been up for a while. */
   private hasOthers(node: number, from: number, now: number): boolean {
-    const { neighbours, settings } = this.state.node(node);
-    return [...neighbours].some((other) => other !== from && this.state.node(other).upFor(now) >= settings.ackTimeout);
+    const { neighbors, settings } = this.state.node(node);
+    return [...neighbors].some((other) => other !== from && this.state.node(other).upFor(now) >= settings.ackTimeout);
   }
 }
 
@@ -86,7 +86,7 @@ const DENIAL_LIMIT = 6;
 /** The next rumor of an origin, as it comes again and again. */
 interface RepeatedRumor {
   readonly id: number;
-  /** By neighbour: it has come from there since the last Status towards it. */
+  /** By neighbor: it has come from there since the last Status toward it. */
   readonly unanswered: Map<number, Seen>;
   denials: number;
   firstAt: number;
@@ -152,7 +152,7 @@ const REQUEST_LIMIT = 6;
 
 interface OwnRumorRecord {
   readonly sent: Map<number, Seen<Rumor>>;
-  /** The first id that has not been sent, how often a neighbour asked for it, and what shows that. */
+  /** The first id that has not been sent, how often a neighbor asked for it, and what shows that. */
   missing: number;
   requests: number;
   sentSince: number;
@@ -170,7 +170,7 @@ export class OwnRumorCheck extends CheckOfState implements TrafficCheck {
     this.checkText({ ...seen, packet });
   }
 
-  /** A Status of a neighbour shows which of the node's rumors it lacks. */
+  /** A Status of a neighbor shows which of the node's rumors it lacks. */
   arrived(seen: Seen): void {
     const { packet, to, bytes, at } = seen;
     const own = this.records.find(to);
@@ -207,7 +207,7 @@ export class OwnRumorCheck extends CheckOfState implements TrafficCheck {
   }
 
   private reportSkipped(node: number, at: number, own: OwnRumorRecord): void {
-    const what = `sent rumors of its own above ${own.missing}, and never that one, for which neighbours asked ${own.requests} times`;
+    const what = `sent rumors of its own above ${own.missing}, and never that one, for which neighbors asked ${own.requests} times`;
     this.state.violations.add('G1', node, at, what, [...[...own.sent.values()].slice(-2), ...own.evidence.slice(-2)]);
     resetMissing(own, own.missing);
   }
@@ -271,13 +271,13 @@ export class VectorCheck extends CheckOfState implements TrafficCheck {
   }
 }
 
-/** Statuses that show the same lack, and are followed by nothing that the neighbour lacks, that make a violation. */
+/** Statuses that show the same lack, and are followed by nothing that the neighbor lacks, that make a violation. */
 const LACK_LIMIT = 6;
 /** The same where the requirement is to be kept each time: two may come while the rumor is on its way, and is lost. */
 const STRICT_LACK_LIMIT = 3;
 /**
- * Acknowledgement timeouts between Statuses that count. A node may leave alone what is on its way to the neighbour until that long after it
- * was sent, and Statuses come in bunches, as the neighbour acknowledges one rumor after another.
+ * Acknowledgment timeouts between Statuses that count. A node may leave alone what is on its way to the neighbor until that long after it
+ * was sent, and Statuses come in bunches, as the neighbor acknowledges one rumor after another.
  */
 const LEAST_DISTANCE = 1.5;
 
@@ -292,7 +292,7 @@ interface UnservedRequest {
 
 /** G10: a peer that lacks rumors is sent one of them. Any of them will do: a node chooses among the origins. */
 export class MissingRumorCheck extends CheckOfState implements TrafficCheck {
-  /** By node, and its neighbour that lacks something. */
+  /** By node, and its neighbor that lacks something. */
   readonly records = new RecordTable<UnservedRequest>();
 
   arrived(seen: Seen): void {
@@ -316,7 +316,7 @@ export class MissingRumorCheck extends CheckOfState implements TrafficCheck {
     }
   }
 
-  /** A rumor that the neighbour lacked was sent. */
+  /** A rumor that the neighbor lacked was sent. */
   sent({ packet, from, to }: Seen): void {
     if (packet.kind !== 'rumor' || this.records.find(from, to) === undefined) return;
     if (packet.id < (this.state.node(from).history.nextIdAt(to, packet.origin) ?? 1)) return;

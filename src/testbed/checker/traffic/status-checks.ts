@@ -3,7 +3,7 @@
 import { isVector, type Rumor, type Want } from '../../../core/protocol/packet.js';
 import { CheckOfState, KEEP, RecordTable, type Seen, type TrafficCheck } from './checker-state.js';
 
-/** Equal Statuses to one neighbour in a second that make a violation. A node may repeat what it lacks ten times. */
+/** Equal Statuses to one neighbor in a second that make a violation. A node may repeat what it lacks ten times. */
 const REPEAT_LIMIT = 100;
 const WINDOW = 1_000;
 
@@ -17,7 +17,7 @@ interface StatusSeries {
 
 /** G14: an exchange of Statuses ends. A node does not answer each Status with the same one while no rumor comes. */
 export class StatusLoopCheck extends CheckOfState implements TrafficCheck {
-  /** By node and neighbour. After a stall of the machine all that waited comes at once. */
+  /** By node and neighbor. After a stall of the machine all that waited comes at once. */
   readonly records = new RecordTable<StatusSeries>();
 
   sent(seen: Seen): void {
@@ -34,7 +34,7 @@ export class StatusLoopCheck extends CheckOfState implements TrafficCheck {
     this.state.violations.add('G14', from, at, what, series.evidence);
   }
 
-  /** After a rumor the same Status is due again, as an acknowledgement. */
+  /** After a rumor the same Status is due again, as an acknowledgment. */
   arrived({ packet, from, to }: Seen): void {
     if (packet.kind === 'rumor') this.records.delete(to, from);
   }
@@ -65,7 +65,7 @@ interface IdleLink {
 
 /** G14 for single answers: a Status of a peer that is in sync is not answered by a Status. Lossy links hide a loop, but not these. */
 export class IdleStatusCheck extends CheckOfState implements TrafficCheck {
-  /** By the node that may answer, and its neighbour. What was seen before a stall of the machine still counts. */
+  /** By the node that may answer, and its neighbor. What was seen before a stall of the machine still counts. */
   readonly records = new RecordTable<IdleLink>(undefined, (record) => (record.open = undefined));
 
   arrived(seen: Seen): void {
@@ -125,8 +125,8 @@ interface RumorLink {
  * G5: a rumor is answered with a Status to its sender (X13: or with what takes its place). In time is half of the timeout after which the sender would give up; what comes
  * within the timeout counts neither way.
  */
-export class AcknowledgementCheck extends CheckOfState implements TrafficCheck {
-  /** By the node that is to answer, and its neighbour. */
+export class AcknowledgmentCheck extends CheckOfState implements TrafficCheck {
+  /** By the node that is to answer, and its neighbor. */
   readonly records = new RecordTable<RumorLink>((record) => (record.open = undefined));
 
   arrived(seen: Seen): void {
@@ -148,21 +148,21 @@ export class AcknowledgementCheck extends CheckOfState implements TrafficCheck {
   }
 
   tick(now: number): void {
-    for (const [record, node, neighbour] of this.records) {
+    for (const [record, node, neighbor] of this.records) {
       const { open } = record;
       if (open === undefined || now - open.at <= this.state.node(node).settings.ackTimeout) continue;
       record.open = undefined;
       record.unanswered.push(open);
-      this.report(record, node, neighbour, now);
+      this.report(record, node, neighbor, now);
     }
   }
 
-  private report({ answered, unanswered }: RumorLink, node: number, neighbour: number, now: number): void {
+  private report({ answered, unanswered }: RumorLink, node: number, neighbor: number, now: number): void {
     const missed = unanswered.length;
     if (!this.state.isStrict('G5') && (missed < UNANSWERED_LIMIT || missed < UNANSWERED_SHARE * (missed + answered)))
       return;
     const within = this.state.node(node).settings.ackTimeout;
-    const what = `left ${missed} of ${missed + answered} rumors of ${this.state.node(neighbour).name} without a Status for ${within} ms`;
+    const what = `left ${missed} of ${missed + answered} rumors of ${this.state.node(neighbor).name} without a Status for ${within} ms`;
     this.state.violations.add('G5', node, now, what, unanswered);
   }
 }
@@ -185,7 +185,7 @@ export class AntiEntropyCheck extends CheckOfState implements TrafficCheck {
     for (const [number, node] of this.state.nodes) {
       const { antiEntropy, antiEntropyJitter, gossips } = node.settings;
       const period = antiEntropy * (1 + antiEntropyJitter);
-      const isDue = gossips && period > 0 && node.upFor(now) >= 0 && node.neighbours.size > 0;
+      const isDue = gossips && period > 0 && node.upFor(now) >= 0 && node.neighbors.size > 0;
       if (isDue) this.checkSilence(number, now, (this.state.isStrict('A1') ? 2 : SILENT_PERIODS) * period);
       else this.records.delete(number);
     }
@@ -198,7 +198,7 @@ export class AntiEntropyCheck extends CheckOfState implements TrafficCheck {
       'A1',
       node,
       now,
-      `sent no Status for ${Math.round(now - at)} ms, though it has neighbours`,
+      `sent no Status for ${Math.round(now - at)} ms, though it has neighbors`,
       evidence,
     );
     this.records.delete(node);
@@ -229,7 +229,7 @@ interface SendRecord {
 export class CoinCheck extends CheckOfState implements TrafficCheck {
   /** By node and rumor. */
   readonly records = new RecordTable<Map<string, SendRecord>>(KEEP);
-  /** By node and neighbour, where the requirement is strict. */
+  /** By node and neighbor, where the requirement is strict. */
   private readonly lastStatuses = new RecordTable<Seen>();
 
   arrived(seen: Seen): void {

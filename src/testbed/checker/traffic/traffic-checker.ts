@@ -22,13 +22,7 @@ import {
   OwnRumorCheck,
   VectorCheck,
 } from './rumor-checks.js';
-import {
-  AcknowledgementCheck,
-  AntiEntropyCheck,
-  CoinCheck,
-  IdleStatusCheck,
-  StatusLoopCheck,
-} from './status-checks.js';
+import { AcknowledgmentCheck, AntiEntropyCheck, CoinCheck, IdleStatusCheck, StatusLoopCheck } from './status-checks.js';
 
 interface TrafficCheckerOptions extends NodeDirectory {
   /** Rumors spread by mongering, not by another rule. */
@@ -56,7 +50,7 @@ export class TrafficChecker implements PacketObserver, NetworkObserver {
     const state = new CheckerState(options, this.violations);
     this.state = state;
     this.datagramCheck = new DatagramCheck(state);
-    const ofRepairs = [AcknowledgementCheck, MissingRumorCheck, StatusLoopCheck, IdleStatusCheck, AntiEntropyCheck];
+    const ofRepairs = [AcknowledgmentCheck, MissingRumorCheck, StatusLoopCheck, IdleStatusCheck, AntiEntropyCheck];
     this.checks = [
       ...[OwnRumorCheck, VectorCheck, ForwardedRumorCheck, AcceptanceCheck, HopLimitCheck, SearchBudgetCheck],
       ...(options.repairs ? ofRepairs : []),
@@ -81,7 +75,7 @@ export class TrafficChecker implements PacketObserver, NetworkObserver {
     // What a node makes of a damaged datagram cannot be known.
     if (isAltered) history.isIncomplete = true;
     if (packet.kind === 'rumor') history.addReceived(packet, seen);
-    if (isVector(packet)) history.addNeighbourStatus(packet, seen);
+    if (isVector(packet)) history.addNeighborStatus(packet, seen);
     // Nodes drop invalid packets.
     if (!isAltered && validatePacket(packet) === undefined) for (const check of this.checks) check.arrived?.(seen);
   }
@@ -157,7 +151,7 @@ export class LastLines {
   }
 
   private linesOf(node: number): readonly PrintedLine[] {
-    const lines = new LineFormatter(() => this.engine.control(node)?.query(({ neighbours }) => neighbours) ?? []);
+    const lines = new LineFormatter(() => this.engine.control(node)?.query(({ neighbors }) => neighbors) ?? []);
     const toLines = ({ at, event }: TimedEvent): PrintedLine[] => {
       const ended = lines.format(event).split('\n').slice(0, -1);
       return ended.map((text) => ({ at, text }));

@@ -1,5 +1,5 @@
 // A network of nodes that run already. Each plays the links that lead away from it; what every node is to see is kept here and sent again whenever
-// it changes, and a run begins only once every neighbour has answered.
+// it changes, and a run begins only once every neighbor has answered.
 import { randomUUID } from 'node:crypto';
 import { hostname, userInfo } from 'node:os';
 import { setTimeout } from 'node:timers/promises';
@@ -52,14 +52,14 @@ export class AttachedNetwork extends RealNetwork<AttachedLinks> {
 
   /**
    * Throws INVALID_SETTING for a node that is in no list or has another name, UNSUPPORTED for one of another version, and WRONG_STATE for one that
-   * cannot be had or does not reach its neighbours. The nodes are as they were then.
+   * cannot be had or does not reach its neighbors. The nodes are as they were then.
    */
   static async open(options: EngineOptions): Promise<AttachedNetwork> {
     const places = new Map((options.attached ?? []).map((place) => [place.name, place]));
     for (const { name } of options.nodes) placeIn(places, name);
     const network = new AttachedNetwork(options, places);
     await network.start();
-    await closeOnFailure(network, options.setUp?.signal, () => network.socketLinks.awaitNeighbours());
+    await closeOnFailure(network, options.setUp?.signal, () => network.socketLinks.awaitNeighbors());
     return network;
   }
 
@@ -166,7 +166,7 @@ class AttachedInstance extends RemoteInstance {
     super(gossip, api, attachment.connect(), init, () => attachment.clock.ms);
   }
 
-  /** The node is shown its neighbours, and learns them by that. */
+  /** The node is shown its neighbors, and learns them by that. */
   override addPeer(): Promise<void> {
     return this.attachment.update();
   }
@@ -196,7 +196,7 @@ class AttachedInstance extends RemoteInstance {
   }
 }
 
-/** ms in which neighbours must have heard one another, and between two looks. */
+/** ms in which neighbors must have heard one another, and between two looks. */
 const LINK_TIMEOUT = 10_000;
 const LINK_INTERVAL = 50;
 
@@ -205,7 +205,7 @@ type PlayedLinks = NonNullable<EngineOptions['playedLinks']>;
 /** The links of attached nodes. Each node plays those that lead away from it; this keeps what every node is to see. */
 export class AttachedLinks implements SocketLinks {
   private readonly attachments = new Map<number, NodeAttachment>();
-  private readonly neighbours = new Map<number, Set<number>>();
+  private readonly neighbors = new Map<number, Set<number>>();
   /** The nodes by the addresses at which others reach them, ip:port. */
   private readonly nodeByAddress = new Map<string, number>();
   private readonly stopListening: () => void;
@@ -221,19 +221,19 @@ export class AttachedLinks implements SocketLinks {
   }
 
   async link(a: number, b: number): Promise<void> {
-    this.neighboursOf(a).add(b);
-    this.neighboursOf(b).add(a);
+    this.neighborsOf(a).add(b);
+    this.neighborsOf(b).add(a);
     await this.update(a, b);
   }
 
   unlink(a: number, b: number): void {
-    this.neighboursOf(a).delete(b);
-    this.neighboursOf(b).delete(a);
+    this.neighborsOf(a).delete(b);
+    this.neighborsOf(b).delete(a);
     void this.update(a, b);
   }
 
   addressOf(node: number, seenBy: number): SocketAddress | undefined {
-    return this.neighboursOf(seenBy).has(node) ? this.nodeAddress(node) : undefined;
+    return this.neighborsOf(seenBy).has(node) ? this.nodeAddress(node) : undefined;
   }
 
   /** Nodes have their addresses from the list. */
@@ -290,28 +290,28 @@ export class AttachedLinks implements SocketLinks {
 
   /** The network as a node is to see it. */
   viewOf(node: number): View {
-    const neighbours = this.neighbourNames(node).map((name) => ({ name, address: this.placeOf(name).gossip }));
+    const neighbors = this.neighborNames(node).map((name) => ({ name, address: this.placeOf(name).gossip }));
     const { faults, described } = this.played;
     // A fault without a sequence of its own draws by its id: so nodes draw what every other engine would.
     const inForce = faults.list().map((each) => toFaultMessage(each.sequence, each));
     const own = described.filter(({ ends }) => ends.includes(this.nameOf(node))).flatMap(faultsOfLink);
     return {
       names: [...this.context.names],
-      neighbours,
+      neighbors,
       faults: [...inForce, ...own.map((each) => toFaultMessage(each.id, each))],
     };
   }
 
-  /** Remembers at which addresses a node reaches its neighbours. */
-  learn({ neighbours }: View, state: UpdateAttachmentResponse): void {
-    for (const [at, { name }] of neighbours.entries()) {
-      const address = state.neighbours[at]?.address;
+  /** Remembers at which addresses a node reaches its neighbors. */
+  learn({ neighbors }: View, state: UpdateAttachmentResponse): void {
+    for (const [at, { name }] of neighbors.entries()) {
+      const address = state.neighbors[at]?.address;
       if (address !== undefined) this.nodeByAddress.set(address, this.context.names.indexOf(name));
     }
   }
 
-  /** Resolves once all neighbours have heard one another. Throws WRONG_STATE for the first that cannot, with what to correct. */
-  async awaitNeighbours(): Promise<void> {
+  /** Resolves once all neighbors have heard one another. Throws WRONG_STATE for the first that cannot, with what to correct. */
+  async awaitNeighbors(): Promise<void> {
     const deadline = performance.now() + LINK_TIMEOUT;
     for (;;) {
       await Promise.all([...this.attachments.values()].map((attachment) => attachment.refresh()));
@@ -326,14 +326,14 @@ export class AttachedLinks implements SocketLinks {
     this.stopListening();
   }
 
-  /** Throws WRONG_STATE where another node answers in a neighbour's place, and at the last try where none does. */
+  /** Throws WRONG_STATE where another node answers in a neighbor's place, and at the last try where none does. */
   private hasHeardAll(node: number, state: NodeAttachment['state'], isLastTry: boolean): boolean {
-    const { neighbours = [], unknownSenders = [] } = state ?? {};
-    const names = this.neighbourNames(node);
-    const at = names.findIndex((name, place) => neighbours[place]?.heardName !== name);
+    const { neighbors = [], unknownSenders = [] } = state ?? {};
+    const names = this.neighborNames(node);
+    const at = names.findIndex((name, place) => neighbors[place]?.heardName !== name);
     const wrong = names[at];
     if (wrong === undefined) return true;
-    const { address = 'unknown', heardName = '' } = neighbours[at] ?? {};
+    const { address = 'unknown', heardName = '' } = neighbors[at] ?? {};
     const [name, { gossip }] = [this.nameOf(node), this.placeOf(wrong)];
     if (heardName !== '')
       throw new PeersterError(
@@ -347,15 +347,15 @@ export class AttachedLinks implements SocketLinks {
     throw new PeersterError('WRONG_STATE', `${name} hears nothing of ${wrong} at ${gossip} (${address}); ${advice}`);
   }
 
-  private neighbourNames(node: number): readonly string[] {
-    return [...this.neighboursOf(node)].map((other) => this.nameOf(other));
+  private neighborNames(node: number): readonly string[] {
+    return [...this.neighborsOf(node)].map((other) => this.nameOf(other));
   }
 
-  private neighboursOf(node: number): Set<number> {
-    const known = this.neighbours.get(node);
+  private neighborsOf(node: number): Set<number> {
+    const known = this.neighbors.get(node);
     if (known !== undefined) return known;
     const none = new Set<number>();
-    this.neighbours.set(node, none);
+    this.neighbors.set(node, none);
     return none;
   }
 

@@ -11,7 +11,7 @@ import { type ExternalProgram, programFor } from '../../scenario/programs/extern
 import type { NodeState, RestartMemory, ScenarioNode } from '../../scenario/scenario-node.js';
 import { type Incremental, runToCompletion } from '../../scenario/topology/incremental.js';
 import { connectionsIn } from '../connections.js';
-import { type Engine, lostMemory, type Neighbours, type NetworkCounts } from '../engine.js';
+import { type Engine, lostMemory, type Neighbors, type NetworkCounts } from '../engine.js';
 import type { ExternalNode } from '../external-node.js';
 import type {
   DatagramObserver,
@@ -238,7 +238,7 @@ export class EmulatedNetwork extends Simulator implements Engine, VirtualNodeHos
     return this.links.has(a, b);
   }
 
-  neighbours(index: number): Neighbours {
+  neighbors(index: number): Neighbors {
     return this.links.of(index);
   }
 
@@ -278,7 +278,7 @@ export class EmulatedNetwork extends Simulator implements Engine, VirtualNodeHos
 
   /** The peers of a node were changed over its API: links follow. */
   private followPeers(index: number): void {
-    const known = new Set(Array.from(this.node(index).neighbours, ({ port }) => port));
+    const known = new Set(Array.from(this.node(index).neighbors, ({ port }) => port));
     for (const other of [...this.links.of(index)]) if (!known.delete(other)) this.removeIfUnknown(index, other, true);
     for (const other of known) this.addLink(index, other);
   }
@@ -286,7 +286,7 @@ export class EmulatedNetwork extends Simulator implements Engine, VirtualNodeHos
   /** Removes the link of a node with a peer that it has let go, unless that one still knows the node. */
   private removeIfUnknown(index: number, other: number, isCut: boolean): void {
     const core: Node | undefined = this.node(other); // one that is not made yet will know it
-    const isKnown = core === undefined || core.neighbours.indexOf(this.peer(index)) >= 0;
+    const isKnown = core === undefined || core.neighbors.indexOf(this.peer(index)) >= 0;
     if (this.areLinked(index, other) && !isKnown) this.removeLink(index, other, isCut);
   }
 
@@ -296,7 +296,7 @@ export class EmulatedNetwork extends Simulator implements Engine, VirtualNodeHos
     if (other !== undefined && !this.areLinked(index, other)) this.addLink(index, other);
   }
 
-  /** A link for each neighbour that a rule has chosen, as for a peer that is added over the API. */
+  /** A link for each neighbor that a rule has chosen, as for a peer that is added over the API. */
   private connectionsOf(index: number): Connections {
     return connectionsIn(this, index, {
       link: (other) => {
@@ -337,11 +337,11 @@ export class EmulatedNetwork extends Simulator implements Engine, VirtualNodeHos
   /** Runs a command as a turn of a node. Throws WRONG_STATE for one that is not up, and what the command throws. */
   act<T>(index: number, command: (node: Node) => T): T {
     const { core } = this.nodes.check(index, ['up']);
-    const { length } = core.neighbours;
+    const { length } = core.neighbors;
     try {
       return this.turn(index, command);
     } finally {
-      if (core.neighbours.length !== length) this.followPeers(index);
+      if (core.neighbors.length !== length) this.followPeers(index);
       this.time.go();
     }
   }

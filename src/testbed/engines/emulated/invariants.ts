@@ -38,7 +38,7 @@ interface CheckedState {
  * 1. A node accepts the texts of an origin in the order of their ids, each once; a text for which a route rumor had stood may come late.
  * 2. It holds only published texts.
  * 3. The entries of its vector never decrease, and it has accepted every text below them.
- * 4. Neighbours and origins stay within their bounds.
+ * 4. Neighbors and origins stay within their bounds.
  * 5. Only sender and destination keep a private message, and it was sent.
  * 6. A packet for one node never has more hops left than a setting allows.
  *
@@ -83,7 +83,7 @@ export class Invariants {
     state.version = node.vectorVersion;
     for (const { identifier, nextId } of node.vector()) this.checkNext(node, state, identifier, nextId, network.now);
     if (state.nextIds.size > BOUNDS.origins) fail(4, node, 'knows too many origins', network.now);
-    if (node.neighbours.length > Math.max(BOUNDS.configuredPeers, network.names.length) + BOUNDS.learntPeers)
+    if (node.neighbors.length > Math.max(BOUNDS.configuredPeers, network.names.length) + BOUNDS.learnedPeers)
       fail(4, node, 'knows too many peers', network.now);
   }
 

@@ -1,6 +1,6 @@
 // Who is linked with whom in an emulated network, by tables of numbers that hold millions of links.
 import { Adjacency, CompleteGraph, countLinks, type Links } from '../../scenario/topology/links.js';
-import type { Neighbours } from '../engine.js';
+import type { Neighbors } from '../engine.js';
 
 /** A link that was cut at least once. */
 interface CutLink {
@@ -10,9 +10,9 @@ interface CutLink {
 
 /** The changes of a node's links since the network began. */
 interface LinkChanges {
-  /** Initial neighbours without a link now. */
+  /** Initial neighbors without a link now. */
   readonly removed: Set<number>;
-  /** Neighbours linked since. */
+  /** Neighbors linked since. */
   readonly added: number[];
 }
 
@@ -51,8 +51,8 @@ export class LinkTable {
     return this.initialDegree(node) + (changes === undefined ? 0 : changes.added.length - changes.removed.size);
   }
 
-  /** The neighbours of a node. Links must not change while they are read. */
-  of(node: number): Neighbours {
+  /** The neighbors of a node. Links must not change while they are read. */
+  of(node: number): Neighbors {
     return { size: this.degree(node), [Symbol.iterator]: () => this.walk(node) };
   }
 
@@ -92,7 +92,7 @@ export class LinkTable {
     if (isCut) this.cutLinks.set(keyOf(a, b), { cuts: (link?.cuts ?? 0) + 1, isCut });
   }
 
-  /** Whether the link between two nodes was not cut. Former neighbours may go on sending. */
+  /** Whether the link between two nodes was not cut. Former neighbors may go on sending. */
   carries(from: number, to: number): boolean {
     return this.cutLinks.size === 0 || this.cutLinks.get(keyOf(from, to))?.isCut !== true;
   }
@@ -105,7 +105,7 @@ export class LinkTable {
   private *walk(node: number): Iterator<number> {
     const changes = this.changed.get(node);
     for (let at = 0; at < this.initialDegree(node); at++) {
-      const other = this.initial.neighbour(node, at);
+      const other = this.initial.neighbor(node, at);
       if (changes === undefined || !changes.removed.has(other)) yield other;
     }
     if (changes !== undefined) yield* changes.added;
@@ -136,9 +136,9 @@ function bothWays(a: number, b: number): readonly (readonly [number, number])[] 
   ];
 }
 
-function placeOf(links: Links, node: number, neighbour: number): number {
-  if (links instanceof CompleteGraph || links instanceof Adjacency) return links.indexOf(node, neighbour);
-  for (let at = 0; at < links.degree(node); at++) if (links.neighbour(node, at) === neighbour) return at;
+function placeOf(links: Links, node: number, neighbor: number): number {
+  if (links instanceof CompleteGraph || links instanceof Adjacency) return links.indexOf(node, neighbor);
+  for (let at = 0; at < links.degree(node); at++) if (links.neighbor(node, at) === neighbor) return at;
   return -1;
 }
 

@@ -10,7 +10,7 @@ import type { LogDisk, LogFile, OnDone } from '../../../node/storage/log/log-dis
 import type { NodeStorage } from '../../../node/storage/node-storage.js';
 import { openNodeStorage } from '../../../node/storage/open-node-storage.js';
 import type { StorageClock } from '../../../node/storage/storage-host.js';
-import type { DiskBehaviour } from '../../scenario/disk-behaviour.js';
+import type { DiskBehavior } from '../../scenario/disk-behavior.js';
 
 interface LogDiskHost {
   readonly now: number;
@@ -28,8 +28,8 @@ interface OpenStorage {
   incarnation: string;
 }
 
-/** Stands for every neighbour: the links say who they are, and not the log. */
-const NEIGHBOUR = 'neighbour';
+/** Stands for every neighbor: the links say who they are, and not the log. */
+const NEIGHBOR = 'neighbor';
 
 /** The logs of emulated nodes on disks that outlive them. */
 export class LogDisks {
@@ -39,7 +39,7 @@ export class LogDisks {
   private readonly starts = new Map<number, number>();
 
   constructor(
-    private readonly behaviour: DiskBehaviour,
+    private readonly behavior: DiskBehavior,
     private readonly seed: number,
     private readonly host: LogDiskHost,
   ) {}
@@ -72,7 +72,7 @@ export class LogDisks {
       clock: this.clockOf(index),
       random: () => random.next(),
       newIncarnation: () => `${this.seed}-${index}-${start}-${random.next()}`,
-      givenPeers: new Set([NEIGHBOUR]),
+      givenPeers: new Set([NEIGHBOR]),
       peerOf: (address) => this.host.peer(Number(address.slice(address.lastIndexOf(':') + 1))),
       onDoubt: () => {},
       onFull: () => {},
@@ -87,7 +87,7 @@ export class LogDisks {
     if (open === undefined) return;
     open.storage.attach({
       step: (act) => act(this.host.node(index)), // everything that a storage does happens in a turn of its node
-      nameOf: () => NEIGHBOUR,
+      nameOf: () => NEIGHBOR,
       requestFlush: () => {}, // each turn has ended with one; a further turn would let a reader change the run
       onSaved: () => void (open.incarnation = open.storage.incarnation),
       onFailure: () => void (open.hasFailed = true),
@@ -104,7 +104,7 @@ export class LogDisks {
     known?.recover();
     if (known !== undefined) return known;
     const random = new Random(this.seed).fork(`disk of ${name}`);
-    const disk = new VirtualLogDisk(this.behaviour, random, (ms, act) => void this.after(index, ms, act));
+    const disk = new VirtualLogDisk(this.behavior, random, (ms, act) => void this.after(index, ms, act));
     this.disks.set(index, disk);
     return disk;
   }
@@ -141,7 +141,7 @@ interface PendingWrite {
 /** Ms until somebody has made room on a full disk. */
 const ROOM_AFTER = 10_000;
 
-/** The disk for the log of an emulated node. It outlives the node, takes virtual time, and fails as its behaviour says. */
+/** The disk for the log of an emulated node. It outlives the node, takes virtual time, and fails as its behavior says. */
 export class VirtualLogDisk implements LogDisk {
   private readonly files = new Map<string, VirtualFile>();
   private readonly pending = new Set<PendingWrite>();
@@ -151,11 +151,11 @@ export class VirtualLogDisk implements LogDisk {
   private isRoomComing = false;
 
   constructor(
-    private readonly behaviour: DiskBehaviour,
+    private readonly behavior: DiskBehavior,
     private readonly random: Random,
     private readonly after: After,
   ) {
-    this.room = behaviour.space;
+    this.room = behavior.space;
   }
 
   get bootId(): string {
@@ -205,7 +205,7 @@ export class VirtualLogDisk implements LogDisk {
   syncFile(file: VirtualFile, onDone: OnDone): void {
     const count = file.unsyncedCount;
     this.takeSyncTime(() => {
-      if (this.behaviour.syncErrors > 0 && this.random.chance(this.behaviour.syncErrors)) {
+      if (this.behavior.syncErrors > 0 && this.random.chance(this.behavior.syncErrors)) {
         file.forgetUnsynced();
         return onDone(new Error('EIO: i/o error, fdatasync'));
       }
@@ -216,29 +216,29 @@ export class VirtualLogDisk implements LogDisk {
 
   /** What the next start of the node finds, which has crashed: alone or with its machine. */
   recover(): void {
-    const { random, behaviour } = this;
+    const { random, behavior } = this;
     for (const { file, at, bytes } of this.pending)
       this.perform({ file, at, bytes: bytes.subarray(0, random.below(bytes.length + 1)) });
     this.pending.clear();
     this.makeRoom();
     for (const [name, { isKept }] of this.files) if (!isKept) this.files.delete(name);
-    if (behaviour.powerLoss > 0 && random.chance(behaviour.powerLoss)) this.losePower();
+    if (behavior.powerLoss > 0 && random.chance(behavior.powerLoss)) this.losePower();
   }
 
   private makeRoom(): void {
-    this.room = this.behaviour.space;
+    this.room = this.behavior.space;
     this.isRoomComing = false;
   }
 
   private losePower(): void {
-    const { random, behaviour, files } = this;
+    const { random, behavior, files } = this;
     this.machineStarts++;
     for (const [name, file] of files) {
       if (!file.isListed && random.chance(0.5)) files.delete(name);
       else file.losePower(random);
     }
     const newest = [...files.keys()].sort().at(-1);
-    if (newest !== undefined && behaviour.bitFlips > 0 && random.chance(behaviour.bitFlips))
+    if (newest !== undefined && behavior.bitFlips > 0 && random.chance(behavior.bitFlips))
       files.get(newest)?.flipBit(random);
   }
 
@@ -254,7 +254,7 @@ export class VirtualLogDisk implements LogDisk {
   }
 
   private takeSyncTime(act: () => void): void {
-    const { min, max } = this.behaviour.sync;
+    const { min, max } = this.behavior.sync;
     this.after(min === max ? min : min + this.random.below(max - min + 1), act);
   }
 }

@@ -8,10 +8,10 @@ import { RumorSignatures, type SignatureHost } from '../../../wire/rumor-signatu
 import { Adjacency, CompleteGraph } from '../../scenario/topology/links.js';
 import type { LinkTable } from './links.js';
 
-/** Number of neighbours up to which a linear search is fast enough. */
+/** Number of neighbors up to which a linear search is fast enough. */
 const SMALL_DEGREE = 16;
 
-/** The neighbours of a node as a view of an unchanging graph, without memory of its own. */
+/** The neighbors of a node as a view of an unchanging graph, without memory of its own. */
 class GraphPeers implements PeerList {
   readonly length: number;
 
@@ -24,7 +24,7 @@ class GraphPeers implements PeerList {
   }
 
   at(place: number): Peer | undefined {
-    return place < this.length ? this.peers[this.links.neighbour(this.node, place)] : undefined;
+    return place < this.length ? this.peers[this.links.neighbor(this.node, place)] : undefined;
   }
 
   indexOf(peer: Peer): number {
@@ -78,13 +78,13 @@ class FilteredPeers implements PeerList {
   }
 }
 
-/** The initial neighbours of a node: a view where the graph allows one, else an array. */
+/** The initial neighbors of a node: a view where the graph allows one, else an array. */
 export function peersOf(node: number, links: LinkTable, peers: readonly Peer[]): PeerList {
   const graph = links.unchanged(node);
   if (graph === undefined) return Array.from(links.of(node), (other) => peers[other] as Peer);
   if (graph instanceof CompleteGraph || (graph instanceof Adjacency && graph.degree(node) <= SMALL_DEGREE))
     return new GraphPeers(peers, graph, node);
-  return Array.from({ length: graph.degree(node) }, (_, at) => peers[graph.neighbour(node, at)] as Peer);
+  return Array.from({ length: graph.degree(node) }, (_, at) => peers[graph.neighbor(node, at)] as Peer);
 }
 
 function ascending(a: number, b: number): number {

@@ -30,7 +30,7 @@ export class ProgramNode implements Pick<Node, 'vectorVersion' | 'nextDeadline' 
   /** What it holds is inferred from its traffic, not reported turn by turn. */
   readonly vectorVersion = 0;
   /** Those that the program knows from its events. */
-  readonly neighbours: Peer[];
+  readonly neighbors: Peer[];
   private readonly timers = new NamedTimers();
   private now = 0;
   private isOver = false;
@@ -42,9 +42,9 @@ export class ProgramNode implements Pick<Node, 'vectorVersion' | 'nextDeadline' 
     private readonly program: ProgramProcess,
     private readonly host: ProgramNodeHost,
     private readonly facts: StartFacts,
-    neighbours: Iterable<Peer>,
+    neighbors: Iterable<Peer>,
   ) {
-    this.neighbours = [...neighbours];
+    this.neighbors = [...neighbors];
   }
 
   get nextDeadline(): number {
@@ -62,7 +62,7 @@ export class ProgramNode implements Pick<Node, 'vectorVersion' | 'nextDeadline' 
 
   /** Its first turn. Returns false while the program has not begun to answer, which may take long: then this is to be called again. */
   start(): boolean {
-    const peers = this.neighbours.map(({ port }) => this.host.addresses.textOf(port));
+    const peers = this.neighbors.map(({ port }) => this.host.addresses.textOf(port));
     const event = { event: 'start', now: this.now, ...this.facts, peers } as const;
     const hasBegun = this.program.begin(event);
     if (hasBegun) this.take(event);
@@ -87,12 +87,12 @@ export class ProgramNode implements Pick<Node, 'vectorVersion' | 'nextDeadline' 
   }
 
   addPeer(peer: Peer): void {
-    this.neighbours.push(peer);
+    this.neighbors.push(peer);
     this.take({ event: 'peer', now: this.now, add: this.host.addresses.textOf(peer.port) });
   }
 
   removePeer(peer: Peer): void {
-    this.neighbours.splice(this.neighbours.indexOf(peer), 1);
+    this.neighbors.splice(this.neighbors.indexOf(peer), 1);
     this.take({ event: 'peer', now: this.now, remove: this.host.addresses.textOf(peer.port) });
   }
 

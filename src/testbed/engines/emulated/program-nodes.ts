@@ -6,7 +6,7 @@ import { PeersterError } from '../../../core/protocol/errors.js';
 import type { NodeEvent } from '../../../core/protocol/events.js';
 import type { ClientCall, ClientPlaceholder } from '../../scenario/programs/commands.js';
 import { courseOf, type ExternalProgram } from '../../scenario/programs/external-program.js';
-import type { Neighbours, PrintedLine } from '../engine.js';
+import type { Neighbors, PrintedLine } from '../engine.js';
 import { ExternalNode, type ExternalNodeFacts, ExternalNodeRecord } from '../external-node.js';
 import { TrafficInference } from '../inference/traffic-inference.js';
 import type { DatagramObserver, NetworkObservers, PacketObserver } from '../network-observer.js';
@@ -52,7 +52,7 @@ export interface ProgramNetwork {
   observeDatagrams(observer: DatagramObserver): void;
   programOf(node: number): ExternalProgram | undefined;
   areLinked(a: number, b: number): boolean;
-  neighbours(node: number): Neighbours;
+  neighbors(node: number): Neighbors;
   /** The address of a node for the simulator. */
   peer(node: number): Peer;
   act<T>(node: number, command: () => T): T;

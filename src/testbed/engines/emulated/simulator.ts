@@ -17,7 +17,7 @@ import { isDataPacket, receiveDatagram, TurnQueue } from '../../../wire/endpoint
 import { countedKind, type PacketCounters } from '../../../wire/packet-counters.js';
 import type { DatagramFormat } from '../../scenario/courses/course.js';
 import { datagramKind } from '../../scenario/courses/peerster.js';
-import { DROP, exactMs, type LinkBehaviour } from '../../scenario/links/link-rule.js';
+import { DROP, exactMs, type LinkBehavior } from '../../scenario/links/link-rule.js';
 import { courseOfAll } from '../../scenario/programs/external-program.js';
 import type { Digest } from '../digest.js';
 import { type DatagramObserver, NetworkObservers } from '../network-observer.js';
@@ -67,12 +67,12 @@ export abstract class Simulator implements Outbox {
   /** As those of the proxy between real sockets. Where there are any, datagrams are bytes. */
   protected readonly datagramObservers: DatagramObserver[] = [];
   private readonly format: DatagramFormat;
-  private readonly behaviour: LinkBehaviour;
+  private readonly behavior: LinkBehavior;
   readonly hasPrograms: boolean;
 
   constructor(protected readonly options: EmulatedOptions) {
     const { seed, settings, links, audit, data, programs } = options;
-    this.behaviour = options.behaviour;
+    this.behavior = options.behavior;
     this.hasPrograms = options.createProgramNodes !== undefined;
     this.nodes = new EmulatedNodes(settings);
     this.links = new LinkTable(links);
@@ -84,7 +84,7 @@ export abstract class Simulator implements Outbox {
 
   abstract shutDown(node: number): void;
 
-  /** A node has learnt a peer from a datagram. */
+  /** A node has learned a peer from a datagram. */
   protected abstract onPeerLearnt(node: number, peer: Peer): void;
 
   get names(): readonly string[] {
@@ -268,13 +268,13 @@ export abstract class Simulator implements Outbox {
     for (const observer of this.datagramObservers) observer.sent?.(now, from, to, datagram as Uint8Array);
     countPacket(counters, 'countOut', datagram, bytes);
     this.invariants?.checkPacket(core, datagram, now);
-    for (let copies = 1 + this.behaviour.extraCopies(from, to, now); copies > 0; copies--)
+    for (let copies = 1 + this.behavior.extraCopies(from, to, now); copies > 0; copies--)
       this.sendCopy(datagram, to, bytes);
   }
 
   private sendCopy(datagram: Datagram, to: number, bytes: number): void {
-    const { now, current: from, links, observers, behaviour } = this;
-    const time = links.carries(from, to) ? behaviour.transitTime(from, to, bytes, now) : DROP;
+    const { now, current: from, links, observers, behavior } = this;
+    const time = links.carries(from, to) ? behavior.transitTime(from, to, bytes, now) : DROP;
     const delay = this.hasPrograms ? Math.max(LEAST_PROGRAM_TIME, Math.ceil(time)) : time;
     this.digest?.packet(now, from, to, delay, encodeDatagram(datagram));
     if (observers.wantsPackets) {
@@ -291,7 +291,7 @@ export abstract class Simulator implements Outbox {
       );
     }
     if (delay === DROP) return;
-    const change = behaviour.changeOf(from, to, now);
+    const change = behavior.changeOf(from, to, now);
     const arriving = change === undefined ? datagram : change(encodeDatagram(datagram));
     this.queue.put(exactMs(now + delay), {
       to,

@@ -1,5 +1,5 @@
 import { baseName } from '../../../core/files/base-name.js';
-import type { OwnFile } from '../../../core/files/catalogue.js';
+import type { OwnFile } from '../../../core/files/catalog.js';
 import type { Node } from '../../../core/node.js';
 import type { Peer } from '../../../core/protocol/context.js';
 import { PeersterError } from '../../../core/protocol/errors.js';

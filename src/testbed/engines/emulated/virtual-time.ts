@@ -216,7 +216,7 @@ export class VirtualTime implements Time {
 
 interface ScheduledAction {
   readonly act: () => void;
-  isCancelled: boolean;
+  isCanceled: boolean;
 }
 
 /** Scheduled actions from outside the simulator, by time, commands after the others, and then in the order in which they were added. */
@@ -233,16 +233,16 @@ export class ActionQueue {
   /** The queue with the next action. */
   private get first(): TimeQueue<ScheduledAction> {
     const { plans, commands } = this;
-    for (const queue of [plans, commands]) while (queue.peek()?.isCancelled) queue.take(queue.next);
+    for (const queue of [plans, commands]) while (queue.peek()?.isCanceled) queue.take(queue.next);
     return plans.next <= commands.next ? plans : commands;
   }
 
   /** Returns a function that cancels the action. */
   add(at: number, act: () => void, isCommand = false): () => void {
-    const action = { act, isCancelled: false };
+    const action = { act, isCanceled: false };
     (isCommand ? this.commands : this.plans).put(at, action);
     return () => {
-      action.isCancelled = true;
+      action.isCanceled = true;
     };
   }
 

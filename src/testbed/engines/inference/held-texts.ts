@@ -77,7 +77,7 @@ export abstract class HeldTexts extends ExternalState {
   /** What it has said that it holds. */
   protected readonly shown = new Set<unknown>();
   private readonly nextIds = new Map<string, number>();
-  /** The neighbours that have sent it something; the last one at the end. */
+  /** The neighbors that have sent it something; the last one at the end. */
   private readonly senders = new Set<number>();
 
   constructor(protected readonly holder: TextHolder) {

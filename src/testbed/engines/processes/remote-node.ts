@@ -67,7 +67,7 @@ export abstract class RemoteInstance implements NodeInstance {
     const { id } = await this.connection.node.sendMessage({ text }, { signal }).catch((error: unknown) => {
       throw signal.aborted ? signal.reason : error;
     });
-    if (id > 0) await this.vectorMirror.waitFor(this.init.name, id + 1); // a caller finds it in the vector afterwards
+    if (id > 0) await this.vectorMirror.waitFor(this.init.name, id + 1); // a caller finds it in the vector afterward
     return id;
   }
 
@@ -140,9 +140,7 @@ const SUBSCRIBE_TIMEOUT = 2_000;
 
 const BY_API_KIND = new Map<ApiKind, EventKind>(EVENT_KINDS.map((kind) => [API_KINDS[kind], kind]));
 
-const VERDICTS = new Map(
-  (['found', 'exhausted', 'cancelled'] as const).map((verdict) => [toVerdict(verdict), verdict]),
-);
+const VERDICTS = new Map((['found', 'exhausted', 'canceled'] as const).map((verdict) => [toVerdict(verdict), verdict]));
 
 const matchOf = ({ chunkCount, ...match }: SearchMatch): Match => ({ ...match, chunkCount: Number(chunkCount) });
 

@@ -92,7 +92,7 @@ export class NodeSlot {
   instance: NodeInstance | undefined;
   /** How many instances have begun. */
   instanceCount = 0;
-  readonly neighbours = new Set<number>();
+  readonly neighbors = new Set<number>();
   /** Tasks for a node that is not up, run when it resumes. */
   private pendingTasks: Task[] = [];
 
@@ -157,7 +157,7 @@ export async function closeOnFailure(
   }
 }
 
-/** Waits for all tasks, also after a failure; throws the first error afterwards. */
+/** Waits for all tasks, also after a failure; throws the first error afterward. */
 export async function waitForAll(tasks: readonly Promise<void>[]): Promise<void> {
   const failed = (await Promise.allSettled(tasks)).find((one) => one.status === 'rejected');
   if (failed !== undefined) throw failed.reason;

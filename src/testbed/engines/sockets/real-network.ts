@@ -16,7 +16,7 @@ import type { SocketAddress } from '../../scenario/courses/course.js';
 import { courseOfAll } from '../../scenario/programs/external-program.js';
 import type { EngineKind, NodeState, RestartMemory, ScenarioNode } from '../../scenario/scenario-node.js';
 import { toTopology } from '../../scenario/topology/links.js';
-import { type Engine, lostMemory, type Neighbours } from '../engine.js';
+import { type Engine, lostMemory, type Neighbors } from '../engine.js';
 import type { ExternalNode } from '../external-node.js';
 import { TrafficInference } from '../inference/traffic-inference.js';
 import { type NetworkObserver, NetworkObservers, type NodeChange, type ObservedNodes } from '../network-observer.js';
@@ -84,7 +84,7 @@ export abstract class RealNetwork<Links extends SocketLinks = SocketLinks> imple
     this.time = time;
     const format = courseOfAll(options.programs).datagrams;
     const links = createLinks({
-      behaviour: options.behaviour,
+      behavior: options.behavior,
       clock: () => time.now,
       networkObservers,
       time,
@@ -131,15 +131,15 @@ export abstract class RealNetwork<Links extends SocketLinks = SocketLinks> imple
   }
 
   remove(node: number): Promise<void> {
-    return this.command([node, ...this.neighbours(node)], async (slot) => {
+    return this.command([node, ...this.neighbors(node)], async (slot) => {
       slot.checkState('up', 'paused', 'down');
       slot.state = 'gone';
       this.socketLinks.attach(node, undefined);
-      const unlinked = await Promise.allSettled([...slot.neighbours].map((other) => this.closeLink(node, other)));
+      const unlinked = await Promise.allSettled([...slot.neighbors].map((other) => this.closeLink(node, other)));
       await slot.instance?.end();
       await this.folders.removeDataOf(slot.scenarioNode.name); // another node may have the name one day
       this.reportChange(node, 'removed');
-      for (const each of unlinked) if (each.status === 'rejected') throw each.reason; // a neighbour that hangs
+      for (const each of unlinked) if (each.status === 'rejected') throw each.reason; // a neighbor that hangs
     });
   }
 
@@ -198,11 +198,11 @@ export abstract class RealNetwork<Links extends SocketLinks = SocketLinks> imple
   }
 
   areLinked(a: number, b: number): boolean {
-    return this.slotOf(a).neighbours.has(b);
+    return this.slotOf(a).neighbors.has(b);
   }
 
-  neighbours(node: number): Neighbours {
-    return this.slotOf(node).neighbours;
+  neighbors(node: number): Neighbors {
+    return this.slotOf(node).neighbors;
   }
 
   async publish(node: number, text: string): Promise<number> {
@@ -349,7 +349,7 @@ export abstract class RealNetwork<Links extends SocketLinks = SocketLinks> imple
       network: this,
       time,
       data: this.folders.dataOf(slot.scenarioNode.name),
-      peers: [...slot.neighbours].map((other) => this.addressOf(other, node)),
+      peers: [...slot.neighbors].map((other) => this.addressOf(other, node)),
       links: socketLinks,
       addressOf: (name) => {
         const address = socketLinks.addressOf(this.find(name) ?? -1, node);
@@ -402,8 +402,8 @@ export abstract class RealNetwork<Links extends SocketLinks = SocketLinks> imple
   }
 
   private joinSlots(a: number, b: number): void {
-    this.slotOf(a).neighbours.add(b);
-    this.slotOf(b).neighbours.add(a);
+    this.slotOf(a).neighbors.add(b);
+    this.slotOf(b).neighbors.add(a);
   }
 
   /** Closes the link, then removes each node from the other's peers. Throws WRONG_STATE. */
@@ -412,8 +412,8 @@ export abstract class RealNetwork<Links extends SocketLinks = SocketLinks> imple
     const [ofA, ofB] = [this.addressOf(a, b), this.addressOf(b, a)];
     const [slotA, slotB] = [this.slotOf(a), this.slotOf(b)];
     this.socketLinks.unlink(a, b);
-    slotA.neighbours.delete(b);
-    slotB.neighbours.delete(a);
+    slotA.neighbors.delete(b);
+    slotB.neighbors.delete(a);
     this.observers.onLinkChange(this.time.now, a, b, false);
     await Promise.all([
       slotA.runWhenUp((instance) => instance.removePeer(ofB)),
@@ -430,7 +430,7 @@ export abstract class RealNetwork<Links extends SocketLinks = SocketLinks> imple
     return this.slotOf(node).runWhenUp((instance) => instance.addPeer(address));
   }
 
-  /** Of a neighbour, as the node `seenBy` knows it. */
+  /** Of a neighbor, as the node `seenBy` knows it. */
   private addressOf(node: number, seenBy: number): string {
     return formatAddress(this.socketLinks.addressOf(node, seenBy) as SocketAddress);
   }

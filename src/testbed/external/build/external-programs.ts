@@ -207,7 +207,7 @@ export async function areFree(ports: readonly number[]): Promise<boolean> {
   return true;
 }
 
-/** Whether a socket that is being opened gets its port. It is closed afterwards. */
+/** Whether a socket that is being opened gets its port. It is closed afterward. */
 async function canListen(socket: Socket | Server): Promise<boolean> {
   try {
     await once(socket, 'listening');

@@ -121,7 +121,7 @@ const STEPS = 300;
 /** Pixels. */
 const EDGE = 30;
 
-/** A map of the network, laid out by forces between its nodes, each coloured by when it was reached. The same network gives the same map. */
+/** A map of the network, laid out by forces between its nodes, each colored by when it was reached. The same network gives the same map. */
 export function networkMap(nodes: readonly MapNode[], links: readonly (readonly [number, number])[]): string {
   const placed = layOut(nodes, links);
   const last = nodes.reduce((latest, { reached }) => Math.max(latest, reached ?? 0), 1);
@@ -145,7 +145,7 @@ function layOut(nodes: readonly MapNode[], links: readonly (readonly [number, nu
   const simulation = forceSimulation(placed)
     .force('charge', forceManyBody().strength(-60))
     .force('links', forceLink(ties).distance(30));
-  simulation.force('centre', forceCenter(0, 0)).stop().tick(STEPS);
+  simulation.force('center', forceCenter(0, 0)).stop().tick(STEPS);
   const reach = placed.reduce((most, { x = 0, y = 0 }) => Math.max(most, Math.abs(x), Math.abs(y)), 1);
   const scale = (SIDE / 2 - EDGE) / reach;
   return placed.map((node) => ({ ...node, x: (node.x ?? 0) * scale, y: (node.y ?? 0) * scale }));

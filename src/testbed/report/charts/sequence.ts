@@ -6,7 +6,7 @@ export interface SequenceStep {
   readonly from: string;
   readonly to?: string | undefined;
   readonly text: string;
-  /** `lost`: it ends half-way, at a cross. `wrong` and `correct` have colours of their own. */
+  /** `lost`: it ends half-way, at a cross. `wrong` and `correct` have colors of their own. */
   readonly look?: 'given' | 'lost' | 'wrong' | 'correct' | undefined;
 }
 

@@ -85,13 +85,13 @@ function measureSection(sweep: SweepMedians, layout: ChartLayout, measure: Shown
     (combination) => measure.estimateOf(combination).value !== Number.POSITIVE_INFINITY,
   );
   return {
-    heading: capitalise(measure.title),
+    heading: capitalize(measure.title),
     ...(!isReached && { caption: 'Hollow marks at the upper edge: half of the runs or more never got there.' }),
     content: `${keysOf(parameters, layout)}<div${panels.size > 1 ? ' class="beside"' : ''}>${figures.join('')}</div>`,
   };
 }
 
-function capitalise(text: string): string {
+function capitalize(text: string): string {
   return text.charAt(0).toUpperCase() + text.slice(1);
 }
 

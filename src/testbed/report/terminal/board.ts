@@ -193,7 +193,7 @@ function bar(row: RumorRow, columns: Columns): Span[] {
   return [span('█'.repeat(filled), 'held'), span('·'.repeat(columns.nodes - filled), 'lack')];
 }
 
-/** The style of a piece of text. Each screen has its own colours for it. */
+/** The style of a piece of text. Each screen has its own colors for it. */
 export type Style =
   | 'plain'
   | 'dim'

@@ -121,7 +121,7 @@ export function terminalScreen(terminal: Terminal): Screen {
 
 const ESCAPE = '\u001b[';
 
-/** SGR parameters: the terminal's own colours, so that its theme applies. */
+/** SGR parameters: the terminal's own colors, so that its theme applies. */
 const SGR: Readonly<Record<Style, string>> = {
   plain: '',
   dim: '2',
@@ -151,7 +151,7 @@ export function repaint(before: Frame, after: Frame): string {
   return output;
 }
 
-/** One line with its colours. */
+/** One line with its colors. */
 export function paint(line: Line): string {
   return line
     .map(({ text, style }) => (SGR[style] === '' ? text : `${ESCAPE}${SGR[style]}m${text}${ESCAPE}0m`))

@@ -31,8 +31,8 @@ export interface RunsDiff {
   readonly differences: readonly NodeDifference[];
   /** How many nodes there were in the two runs together. */
   readonly nodes: number;
-  /** Whether the node that differs first had the same neighbours in both runs when they began. */
-  readonly haveSameNeighbours: boolean;
+  /** Whether the node that differs first had the same neighbors in both runs when they began. */
+  readonly haveSameNeighbors: boolean;
 }
 
 /** A run with its digest. */
@@ -83,18 +83,18 @@ class PairOfRuns {
       ComparedRun,
     ];
     const { differences, size } = this.comparison;
-    const [a, b] = ([0, 1] as const).map((side) => this.neighboursOf(side, differences[0]?.node));
-    return { runs, differences, nodes: size, haveSameNeighbours: a === b };
+    const [a, b] = ([0, 1] as const).map((side) => this.neighborsOf(side, differences[0]?.node));
+    return { runs, differences, nodes: size, haveSameNeighbors: a === b };
   }
 
   /** The names of those that a node has at the beginning. */
-  private neighboursOf(side: Side, name: string | undefined): string {
+  private neighborsOf(side: Side, name: string | undefined): string {
     const { initialLinks: links, engine } = this.networks[side] as Network;
     const node = engine.names.indexOf(name ?? '');
     if (node < 0 || node >= links.nodes) return '';
     const names = Array.from(
       { length: links.degree(node) },
-      (_, at) => engine.names[links.neighbour(node, at)] as string,
+      (_, at) => engine.names[links.neighbor(node, at)] as string,
     );
     return names.toSorted().join();
   }

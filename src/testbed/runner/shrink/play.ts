@@ -299,7 +299,7 @@ class OpenPaths implements NetworkObserver {
 
   onLinkChange(at: number, a: number, b: number, isUp: boolean): void {
     const change = isUp ? 'add' : 'delete';
-    this.changes.push({ at, apply: ({ neighbours }) => void (neighbours[a]?.[change](b), neighbours[b]?.[change](a)) });
+    this.changes.push({ at, apply: ({ neighbors }) => void (neighbors[a]?.[change](b), neighbors[b]?.[change](a)) });
   }
 
   onNodeChange(at: number, node: number, change: NodeChange): void {
@@ -364,7 +364,7 @@ class OpenPaths implements NetworkObserver {
 class Period {
   private readonly reaching = new Map<number, ReadonlySet<number>>();
 
-  /** `senders`: by node, the neighbours whose datagrams get there. */
+  /** `senders`: by node, the neighbors whose datagrams get there. */
   constructor(
     readonly start: number,
     readonly end: number,
@@ -392,29 +392,29 @@ interface PathChange {
 
 /** The links of a network at a moment of its run, and whether they are open: between nodes that are up, where nothing is cut. */
 class OpenLinks {
-  readonly neighbours: Set<number>[];
+  readonly neighbors: Set<number>[];
   readonly isUp: boolean[];
   readonly cuts: ActiveFaults;
 
   /** `names`: of all nodes, also of those that join later. `links`: of the beginning. */
   constructor(names: readonly string[], links: Links) {
-    this.neighbours = names.map(
+    this.neighbors = names.map(
       (_, node) =>
         new Set(
-          Array.from({ length: node < links.nodes ? links.degree(node) : 0 }, (__, at) => links.neighbour(node, at)),
+          Array.from({ length: node < links.nodes ? links.degree(node) : 0 }, (__, at) => links.neighbor(node, at)),
         ),
     );
     this.isUp = names.map(() => true);
     this.cuts = new ActiveFaults(new Random(0), names);
   }
 
-  /** By node, the neighbours whose datagrams get there. */
+  /** By node, the neighbors whose datagrams get there. */
   senders(): readonly (readonly number[])[] {
     const hasCuts = this.cuts.list().length > 0;
     const isOpen = (from: number, to: number): boolean =>
       this.isUp[from] === true && (!hasCuts || this.cuts.affecting(from, to).length === 0);
-    return this.neighbours.map((neighbours, node) =>
-      this.isUp[node] === true ? [...neighbours].filter((from) => isOpen(from, node)) : [],
+    return this.neighbors.map((neighbors, node) =>
+      this.isUp[node] === true ? [...neighbors].filter((from) => isOpen(from, node)) : [],
     );
   }
 }

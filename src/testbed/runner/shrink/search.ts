@@ -137,7 +137,7 @@ function actionWithout(action: TimelineAction, gone: Names): TimelineAction[] {
   if ('nodes' in action) return withRemaining(action, gone);
   if (action.do === 'heal') return [action];
   if (action.do === 'add')
-    return gone.has(action.name) ? [] : [{ ...action, neighbours: remaining(action.neighbours, gone) }];
+    return gone.has(action.name) ? [] : [{ ...action, neighbors: remaining(action.neighbors, gone) }];
   const names = 'ends' in action ? action.ends : [action.from];
   return names.some((name) => gone.has(name)) ? [] : [action];
 }

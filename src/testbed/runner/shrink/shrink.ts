@@ -90,17 +90,17 @@ async function shrinkWith(
     await simplify(search);
   }
   const isDone = !signal.aborted;
-  const afterwards = { ...options, signal: AbortSignal.any([options.signal, timeoutSignal(within)]) };
+  const afterward = { ...options, signal: AbortSignal.any([options.signal, timeoutSignal(within)]) };
   const { best } = search;
   // The search ends runs before late rumors come.
-  const shown = await unlessAborted(afterwards.signal, () => playScenario(best, { ...afterwards, toEnd: true }));
+  const shown = await unlessAborted(afterward.signal, () => playScenario(best, { ...afterward, toEnd: true }));
   const smallest = { scenario: best, failure: shown ?? search.failure };
   const { programStarter } = options;
   const isComparable = courseOfAll(scenario.programs).isOurs; // the correct node beside it is one of this program
   const tell = async () =>
-    programStarter && isComparable ? tellStory(best, { ...afterwards, programStarter }) : undefined;
-  const story = await unlessAborted(afterwards.signal, tell);
-  const moment = story === undefined ? await findMoment(smallest, afterwards) : undefined;
+    programStarter && isComparable ? tellStory(best, { ...afterward, programStarter }) : undefined;
+  const story = await unlessAborted(afterward.signal, tell);
+  const moment = story === undefined ? await findMoment(smallest, afterward) : undefined;
   return { original, smallest, played: search.played, isDone, moment, story };
 }
 
@@ -186,7 +186,7 @@ export interface LostMoment {
 }
 
 /**
- * Finds the moment from which on a run was lost: what happened in that ms made it fail, even if nothing bad had happened afterwards
+ * Finds the moment from which on a run was lost: what happened in that ms made it fail, even if nothing bad had happened afterward
  * (`harmlessFrom`). A run that fails without anything bad is lost with a message: without it and all later ones it keeps everything. `fails` plays a scenario with the same seed, and
  * returns whether it fails in the same way; it is called some 30 times. Undefined: the run does not fail. Throws an AbortError when its signal is aborted.
  */
@@ -448,19 +448,19 @@ function toStep({ at, sender, text }: Message): TimelineEntry {
 }
 
 /**
- * The links of a network as a list from which each node gets its neighbours in the same order: a node that draws one of them draws the same
+ * The links of a network as a list from which each node gets its neighbors in the same order: a node that draws one of them draws the same
  * again.
  */
 function toLinkList(links: Links, names: readonly string[]): [string, string][] {
-  /** By node, how many of its neighbours are in the list already. */
+  /** By node, how many of its neighbors are in the list already. */
   const listed = new Uint32Array(links.nodes);
   const list: [string, string][] = [];
   const nextOf = (node: number): number | undefined =>
-    (listed[node] as number) < links.degree(node) ? links.neighbour(node, listed[node] as number) : undefined;
+    (listed[node] as number) < links.degree(node) ? links.neighbor(node, listed[node] as number) : undefined;
   const waiting = [...listed.keys()].toReversed();
   for (let node = waiting.pop(); node !== undefined; node = waiting.pop()) {
     const other = nextOf(node);
-    if (other === undefined || nextOf(other) !== node) continue; // it comes again behind the other's earlier neighbours
+    if (other === undefined || nextOf(other) !== node) continue; // it comes again behind the other's earlier neighbors
     list.push([names[node] as string, names[other] as string]);
     for (const end of [node, other]) listed[end]!++;
     waiting.push(other, node);

@@ -273,7 +273,7 @@ class StoryTeller {
       nodes: this.names.map((name) => ({ name })),
       seed: this.seed,
       settings: { ...start.settings, ...PLAIN, routeRumors: 0 },
-      behaviour: { transitTime: () => DROP, extraCopies: () => 0, changeOf: () => undefined },
+      behavior: { transitTime: () => DROP, extraCopies: () => 0, changeOf: () => undefined },
       createObservers: () => ({
         datagramObservers: [{ sent: (at, from, to, bytes) => void (from === own && sent.push({ at, to, bytes })) }],
       }),

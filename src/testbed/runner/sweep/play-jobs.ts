@@ -1,7 +1,7 @@
 // Plays the runs of a sweep, each in this process or in others that are started again where they die.
 import { type ChildProcess, fork } from 'node:child_process';
 import { once } from 'node:events';
-import { numberOf, summariseMeasures } from '../../report/results.js';
+import { numberOf, summarizeMeasures } from '../../report/results.js';
 import { SWEEP_MEASURES, type SweepRun } from '../../report/sweep/measures.js';
 import type { Scenario } from '../../scenario/scenario.js';
 import type { EngineKind } from '../../scenario/scenario-node.js';
@@ -63,7 +63,7 @@ export async function playRun({ scenario, engine, seed }: SweepRunRequest, signa
   const { report, assertionResults, result } = runs[0];
   const broken = assertionResults.filter(({ isKept }) => !isKept).map(({ assertion }) => assertion);
   const measures = SWEEP_MEASURES.map(({ column, number }) => [column, numberOf(report, number)]);
-  const recorded = Object.entries(summariseMeasures([{ report }])).flatMap(([name, over]) =>
+  const recorded = Object.entries(summarizeMeasures([{ report }])).flatMap(([name, over]) =>
     (['mean', 'variance'] as const).map((part) => [`${columnOf(name)}_${part}`, over?.[part]]),
   );
   return {

@@ -419,8 +419,8 @@ function isOnSomeLink({ on }: LinkFault, { nodes }: Scenario, links: Links): boo
   for (let node = 0; node < links.nodes; node++) {
     if (!matcher.includesNode(node)) continue;
     for (let at = 0; at < links.degree(node); at++) {
-      const neighbour = links.neighbour(node, at);
-      if (matcher.matches(node, neighbour) || matcher.matches(neighbour, node)) return true;
+      const neighbor = links.neighbor(node, at);
+      if (matcher.matches(node, neighbor) || matcher.matches(neighbor, node)) return true;
     }
   }
   return false;

@@ -213,10 +213,10 @@ function* planJoins(churn: ChurnOf<'joins'>, names: readonly string[], random: R
     joined = joined.filter(({ leavesAt }) => leavesAt > at);
     const name = `${churn.prefix}${++number}`;
     const nodeRandom = random.fork(name);
-    const neighbours = chooseSome([...names, ...joined.map((node) => node.name)], churn.links, nodeRandom);
+    const neighbors = chooseSome([...names, ...joined.map((node) => node.name)], churn.links, nodeRandom);
     const leavesAt = at + drawDuration(churn.session, nodeRandom);
     joined.push({ name, leavesAt });
-    yield { at, action: { do: 'add', name, neighbours } };
+    yield { at, action: { do: 'add', name, neighbors } };
     if (leavesAt < churn.until) yield { at: leavesAt, action: { do: 'remove', nodes: [name] } };
   }
 }

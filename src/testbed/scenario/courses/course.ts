@@ -14,7 +14,7 @@ export interface Course {
   readonly datagrams: DatagramFormat;
   /** Undefined: its programs have no flags, and get everything by messages. */
   readonly programs?: ProgramForm;
-  /** How long a node waits for an acknowledgement, and between two Statuses of anti-entropy. ms. */
+  /** How long a node waits for an acknowledgment, and between two Statuses of anti-entropy. ms. */
   readonly times: Pick<Settings, 'ackTimeout' | 'antiEntropy'>;
   /** The requirements of docs/protocol.md that it asks for. All others are advice. */
   readonly asked: ReadonlySet<string>;
@@ -37,7 +37,7 @@ export interface DatagramFormat {
   readonly readdress: (datagram: Uint8Array, address: SocketAddress, former?: SocketAddress) => Uint8Array;
   /** The address of the sender that a datagram names. Undefined: nodes go by that of the socket, and their names are no addresses. */
   readonly senderOf?: (datagram: Uint8Array) => SocketAddress | undefined;
-  /** The datagram that comes from the address of a new neighbour, so that a node learns it. */
+  /** The datagram that comes from the address of a new neighbor, so that a node learns it. */
   readonly greeting: Uint8Array;
 }
 

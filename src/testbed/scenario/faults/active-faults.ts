@@ -29,7 +29,7 @@ interface CompiledFault {
 }
 
 /**
- * The faults in force in a network, and what its links do to datagrams because of them: an engine's `LinkBehaviour`. The engine reports
+ * The faults in force in a network, and what its links do to datagrams because of them: an engine's `LinkBehavior`. The engine reports
  * every node that joins. For each datagram it asks `extraCopies`; then `transitTime` for it and for each of these, and at once `changeOf`
  * if it arrives. An engine that hands packets over as objects encodes one that is changed, and decodes the result like a datagram. Nothing is allocated per datagram.
  *

@@ -43,7 +43,7 @@ interface SelectedEnds {
   readonly isReceiver: (node: number) => boolean;
 }
 
-interface Behaviour<V> {
+interface Behavior<V> {
   readonly about: string;
   effect(value: V, random: RandomSource, ends: SelectedEnds): FaultEffect;
   inWords(value: V): string;
@@ -58,22 +58,22 @@ interface Behaviour<V> {
 }
 
 /** Either `fields` or `distributions`. */
-export interface FaultDefinition<V = object> extends Behaviour<V> {
+export interface FaultDefinition<V = object> extends Behavior<V> {
   readonly fields?: FaultFields;
   readonly distributions?: Distributions;
 }
 
 function withNumbers<const F extends FaultFields>(
-  definition: { fields: F } & Behaviour<Numbers<F>>,
+  definition: { fields: F } & Behavior<Numbers<F>>,
 ): FaultDefinition<Numbers<F>> {
   return definition;
 }
 
 function withDistributions<const D extends Distributions>(
   distributions: D,
-  behaviour: Behaviour<Distributed<D>>,
+  behavior: Behavior<Distributed<D>>,
 ): FaultDefinition<Distributed<D>> {
-  return { distributions, ...behaviour };
+  return { distributions, ...behavior };
 }
 
 const DELAYS = {

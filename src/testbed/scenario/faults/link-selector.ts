@@ -73,7 +73,7 @@ export const LINK_SELECTIONS = {
     isOneWay: true,
     about: 'from an earlier of these groups to a later one',
     selects: (from, to) => from > 0 && from < to,
-    inWords: (groups) => `between ${groups.join(' and ')}, towards later ones`,
+    inWords: (groups) => `between ${groups.join(' and ')}, toward later ones`,
   },
 } as const satisfies Readonly<Record<string, SelectionDefinition>>;
 

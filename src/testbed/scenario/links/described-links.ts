@@ -1,6 +1,6 @@
 import { checkFault, type Fault, type LinkFault } from '../faults/fault.js';
 import type { DescribedLink } from '../topology/formats/named-graph.js';
-import { type ByteChange, DROP, type LinkBehaviour, type LinkRule, PASS } from './link-rule.js';
+import { type ByteChange, DROP, type LinkBehavior, type LinkRule, PASS } from './link-rule.js';
 import { PairTable } from './pair-table.js';
 import { bandwidth } from './rate-limited-queue.js';
 
@@ -9,7 +9,7 @@ const LEAST_QUEUE = 65_536;
 const QUEUE_SECONDS = 0.1;
 
 /** Links with a delay and a bandwidth of their own, each direction for itself; then come the faults in force. */
-export class DescribedLinks implements LinkBehaviour {
+export class DescribedLinks implements LinkBehavior {
   /** 1 + the place of a directed link's rule; 0: none. */
   private readonly places = new PairTable(1);
   private readonly rules: readonly LinkRule[];
@@ -18,7 +18,7 @@ export class DescribedLinks implements LinkBehaviour {
   constructor(
     links: readonly DescribedLink[],
     names: readonly string[],
-    private readonly faults: LinkBehaviour,
+    private readonly faults: LinkBehavior,
   ) {
     const numbers = new Map(names.map((name, node) => [name, node]));
     for (const fault of links.flatMap(faultsOfLink)) checkFault(fault);

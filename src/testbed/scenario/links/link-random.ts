@@ -52,7 +52,7 @@ export class LinkRandom implements RandomSource {
 
 /**
  * A random 32-bit integer, with a sign, that depends on four words and nothing else: the second word of Threefry-2x32 with 13 rounds (Salmon et al. 2011,
- * "Parallel random numbers: as easy as 1, 2, 3"), the fewest with which it passes all of BigCrush. Neighbouring counters and neighbouring keys
+ * "Parallel random numbers: as easy as 1, 2, 3"), the fewest with which it passes all of BigCrush. Neighboring counters and neighboring keys
  * give independent numbers. It has no multiplication, which 32-bit words in this language would make slow.
  */
 export function threefry(key0: number, key1: number, counter0: number, counter1: number): number {

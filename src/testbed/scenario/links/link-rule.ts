@@ -2,7 +2,7 @@
  * What links do to datagrams, asked for each as it leaves: first `extraCopies`, then for it and each of these the rest. Nodes are numbers, times
  * ms of the network's time, exact to a µs. Faults come and go while the network runs.
  */
-export interface LinkBehaviour {
+export interface LinkBehavior {
   /** How many more copies of the next datagram arrive. */
   extraCopies(from: number, to: number, now: number): number;
   /** The ms that a copy takes, or DROP. */
@@ -16,7 +16,7 @@ export type ByteChange = (bytes: Uint8Array) => Uint8Array;
 
 /**
  * What happens to a datagram of `bytes` bytes that node `from` sends to node `to` at `now` (ms): the ms that this rule adds to its
- * way, or DROP. Rules add up, so a link's behaviour is made of small ones, in any order. The same rules serve real sockets and
+ * way, or DROP. Rules add up, so a link's behavior is made of small ones, in any order. The same rules serve real sockets and
  * emulated links, so a rule gets its time and random numbers from outside.
  */
 export type LinkRule = (from: number, to: number, bytes: number, now: number) => number;

@@ -2,7 +2,7 @@
 const CELL = 3;
 /** Odd, so that no two first nodes are the same after it. */
 const FROM_MULTIPLIER = 0x85ebca6b;
-/** 2³² over the golden ratio: neighbouring numbers land far apart (Knuth, "multiplicative hashing"). */
+/** 2³² over the golden ratio: neighboring numbers land far apart (Knuth, "multiplicative hashing"). */
 const GOLDEN = 0x9e3779b1;
 
 /**

@@ -130,7 +130,7 @@ export const NODE_PLACEHOLDERS = {
   ui: 'the port for its client',
   gossip: 'ip:port on which it gossips',
   name: 'its name',
-  peers: 'ip:port of each neighbour, with commas; nothing where it has none',
+  peers: 'ip:port of each neighbor, with commas; nothing where it has none',
   rtimer: 'whole seconds between route rumors; 0: none',
   antientropy: 'whole seconds between Statuses; 0: none',
   simple: 'the word -simple; nothing unless it is in simple mode',

@@ -167,12 +167,12 @@ class DryRun {
     const { name } = action;
     checkNameInNetwork(name);
     if (action.settings !== undefined) settings(action.settings);
-    const neighbours = action.neighbours.length === 0 ? [] : this.nodes.resolve(action.neighbours, 'remove', at);
-    for (const neighbour of neighbours) this.nodes.checkPresent(neighbour);
+    const neighbors = action.neighbors.length === 0 ? [] : this.nodes.resolve(action.neighbors, 'remove', at);
+    for (const neighbor of neighbors) this.nodes.checkPresent(neighbor);
     this.nodes.add(name, at);
     this.madeFaults?.addNode(name);
-    for (const neighbour of neighbours) this.links.link(name, neighbour);
-    return { ...action, neighbours };
+    for (const neighbor of neighbors) this.links.link(name, neighbor);
+    return { ...action, neighbors };
   }
 }
 

@@ -53,7 +53,7 @@ export const ACTION_KINDS = {
   add: define({
     fields: {
       name: { unit: 'name', about: 'that no node has or had' },
-      neighbours: { unit: 'nodes', about: 'whom it is linked with', default: [] },
+      neighbors: { unit: 'nodes', about: 'whom it is linked with', default: [] },
       settings: { unit: 'settings', about: 'over those of the network', isOptional: true },
       spreading: { unit: 'spreading', about: 'how it spreads rumors, if not as the network', isOptional: true },
     },
@@ -61,8 +61,8 @@ export const ACTION_KINDS = {
     inWords: ({ name }) => `${name} joined`,
   }),
   remove: ofNodes('nodes that leave for good', 'left'),
-  link: ofLink('two nodes that become neighbours', 'became neighbours'),
-  unlink: ofLink('two neighbours that lose one another', 'lost their link'),
+  link: ofLink('two nodes that become neighbors', 'became neighbors'),
+  unlink: ofLink('two neighbors that lose one another', 'lost their link'),
   say: define({
     fields: { from: { unit: 'name', about: 'which node says it' }, text: { unit: 'text', about: 'what it says' } },
     about: 'a message, besides the workload',

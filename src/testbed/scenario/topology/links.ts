@@ -1,13 +1,13 @@
 import { type Incremental, runToCompletion } from './incremental.js';
 
-/** A graph in its compact form: the neighbours of each node, by place. */
+/** A graph in its compact form: the neighbors of each node, by place. */
 export interface Links {
   readonly nodes: number;
   degree(node: number): number;
-  /** The neighbour at a place, 0 to `degree`−1. */
-  neighbour(node: number, at: number): number;
-  /** The place of a neighbour; −1 for a node that is none. */
-  indexOf(node: number, neighbour: number): number;
+  /** The neighbor at a place, 0 to `degree`−1. */
+  neighbor(node: number, at: number): number;
+  /** The place of a neighbor; −1 for a node that is none. */
+  indexOf(node: number, neighbor: number): number;
 }
 
 /** Ends of links processed in one step of the work: a ms or two. */
@@ -15,12 +15,12 @@ export const ENDS_PER_STEP = 2 ** 16;
 /** Nodes processed in one step. */
 const NODES_PER_STEP = 2 ** 12;
 
-/** Any graph: the neighbours of all nodes in one array, and where each node's begin. */
+/** Any graph: the neighbors of all nodes in one array, and where each node's begin. */
 export class Adjacency implements Links {
   /** `offsets` has one more entry than there are nodes. */
   constructor(
     private readonly offsets: Uint32Array,
-    private readonly neighbours: Uint32Array,
+    private readonly neighbors: Uint32Array,
   ) {}
 
   /** Of links given as two ends each. */
@@ -29,15 +29,15 @@ export class Adjacency implements Links {
     for (let at = 0; at < ends.length; at++) begins[(ends[at] as number) + 1]!++;
     for (let node = 0; node < nodes; node++) begins[node + 1]! += begins[node] as number;
     const next = begins.slice(0, nodes);
-    const neighbours = new Uint32Array(ends.length);
+    const neighbors = new Uint32Array(ends.length);
     for (let at = 0; at < ends.length; at += 2) {
       if (at % ENDS_PER_STEP === 0) yield { made: 'links', count: at / 2 };
       const a = ends[at] as number;
       const b = ends[at + 1] as number;
-      neighbours[next[a]!++] = b;
-      neighbours[next[b]!++] = a;
+      neighbors[next[a]!++] = b;
+      neighbors[next[b]!++] = a;
     }
-    return new Adjacency(begins, neighbours);
+    return new Adjacency(begins, neighbors);
   }
 
   get nodes(): number {
@@ -48,14 +48,14 @@ export class Adjacency implements Links {
     return (this.offsets[node + 1] as number) - (this.offsets[node] as number);
   }
 
-  neighbour(node: number, at: number): number {
-    return this.neighbours[(this.offsets[node] as number) + at] as number;
+  neighbor(node: number, at: number): number {
+    return this.neighbors[(this.offsets[node] as number) + at] as number;
   }
 
-  indexOf(node: number, neighbour: number): number {
+  indexOf(node: number, neighbor: number): number {
     const begin = this.offsets[node] as number;
     const end = this.offsets[node + 1] as number;
-    for (let at = begin; at < end; at++) if (this.neighbours[at] === neighbour) return at - begin;
+    for (let at = begin; at < end; at++) if (this.neighbors[at] === neighbor) return at - begin;
     return -1;
   }
 }
@@ -68,13 +68,13 @@ export class CompleteGraph implements Links {
     return this.nodes - 1;
   }
 
-  neighbour(node: number, at: number): number {
+  neighbor(node: number, at: number): number {
     return at < node ? at : at + 1;
   }
 
-  indexOf(node: number, neighbour: number): number {
-    if (neighbour === node) return -1;
-    return neighbour < node ? neighbour : neighbour - 1;
+  indexOf(node: number, neighbor: number): number {
+    if (neighbor === node) return -1;
+    return neighbor < node ? neighbor : neighbor - 1;
   }
 }
 
@@ -100,7 +100,7 @@ function* distancesIncrementally(links: Links, from: number): Incremental<Int32A
     const degree = links.degree(node);
     if (read % NODES_PER_STEP === 0) yield { made: 'links', count: read };
     for (let at = 0; at < degree; at++) {
-      const next = links.neighbour(node, at);
+      const next = links.neighbor(node, at);
       if (hops[next] !== -1) continue;
       hops[next] = (hops[node] as number) + 1;
       queue[written++] = next;
@@ -119,7 +119,7 @@ export function toTopology(links: Links): Topology {
   const edges: (readonly [number, number])[] = [];
   for (let node = 0; node < links.nodes; node++) {
     for (let at = 0; at < links.degree(node); at++) {
-      const other = links.neighbour(node, at);
+      const other = links.neighbor(node, at);
       if (node < other) edges.push([node, other]);
     }
   }
@@ -148,7 +148,7 @@ export function edge(a: number, b: number): Edge {
 }
 
 /** For each node, the nodes that it is linked with, in the order of the edges. */
-export function neighbours(topology: Topology): number[][] {
+export function neighbors(topology: Topology): number[][] {
   const lists: number[][] = Array.from({ length: topology.nodes }, () => []);
   for (const [a, b] of topology.edges) {
     lists[a]?.push(b);

@@ -1,5 +1,5 @@
 import { Random } from '../../../core/protocol/random.js';
-import { CompleteGraph, distances, type Links, neighbours, type Topology } from './links.js';
+import { CompleteGraph, distances, type Links, neighbors, type Topology } from './links.js';
 
 /** A number, and whether it is that of the graph or comes from a sample of its nodes. */
 export interface Measure {
@@ -27,7 +27,7 @@ export interface GraphMeasures {
   readonly radius: Measure;
   /** The mean hops from a node to another that it reaches. Not exact: of some nodes. */
   readonly meanDistance: Measure;
-  /** The mean over nodes of the share of pairs of neighbours that are linked (Watts and Strogatz 1998). Not exact: of some nodes. */
+  /** The mean over nodes of the share of pairs of neighbors that are linked (Watts and Strogatz 1998). Not exact: of some nodes. */
   readonly clustering: Measure;
 }
 
@@ -82,7 +82,7 @@ export function findComponents(links: Links): Pick<GraphMeasures, 'components' |
     for (let node = waiting.pop(); node !== undefined; node = waiting.pop()) {
       size++;
       for (let at = links.degree(node) - 1; at >= 0; at--) {
-        const next = links.neighbour(node, at);
+        const next = links.neighbor(node, at);
         if (seen[next] === 1) continue;
         seen[next] = 1;
         waiting.push(next);
@@ -194,12 +194,12 @@ interface Level {
   readonly bits: Int32Array;
 }
 
-/** The level after one, whose bits are zeros afterwards. `seen`: by node, the sources that have reached it. `bits`: zeros, for the new level. */
+/** The level after one, whose bits are zeros afterward. `seen`: by node, the sources that have reached it. `bits`: zeros, for the new level. */
 function stepFrom(links: Links, level: Level, seen: Int32Array, bits: Int32Array): Level {
   const nodes: number[] = [];
   for (const node of level.nodes) {
     for (let at = links.degree(node) - 1; at >= 0; at--) {
-      const other = links.neighbour(node, at);
+      const other = links.neighbor(node, at);
       const fresh = (level.bits[node] as number) & ~(seen[other] as number);
       if (fresh === 0) continue;
       if (bits[other] === 0) nodes.push(other);
@@ -219,36 +219,36 @@ function countBits(word: number): number {
 }
 
 /**
- * The mean over nodes of the share of pairs of neighbours that are linked; a node with fewer than two neighbours counts as 0 (Watts and
+ * The mean over nodes of the share of pairs of neighbors that are linked; a node with fewer than two neighbors counts as 0 (Watts and
  * Strogatz 1998). Of nodes drawn at random where all of them would take more than `steps`.
  */
 function clustering(links: Links, steps: number, random: Random): { value: number; isExact: boolean } {
   const { nodes } = links;
   if (links instanceof CompleteGraph) return { value: nodes > 2 ? 1 : 0, isExact: true };
-  const neighbours = new Uint8Array(nodes);
+  const neighbors = new Uint8Array(nodes);
   const isExact = stepsOfAll(links) <= steps;
   let [sum, measured, remaining] = [0, 0, steps];
   for (let node = 0; isExact ? node < nodes : remaining > 0; node++) {
     const sampled = isExact ? node : random.below(nodes);
     remaining -= 1 + stepsOf(links, sampled);
-    sum += shareLinked(links, sampled, neighbours);
+    sum += shareLinked(links, sampled, neighbors);
     measured++;
   }
   return { value: measured === 0 ? 0 : sum / measured, isExact };
 }
 
-/** `neighbours`: zeros, one for each node, and zeros again afterwards. */
-function shareLinked(links: Links, node: number, neighbours: Uint8Array): number {
+/** `neighbors`: zeros, one for each node, and zeros again afterward. */
+function shareLinked(links: Links, node: number, neighbors: Uint8Array): number {
   const degree = links.degree(node);
   if (degree < 2) return 0;
-  for (let at = 0; at < degree; at++) neighbours[links.neighbour(node, at)] = 1;
+  for (let at = 0; at < degree; at++) neighbors[links.neighbor(node, at)] = 1;
   let linked = 0;
   for (let at = 0; at < degree; at++) {
-    const neighbour = links.neighbour(node, at);
-    for (let next = links.degree(neighbour) - 1; next >= 0; next--)
-      linked += neighbours[links.neighbour(neighbour, next)] as number;
+    const neighbor = links.neighbor(node, at);
+    for (let next = links.degree(neighbor) - 1; next >= 0; next--)
+      linked += neighbors[links.neighbor(neighbor, next)] as number;
   }
-  for (let at = 0; at < degree; at++) neighbours[links.neighbour(node, at)] = 0;
+  for (let at = 0; at < degree; at++) neighbors[links.neighbor(node, at)] = 0;
   return linked / (degree * (degree - 1));
 }
 
@@ -260,7 +260,7 @@ function stepsOfAll(links: Links): number {
 
 function stepsOf(links: Links, node: number): number {
   let steps = 0;
-  for (let at = links.degree(node) - 1; at >= 0; at--) steps += links.degree(links.neighbour(node, at));
+  for (let at = links.degree(node) - 1; at >= 0; at--) steps += links.degree(links.neighbor(node, at));
   return steps;
 }
 
@@ -269,7 +269,7 @@ function stepsOf(links: Links, node: number): number {
  * grow in turn from the first and from the last node, so they are halves where the links allow it.
  */
 export function bisect(topology: Topology): number[] {
-  const links = neighbours(topology);
+  const links = neighbors(topology);
   const sides: (number | undefined)[] = links.map(() => undefined);
   const last = topology.nodes - 1;
   sides[0] = 0;

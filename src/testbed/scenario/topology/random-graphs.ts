@@ -74,7 +74,7 @@ export function* barabasiAlbert(nodes: number, links: number, random: Random): I
   return yield* builder.build();
 }
 
-/** Rows of `width` nodes, each linked with its four neighbours; the edges meet. */
+/** Rows of `width` nodes, each linked with its four neighbors; the edges meet. */
 export function* torus(nodes: number, width: number): Incremental<Links> {
   const builder = new LinksBuilder(nodes);
   for (let node = 0; node < nodes; node++) {
@@ -143,7 +143,7 @@ export function* clusters(
 
 function addCluster(builder: LinksBuilder, firstNode: number, part: Links): void {
   for (let node = 0; node < part.nodes; node++) {
-    for (let at = 0; at < part.degree(node); at++) builder.add(firstNode + node, firstNode + part.neighbour(node, at));
+    for (let at = 0; at < part.degree(node); at++) builder.add(firstNode + node, firstNode + part.neighbor(node, at));
   }
 }
 
@@ -244,7 +244,7 @@ function pair(mates: Uint32Array, a: number, b: number): void {
   mates[b] = a;
 }
 
-/** Each node has its neighbours in the order of one list of links, so that such a list gives the same graph again. */
+/** Each node has its neighbors in the order of one list of links, so that such a list gives the same graph again. */
 function* fromMates(mates: Uint32Array, nodes: number, degree: number): Incremental<Links> {
   const ends = new Uint32Array(mates.length);
   let count = 0;

@@ -98,7 +98,7 @@ export const GENERATORS: Readonly<Record<string, TopologyGenerator>> = {
     generate: (nodes, { links, p }, random) => (p > 0 ? gnp(nodes, p, random) : erdosRenyi(nodes, links, random)),
   }),
   'small-world': define({
-    about: 'a ring of near neighbours with some links led elsewhere (Watts and Strogatz)',
+    about: 'a ring of near neighbors with some links led elsewhere (Watts and Strogatz)',
     minNodes: 4,
     parameters: {
       links: parameter('links per node, even', (nodes) => (nodes > 8 ? 4 : 2)),
@@ -179,7 +179,7 @@ function star(nodes: number): Topology {
   return { nodes, edges: range(nodes - 1).map((i) => edge(0, i + 1)) };
 }
 
-/** Rows of `width` nodes, each linked with its right and lower neighbour; the last row may be short. */
+/** Rows of `width` nodes, each linked with its right and lower neighbor; the last row may be short. */
 function grid(nodes: number, width: number): Topology {
   const right = range(nodes).filter((i) => (i + 1) % width !== 0 && i + 1 < nodes);
   const below = range(nodes).filter((i) => i + width < nodes);

@@ -29,25 +29,25 @@ export function addNodes(
     }
     await checkWalls(programs);
     const added = new Set(names);
-    requests.forEach(({ settings, spreading, neighbours }, at) => {
+    requests.forEach(({ settings, spreading, neighbors }, at) => {
       checkSettings(settings);
       if (readSpreading(spreading) === undefined) checkSettingsOfRule(settings, served.spreading);
-      for (const neighbour of neighbours) {
-        checkLinkEnds(names[at] as string, neighbour);
-        if (!added.has(neighbour)) nodeNumber(engine, neighbour);
+      for (const neighbor of neighbors) {
+        checkLinkEnds(names[at] as string, neighbor);
+        if (!added.has(neighbor)) nodeNumber(engine, neighbor);
       }
     });
     const nodes: number[] = [];
     for (const [at, node] of requests.entries())
       nodes.push(await engine.add(readScenarioNode(node, names[at] as string, programs[at])));
     for (const [at, node] of requests.entries()) {
-      const value = { ...node, name: names[at] as string, neighbours: [] };
+      const value = { ...node, name: names[at] as string, neighbors: [] };
       served.added.set(value.name, value);
       if (value.program !== undefined) served.commands.omit(`the program of ${value.name}`);
       served.commands.add({ $case: 'add', value: { ...value, program: undefined } });
     }
-    for (const [at, { neighbours }] of requests.entries()) {
-      for (const neighbour of neighbours) await link(served, nodes[at] as number, nodeNumber(engine, neighbour));
+    for (const [at, { neighbors }] of requests.entries()) {
+      for (const neighbor of neighbors) await link(served, nodes[at] as number, nodeNumber(engine, neighbor));
     }
     return { nodes: nodes.map((node) => toNodeMessage(engine, node)) };
   });

@@ -12,7 +12,7 @@ import { openNetwork } from '../../runner/open-network.js';
 import type { AttachedNode } from '../../scenario/attached-node.js';
 import { sizeProblem } from '../../scenario/checks/scenario.js';
 import { decodeText } from '../../scenario/decode-text.js';
-import { RELIABLE_DISK } from '../../scenario/disk-behaviour.js';
+import { RELIABLE_DISK } from '../../scenario/disk-behavior.js';
 import type { LinkFault } from '../../scenario/faults/fault.js';
 import { ENGINE_FOR, type ExternalProgram, type ProgramAssignment } from '../../scenario/programs/external-program.js';
 import { checkEngine } from '../../scenario/programs/program-check.js';
@@ -359,7 +359,7 @@ async function addUnlinkedNodes(
   isNew: boolean,
 ): Promise<void> {
   const extras = nodes.filter(({ name }) => name === '' || served.engine.find(name) === undefined);
-  const added = isNew ? extras : extras.map((node) => ({ ...node, neighbours: [] }));
+  const added = isNew ? extras : extras.map((node) => ({ ...node, neighbors: [] }));
   if (added.length > 0) await addNodes(served, added, policy);
 }
 

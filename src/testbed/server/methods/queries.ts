@@ -14,7 +14,7 @@ import { VERSION } from '../../../version.js';
 import type { Engine } from '../../engines/engine.js';
 import type { NetworkReport } from '../../recording/network-report.js';
 import { NO_NODE, type RumorRecord } from '../../recording/recorder.js';
-import { isNotable, nameNeighbour } from '../kept-lines.js';
+import { isNotable, nameNeighbor } from '../kept-lines.js';
 import { toLinkMessages, toNodeMessage, toResultMessage } from '../network-messages.js';
 import { nodeNumber } from '../select-nodes.js';
 import type { NetworkMethod, ServedNetwork } from '../served-network.js';
@@ -60,7 +60,7 @@ export function listLinks({ engine, name }: ServedNetwork, request: PageRequest)
 export const listLines: NetworkMethod<'listLines'> = async ({ engine, lines }, { node: name, limit, notable }) => {
   const node = nodeNumber(engine, name);
   const all = (await engine.printed(node))?.map(({ text }) => text) ?? lines.of(node, notable);
-  const chosen = notable ? all.filter(isNotable).map((line) => nameNeighbour(line, engine)) : all;
+  const chosen = notable ? all.filter(isNotable).map((line) => nameNeighbor(line, engine)) : all;
   return { lines: limit === 0 ? [...chosen] : chosen.slice(-limit) };
 };
 

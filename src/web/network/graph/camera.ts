@@ -15,7 +15,7 @@ const ZOOM = { least: 0.02, most: 12 };
 export class Camera {
   /** Grows with each change. */
   readonly version = signal(0);
-  private centre: Point = { x: 0, y: 0 };
+  private center: Point = { x: 0, y: 0 };
   private scale = 1;
   private size = { width: 1, height: 1 };
   /** Units between a node and the nearest others. */
@@ -29,8 +29,8 @@ export class Camera {
   }
 
   toPixels({ x, y }: Point): Point {
-    const { centre, scale, size } = this;
-    return { x: (x - centre.x) * scale + size.width / 2, y: (y - centre.y) * scale + size.height / 2 };
+    const { center, scale, size } = this;
+    return { x: (x - center.x) * scale + size.width / 2, y: (y - center.y) * scale + size.height / 2 };
   }
 
   /** Whether a place is on the screen. */
@@ -40,8 +40,8 @@ export class Camera {
   }
 
   toPlace({ x, y }: Point): Point {
-    const { centre, scale, size } = this;
-    return { x: (x - size.width / 2) / scale + centre.x, y: (y - size.height / 2) / scale + centre.y };
+    const { center, scale, size } = this;
+    return { x: (x - size.width / 2) / scale + center.x, y: (y - size.height / 2) / scale + center.y };
   }
 
   /** Pixels between a node and the nearest others, about. */
@@ -51,14 +51,14 @@ export class Camera {
 
   /** From places to WebGL's square from −1 to 1: factors, then offsets. */
   get matrix(): readonly [number, number, number, number] {
-    const { centre, scale, size } = this;
+    const { center, scale, size } = this;
     const [x, y] = [(2 * scale) / size.width, (-2 * scale) / size.height];
-    return [x, y, -centre.x * x, -centre.y * y];
+    return [x, y, -center.x * x, -center.y * y];
   }
 
   /** Moves by pixels. */
   pan(dx: number, dy: number): void {
-    this.centre = { x: this.centre.x - dx / this.scale, y: this.centre.y - dy / this.scale };
+    this.center = { x: this.center.x - dx / this.scale, y: this.center.y - dy / this.scale };
     this.onMoved();
   }
 
@@ -67,7 +67,7 @@ export class Camera {
     const place = this.toPlace(around);
     this.scale = Math.min(ZOOM.most, Math.max(ZOOM.least, this.scale * factor));
     const moved = this.toPlace(around);
-    this.centre = { x: this.centre.x + place.x - moved.x, y: this.centre.y + place.y - moved.y };
+    this.center = { x: this.center.x + place.x - moved.x, y: this.center.y + place.y - moved.y };
     this.onMoved();
   }
 
@@ -91,7 +91,7 @@ export class Camera {
     );
     if (!this.isFitted) return;
     const { width, height } = this.size;
-    this.centre = { x: (left + right) / 2, y: (top + bottom) / 2 };
+    this.center = { x: (left + right) / 2, y: (top + bottom) / 2 };
     const room = 1 - 2 * MARGIN;
     this.scale = Math.min(
       ZOOM.most,

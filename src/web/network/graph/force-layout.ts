@@ -63,7 +63,7 @@ export class ForceLayout {
       { length: links.length / 2 },
       (_, link) => [links[2 * link], links[2 * link + 1]] as [number, number],
     );
-    this.placeNew(nodes, findNeighbours(nodes, pairs));
+    this.placeNew(nodes, findNeighbors(nodes, pairs));
     const placed = (node: number): PlacedNode => this.nodes[node] as PlacedNode;
     this.simulation.nodes(Array.from(nodes, placed));
     this.pull.links(pairs.map(([a, b]) => ({ source: placed(a), target: placed(b) })));
@@ -85,12 +85,12 @@ export class ForceLayout {
     this.simulation.alpha(Math.max(this.simulation.alpha(), strength));
   }
 
-  /** All at once in a new network; later ones begin beside their neighbours. */
-  private placeNew(nodes: Int32Array, neighbours: Neighbours): void {
+  /** All at once in a new network; later ones begin beside their neighbors. */
+  private placeNew(nodes: Int32Array, neighbors: Neighbors): void {
     const isNew = this.nodes.every((node) => node === undefined);
     const places = isNew
-      ? unfold(neighbours)
-      : neighbours.map((others) => this.beside(others.map((at) => nodes[at] as number)));
+      ? unfold(neighbors)
+      : neighbors.map((others) => this.beside(others.map((at) => nodes[at] as number)));
     for (const [at, [x, y]] of places.entries())
       this.nodes[nodes[at] as number] ??= { x: x * DISTANCE, y: y * DISTANCE };
   }
@@ -105,15 +105,15 @@ export class ForceLayout {
 }
 
 /** By places in `nodes`. */
-function findNeighbours(nodes: Int32Array, pairs: readonly (readonly [number, number])[]): Neighbours {
+function findNeighbors(nodes: Int32Array, pairs: readonly (readonly [number, number])[]): Neighbors {
   const places = new Map(Array.from(nodes, (node, at) => [node, at]));
-  const neighbours = Array.from(nodes, (): number[] => []);
+  const neighbors = Array.from(nodes, (): number[] => []);
   for (const [one, other] of pairs) {
     const [a, b] = [places.get(one) as number, places.get(other) as number];
-    neighbours[a]?.push(b);
-    neighbours[b]?.push(a);
+    neighbors[a]?.push(b);
+    neighbors[b]?.push(a);
   }
-  return neighbours;
+  return neighbors;
 }
 
 /** The nodes and links of a shape, for the layout. */
@@ -125,11 +125,11 @@ export function toGraph({ states, links }: Shape): Graph {
   };
 }
 
-/** Units of place between neighbours at rest. */
+/** Units of place between neighbors at rest. */
 export const DISTANCE = 60;
 
 /** For each node the nodes that it is linked with. */
-type Neighbours = readonly (readonly number[])[];
+type Neighbors = readonly (readonly number[])[];
 
 type Place = [x: number, y: number];
 
@@ -141,12 +141,12 @@ const ITERATIONS = 60;
  * Places of nodes by their distances in links, one unit for a link on average (PivotMDS, Brandes and Pich 2006): rings, grids and trees lie unfolded, which
  * forces alone hardly manage.
  */
-function unfold(neighbours: Neighbours): Place[] {
-  const columns = centre(distancesToPivots(neighbours));
+function unfold(neighbors: Neighbors): Place[] {
+  const columns = center(distancesToPivots(neighbors));
   const first = principalAxis(columns, []);
   const second = principalAxis(columns, [first]);
-  const places = neighbours.map((_, node): Place => [project(columns, first, node), project(columns, second, node)]);
-  const length = averageLength(places, neighbours);
+  const places = neighbors.map((_, node): Place => [project(columns, first, node), project(columns, second, node)]);
+  const length = averageLength(places, neighbors);
   return turnUpright(places.map(([x, y]) => [x / length, y / length]));
 }
 
@@ -168,15 +168,15 @@ function turnUpright(places: Place[]): Place[] {
 }
 
 /** By pivot and node. Each pivot is as far from the others as possible. */
-function distancesToPivots(neighbours: Neighbours): Float64Array[] {
-  const nearest = new Float64Array(neighbours.length).fill(Number.POSITIVE_INFINITY);
+function distancesToPivots(neighbors: Neighbors): Float64Array[] {
+  const nearest = new Float64Array(neighbors.length).fill(Number.POSITIVE_INFINITY);
   const columns: Float64Array[] = [];
   for (
     let pivot = 0;
-    columns.length < Math.min(PIVOTS, neighbours.length);
+    columns.length < Math.min(PIVOTS, neighbors.length);
     pivot = nearest.indexOf(Math.max(...nearest))
   ) {
-    const distances = distancesFrom(pivot, neighbours);
+    const distances = distancesFrom(pivot, neighbors);
     columns.push(distances);
     for (const [node, distance] of distances.entries()) nearest[node] = Math.min(nearest[node] as number, distance);
   }
@@ -184,12 +184,12 @@ function distancesToPivots(neighbours: Neighbours): Float64Array[] {
 }
 
 /** In links; a node that cannot be reached is a little farther than all others. */
-function distancesFrom(start: number, neighbours: Neighbours): Float64Array {
-  const distances = new Float64Array(neighbours.length).fill(-1);
+function distancesFrom(start: number, neighbors: Neighbors): Float64Array {
+  const distances = new Float64Array(neighbors.length).fill(-1);
   distances[start] = 0;
   const queue = [start];
   for (const node of queue)
-    for (const next of neighbours[node] as readonly number[])
+    for (const next of neighbors[node] as readonly number[])
       if (distances[next] === -1) {
         distances[next] = (distances[node] as number) + 1;
         queue.push(next);
@@ -198,8 +198,8 @@ function distancesFrom(start: number, neighbours: Neighbours): Float64Array {
   return distances.map((distance) => (distance === -1 ? farthest + 2 : distance));
 }
 
-/** Squares the distances and centres them in both directions. */
-function centre(columns: readonly Float64Array[]): Float64Array[] {
+/** Squares the distances and centers them in both directions. */
+function center(columns: readonly Float64Array[]): Float64Array[] {
   const squares = columns.map((column) => column.map((distance) => distance * distance));
   const ofPivots = squares.map((column) => average(column));
   const ofNodes = Float64Array.from(squares[0] ?? [], (_, node) =>
@@ -231,8 +231,8 @@ function project(columns: readonly Float64Array[], axis: readonly number[], node
   return columns.reduce((sum, column, pivot) => sum + (column[node] as number) * (axis[pivot] as number), 0);
 }
 
-function averageLength(places: readonly Place[], neighbours: Neighbours): number {
-  const lengths = neighbours.flatMap((others, node) =>
+function averageLength(places: readonly Place[], neighbors: Neighbors): number {
+  const lengths = neighbors.flatMap((others, node) =>
     others.map((other) => {
       const [[x, y], [otherX, otherY]] = [places[node] as Place, places[other] as Place];
       return Math.hypot(x - otherX, y - otherY);

@@ -126,13 +126,13 @@ function useDrawing(session: NetworkSession): DrawingInPage {
   return { canvas, drawing, problem };
 }
 
-/** Follows the size of the page and its colours, and notices when the picture is lost. Returns the way to stop it. */
+/** Follows the size of the page and its colors, and notices when the picture is lost. Returns the way to stop it. */
 function keepUpToDate(element: HTMLCanvasElement, drawing: NetworkDrawing, onLoss: () => void): () => void {
   const end = new AbortController();
   const { signal } = end;
   const observer = new ResizeObserver(() => drawing.resize(element.clientWidth, element.clientHeight));
   observer.observe(element);
-  matchMedia('(prefers-color-scheme: dark)').addEventListener('change', () => drawing.readColours(), { signal });
+  matchMedia('(prefers-color-scheme: dark)').addEventListener('change', () => drawing.readColors(), { signal });
   element.addEventListener('webglcontextlost', (event) => event.preventDefault(), { signal }); // else it is never restored
   element.addEventListener('webglcontextrestored', onLoss, { signal });
   return () => {

@@ -1,8 +1,8 @@
-import { PACKET_COLOURS } from '../model/packet-history.js';
+import { PACKET_COLORS } from '../model/packet-history.js';
 import type { NetworkSession } from '../session.js';
 import { MOST_TRACED } from './network-drawing.js';
 
-/** What datagrams are for, by their colours. */
+/** What datagrams are for, by their colors. */
 const PACKETS = {
   rumor: 'the rumor on its way',
   status: 'a node says what it knows',
@@ -11,7 +11,7 @@ const PACKETS = {
   search: 'search',
 } as const;
 
-/** Says what each colour of the picture stands for: what is in it, in the order in which it came. */
+/** Says what each color of the picture stands for: what is in it, in the order in which it came. */
 export function Legend({ session }: { readonly session: NetworkSession }) {
   const { model, shownRumor, texts } = session;
   const time = model.now;
@@ -20,7 +20,7 @@ export function Legend({ session }: { readonly session: NetworkSession }) {
   const up = states.filter((state) => state === 'up').length;
   const hasOff = states.some((state) => state === 'down' || state === 'paused');
   return (
-    <ul class="legend" aria-label="Colours">
+    <ul class="legend" aria-label="Colors">
       <li class="source">began it</li>
       <li class="reached">
         {texts.value !== undefined
@@ -32,9 +32,9 @@ export function Legend({ session }: { readonly session: NetworkSession }) {
       <li class="empty">do not yet</li>
       {model.shownShape.links.size <= MOST_TRACED && <li class="way">the way it took</li>}
       {texts.value !== undefined && <li class="misled">hold another text</li>}
-      {PACKET_COLOURS.filter((colour, place) => place < 2 || model.packets.seen.has(colour)).map((colour) => (
-        <li key={colour} class={`packet ${colour}`}>
-          {PACKETS[colour]}
+      {PACKET_COLORS.filter((color, place) => place < 2 || model.packets.seen.has(color)).map((color) => (
+        <li key={color} class={`packet ${color}`}>
+          {PACKETS[color]}
         </li>
       ))}
       {faults.size > 0 && <li class="fault">cut or faulty</li>}

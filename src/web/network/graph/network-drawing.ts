@@ -38,8 +38,8 @@ export class NetworkDrawing {
     this.shape = session.model.changes;
   }
 
-  /** To be called when the colours of the page have changed. */
-  readColours(): void {
+  /** To be called when the colors of the page have changed. */
+  readColors(): void {
     this.theme = readTheme(this.canvas);
   }
 

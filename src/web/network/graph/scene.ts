@@ -1,6 +1,6 @@
 import type { NodeState } from '../model/changes.js';
 import type { NetworkModel } from '../model/network-model.js';
-import { PACKET_COLOURS, PACKET_FIELDS, type PacketHistory } from '../model/packet-history.js';
+import { PACKET_COLORS, PACKET_FIELDS, type PacketHistory } from '../model/packet-history.js';
 import type { RumorRecord } from '../model/rumors.js';
 import type { KnownTexts } from '../session.js';
 import type { Camera } from './camera.js';
@@ -89,12 +89,12 @@ const NEVER = 3e38;
 /** Real ms for which a node that a rumor has just reached is larger. */
 const PULSE = 400;
 
-/** A node fills when the rumor that is looked at reaches it, in another colour at its source; one that is down is a ring with a gap. */
+/** A node fills when the rumor that is looked at reaches it, in another color at its source; one that is down is a ring with a gap. */
 const NODE_VERTEX = `
 layout(location=0) in float node; layout(location=1) in float state; layout(location=2) in float reachedAt; layout(location=3) in float look;
 uniform float time; uniform float pulse; uniform float size; uniform float pixelRatio;
 uniform vec4 empty; uniform vec4 reached; uniform vec4 source; uniform vec4 misled; uniform vec4 down; uniform vec4 outline; uniform vec4 marked;
-out vec4 colour; out vec4 rim; out float hollow; out float inside;
+out vec4 color; out vec4 rim; out float hollow; out float inside;
 void main() {
   float age = time - reachedAt;
   bool isReached = age >= 0.0;
@@ -105,8 +105,8 @@ void main() {
   gl_PointSize = size * swell * (isMarked ? 1.3 : 1.0);
   inside = 1.0 - (isMarked ? 0.4 : max(0.12, 0.9 * pixelRatio * 4.0 / gl_PointSize));
   hollow = state > 0.5 ? 1.0 : 0.0;
-  colour = !isReached ? empty : kind == 1.0 ? source : kind == 2.0 ? misled : reached;
-  rim = isMarked ? marked : state > 1.5 ? down : isReached ? colour : outline;
+  color = !isReached ? empty : kind == 1.0 ? source : kind == 2.0 ? misled : reached;
+  rim = isMarked ? marked : state > 1.5 ? down : isReached ? color : outline;
 }`;
 
 const NODE_FRAGMENT = `
@@ -114,12 +114,12 @@ in vec4 rim; in float hollow; in float inside;
 void main() {
   float away = distance(gl_PointCoord, vec2(0.5)) * 2.0;
   float edge = 1.0 - smoothstep(0.9, 1.0, away);
-  vec4 inner = mix(colour, vec4(colour.rgb, 0.25), hollow);
+  vec4 inner = mix(color, vec4(color.rgb, 0.25), hollow);
   shown = mix(inner, rim, smoothstep(inside - 0.08, inside, away));
   shown.a *= edge;
 }`;
 
-const NODE_COLOURS = ['empty', 'reached', 'source', 'misled', 'down', 'outline', 'marked'] as const;
+const NODE_COLORS = ['empty', 'reached', 'source', 'misled', 'down', 'outline', 'marked'] as const;
 
 interface ShownNodes {
   readonly states: readonly NodeState[];
@@ -166,7 +166,7 @@ class NodeLayer {
     gl.uniform1f(program.at('pulse'), PULSE * rate);
     gl.uniform1f(program.at('size'), size * pixelRatio);
     gl.uniform1f(program.at('pixelRatio'), pixelRatio);
-    for (const name of NODE_COLOURS) gl.uniform4fv(program.at(name), theme[name]);
+    for (const name of NODE_COLORS) gl.uniform4fv(program.at(name), theme[name]);
     this.attributes.bind();
     gl.drawArrays(gl.POINTS, 0, this.count);
   }
@@ -186,17 +186,17 @@ const PALEST = 0.15;
 /** A line is a thin rectangle of two triangles. */
 const LINK_VERTEX = `
 layout(location=0) in float from; layout(location=1) in float to; layout(location=2) in float look;
-uniform float widths[4]; uniform vec4 colours[4];
-out vec4 colour;
+uniform float widths[4]; uniform vec4 colors[4];
+out vec4 color;
 void main() {
   vec2 a = placeOf(from); vec2 b = placeOf(to);
   vec2 way = normalize((b - a) * camera.xy * screen + vec2(1e-6));
   float side = gl_VertexID % 2 == 0 ? 0.5 : -0.5;
   gl_Position = toScreen(gl_VertexID < 2 ? a : b, vec2(way.y, -way.x) * side * widths[int(look)]);
-  colour = colours[int(look)];
+  color = colors[int(look)];
 }`;
 
-const LINK_FRAGMENT = 'void main() { shown = colour; }';
+const LINK_FRAGMENT = 'void main() { shown = color; }';
 
 interface ShownLink {
   readonly a: number;
@@ -232,7 +232,7 @@ class LinkLayer {
     const opacity = Math.max(PALEST, Math.min(1, (room * room) / this.count));
     const { link, reached, faulty, marked } = theme;
     gl.uniform4fv(
-      program.at('colours'),
+      program.at('colors'),
       Float32Array.of(...link.subarray(0, 3), opacity, ...reached, ...faulty, ...marked),
     );
     this.attributes.bind();
@@ -248,23 +248,23 @@ const DATAGRAM_VERTEX = `
 layout(location=0) in float from; layout(location=1) in float to;
 layout(location=2) in float at; layout(location=3) in float duration; layout(location=4) in float look;
 uniform float time; uniform float shortest; uniform float size;
-uniform vec4 colours[${PACKET_COLOURS.length}]; uniform vec4 lost;
-out vec4 colour;
+uniform vec4 colors[${PACKET_COLORS.length}]; uniform vec4 lost;
+out vec4 color;
 void main() {
   float share = (time - at) / max(duration, shortest);
   if (share < 0.0 || share >= 1.0) { gl_Position = vec4(2, 2, 2, 1); gl_PointSize = 0.0; return; }
-  bool isLost = look >= ${PACKET_COLOURS.length}.0;
+  bool isLost = look >= ${PACKET_COLORS.length}.0;
   vec2 a = placeOf(from); vec2 b = placeOf(to);
   vec2 way = normalize((b - a) * camera.xy * screen + vec2(1e-6));
   gl_Position = toScreen(mix(a, b, isLost ? share * 0.5 : share), vec2(way.y, -way.x) * size * 0.6);
   gl_PointSize = size * (isLost ? 1.3 : 1.0);
-  colour = isLost ? vec4(lost.rgb, 1.0 - share) : colours[int(look)];
+  color = isLost ? vec4(lost.rgb, 1.0 - share) : colors[int(look)];
 }`;
 
 const DATAGRAM_FRAGMENT = `
 void main() {
   float edge = 1.0 - smoothstep(0.35, 0.5, distance(gl_PointCoord, vec2(0.5)));
-  shown = vec4(colour.rgb, colour.a * edge);
+  shown = vec4(color.rgb, color.a * edge);
 }`;
 
 /** The datagrams under way, as points that the graphics card moves. */
@@ -291,7 +291,7 @@ class DatagramLayer {
     gl.uniform1f(program.at('time'), time - packets.epoch);
     gl.uniform1f(program.at('shortest'), shortest);
     gl.uniform1f(program.at('size'), 7 * pixelRatio);
-    gl.uniform4fv(program.at('colours'), theme.packets);
+    gl.uniform4fv(program.at('colors'), theme.packets);
     gl.uniform4fv(program.at('lost'), theme.lost);
     this.attributes.bind();
     for (const { first, count } of packets.underWay(time, shortest)) gl.drawArrays(gl.POINTS, first, count);
@@ -335,7 +335,7 @@ vec4 toScreen(vec2 place, vec2 pixels) { return vec4(place * camera.xy + camera.
 
 const FRAGMENT_HEAD = `#version 300 es
 precision mediump float;
-in vec4 colour;
+in vec4 color;
 out vec4 shown;
 `;
 
@@ -431,9 +431,9 @@ class Attributes {
   }
 }
 
-/** The colours of the page, as the graphics card takes them: red, green, blue and opacity from 0 to 1 each. */
+/** The colors of the page, as the graphics card takes them: red, green, blue and opacity from 0 to 1 each. */
 export interface Theme {
-  /** By `PACKET_COLOURS`. */
+  /** By `PACKET_COLORS`. */
   readonly packets: Float32Array;
   readonly lost: Float32Array;
   readonly link: Float32Array;
@@ -447,22 +447,22 @@ export interface Theme {
   readonly outline: Float32Array;
 }
 
-/** Reads the colours from the custom properties of the style sheet. */
+/** Reads the colors from the custom properties of the style sheet. */
 export function readTheme(element: Element): Theme {
   const style = getComputedStyle(element);
-  const colour = (name: string): Float32Array => toNumbers(style.getPropertyValue(`--${name}`));
+  const color = (name: string): Float32Array => toNumbers(style.getPropertyValue(`--${name}`));
   return {
-    packets: Float32Array.from(PACKET_COLOURS.flatMap((name) => [...colour(`packet-${name}`)])),
-    lost: colour('bad'),
-    link: colour('link'),
-    faulty: colour('bad'),
-    marked: colour('accent'),
-    empty: colour('node'),
-    reached: colour('reached'),
-    source: colour('source'),
-    misled: colour('misled'),
-    down: colour('down'),
-    outline: colour('node-edge'),
+    packets: Float32Array.from(PACKET_COLORS.flatMap((name) => [...color(`packet-${name}`)])),
+    lost: color('bad'),
+    link: color('link'),
+    faulty: color('bad'),
+    marked: color('accent'),
+    empty: color('node'),
+    reached: color('reached'),
+    source: color('source'),
+    misled: color('misled'),
+    down: color('down'),
+    outline: color('node-edge'),
   };
 }
 

@@ -210,22 +210,22 @@ export class NodeTable {
 }
 
 /** The nodes that one is linked with, by number. */
-export function neighboursOf({ links }: Pick<Shape, 'links'>, node: number): readonly number[] {
-  const neighbours: number[] = [];
+export function neighborsOf({ links }: Pick<Shape, 'links'>, node: number): readonly number[] {
+  const neighbors: number[] = [];
   for (const link of links) {
     const [a, b] = linkEnds(link);
-    if (a === node) neighbours.push(b);
-    else if (b === node) neighbours.push(a);
+    if (a === node) neighbors.push(b);
+    else if (b === node) neighbors.push(a);
   }
-  return neighbours.toSorted((a, b) => a - b);
+  return neighbors.toSorted((a, b) => a - b);
 }
 
 /** By node, those that it is linked with; none for a node without links. */
-export function neighbourLists({ links }: Pick<Shape, 'links'>): ReadonlyMap<number, readonly number[]> {
-  const neighbours = new Map<number, number[]>();
+export function neighborLists({ links }: Pick<Shape, 'links'>): ReadonlyMap<number, readonly number[]> {
+  const neighbors = new Map<number, number[]>();
   const add = (node: number, other: number): void => {
-    const known = neighbours.get(node);
-    if (known === undefined) neighbours.set(node, [other]);
+    const known = neighbors.get(node);
+    if (known === undefined) neighbors.set(node, [other]);
     else known.push(other);
   };
   for (const link of links) {
@@ -233,7 +233,7 @@ export function neighbourLists({ links }: Pick<Shape, 'links'>): ReadonlyMap<num
     add(a, b);
     add(b, a);
   }
-  return neighbours;
+  return neighbors;
 }
 
 interface KnownFaults {

@@ -9,7 +9,7 @@ import {
   type NetworkEvent,
 } from '../../../gen/web/peerster/v1alpha/network_pb.js';
 import { ChangeHistory, linkKey, type NodeChange, type NodeState, NodeTable, type Shape } from './changes.js';
-import { type PacketColour, PacketHistory } from './packet-history.js';
+import { type PacketColor, PacketHistory } from './packet-history.js';
 import { Playback } from './playback.js';
 import { RumorRecords } from './rumors.js';
 
@@ -32,7 +32,7 @@ const CHANGES: Readonly<Partial<Record<ApiChange, NodeChange>>> = {
 };
 
 /** What a datagram is for, by the kind that counters name. */
-const COLOURS: Readonly<Record<string, PacketColour>> = {
+const COLORS: Readonly<Record<string, PacketColor>> = {
   rumor: 'rumor',
   bundle: 'rumor',
   simple: 'rumor',
@@ -139,13 +139,13 @@ export class NetworkModel {
     this.playback.onEvent(at);
     if (what.case === 'packet') {
       const { receiver, kind, lost, delay } = what.value;
-      const colour = COLOURS[kind] ?? 'status';
+      const color = COLORS[kind] ?? 'status';
       this.packets.add({
         from: node,
         to: this.nodes.intern(receiver),
         at,
         duration: fromDuration(delay),
-        colour,
+        color,
         isLost: lost,
       });
       return;

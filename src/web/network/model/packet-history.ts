@@ -1,13 +1,13 @@
 /** Datagrams that are kept: the newest so many. */
 const CAPACITY = 131_072;
-/** Numbers of each datagram: sender, receiver, time of sending, ms under way, colour. */
+/** Numbers of each datagram: sender, receiver, time of sending, ms under way, color. */
 export const PACKET_FIELDS = 5;
 /** ms after which times are counted from a later epoch: a 32-bit float is exact to half a ms until then. */
 const EPOCH_LENGTH = 4_194_304;
 
-/** The colours of datagrams: by what they are for. */
-export const PACKET_COLOURS = ['rumor', 'status', 'private', 'file', 'search'] as const;
-export type PacketColour = (typeof PACKET_COLOURS)[number];
+/** The colors of datagrams: by what they are for. */
+export const PACKET_COLORS = ['rumor', 'status', 'private', 'file', 'search'] as const;
+export type PacketColor = (typeof PACKET_COLORS)[number];
 
 export interface Packet {
   readonly from: number;
@@ -16,7 +16,7 @@ export interface Packet {
   readonly at: number;
   /** ms under way. */
   readonly duration: number;
-  readonly colour: PacketColour;
+  readonly color: PacketColor;
   readonly isLost: boolean;
 }
 
@@ -34,18 +34,18 @@ export class PacketHistory {
   /** Datagrams ever added. */
   end = 0;
   /** What datagrams there have been. */
-  readonly seen = new Set<PacketColour>();
+  readonly seen = new Set<PacketColor>();
   private longest = 0;
 
   get oldest(): number {
     return Math.max(0, this.end - CAPACITY);
   }
 
-  add({ from, to, at, duration, colour, isLost }: Packet): void {
+  add({ from, to, at, duration, color, isLost }: Packet): void {
     if (at - this.epoch > EPOCH_LENGTH) this.startEpoch(at - EPOCH_LENGTH / 2);
     this.longest = Math.max(this.longest, duration);
-    this.seen.add(colour);
-    const look = PACKET_COLOURS.indexOf(colour) + (isLost ? PACKET_COLOURS.length : 0);
+    this.seen.add(color);
+    const look = PACKET_COLORS.indexOf(color) + (isLost ? PACKET_COLORS.length : 0);
     this.data.set([from, to, at - this.epoch, duration, look], (this.end++ % CAPACITY) * PACKET_FIELDS);
   }
 

@@ -108,7 +108,7 @@ export class Playback {
     const { end, clock, shown } = this;
     const goal = end - LAG * clock.speed;
     if (clock.speed > 0 && goal - shown.value > MOST_BEHIND * clock.speed) shown.value = goal;
-    this.livePace = clock.speed > 0 ? paceTowards(goal - shown.value, clock.speed) : this.paceOfStep();
+    this.livePace = clock.speed > 0 ? paceToward(goal - shown.value, clock.speed) : this.paceOfStep();
     shown.value = Math.max(shown.value, Math.min(end, shown.value + elapsed * this.livePace));
   }
 
@@ -121,7 +121,7 @@ export class Playback {
 }
 
 /** The speed of the network, a little more where the picture is late, less where it is early. `behind`: ms of the network's time. */
-function paceTowards(behind: number, speed: number): number {
+function paceToward(behind: number, speed: number): number {
   return speed * Math.max(0.1, 1 + behind / (speed * CORRECTION));
 }
 

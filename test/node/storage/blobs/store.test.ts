@@ -89,7 +89,7 @@ describe('the store of blocks', () => {
     expect(pieces).toBeLessThanOrEqual(20);
   });
 
-  it('answers those who read while it closes, and reads nothing afterwards: its file may be that of another node then', async () => {
+  it('answers those who read while it closes, and reads nothing afterward: its file may be that of another node then', async () => {
     const closing = new BlockStore(OWNER, openTemporaryVolume());
     const [first = ''] = await keepBlocks(closing);
     const waiting = read(first, closing);

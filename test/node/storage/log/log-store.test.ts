@@ -37,8 +37,8 @@ describe('a log on disk', () => {
   test('keeps the newest value of each fact, and forgets removed ones', () => {
     const disk = new TestLogDisk();
     const { store } = openLog(disk);
-    store.setFact('peer/a', 'learnt');
-    store.setFact('peer/b', 'learnt');
+    store.setFact('peer/a', 'learned');
+    store.setFact('peer/b', 'learned');
     store.append(message(1), [{ key: 'request/1', value: '7' }]);
     store.setFact('peer/a', 'configured');
     store.setFact('peer/b', undefined);

@@ -96,16 +96,16 @@ test('a machine is unfit when it stood still, was slow, was taken away, or lost 
 });
 
 test('nodes that never sleep are not excused by what they do to the machine, only by what others do', () => {
-  const burnt = {
+  const burned = {
     ...FIT,
     late: { most: 480 },
     slowdown: { p90: 32 },
     restless: ['./node -name=n1'],
     drops: { proxy: 0, nodes: { n1: 3 } },
   };
-  expect(unfitReasons({ ...burnt, restless: [] }, 1_000)).toHaveLength(3);
-  expect(unfitReasons(burnt, 1_000)).toEqual([]);
-  expect(unfitReasons({ ...burnt, starved: 0.8 }, 1_000)).toHaveLength(1);
+  expect(unfitReasons({ ...burned, restless: [] }, 1_000)).toHaveLength(3);
+  expect(unfitReasons(burned, 1_000)).toEqual([]);
+  expect(unfitReasons({ ...burned, starved: 0.8 }, 1_000)).toHaveLength(1);
 });
 
 test('what was lost because nodes flooded says nothing of the machine', () => {

@@ -9,7 +9,7 @@ import { encode } from '../../../../src/wire/codec.js';
 import { openScenario } from '../../../support/scenarios.js';
 
 const NODE = 0;
-const NEIGHBOUR = 1;
+const NEIGHBOR = 1;
 const SOURCE = 2;
 
 /** What is said of nodes n0, n1 and n2, of which n0 is linked with both others. */
@@ -25,8 +25,8 @@ class Accuser {
       settingsOf: () => ({ ...settings({}), gossips: true }),
       strict: new Set(strict),
     });
-    for (const node of [NODE, NEIGHBOUR, SOURCE]) this.checker.onNodeChange(-10_000, node, 'added');
-    for (const other of [NEIGHBOUR, SOURCE]) this.checker.onLinkChange(-10_000, NODE, other, true);
+    for (const node of [NODE, NEIGHBOR, SOURCE]) this.checker.onNodeChange(-10_000, node, 'added');
+    for (const other of [NEIGHBOR, SOURCE]) this.checker.onLinkChange(-10_000, NODE, other, true);
   }
 
   sends(packet: Packet, to: number, at: number): void {
@@ -48,7 +48,7 @@ describe('a rumor that is sent on when the time for its Status ends', () => {
     ...statuses: readonly (readonly [from: number, at: number, nextId: number, isAltered?: boolean])[]
   ) => {
     const accuser = new Accuser(strict);
-    accuser.sends(rumor('n0', 1, 'text'), NEIGHBOUR, 0);
+    accuser.sends(rumor('n0', 1, 'text'), NEIGHBOR, 0);
     for (const [from, at, nextId, isAltered] of statuses)
       accuser.gets(status([want('n0', nextId)]), from, at, isAltered);
     accuser.sends(rumor('n0', 1, 'text'), SOURCE, 1_000);
@@ -56,27 +56,27 @@ describe('a rumor that is sent on when the time for its Status ends', () => {
   };
 
   test('though it had come shows a second coin, and that once is enough where the requirement is strict', () => {
-    expect(accusedAfter(['G13'], [NEIGHBOUR, 40, 2])).toEqual(['G13']);
-    expect(accusedAfter([], [NEIGHBOUR, 40, 2])).toEqual([]);
+    expect(accusedAfter(['G13'], [NEIGHBOR, 40, 2])).toEqual(['G13']);
+    expect(accusedAfter([], [NEIGHBOR, 40, 2])).toEqual([]);
   });
 
-  test('is right where none had come, or only just, and where a neighbour asks for it', () => {
+  test('is right where none had come, or only just, and where a neighbor asks for it', () => {
     expect(accusedAfter(['G13'])).toEqual([]);
-    expect(accusedAfter(['G13'], [NEIGHBOUR, 40, 1])).toEqual([]);
-    expect(accusedAfter(['G13'], [NEIGHBOUR, 1_000, 2])).toEqual([]);
-    expect(accusedAfter(['G13'], [NEIGHBOUR, 40, 2], [SOURCE, 1_000, 1])).toEqual([]);
-    expect(accusedAfter(['G13'], [NEIGHBOUR, 40, 2], [SOURCE, 1_000, 1, true])).toEqual([]);
+    expect(accusedAfter(['G13'], [NEIGHBOR, 40, 1])).toEqual([]);
+    expect(accusedAfter(['G13'], [NEIGHBOR, 1_000, 2])).toEqual([]);
+    expect(accusedAfter(['G13'], [NEIGHBOR, 40, 2], [SOURCE, 1_000, 1])).toEqual([]);
+    expect(accusedAfter(['G13'], [NEIGHBOR, 40, 2], [SOURCE, 1_000, 1, true])).toEqual([]);
   });
 });
 
-describe('a neighbour that asks again and again for what it lacks', () => {
+describe('a neighbor that asks again and again for what it lacks', () => {
   const askedAt = (times: readonly number[], meanwhile: (checker: TrafficChecker) => void = () => {}) => {
     const accuser = new Accuser();
     accuser.gets(rumor('n2', 1, 'text'), SOURCE, -50);
     accuser.sends(status([want('n2', 2)]), SOURCE, -50);
-    accuser.sends(rumor('n2', 1, 'text'), NEIGHBOUR, 0);
+    accuser.sends(rumor('n2', 1, 'text'), NEIGHBOR, 0);
     meanwhile(accuser.checker);
-    for (const at of times) accuser.gets(status([want('n2', 1)]), NEIGHBOUR, at);
+    for (const at of times) accuser.gets(status([want('n2', 1)]), NEIGHBOR, at);
     return accuser.accused.filter((requirement) => requirement === 'G10');
   };
   const IN_VAIN = [2_000, 3_600, 5_200, 6_800, 8_400, 10_000];
@@ -108,11 +108,11 @@ test('a node that sends no Status for five periods of anti-entropy is to blame, 
   expect(silentFrom((checker) => checker.stalled())).toEqual([]);
 });
 
-test('a node that answers the Statuses of a neighbour in sync is to blame, also on a machine that stands still now and then', () => {
+test('a node that answers the Statuses of a neighbor in sync is to blame, also on a machine that stands still now and then', () => {
   const accuser = new Accuser();
   for (let time = 0; time < 12; time++) {
-    accuser.gets(status([]), NEIGHBOUR, 1_000 * time);
-    accuser.sends(status([]), NEIGHBOUR, 1_000 * time + 10);
+    accuser.gets(status([]), NEIGHBOR, 1_000 * time);
+    accuser.sends(status([]), NEIGHBOR, 1_000 * time + 10);
     accuser.checker.stalled();
   }
   expect(accuser.accused).toEqual(['G14']);
@@ -122,7 +122,7 @@ test('a node that sends on another text than it got is to blame, unless its data
   const accusedOf = (isAltered: boolean) => {
     const accuser = new Accuser();
     accuser.gets(rumor('n2', 1, 'tezt'), SOURCE, 0, isAltered);
-    accuser.sends(rumor('n2', 1, 'text'), NEIGHBOUR, 1);
+    accuser.sends(rumor('n2', 1, 'text'), NEIGHBOR, 1);
     return accuser.accused;
   };
   expect([accusedOf(false), accusedOf(true)]).toEqual([['I6'], []]);
@@ -132,7 +132,7 @@ test('the source of a private message may take one off the hop limit, or none as
   const { hopLimit } = settings({});
   const accusedOf = (sent: number) => {
     const accuser = new Accuser();
-    accuser.sends(privateMessage('n0', 0, 'psst', 'n2', sent), NEIGHBOUR, 0);
+    accuser.sends(privateMessage('n0', 0, 'psst', 'n2', sent), NEIGHBOR, 0);
     return accuser.accused;
   };
   expect([hopLimit, hopLimit - 1, hopLimit - 2].map(accusedOf)).toEqual([[], [], ['M2']]);

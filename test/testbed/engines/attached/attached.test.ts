@@ -34,7 +34,7 @@ const SENT_HELLO = new RunMark('run').add(HELLO);
 
 let links: OwnLinks;
 
-/** The links of ann, whose neighbour is bob. Returns what they send, but for questions to bob. */
+/** The links of ann, whose neighbor is bob. Returns what they send, but for questions to bob. */
 function linksOfAnn(): Uint8Array[] {
   const sent: Uint8Array[] = [];
   const question = encodeProbe({ kind: 'question', name: 'ann' }).toString();
@@ -45,11 +45,11 @@ function linksOfAnn(): Uint8Array[] {
     send: (bytes) => void (bytes.toString() === question || sent.push(bytes)),
   });
   onTestFinished(() => links.close());
-  links.update({ names: ['ann', 'bob', 'eve'], neighbours: [{ name: 'bob', peer: BOB }], faults: [] });
+  links.update({ names: ['ann', 'bob', 'eve'], neighbors: [{ name: 'bob', peer: BOB }], faults: [] });
   return sent;
 }
 
-test('nobody but neighbours gets through to a node, and the addresses of others are remembered', () => {
+test('nobody but neighbors gets through to a node, and the addresses of others are remembered', () => {
   linksOfAnn();
   expect([links.receive(SENT_HELLO, '10.0.0.2', 5_000), links.receive(SENT_HELLO, '::ffff:10.0.0.3', 5_000)]).toEqual([
     HELLO,
@@ -66,13 +66,13 @@ test('a peer that a user adds is greeted, and one that greets is heard; over a l
   expect(links.receive(SENT_HELLO, '10.0.0.4', 5_000)).toBeUndefined();
   expect(links.receive(encodeProbe({ kind: 'greeting', name: 'eve' }), '10.0.0.5', 5_000)).toBeUndefined();
   expect(links.receive(SENT_HELLO, '10.0.0.5', 5_000)).toEqual(HELLO);
-  links.update({ names: ['ann', 'bob', 'eve'], neighbours: [], faults: [] });
+  links.update({ names: ['ann', 'bob', 'eve'], neighbors: [], faults: [] });
   sent.length = 0;
   links.send(HELLO, BOB);
   expect([sent, links.receive(SENT_HELLO, '10.0.0.2', 5_000)]).toEqual([[], undefined]);
 });
 
-test('a neighbour that has not entered the run yet, or is in another one, is not heard', () => {
+test('a neighbor that has not entered the run yet, or is in another one, is not heard', () => {
   linksOfAnn();
   for (const bytes of [HELLO, new RunMark('another run').add(HELLO)])
     expect(links.receive(bytes, '10.0.0.2', 5_000)).toBeUndefined();
@@ -89,17 +89,17 @@ test('a datagram that is as large as datagrams can be arrives', () => {
   }
 });
 
-test('neighbours are asked for their names, and the node gets nothing of that', () => {
+test('neighbors are asked for their names, and the node gets nothing of that', () => {
   const sent = linksOfAnn();
-  expect(links.neighbours.map(({ heardName }) => heardName)).toEqual(['']);
+  expect(links.neighbors.map(({ heardName }) => heardName)).toEqual(['']);
   expect(links.receive(encodeProbe({ kind: 'question', name: 'bob' }), '10.0.0.2', 5_000)).toBeUndefined();
-  expect(links.neighbours.map(({ heardName }) => heardName)).toEqual(['bob']);
+  expect(links.neighbors.map(({ heardName }) => heardName)).toEqual(['bob']);
   expect(sent).toEqual([encodeProbe({ kind: 'answer', name: 'ann' })]);
 });
 
 test('faults come and go with the view, and those that stay go on where they are', async () => {
   const sent = linksOfAnn();
-  const view = { names: ['ann', 'bob', 'eve'], neighbours: [{ name: 'bob', peer: BOB }] };
+  const view = { names: ['ann', 'bob', 'eve'], neighbors: [{ name: 'bob', peer: BOB }] };
   const cut = { id: 'cut', on: { links: 'all' }, fault: { kind: 'cut' } } as const;
   const narrow = {
     id: 'narrow',
@@ -192,7 +192,7 @@ test('a node that answers in the place of another ends the wait for the links at
     api: '',
     gossip: `${name}:1`,
   }));
-  const state = { neighbours: [{ address: '10.0.0.2:1', heardName: 'eve' }], unknownSenders: [] };
+  const state = { neighbors: [{ address: '10.0.0.2:1', heardName: 'eve' }], unknownSenders: [] };
   const done = async () => {};
   await between.add(0, {
     state,
@@ -201,11 +201,11 @@ test('a node that answers in the place of another ends the wait for the links at
     refresh: async () => void asked++,
   } as unknown as NodeAttachment);
   await between.link(0, 1);
-  await expect(between.awaitNeighbours()).rejects.toThrow('ann reaches eve at bob:1, not bob: correct "gossip"');
+  await expect(between.awaitNeighbors()).rejects.toThrow('ann reaches eve at bob:1, not bob: correct "gossip"');
   expect(asked).toBe(1);
 });
 
-test('a node in a run has its neighbours as peers, and former ones no more', async () => {
+test('a node in a run has its neighbors as peers, and former ones no more', async () => {
   const changes: string[] = [];
   const note = (change: string) => (peer: Peer) => void changes.push(`${change} ${formatAddress(peer)}`);
   const core = { listPeers: () => [], addPeer: note('add'), removePeer: note('remove') };
@@ -228,7 +228,7 @@ test('a node in a run has its neighbours as peers, and former ones no more', asy
     () => {},
   );
   for (const [name, peer] of Object.entries({ bob: BOB, eve: EVE }))
-    await attachment.update(node, { names: ['ann', 'bob', 'eve'], neighbours: [{ name, peer }], faults: [] });
+    await attachment.update(node, { names: ['ann', 'bob', 'eve'], neighbors: [{ name, peer }], faults: [] });
   expect(changes).toEqual(['add 10.0.0.2:5000', 'remove 10.0.0.2:5000', 'add 10.0.0.3:5000']);
   await attachment.end();
 });

@@ -8,7 +8,7 @@ import { Invariants } from '../../../../src/testbed/engines/emulated/invariants.
 class Liar {
   vectorVersion = 0;
   readonly log = new Log();
-  readonly neighbours = [];
+  readonly neighbors = [];
   private readonly nextIds = new Map<string, number>();
 
   constructor(readonly name: string) {}

@@ -20,7 +20,7 @@ test('links are those that the network began with, and whatever was added and cu
       const model = new Set<string>();
       const key = (a: number, b: number) => `${Math.min(a, b)} ${Math.max(a, b)}`;
       for (let node = 0; node < FEW; node++)
-        for (let at = 0; at < base.degree(node); at++) model.add(key(node, base.neighbour(node, at)));
+        for (let at = 0; at < base.degree(node); at++) model.add(key(node, base.neighbor(node, at)));
       const cuts = new Map<string, number>();
       for (const [a, b] of changes) {
         if (a === b) continue;
@@ -35,11 +35,11 @@ test('links are those that the network began with, and whatever was added and cu
       }
       expect(linkTable.count).toBe(model.size);
       for (let a = 0; a < FEW; a++) {
-        const neighbours = [...linkTable.of(a)];
-        expect(new Set(neighbours).size).toBe(linkTable.degree(a));
+        const neighbors = [...linkTable.of(a)];
+        expect(new Set(neighbors).size).toBe(linkTable.degree(a));
         for (let b = 0; b < FEW; b++) {
           if (a === b) continue;
-          expect([linkTable.has(a, b), neighbours.includes(b)]).toEqual([model.has(key(a, b)), model.has(key(a, b))]);
+          expect([linkTable.has(a, b), neighbors.includes(b)]).toEqual([model.has(key(a, b)), model.has(key(a, b))]);
           expect(linkTable.cutsOf(a, b)).toBe(cuts.get(key(a, b)) ?? 0);
           expect(linkTable.carries(a, b)).toBe(model.has(key(a, b)) || !cuts.has(key(a, b)));
         }
@@ -78,14 +78,14 @@ test('a complete graph of a million nodes lists nothing but what has changed', (
 const NODES = 40;
 const PEERS = Array.from({ length: NODES }, (_, index) => new VirtualPeer(index));
 
-describe.each(['complete', 'regular:8', 'star', 'line'])('the neighbours of a node of a %s', (topology) => {
+describe.each(['complete', 'regular:8', 'star', 'line'])('the neighbors of a node of a %s', (topology) => {
   const links = makeLinks(topology, NODES, new Random(1));
 
   test('are those of the graph, each at one place', () => {
     for (let node = 0; node < NODES; node++) {
       const list = peersOf(node, new LinkTable(links), PEERS);
       const listed = Array.from({ length: list.length }, (_, at) => list.at(at));
-      expect(listed).toEqual(Array.from({ length: links.degree(node) }, (_, at) => PEERS[links.neighbour(node, at)]));
+      expect(listed).toEqual(Array.from({ length: links.degree(node) }, (_, at) => PEERS[links.neighbor(node, at)]));
       listed.forEach((peer, at) => expect(list.indexOf(peer as VirtualPeer)).toBe(at));
       const strangers = PEERS.filter((peer) => !listed.includes(peer));
       for (const stranger of strangers) expect(list.indexOf(stranger)).toBe(-1);

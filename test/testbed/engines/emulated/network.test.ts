@@ -9,7 +9,7 @@ import type { EmulatedOptions } from '../../../../src/testbed/engines/emulated/s
 import type { VirtualNode } from '../../../../src/testbed/engines/emulated/virtual-node.js';
 import { VirtualTime } from '../../../../src/testbed/engines/emulated/virtual-time.js';
 import { EVENT_LOOP, type EventLoop } from '../../../../src/testbed/engines/time-slicing.js';
-import { RELIABLE_DISK } from '../../../../src/testbed/scenario/disk-behaviour.js';
+import { RELIABLE_DISK } from '../../../../src/testbed/scenario/disk-behavior.js';
 import { uniformDelay } from '../../../../src/testbed/scenario/faults/fault.js';
 import { makeLinks } from '../../../../src/testbed/scenario/topology/registry.js';
 import { seeds } from '../../../support/seeds.js';
@@ -25,7 +25,7 @@ function open(options: Partial<EmulatedOptions> = {}): EmulatedNetwork {
   const network = EmulatedNetwork.open({
     seed: 1,
     settings: QUIET,
-    behaviour: { ...IDEAL_LINKS, transitTime: () => 20 },
+    behavior: { ...IDEAL_LINKS, transitTime: () => 20 },
     links,
     nodes,
     ...options,
@@ -91,7 +91,7 @@ test('what happens in one ms of a large network is done in several turns of the 
     nodes,
     loop,
     settings: settings({ greet: 8 }),
-    behaviour: { ...IDEAL_LINKS, transitTime: () => 0 },
+    behavior: { ...IDEAL_LINKS, transitTime: () => 0 },
   });
   const seen = new Set<number>();
   await network.time.until(() => seen.add(network.events).size < 0, 0);
@@ -160,7 +160,7 @@ test('links that change while a node is down are known to it when it is back', a
   await network.link(0, 2);
   await network.restart(1, 'kept');
   const peersOf = (node: number) =>
-    (network.control(node) as VirtualNode).query((at) => Array.from(at.neighbours, (peer) => network.nodeOf(peer)));
+    (network.control(node) as VirtualNode).query((at) => Array.from(at.neighbors, (peer) => network.nodeOf(peer)));
   expect([0, 1, 2].map(peersOf)).toEqual([[2], [2], [1, 0]]);
 });
 
@@ -292,8 +292,8 @@ test('the first message of a rule to a peer goes at once, and is all that passes
 });
 
 test.each(seeds(40))('time passes where links take parts of a ms, and for whoever waits: seed %i', async (seed) => {
-  const behaviour = { ...IDEAL_LINKS, transitTime: uniformDelay({ min: 0.001, max: 5 }, new Random(seed)) };
-  const network = open({ seed, behaviour, settings: settings({ antiEntropy: 50 }) });
+  const behavior = { ...IDEAL_LINKS, transitTime: uniformDelay({ min: 0.001, max: 5 }, new Random(seed)) };
+  const network = open({ seed, behavior, settings: settings({ antiEntropy: 50 }) });
   for (let text = 0; text < 20; text++) {
     await network.publish(0, `${text}`);
     await network.time.until(() => !Number.isInteger(network.time.now), 2_000);

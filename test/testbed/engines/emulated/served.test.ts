@@ -6,7 +6,7 @@ import { callError, messagesOf, startTestServer, stepReader } from '../../../api
 import { IDEAL_LINKS, openTestEngine } from '../test-engine.js';
 
 const SLOW_LINKS = { ...IDEAL_LINKS, transitTime: () => 20 };
-const open = () => openTestEngine((options) => EmulatedNetwork.open(options), { nodes: 5, behaviour: SLOW_LINKS });
+const open = () => openTestEngine((options) => EmulatedNetwork.open(options), { nodes: 5, behavior: SLOW_LINKS });
 
 const clientOf = async (network: EmulatedNetwork, node: number) =>
   (await startTestServer(network.control(node))).client;

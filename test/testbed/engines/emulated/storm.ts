@@ -4,7 +4,7 @@ import { ConvergenceTarget, makeConvergenceCheck } from '../../../../src/testbed
 import { Digest } from '../../../../src/testbed/engines/digest.js';
 import { EmulatedNetwork } from '../../../../src/testbed/engines/emulated/emulated-network.js';
 import type { VirtualNode } from '../../../../src/testbed/engines/emulated/virtual-node.js';
-import type { DiskBehaviour } from '../../../../src/testbed/scenario/disk-behaviour.js';
+import type { DiskBehavior } from '../../../../src/testbed/scenario/disk-behavior.js';
 import { ActiveFaults } from '../../../../src/testbed/scenario/faults/active-faults.js';
 import type { Fault } from '../../../../src/testbed/scenario/faults/fault.js';
 import type { NamedSpreadingRule, NodeState } from '../../../../src/testbed/scenario/scenario-node.js';
@@ -17,7 +17,7 @@ interface StormOptions {
   /** Whether the nodes sign. */
   readonly isSigned?: boolean;
   /** The disks of ten nodes with their logs; without them, a node that loses its memory has nothing. */
-  readonly disks?: DiskBehaviour;
+  readonly disks?: DiskBehavior;
 }
 
 interface StormResult {
@@ -87,7 +87,7 @@ class Storm {
       settings: drawn,
       nodes: names.map((name) => ({ name })),
       links: makeLinks(this.drawFrom(TOPOLOGIES), nodes, this.random.fork('topology')),
-      behaviour: this.faults,
+      behavior: this.faults,
       audit: { digest: this.digest, invariants: true },
       rule,
       data: disks,
@@ -207,12 +207,12 @@ class Storm {
 
   private changeNodes(): void {
     const { network, random } = this;
-    const neighbour = this.drawNode('up');
+    const neighbor = this.drawNode('up');
     if (random.chance(0.4)) return this.commandOne('down', (node) => network.remove(node));
-    if (neighbour === undefined) return;
+    if (neighbor === undefined) return;
     const number = network.names.length;
     void network.add({ name: `n${number}` });
-    void network.link(number, neighbour);
+    void network.link(number, neighbor);
   }
 
   private toggleLink(): void {

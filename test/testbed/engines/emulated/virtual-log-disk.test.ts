@@ -2,12 +2,12 @@ import { expect, test } from 'vitest';
 import { Random } from '../../../../src/core/protocol/random.js';
 import type { LogFile } from '../../../../src/node/storage/log/log-disk.js';
 import { VirtualLogDisk } from '../../../../src/testbed/engines/emulated/log-disks.js';
-import { type DiskBehaviour, RELIABLE_DISK } from '../../../../src/testbed/scenario/disk-behaviour.js';
+import { type DiskBehavior, RELIABLE_DISK } from '../../../../src/testbed/scenario/disk-behavior.js';
 import { replay, seeds } from '../../../support/seeds.js';
 
 /** A disk that does at once what it is asked. */
-function openDisk(behaviour: Partial<DiskBehaviour>, seed = 1): VirtualLogDisk {
-  return new VirtualLogDisk({ ...RELIABLE_DISK, ...behaviour }, new Random(seed), (_ms, act) => act());
+function openDisk(behavior: Partial<DiskBehavior>, seed = 1): VirtualLogDisk {
+  return new VirtualLogDisk({ ...RELIABLE_DISK, ...behavior }, new Random(seed), (_ms, act) => act());
 }
 
 /** Returns what went wrong, if anything. */
@@ -77,8 +77,8 @@ test('a full disk takes the beginning, says so, and has room again after a resta
 });
 
 test('a sync that fails loses what it was for', () => {
-  const behaviour = { syncErrors: 1, powerLoss: 1 };
-  const disk = openDisk(behaviour);
+  const behavior = { syncErrors: 1, powerLoss: 1 };
+  const disk = openDisk(behavior);
   const file = createKept(disk);
   write(file, 0, 'lost');
   expect(sync(file)).toBe('EIO: i/o error, fdatasync');

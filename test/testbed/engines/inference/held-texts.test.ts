@@ -38,7 +38,7 @@ test('a text belongs to the node that a user gave it to, whoever says first that
   expect([await published, ann.nextId('ann'), ann.nextId('bob')]).toEqual([1, 2, 1]);
 });
 
-test('what no user has published is of the node that says it first, and comes from a neighbour that holds it, if one has sent anything', () => {
+test('what no user has published is of the node that says it first, and comes from a neighbor that holds it, if one has sent anything', () => {
   const { all, accepted } = nodes('ann', 'bob', 'cat');
   const [ann, bob, cat] = all;
   ann.addLine('2026 HAVE nothing', 1);
@@ -54,7 +54,7 @@ test('what no user has published is of the node that says it first, and comes fr
   ]);
 });
 
-test('a restarted node gets its own old text back from a neighbour, and does not publish it anew', () => {
+test('a restarted node gets its own old text back from a neighbor, and does not publish it anew', () => {
   const { all, accepted, start } = nodes('ann', 'bob');
   all[0].addLine('HAVE dan is down', 1);
   all[1].addLine('HAVE dan is down', 2);

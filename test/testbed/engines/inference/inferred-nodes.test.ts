@@ -63,7 +63,7 @@ class Wire {
     this.now += ms;
   }
 
-  /** Status of a node towards another one. */
+  /** Status of a node toward another one. */
   says(from: number, to: number, wants: Readonly<Record<string, number>>, route?: string): void {
     const list = Object.entries(wants).map(([origin, nextId]) => want(origin, nextId));
     this.pass(from, to, status(list, ALL_ORIGINS, 0, route));
@@ -181,7 +181,7 @@ describe('what traffic tells of nodes', () => {
     expect(wire.accepted).toEqual(['2: ann has ann 2 from -']);
   });
 
-  test('a reference node: its route rumors use up no id, and their acknowledgement is no vector', () => {
+  test('a reference node: its route rumors use up no id, and their acknowledgment is no vector', () => {
     const wire = new Wire();
     const [ann, bob] = [wire.add(ANN), wire.add(BOB)];
     wire.says(ANN, BOB, {}, '');
@@ -207,7 +207,7 @@ describe('what traffic tells of nodes', () => {
     expect(came.map((event) => event.kind === 'private' && event.message.text)).toEqual(['psst', 'psst']);
   });
 
-  test('the trace of a node tells what it got and what it sent, with neighbours by the addresses that it knows', () => {
+  test('the trace of a node tells what it got and what it sent, with neighbors by the addresses that it knows', () => {
     const wire = new Wire(['rumor', 'status', 'mongering', 'client', 'found']);
     wire.add(BOB);
     wire.pass(ANN, BOB, rumor('ann', 1, 'hello'));
@@ -273,7 +273,7 @@ const toBob = { at: 5, from: ANN, to: BOB, bytes: new Uint8Array(9) };
 const fromBob = { at: 7, from: BOB, to: ANN, bytes: new Uint8Array(4) };
 
 describe('what is written down of a node that tells nothing of itself', () => {
-  test('a rumor is in its log with text and neighbour once it is known to be accepted, and shows the way', () => {
+  test('a rumor is in its log with text and neighbor once it is known to be accepted, and shows the way', () => {
     const { packets, bob } = setUp();
     packets.arrived(rumor('ann', 1, 'hello'), toBob);
     expect(bob.log.end).toBe(0);
@@ -289,7 +289,7 @@ describe('what is written down of a node that tells nothing of itself', () => {
     expect(bob.routeList()).toEqual([{ destination: 'ann', nextHop: TO_ANN, id: 1 }]);
   });
 
-  test('a rumor of its own has no neighbour', () => {
+  test('a rumor of its own has no neighbor', () => {
     const { packets, bob } = setUp();
     packets.sent(rumor('bob', 1, 'mine'), fromBob);
     expect(bob.log.at(0)).toMatchObject({ text: 'mine', receivedFrom: undefined });

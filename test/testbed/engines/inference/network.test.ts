@@ -61,7 +61,7 @@ test('what the proxy sees is what the nodes tell, also where links lose, double 
   ]);
   const network = await openTestEngine((options: EngineOptions) => LocalNetwork.open(withShortPeriods(options)), {
     nodes: 5,
-    behaviour: faults,
+    behavior: faults,
   });
   const { reported, inferred, states } = observeAcceptance(network);
   for (let round = 0; round < 5; round++)

@@ -5,7 +5,7 @@ import { describe, expect, onTestFinished, test } from 'vitest';
 import { NodeServiceDefinition } from '../../../../src/gen/peerster/v1/node.js';
 import { LocalNetwork } from '../../../../src/testbed/engines/local/local-network.js';
 import type { EngineOptions } from '../../../../src/testbed/engines/options.js';
-import { RELIABLE_DISK } from '../../../../src/testbed/scenario/disk-behaviour.js';
+import { RELIABLE_DISK } from '../../../../src/testbed/scenario/disk-behavior.js';
 import { refusal } from '../../../support/refusal.js';
 import { portOf, socketStatements } from '../socket-statements.js';
 import { engineStatements } from '../statements.js';

@@ -42,7 +42,7 @@ describe('room for a network on real sockets', () => {
       settings: settings({}),
       nodes,
       links: linksOf('ring', nodes.length),
-      behaviour: IDEAL_LINKS,
+      behavior: IDEAL_LINKS,
     };
     const { code, message } = await refusal(LocalNetwork.open(options));
     expect(code).toBe('INVALID_SETTING');

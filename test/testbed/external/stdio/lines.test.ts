@@ -111,12 +111,12 @@ test('timers are due by their time, and of one ms in the order in which they wer
   expect(timers.next).toBe(30);
 });
 
-test('a timer that is set anew or cancelled is no longer due at its old time', () => {
+test('a timer that is set anew or canceled is no longer due at its old time', () => {
   const timers = new NamedTimers();
   timers.set('moved', 10);
-  timers.set('cancelled', 11);
+  timers.set('canceled', 11);
   timers.set('moved', 40);
-  timers.set('cancelled', undefined);
+  timers.set('canceled', undefined);
   expect(due(timers, 39)).toEqual([]);
   expect(due(timers, 40)).toEqual(['moved']);
   expect(timers.next).toBe(Number.POSITIVE_INFINITY);

@@ -259,7 +259,7 @@ timeline:
     expect(moment).toEqual({ at: 6_000, reason: 'n1 came back without memory before it had told anybody' });
   });
 
-  test('is found where links come and go afterwards, as between nodes that move', async () => {
+  test('is found where links come and go afterward, as between nodes that move', async () => {
     const moment = await momentOf(`${SQUARE}
 workload: { from: n1, once: 2 s }
 timeline:

@@ -50,7 +50,7 @@ test('of a program that ends when it starts, the only step is its start, also wh
     return { actions: [], lines: [] };
   };
   const scenario = read(`${TWO_PROGRAMS}
-timeline: { at: 100 ms, add: { name: late, neighbours: n1 } }
+timeline: { at: 100 ms, add: { name: late, neighbors: n1 } }
 end: 1 s
 `);
   const story = await tell(scenario, answer);

@@ -135,12 +135,12 @@ describe('churn by a process', () => {
 
   it('of joins links everybody who comes with others who are there', () => {
     const adds = make(JOINS).flatMap(({ action }) => (action.do === 'add' ? [action] : []));
-    expect(adds.slice(0, 2).map(({ name, neighbours }) => [name, neighbours.toSorted()])).toEqual([
+    expect(adds.slice(0, 2).map(({ name, neighbors }) => [name, neighbors.toSorted()])).toEqual([
       ['guest1', ['n1', 'n2']],
       ['guest2', expect.any(Array)],
     ]);
-    expect(adds.every(({ neighbours }) => neighbours.length === 2)).toBe(true);
-    expect(adds.some(({ neighbours }) => neighbours.some((name) => name.startsWith('guest')))).toBe(true);
+    expect(adds.every(({ neighbors }) => neighbors.length === 2)).toBe(true);
+    expect(adds.some(({ neighbors }) => neighbors.some((name) => name.startsWith('guest')))).toBe(true);
   });
 
   it.each<[Partial<Churn>, RegExp]>([

@@ -93,7 +93,7 @@ describe('an edge list', () => {
   });
 
   it.each([
-    ['a b c d\nb c\nd e\nf', ['a-b', 'a-c', 'a-d', 'b-c', 'd-e'], /^each line is read as a node and its neighbours$/],
+    ['a b c d\nb c\nd e\nf', ['a-b', 'a-c', 'a-d', 'b-c', 'd-e'], /^each line is read as a node and its neighbors$/],
     ['1 2 3\n2 3\n4', ['1-2', '1-3', '2-3'], /^each line is read as a node/],
     ['a;b;c\nb;c', ['a-b', 'a-c', 'b-c'], /^each line is read as a node/],
     ['a: b, c\nb: c\nc:', ['a-b', 'a-c', 'b-c'], /^each line is read as a node/],
@@ -113,7 +113,7 @@ describe('an edge list', () => {
     ['ann bob friend\nbob eve', ['ann-bob', 'bob-eve'], /^only the two names/],
     ['4 3 1\n1 2 1\n2 3 1\n3 1 1\n4 1 1', ['4-3', '1-2', '2-3', '3-1', '4-1'], /^only the two names/],
     ['4 3\n3 2\n2 1\n1 4', ['4-3', '3-2', '2-1', '1-4'], /^its first line, "4 3", is read as a link/],
-  ])('may be an adjacency list, but weights are no neighbours: %j', (text, links, note) => {
+  ])('may be an adjacency list, but weights are no neighbors: %j', (text, links, note) => {
     expect(read(text)).toMatchObject({ links, notes: [expect.stringMatching(note)] });
   });
 
@@ -183,7 +183,7 @@ describe('an edge list', () => {
       'source;target;speed\na;b;1 Mbps\nb;c;1,5 Mbps',
       'line 3: the speed of a link is "1,5 Mbps"; it must be a number with its unit',
     ],
-    ['node;neighbours\na;b,c\nb;c,d', 'line 2: "a;b,c" has several names in one column'],
+    ['node;neighbors\na;b,c\nb;c,d', 'line 2: "a;b,c" has several names in one column'],
     ['a pp b\nb pp c', 'line 1: "a pp b" has more than two names'],
     ['20 1 2\n20 2 3\n40 1 2', 'this is a list of contacts, each with its time'],
     ['100 CONN 1 2 up\n200 CONN 1 2 down', 'this is a list of contacts of ONE'],
@@ -216,9 +216,9 @@ describe('an edge list', () => {
     ['3 4\n1 2\n2 3\n3 1\n1 2', 'line 1: "3 4" are the numbers of nodes and links: leave this line out'],
     [
       'hub a b c\na b',
-      'line 1: "hub a b c" has more than two names: if these are neighbours, begin each line as "NODE: "',
+      'line 1: "hub a b c" has more than two names: if these are neighbors, begin each line as "NODE: "',
     ],
-    ['a:b,c\nb:c', 'line 2: "b:c": if neighbours follow the colon, write a blank behind it'],
+    ['a:b,c\nb:c', 'line 2: "b:c": if neighbors follow the colon, write a blank behind it'],
     ['\na: []\nb:\n  - a', 'this is YAML, which is not read'],
     ['a: {b: 5}\nb: {c: 7}', 'line 1: "a: {b: 5}": a bracket is not closed'],
     ['a: [b, c\nb: [c]', 'line 1: "a: [b, c": a bracket is not closed'],

@@ -7,7 +7,7 @@ import {
   distances,
   type Edge,
   type Links,
-  neighbours,
+  neighbors,
   type Topology,
   toTopology,
 } from '../../../../src/testbed/scenario/topology/links.js';
@@ -39,7 +39,7 @@ const specs = [
   'clusters:2',
   'clusters:count=3,bridges=2,links=2',
 ];
-const degrees = (topology: Topology) => neighbours(topology).map((list) => list.length);
+const degrees = (topology: Topology) => neighbors(topology).map((list) => list.length);
 
 /** The nodes that are `kept` and the links between them. */
 function part(topology: Topology, kept: (node: number) => boolean): Topology {
@@ -200,9 +200,9 @@ describe('compact graphs', () => {
     'erdos:8',
   ])('a %s has the same links in either form', (spec) => {
     const links = makeCompact(spec, 30);
-    const listed = neighbours(makeTopology(spec, 30, new Random(1)));
+    const listed = neighbors(makeTopology(spec, 30, new Random(1)));
     for (const node of nodesOf(links)) {
-      const own = Array.from({ length: links.degree(node) }, (_, at) => links.neighbour(node, at));
+      const own = Array.from({ length: links.degree(node) }, (_, at) => links.neighbor(node, at));
       expect(own.toSorted((a, b) => a - b)).toEqual(listed[node]?.toSorted((a, b) => a - b));
     }
   });
@@ -222,7 +222,7 @@ describe('compact graphs', () => {
       expect(new Set(degreesOf(makeCompact(`regular:${degree}`, 20)))).toEqual(new Set([degree]));
   });
 
-  it('every node of a torus has four neighbours', () => {
+  it('every node of a torus has four neighbors', () => {
     expect(new Set(degreesOf(makeCompact('torus:6', 30)))).toEqual(new Set([4]));
     expect(eccentricity(makeCompact('torus:6', 30), 7)).toBe(3 + 2);
   });
@@ -247,7 +247,7 @@ describe('compact graphs', () => {
   it('a complete graph takes no room, and distances of any graph count hops', () => {
     const complete = makeCompact('complete', 1_000_000);
     expect(complete).toBeInstanceOf(CompleteGraph);
-    expect([0, 5, 6].map((at) => complete.neighbour(5, at))).toEqual([0, 6, 7]);
+    expect([0, 5, 6].map((at) => complete.neighbor(5, at))).toEqual([0, 6, 7]);
     expect([...distances(makeCompact('line', 5), 1)]).toEqual([1, 0, 1, 2, 3]);
   });
 });
@@ -315,7 +315,7 @@ describe('the measures of a graph', () => {
     expect([measuresOf('ring', 100).components, measuresOf('ring', 100).largestComponent]).toEqual([1, 100]);
   });
 
-  it('clustering is the share of linked neighbours: all in a complete graph, half in a ring of four nearest, none in a tree', () => {
+  it('clustering is the share of linked neighbors: all in a complete graph, half in a ring of four nearest, none in a tree', () => {
     expect([
       measuresOf('complete', 5).clustering,
       measuresOf('small-world:links=4,rewired=0', 100).clustering,

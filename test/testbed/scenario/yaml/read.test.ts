@@ -187,7 +187,7 @@ timeline:
   - {at: 6.4 s, crash: eve}
   - {at: 6.6 s, restart: eve}
   - {at: 7 s, say: {from: ann, text: hi}}
-  - {at: 8 s, add: {name: dan, neighbours: [ann]}}
+  - {at: 8 s, add: {name: dan, neighbors: [ann]}}
   - {at: 9 s, heal: }
 `);
     expect(timeline.map(({ action }) => action)).toEqual([
@@ -203,7 +203,7 @@ timeline:
       { do: 'crash', nodes: ['eve'] },
       { do: 'restart', nodes: ['eve'], memory: 'kept' },
       { do: 'say', from: 'ann', text: 'hi' },
-      { do: 'add', name: 'dan', neighbours: ['ann'] },
+      { do: 'add', name: 'dan', neighbors: ['ann'] },
       { do: 'heal', ids: [] },
     ]);
   });
@@ -311,7 +311,7 @@ describe('how nodes spread rumors in a network file', () => {
   test('may differ for some nodes, also for one that joins', () => {
     const scenario = read(`${SMALL}overrides: {nodes: ann, spreading: mongering}
 timeline:
-  - {at: 1 s, add: {name: cid, neighbours: ann, spreading: ./my-rule.ts}}
+  - {at: 1 s, add: {name: cid, neighbors: ann, spreading: ./my-rule.ts}}
 `);
     expect(rulesOf(scenario)).toEqual(['tree', 'mongering', './my-rule.ts']);
     expect(rulesOf(mapRules(scenario, (path) => `/rules/${path.slice(2)}`))).toEqual([
@@ -332,7 +332,7 @@ timeline:
     ['one of some nodes', 'overrides:\n  - nodes: ann\n    settings: {fanOut: 2}', `8: fanOut ${ADVICE}`],
     [
       'one of a node that joins',
-      'timeline: {at: 0, add: {name: cid, neighbours: ann, settings: {coin: 1}}}',
+      'timeline: {at: 0, add: {name: cid, neighbors: ann, settings: {coin: 1}}}',
       `6: coin ${ADVICE}`,
     ],
   ])('%s is a problem of its line', (_what, more, problem) => {
@@ -342,7 +342,7 @@ timeline:
   test('settings of a rule are for the nodes that have it', () => {
     const mixed = 'settings: {coin: 0.8}\noverrides: {nodes: ann, spreading: mongering, settings: {fanOut: 2}}\n';
     expect(problemsOf(SMALL + mixed)).toEqual([]);
-    expect(problemsOf(`${SMALL}spreading: tree\nsettings: {coin: 0.8}\n`)).toEqual([]); // towards nodes that know no trees
+    expect(problemsOf(`${SMALL}spreading: tree\nsettings: {coin: 0.8}\n`)).toEqual([]); // toward nodes that know no trees
   });
 
   test('a setting of mongering does nothing with a rule of one’s own, also where some nodes give that other parameters', () => {

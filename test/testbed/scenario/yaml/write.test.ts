@@ -40,7 +40,7 @@ describe('a network file that is written from a scenario', () => {
     'data: true',
     'churn: [{sessions: {session: {exponential: 2 s}, absence: 1 s}, until: 5 s}, {joins: {every: 1 s, session: {pareto: {least: 1 s, shape: 1.5}}, links: 1}, until: 9 s, from: 1 s}]',
     'churn: {crashes: {every: 700 ms, absence: 1.5 s}, nodes: [ann, bob], memory: lost, until: 1 min}',
-    'timeline: [{at: 1 s, add: {name: "7", neighbours: [ann], settings: {antiEntropy: 2 s}}}, {at: 2 s, say: {from: ann, text: "a: [b], #c\\nd"}}, {at: 3 s, heal: all}]',
+    'timeline: [{at: 1 s, add: {name: "7", neighbors: [ann], settings: {antiEntropy: 2 s}}}, {at: 2 s, say: {from: ann, text: "a: [b], #c\\nd"}}, {at: 3 s, heal: all}]',
     'timeline: [{at: 1 s, partition: [ann, "*"], for: 2 s, id: wall}, {at: 1500 ms, heal: wall}, {at: 2 s, oneWayPartition: [[ann, bob], eve]}]',
     'pcap: captures\nname: "true"\nseed: 0\nwarmUp: 0\nend: 2.5 s',
     'assert: [delivered, inOrder]',
@@ -152,20 +152,21 @@ const PIECES = [
 ];
 
 /** A file in which a few places say something else. */
-function spoilt(text: string, random: Random): string {
-  let spoilt = text;
+function spoiled(text: string, random: Random): string {
+  let spoiled = text;
   for (let change = 1 + random.below(4); change > 0; change--) {
-    const at = random.below(spoilt.length);
-    spoilt = spoilt.slice(0, at) + (PIECES[random.below(PIECES.length)] as string) + spoilt.slice(at + random.below(6));
+    const at = random.below(spoiled.length);
+    spoiled =
+      spoiled.slice(0, at) + (PIECES[random.below(PIECES.length)] as string) + spoiled.slice(at + random.below(6));
   }
-  return spoilt;
+  return spoiled;
 }
 
 test.each(seeds(30))('whatever is written, a file is read or refused with its lines (seed %i)', (seed) => {
   const random = new Random(seed);
   for (let round = 0; round < 8; round++) {
     // A thousand nodes and their graph take their time; what is written is the same with thirty.
-    const text = spoilt(TEXTS[random.below(TEXTS.length)] as string, random).replace('nodes: 1000', 'nodes: 30');
+    const text = spoiled(TEXTS[random.below(TEXTS.length)] as string, random).replace('nodes: 1000', 'nodes: 30');
     for (const problem of problemsOf(text)) expect(problem, `${replay(seed)}\n${text}`).toMatch(/^[1-9]\d*: \S/);
   }
 });

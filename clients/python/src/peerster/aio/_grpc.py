@@ -89,7 +89,7 @@ class Reader(Generic[Out]):
 
 
 def _result(done: asyncio.Future[Out]) -> Out:
-    # gRPC cancels whoever waits for a call that ends here. To the caller that is an error: nobody has cancelled its own task.
+    # gRPC cancels whoever waits for a call that ends here. To the caller that is an error: nobody has canceled its own task.
     if done.cancelled():
         raise client_closed("the client was closed meanwhile")
     return done.result()

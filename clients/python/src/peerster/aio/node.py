@@ -108,7 +108,7 @@ class Node:
     ) -> pb.SendMessageResponse:
         """Publishes a text, or with a destination sends it to that node alone. With a ``request_id`` it may be repeated safely.
 
-        ``copies``: returns once so many nodes hold the text, this one and neighbours. After ``timeout`` the error TIMED_OUT has in
+        ``copies``: returns once so many nodes hold the text, this one and neighbors. After ``timeout`` the error TIMED_OUT has in
         ``facts["copies"]`` how many do.
         """
         request = pb.SendMessageRequest(text=text, destination=destination, request_id=request_id)
@@ -173,11 +173,11 @@ class Node:
         return [peer async for page in pages(self._rpc.ListPeers, pb.ListPeersRequest(), self._metadata) for peer in page.peers]
 
     async def routes(self) -> list[pb.Route]:
-        """The neighbour that packets for each node go to; a node is there once a rumor of it has come."""
+        """The neighbor that packets for each node go to; a node is there once a rumor of it has come."""
         return [route async for page in pages(self._rpc.ListRoutes, pb.ListRoutesRequest(), self._metadata) for route in page.routes]
 
     async def share(self, content: Content, name: str = "") -> pb.NodeFile:
-        """Shares a file of this machine, or bytes under a name. What happens to the file afterwards changes nothing."""
+        """Shares a file of this machine, or bytes under a name. What happens to the file afterward changes nothing."""
         with content_of(content, name) as (base, source):
             return (await upload(self._rpc.ShareFile, pieces(base, source), self._metadata)).file
 

@@ -207,10 +207,10 @@ class Network:
         return self._call(self._rpc.GetNetwork, pb.GetNetworkRequest(network=self.name))
 
     def add_node(
-        self, name: str = "", *, neighbours: Sequence[str] = (), settings: Mapping[str, float] | None = None, spreading: str | None = None
+        self, name: str = "", *, neighbors: Sequence[str] = (), settings: Mapping[str, float] | None = None, spreading: str | None = None
     ) -> Node:
-        """A new node, linked with its neighbours. ``spreading``: how it spreads rumors, if not as its network."""
-        new = pb.NewNode(name=name, neighbours=neighbours, settings=settings or {}, spreading=spreading or "")
+        """A new node, linked with its neighbors. ``spreading``: how it spreads rumors, if not as its network."""
+        new = pb.NewNode(name=name, neighbors=neighbors, settings=settings or {}, spreading=spreading or "")
         added = self._call(self._rpc.AddNodes, pb.AddNodesRequest(network=self.name, nodes=[new]))
         return self[added.nodes[0].name]
 

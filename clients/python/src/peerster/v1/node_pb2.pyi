@@ -175,7 +175,7 @@ class _EventKindEnumTypeWrapper(google.protobuf.internal.enum_type_wrapper._Enum
     EVENT_KIND_IN_SYNC: _EventKind.ValueType  # 7
     """A peer holds what this node holds."""
     EVENT_KIND_PEER_LEARNT: _EventKind.ValueType  # 8
-    """A peer was learnt."""
+    """A peer was learned."""
     EVENT_KIND_PEER_REMOVED: _EventKind.ValueType  # 9
     """A peer was removed or fell out."""
     EVENT_KIND_COLLISION: _EventKind.ValueType  # 10
@@ -185,7 +185,7 @@ class _EventKindEnumTypeWrapper(google.protobuf.internal.enum_type_wrapper._Enum
     EVENT_KIND_RELEASED: _EventKind.ValueType  # 12
     """A rumor held for want of earlier ones was accepted (it came before, as an EVENT_KIND_RUMOR that was not new)."""
     EVENT_KIND_ROUTE: _EventKind.ValueType  # 13
-    """A newer rumor of its origin came: packets for that node go to this neighbour from now on."""
+    """A newer rumor of its origin came: packets for that node go to this neighbor from now on."""
     EVENT_KIND_PRIVATE: _EventKind.ValueType  # 14
     """A private message for this node came."""
     EVENT_KIND_DOWNLOADING: _EventKind.ValueType  # 15
@@ -193,7 +193,7 @@ class _EventKindEnumTypeWrapper(google.protobuf.internal.enum_type_wrapper._Enum
     EVENT_KIND_RECONSTRUCTED: _EventKind.ValueType  # 16
     """A download is done."""
     EVENT_KIND_DOWNLOAD_FAILED: _EventKind.ValueType  # 17
-    """A download failed, or was cancelled."""
+    """A download failed, or was canceled."""
     EVENT_KIND_FOUND: _EventKind.ValueType  # 18
     """A search found a file at a node, or other chunks of it."""
     EVENT_KIND_SEARCH_FINISHED: _EventKind.ValueType  # 19
@@ -225,7 +225,7 @@ EVENT_KIND_COIN: EventKind.ValueType  # 6
 EVENT_KIND_IN_SYNC: EventKind.ValueType  # 7
 """A peer holds what this node holds."""
 EVENT_KIND_PEER_LEARNT: EventKind.ValueType  # 8
-"""A peer was learnt."""
+"""A peer was learned."""
 EVENT_KIND_PEER_REMOVED: EventKind.ValueType  # 9
 """A peer was removed or fell out."""
 EVENT_KIND_COLLISION: EventKind.ValueType  # 10
@@ -235,7 +235,7 @@ EVENT_KIND_DROPPED: EventKind.ValueType  # 11
 EVENT_KIND_RELEASED: EventKind.ValueType  # 12
 """A rumor held for want of earlier ones was accepted (it came before, as an EVENT_KIND_RUMOR that was not new)."""
 EVENT_KIND_ROUTE: EventKind.ValueType  # 13
-"""A newer rumor of its origin came: packets for that node go to this neighbour from now on."""
+"""A newer rumor of its origin came: packets for that node go to this neighbor from now on."""
 EVENT_KIND_PRIVATE: EventKind.ValueType  # 14
 """A private message for this node came."""
 EVENT_KIND_DOWNLOADING: EventKind.ValueType  # 15
@@ -243,7 +243,7 @@ EVENT_KIND_DOWNLOADING: EventKind.ValueType  # 15
 EVENT_KIND_RECONSTRUCTED: EventKind.ValueType  # 16
 """A download is done."""
 EVENT_KIND_DOWNLOAD_FAILED: EventKind.ValueType  # 17
-"""A download failed, or was cancelled."""
+"""A download failed, or was canceled."""
 EVENT_KIND_FOUND: EventKind.ValueType  # 18
 """A search found a file at a node, or other chunks of it."""
 EVENT_KIND_SEARCH_FINISHED: EventKind.ValueType  # 19
@@ -644,7 +644,7 @@ class SendMessageRequest(google.protobuf.message.Message):
     4,096 ids are remembered, after a restart too where the node has a log on disk.
     """
     copies: builtins.int
-    """How many nodes are to hold the text before the call returns: this one, and neighbours. 0 and 1: this one alone. Only for rumors."""
+    """How many nodes are to hold the text before the call returns: this one, and neighbors. 0 and 1: this one alone. Only for rumors."""
     @property
     def timeout(self) -> google.protobuf.duration_pb2.Duration:
         """How long to wait for the copies; unset: the call's own deadline."""
@@ -731,7 +731,7 @@ class ListMessagesRequest(google.protobuf.message.Message):
     page_token: builtins.str
     """`next_page_token` of the last response, or any `next`: the page goes on after that message. Empty for the first page."""
     newest_first: builtins.bool
-    """From the end of the log backwards, e.g. to show the last messages and earlier ones on demand. The same for all pages."""
+    """From the end of the log backward, e.g. to show the last messages and earlier ones on demand. The same for all pages."""
     @property
     def filter(self) -> global___MessageFilter:
         """Which messages."""
@@ -1022,7 +1022,7 @@ class ListPeersResponse(google.protobuf.message.Message):
     """For the next page; empty after the last."""
     @property
     def peers(self) -> google.protobuf.internal.containers.RepeatedCompositeFieldContainer[global___Peer]:
-        """Configured first, in the order they were given; then learnt."""
+        """Configured first, in the order they were given; then learned."""
 
     def __init__(
         self,
@@ -1036,7 +1036,7 @@ global___ListPeersResponse = ListPeersResponse
 
 @typing.final
 class Peer(google.protobuf.message.Message):
-    """A neighbour."""
+    """A neighbor."""
 
     DESCRIPTOR: google.protobuf.descriptor.Descriptor
 
@@ -1047,7 +1047,7 @@ class Peer(google.protobuf.message.Message):
     address: builtins.str
     """host:port."""
     configured: builtins.bool
-    """Given by the user; otherwise learnt from a datagram."""
+    """Given by the user; otherwise learned from a datagram."""
     dialect: global___PeerDialect.ValueType
     """As seen in its Status. Unset: not known yet."""
     @property
@@ -1317,7 +1317,7 @@ class Route(google.protobuf.message.Message):
     destination: builtins.str
     """Its name."""
     next_hop: builtins.str
-    """host:port of the neighbour that delivered its newest rumor or, while there is none, other packets of it."""
+    """host:port of the neighbor that delivered its newest rumor or, while there is none, other packets of it."""
     id: builtins.int
     """Of that rumor; 0 while there is none."""
     def __init__(

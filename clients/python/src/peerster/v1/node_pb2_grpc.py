@@ -177,14 +177,14 @@ class NodeServiceServicer(object):
         raise NotImplementedError('Method not implemented!')
 
     def AddPeer(self, request, context):
-        """Adds a peer by address, or makes a learnt one a configured one. INVALID_ARGUMENT: not an address, or the node's own.
+        """Adds a peer by address, or makes a learned one a configured one. INVALID_ARGUMENT: not an address, or the node's own.
         """
         context.set_code(grpc.StatusCode.UNIMPLEMENTED)
         context.set_details('Method not implemented!')
         raise NotImplementedError('Method not implemented!')
 
     def RemovePeer(self, request, context):
-        """Forgets a peer, if it is one; it is learnt again if it is heard from.
+        """Forgets a peer, if it is one; it is learned again if it is heard from.
         """
         context.set_code(grpc.StatusCode.UNIMPLEMENTED)
         context.set_details('Method not implemented!')
@@ -216,7 +216,7 @@ class NodeServiceServicer(object):
         raise NotImplementedError('Method not implemented!')
 
     def ListRoutes(self, request, context):
-        """A page of the routing table: for each node of which something came the neighbour that packets for it go to.
+        """A page of the routing table: for each node of which something came the neighbor that packets for it go to.
         """
         context.set_code(grpc.StatusCode.UNIMPLEMENTED)
         context.set_details('Method not implemented!')
@@ -232,7 +232,7 @@ class NodeServiceServicer(object):
 
     def ShareFile(self, request_iterator, context):
         """Shares a file with other nodes: one under the node's shared folder by its path, or bytes that the client streams under a name. The
-        content is copied into the node's store first: what happens to the file afterwards changes nothing. INVALID_ARGUMENT: no such name,
+        content is copied into the node's store first: what happens to the file afterward changes nothing. INVALID_ARGUMENT: no such name,
         an empty file or one above 1 GiB. NOT_FOUND: no such file. FAILED_PRECONDITION: it cannot be read. ABORTED: it changed meanwhile.
         """
         context.set_code(grpc.StatusCode.UNIMPLEMENTED)

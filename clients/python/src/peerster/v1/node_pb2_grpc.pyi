@@ -81,13 +81,13 @@ class NodeServiceStub:
         peerster.v1.node_pb2.AddPeerRequest,
         peerster.v1.node_pb2.AddPeerResponse,
     ]
-    """Adds a peer by address, or makes a learnt one a configured one. INVALID_ARGUMENT: not an address, or the node's own."""
+    """Adds a peer by address, or makes a learned one a configured one. INVALID_ARGUMENT: not an address, or the node's own."""
 
     RemovePeer: grpc.UnaryUnaryMultiCallable[
         peerster.v1.node_pb2.RemovePeerRequest,
         peerster.v1.node_pb2.RemovePeerResponse,
     ]
-    """Forgets a peer, if it is one; it is learnt again if it is heard from."""
+    """Forgets a peer, if it is one; it is learned again if it is heard from."""
 
     ListPeers: grpc.UnaryUnaryMultiCallable[
         peerster.v1.node_pb2.ListPeersRequest,
@@ -117,7 +117,7 @@ class NodeServiceStub:
         peerster.v1.node_pb2.ListRoutesRequest,
         peerster.v1.node_pb2.ListRoutesResponse,
     ]
-    """A page of the routing table: for each node of which something came the neighbour that packets for it go to."""
+    """A page of the routing table: for each node of which something came the neighbor that packets for it go to."""
 
     AnnounceRoute: grpc.UnaryUnaryMultiCallable[
         peerster.v1.node_pb2.AnnounceRouteRequest,
@@ -132,7 +132,7 @@ class NodeServiceStub:
         peerster.v1.node_pb2.ShareFileResponse,
     ]
     """Shares a file with other nodes: one under the node's shared folder by its path, or bytes that the client streams under a name. The
-    content is copied into the node's store first: what happens to the file afterwards changes nothing. INVALID_ARGUMENT: no such name,
+    content is copied into the node's store first: what happens to the file afterward changes nothing. INVALID_ARGUMENT: no such name,
     an empty file or one above 1 GiB. NOT_FOUND: no such file. FAILED_PRECONDITION: it cannot be read. ABORTED: it changed meanwhile.
     """
 
@@ -230,13 +230,13 @@ class NodeServiceAsyncStub:
         peerster.v1.node_pb2.AddPeerRequest,
         peerster.v1.node_pb2.AddPeerResponse,
     ]
-    """Adds a peer by address, or makes a learnt one a configured one. INVALID_ARGUMENT: not an address, or the node's own."""
+    """Adds a peer by address, or makes a learned one a configured one. INVALID_ARGUMENT: not an address, or the node's own."""
 
     RemovePeer: grpc.aio.UnaryUnaryMultiCallable[
         peerster.v1.node_pb2.RemovePeerRequest,
         peerster.v1.node_pb2.RemovePeerResponse,
     ]
-    """Forgets a peer, if it is one; it is learnt again if it is heard from."""
+    """Forgets a peer, if it is one; it is learned again if it is heard from."""
 
     ListPeers: grpc.aio.UnaryUnaryMultiCallable[
         peerster.v1.node_pb2.ListPeersRequest,
@@ -266,7 +266,7 @@ class NodeServiceAsyncStub:
         peerster.v1.node_pb2.ListRoutesRequest,
         peerster.v1.node_pb2.ListRoutesResponse,
     ]
-    """A page of the routing table: for each node of which something came the neighbour that packets for it go to."""
+    """A page of the routing table: for each node of which something came the neighbor that packets for it go to."""
 
     AnnounceRoute: grpc.aio.UnaryUnaryMultiCallable[
         peerster.v1.node_pb2.AnnounceRouteRequest,
@@ -281,7 +281,7 @@ class NodeServiceAsyncStub:
         peerster.v1.node_pb2.ShareFileResponse,
     ]
     """Shares a file with other nodes: one under the node's shared folder by its path, or bytes that the client streams under a name. The
-    content is copied into the node's store first: what happens to the file afterwards changes nothing. INVALID_ARGUMENT: no such name,
+    content is copied into the node's store first: what happens to the file afterward changes nothing. INVALID_ARGUMENT: no such name,
     an empty file or one above 1 GiB. NOT_FOUND: no such file. FAILED_PRECONDITION: it cannot be read. ABORTED: it changed meanwhile.
     """
 
@@ -389,7 +389,7 @@ class NodeServiceServicer(metaclass=abc.ABCMeta):
         request: peerster.v1.node_pb2.AddPeerRequest,
         context: _ServicerContext,
     ) -> typing.Union[peerster.v1.node_pb2.AddPeerResponse, collections.abc.Awaitable[peerster.v1.node_pb2.AddPeerResponse]]:
-        """Adds a peer by address, or makes a learnt one a configured one. INVALID_ARGUMENT: not an address, or the node's own."""
+        """Adds a peer by address, or makes a learned one a configured one. INVALID_ARGUMENT: not an address, or the node's own."""
 
     @abc.abstractmethod
     def RemovePeer(
@@ -397,7 +397,7 @@ class NodeServiceServicer(metaclass=abc.ABCMeta):
         request: peerster.v1.node_pb2.RemovePeerRequest,
         context: _ServicerContext,
     ) -> typing.Union[peerster.v1.node_pb2.RemovePeerResponse, collections.abc.Awaitable[peerster.v1.node_pb2.RemovePeerResponse]]:
-        """Forgets a peer, if it is one; it is learnt again if it is heard from."""
+        """Forgets a peer, if it is one; it is learned again if it is heard from."""
 
     @abc.abstractmethod
     def ListPeers(
@@ -435,7 +435,7 @@ class NodeServiceServicer(metaclass=abc.ABCMeta):
         request: peerster.v1.node_pb2.ListRoutesRequest,
         context: _ServicerContext,
     ) -> typing.Union[peerster.v1.node_pb2.ListRoutesResponse, collections.abc.Awaitable[peerster.v1.node_pb2.ListRoutesResponse]]:
-        """A page of the routing table: for each node of which something came the neighbour that packets for it go to."""
+        """A page of the routing table: for each node of which something came the neighbor that packets for it go to."""
 
     @abc.abstractmethod
     def AnnounceRoute(
@@ -454,7 +454,7 @@ class NodeServiceServicer(metaclass=abc.ABCMeta):
         context: _ServicerContext,
     ) -> typing.Union[peerster.v1.node_pb2.ShareFileResponse, collections.abc.Awaitable[peerster.v1.node_pb2.ShareFileResponse]]:
         """Shares a file with other nodes: one under the node's shared folder by its path, or bytes that the client streams under a name. The
-        content is copied into the node's store first: what happens to the file afterwards changes nothing. INVALID_ARGUMENT: no such name,
+        content is copied into the node's store first: what happens to the file afterward changes nothing. INVALID_ARGUMENT: no such name,
         an empty file or one above 1 GiB. NOT_FOUND: no such file. FAILED_PRECONDITION: it cannot be read. ABORTED: it changed meanwhile.
         """
 

@@ -271,7 +271,7 @@ class _ObstacleKindEnumTypeWrapper(google.protobuf.internal.enum_type_wrapper._E
     OBSTACLE_KIND_LOSSY: _ObstacleKind.ValueType  # 6
     """A fault drops a part of what travels on a link over which it could come."""
     OBSTACLE_KIND_WAITING: _ObstacleKind.ValueType  # 7
-    """A neighbour holds it: it comes with that one's next anti-entropy at the latest."""
+    """A neighbor holds it: it comes with that one's next anti-entropy at the latest."""
     OBSTACLE_KIND_ON_ITS_WAY: _ObstacleKind.ValueType  # 8
     """It is on its way: nodes between the node and the holders are still to get it."""
 
@@ -293,7 +293,7 @@ OBSTACLE_KIND_CUT: ObstacleKind.ValueType  # 5
 OBSTACLE_KIND_LOSSY: ObstacleKind.ValueType  # 6
 """A fault drops a part of what travels on a link over which it could come."""
 OBSTACLE_KIND_WAITING: ObstacleKind.ValueType  # 7
-"""A neighbour holds it: it comes with that one's next anti-entropy at the latest."""
+"""A neighbor holds it: it comes with that one's next anti-entropy at the latest."""
 OBSTACLE_KIND_ON_ITS_WAY: ObstacleKind.ValueType  # 8
 """It is on its way: nodes between the node and the holders are still to get it."""
 global___ObstacleKind = ObstacleKind
@@ -967,7 +967,7 @@ class NewNode(google.protobuf.message.Message):
     NAME_FIELD_NUMBER: builtins.int
     SETTINGS_FIELD_NUMBER: builtins.int
     SPREADING_FIELD_NUMBER: builtins.int
-    NEIGHBOURS_FIELD_NUMBER: builtins.int
+    NEIGHBORS_FIELD_NUMBER: builtins.int
     PROGRAM_FIELD_NUMBER: builtins.int
     name: builtins.str
     """Unique in the network for ever; empty: n and its number from 1."""
@@ -978,8 +978,8 @@ class NewNode(google.protobuf.message.Message):
         """Protocol constants over the network's, by the names of docs/settings.md."""
 
     @property
-    def neighbours(self) -> google.protobuf.internal.containers.RepeatedScalarFieldContainer[builtins.str]:
-        """Names of its neighbours, of the same request also."""
+    def neighbors(self) -> google.protobuf.internal.containers.RepeatedScalarFieldContainer[builtins.str]:
+        """Names of its neighbors, of the same request also."""
 
     @property
     def program(self) -> global___ExternalProgram:
@@ -993,11 +993,11 @@ class NewNode(google.protobuf.message.Message):
         name: builtins.str = ...,
         settings: collections.abc.Mapping[builtins.str, builtins.float] | None = ...,
         spreading: builtins.str = ...,
-        neighbours: collections.abc.Iterable[builtins.str] | None = ...,
+        neighbors: collections.abc.Iterable[builtins.str] | None = ...,
         program: global___ExternalProgram | None = ...,
     ) -> None: ...
     def HasField(self, field_name: typing.Literal["program", b"program"]) -> builtins.bool: ...
-    def ClearField(self, field_name: typing.Literal["name", b"name", "neighbours", b"neighbours", "program", b"program", "settings", b"settings", "spreading", b"spreading"]) -> None: ...
+    def ClearField(self, field_name: typing.Literal["name", b"name", "neighbors", b"neighbors", "program", b"program", "settings", b"settings", "spreading", b"spreading"]) -> None: ...
 
 global___NewNode = NewNode
 
@@ -2153,7 +2153,7 @@ class TimelineEntry(google.protobuf.message.Message):
 
     @property
     def link(self) -> global___NetworkLink:
-        """Two nodes become neighbours."""
+        """Two nodes become neighbors."""
 
     @property
     def unlink(self) -> global___NetworkLink:
@@ -3274,7 +3274,7 @@ class ListLinesRequest(google.protobuf.message.Message):
     """The last so many; 0: all that are kept."""
     notable: builtins.bool
     """Only the lines of rumors, messages, files and errors, so that a person sees what happened. Those of Statuses, peers, coins and routes are
-    left out, and a neighbour has its name in place of its address. As many of them are kept as of all lines together.
+    left out, and a neighbor has its name in place of its address. As many of them are kept as of all lines together.
     """
     def __init__(
         self,

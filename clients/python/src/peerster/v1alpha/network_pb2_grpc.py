@@ -274,7 +274,7 @@ class NetworkServiceServicer(object):
         raise NotImplementedError('Method not implemented!')
 
     def AddLinks(self, request, context):
-        """Makes nodes neighbours of one another.
+        """Makes nodes neighbors of one another.
         """
         context.set_code(grpc.StatusCode.UNIMPLEMENTED)
         context.set_details('Method not implemented!')

@@ -130,7 +130,7 @@ class NetworkServiceStub:
         peerster.v1alpha.network_pb2.AddLinksRequest,
         peerster.v1alpha.network_pb2.AddLinksResponse,
     ]
-    """Makes nodes neighbours of one another."""
+    """Makes nodes neighbors of one another."""
 
     RemoveLinks: grpc.UnaryUnaryMultiCallable[
         peerster.v1alpha.network_pb2.RemoveLinksRequest,
@@ -327,7 +327,7 @@ class NetworkServiceAsyncStub:
         peerster.v1alpha.network_pb2.AddLinksRequest,
         peerster.v1alpha.network_pb2.AddLinksResponse,
     ]
-    """Makes nodes neighbours of one another."""
+    """Makes nodes neighbors of one another."""
 
     RemoveLinks: grpc.aio.UnaryUnaryMultiCallable[
         peerster.v1alpha.network_pb2.RemoveLinksRequest,
@@ -550,7 +550,7 @@ class NetworkServiceServicer(metaclass=abc.ABCMeta):
         request: peerster.v1alpha.network_pb2.AddLinksRequest,
         context: _ServicerContext,
     ) -> typing.Union[peerster.v1alpha.network_pb2.AddLinksResponse, collections.abc.Awaitable[peerster.v1alpha.network_pb2.AddLinksResponse]]:
-        """Makes nodes neighbours of one another."""
+        """Makes nodes neighbors of one another."""
 
     @abc.abstractmethod
     def RemoveLinks(

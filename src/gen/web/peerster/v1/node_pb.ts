@@ -546,7 +546,7 @@ export type SendMessageRequest = Message<"peerster.v1.SendMessageRequest"> & {
   requestId: string;
 
   /**
-   * How many nodes are to hold the text before the call returns: this one, and neighbours. 0 and 1: this one alone. Only for rumors.
+   * How many nodes are to hold the text before the call returns: this one, and neighbors. 0 and 1: this one alone. Only for rumors.
    *
    * @generated from field: uint32 copies = 4;
    */
@@ -665,7 +665,7 @@ export type ListMessagesRequest = Message<"peerster.v1.ListMessagesRequest"> & {
   filter?: MessageFilter | undefined;
 
   /**
-   * From the end of the log backwards, e.g. to show the last messages and earlier ones on demand. The same for all pages.
+   * From the end of the log backward, e.g. to show the last messages and earlier ones on demand. The same for all pages.
    *
    * @generated from field: bool newest_first = 4;
    */
@@ -1002,7 +1002,7 @@ export const ListPeersRequestSchema: GenMessage<ListPeersRequest> = /*@__PURE__*
  */
 export type ListPeersResponse = Message<"peerster.v1.ListPeersResponse"> & {
   /**
-   * Configured first, in the order they were given; then learnt.
+   * Configured first, in the order they were given; then learned.
    *
    * @generated from field: repeated peerster.v1.Peer peers = 1;
    */
@@ -1024,7 +1024,7 @@ export const ListPeersResponseSchema: GenMessage<ListPeersResponse> = /*@__PURE_
   messageDesc(file_peerster_v1_node, 26);
 
 /**
- * A neighbour.
+ * A neighbor.
  *
  * @generated from message peerster.v1.Peer
  */
@@ -1037,7 +1037,7 @@ export type Peer = Message<"peerster.v1.Peer"> & {
   address: string;
 
   /**
-   * Given by the user; otherwise learnt from a datagram.
+   * Given by the user; otherwise learned from a datagram.
    *
    * @generated from field: bool configured = 2;
    */
@@ -1379,7 +1379,7 @@ export type Route = Message<"peerster.v1.Route"> & {
   destination: string;
 
   /**
-   * host:port of the neighbour that delivered its newest rumor or, while there is none, other packets of it.
+   * host:port of the neighbor that delivered its newest rumor or, while there is none, other packets of it.
    *
    * @generated from field: string next_hop = 2;
    */
@@ -2382,7 +2382,7 @@ export enum EventKind {
   IN_SYNC = 7,
 
   /**
-   * A peer was learnt.
+   * A peer was learned.
    *
    * @generated from enum value: EVENT_KIND_PEER_LEARNT = 8;
    */
@@ -2417,7 +2417,7 @@ export enum EventKind {
   RELEASED = 12,
 
   /**
-   * A newer rumor of its origin came: packets for that node go to this neighbour from now on.
+   * A newer rumor of its origin came: packets for that node go to this neighbor from now on.
    *
    * @generated from enum value: EVENT_KIND_ROUTE = 13;
    */
@@ -2445,7 +2445,7 @@ export enum EventKind {
   RECONSTRUCTED = 16,
 
   /**
-   * A download failed, or was cancelled.
+   * A download failed, or was canceled.
    *
    * @generated from enum value: EVENT_KIND_DOWNLOAD_FAILED = 17;
    */
@@ -2547,7 +2547,7 @@ export const NodeService: GenService<{
     output: typeof WatchRumorsResponseSchema;
   },
   /**
-   * Adds a peer by address, or makes a learnt one a configured one. INVALID_ARGUMENT: not an address, or the node's own.
+   * Adds a peer by address, or makes a learned one a configured one. INVALID_ARGUMENT: not an address, or the node's own.
    *
    * @generated from rpc peerster.v1.NodeService.AddPeer
    */
@@ -2557,7 +2557,7 @@ export const NodeService: GenService<{
     output: typeof AddPeerResponseSchema;
   },
   /**
-   * Forgets a peer, if it is one; it is learnt again if it is heard from.
+   * Forgets a peer, if it is one; it is learned again if it is heard from.
    *
    * @generated from rpc peerster.v1.NodeService.RemovePeer
    */
@@ -2601,7 +2601,7 @@ export const NodeService: GenService<{
     output: typeof CancelSearchResponseSchema;
   },
   /**
-   * A page of the routing table: for each node of which something came the neighbour that packets for it go to.
+   * A page of the routing table: for each node of which something came the neighbor that packets for it go to.
    *
    * @generated from rpc peerster.v1.NodeService.ListRoutes
    */
@@ -2623,7 +2623,7 @@ export const NodeService: GenService<{
   },
   /**
    * Shares a file with other nodes: one under the node's shared folder by its path, or bytes that the client streams under a name. The
-   * content is copied into the node's store first: what happens to the file afterwards changes nothing. INVALID_ARGUMENT: no such name,
+   * content is copied into the node's store first: what happens to the file afterward changes nothing. INVALID_ARGUMENT: no such name,
    * an empty file or one above 1 GiB. NOT_FOUND: no such file. FAILED_PRECONDITION: it cannot be read. ABORTED: it changed meanwhile.
    *
    * @generated from rpc peerster.v1.NodeService.ShareFile

@@ -45,7 +45,7 @@ export class RunAttachment {
   instances = 0;
   /** Aborted when the run is over for this node. */
   readonly ending = new AbortController();
-  /** The neighbours that the present node knows by this. */
+  /** The neighbors that the present node knows by this. */
   private peers: readonly UdpPeer[] = [];
   private readonly folder: string | undefined;
   private lease: NodeJS.Timeout | undefined;
@@ -70,7 +70,7 @@ export class RunAttachment {
       settings: { ...settings },
       spreading,
       seed: forkForNode(new Random(seed).fork('nodes'), this.name, this.instances).next(),
-      peers: this.links.neighbours.map(({ peer }) => formatAddress(peer)),
+      peers: this.links.neighbors.map(({ peer }) => formatAddress(peer)),
       folders: { ...folders, data: hasData ? this.inFolder('data') : undefined },
       signing: { key: settings.signatures === 0 ? undefined : this.inFolder('sign-key.pem') },
     };
@@ -106,15 +106,15 @@ export class RunAttachment {
     await this.updatePeers(node);
   }
 
-  /** Makes the neighbours peers of the node, and former ones no more. One that stands still learns it when it goes on. */
+  /** Makes the neighbors peers of the node, and former ones no more. One that stands still learns it when it goes on. */
   async updatePeers(node: UdpNode): Promise<void> {
-    const addresses = this.links.neighbours.map(({ peer }) => formatAddress(peer));
-    const neighbours = await Promise.all(addresses.map((address) => node.resolve(address)));
+    const addresses = this.links.neighbors.map(({ peer }) => formatAddress(peer));
+    const neighbors = await Promise.all(addresses.map((address) => node.resolve(address)));
     if (this.state !== 'up' || node.closing.aborted) return;
     const known = node.query((core) => core.listPeers());
-    for (const peer of this.peers) if (!neighbours.includes(peer)) node.command((core) => core.removePeer(peer));
-    this.peers = neighbours;
-    for (const peer of neighbours)
+    for (const peer of this.peers) if (!neighbors.includes(peer)) node.command((core) => core.removePeer(peer));
+    this.peers = neighbors;
+    for (const peer of neighbors)
       if (!known.some((each) => each.peer === peer && each.configured)) node.command((core) => core.addPeer(peer));
   }
 

@@ -34,7 +34,7 @@ import { VERSION } from '../../../../version.js';
 import { DROP } from '../../../scenario/links/link-rule.js';
 import { readFaultKind, readLinkSelection, readMemory } from '../../fault-messages.js';
 import type { AttachableNode, RunAttachment } from './attachable-node.js';
-import type { OwnNeighbour, OwnView, ReportedDatagram } from './own-links.js';
+import type { OwnNeighbor, OwnView, ReportedDatagram } from './own-links.js';
 
 /** AttachmentService: a line for each method. */
 function attachmentService(node: AttachableNode): Handlers<typeof AttachmentServiceDefinition> {
@@ -81,24 +81,24 @@ async function update(
     time: toTimestamp(control.clock.toWall(control.clock.now())),
     instance: attachment.instances,
     state: toEnum(NodeState, attachment.state),
-    neighbours: attachment.links.neighbours.map(({ peer, heardName }) => ({ address: formatAddress(peer), heardName })),
+    neighbors: attachment.links.neighbors.map(({ peer, heardName }) => ({ address: formatAddress(peer), heardName })),
     unknownSenders: [...attachment.links.unknownSenders],
     gossipAddress: control.info.gossipAddress,
   };
 }
 
-async function readView({ names, neighbours, faults }: AttachedLinks, node: AttachableNode): Promise<OwnView> {
+async function readView({ names, neighbors, faults }: AttachedLinks, node: AttachableNode): Promise<OwnView> {
   return {
     names,
-    neighbours: await Promise.all(neighbours.map((each) => resolve(each, node))),
+    neighbors: await Promise.all(neighbors.map((each) => resolve(each, node))),
     faults: faults.map(readFault),
   };
 }
 
 async function resolve(
-  { name, address }: AttachedLinks['neighbours'][number],
+  { name, address }: AttachedLinks['neighbors'][number],
   node: AttachableNode,
-): Promise<OwnNeighbour> {
+): Promise<OwnNeighbor> {
   const [parsed, bound] = [parseAddress(address, 'peer'), node.boundAddress];
   return { name, peer: peerAt(await resolveHost(parsed, bound), parsed.port, bound.family === 6 ? 6 : 4) };
 }

@@ -1,4 +1,4 @@
-// The links that lead away from an attached node: it puts their faults on its own datagrams, probes neighbours that have not answered, and reports
+// The links that lead away from an attached node: it puts their faults on its own datagrams, probes neighbors that have not answered, and reports
 // what it sent and received. Datagrams have the mark of their run, so that those of an earlier one do nothing.
 import { createHash } from 'node:crypto';
 import { formatAddress } from '../../../../core/protocol/address.js';
@@ -13,19 +13,19 @@ import { datagramKind, rumorsIn } from '../../../scenario/courses/peerster.js';
 import { type ActiveFault, ActiveFaults } from '../../../scenario/faults/active-faults.js';
 import { LinkPlayer } from '../../sockets/proxy/link-player.js';
 
-/** Between two probes of a neighbour that has not answered, ms. */
+/** Between two probes of a neighbor that has not answered, ms. */
 const PROBE_INTERVAL = 100;
 
 /** Addresses of unknown senders that are remembered. */
 const MOST_SENDERS = 8;
 
-/** A neighbour of the node in a run. */
-export interface OwnNeighbour {
+/** A neighbor of the node in a run. */
+export interface OwnNeighbor {
   readonly name: string;
   readonly peer: UdpPeer;
 }
 
-interface Link extends OwnNeighbour {
+interface Link extends OwnNeighbor {
   /** Its place among the names of the network. */
   readonly number: number;
   /** The name by which it has answered. */
@@ -36,7 +36,7 @@ interface Link extends OwnNeighbour {
 export interface OwnView {
   /** Of all nodes, in the order in which they joined. */
   readonly names: readonly string[];
-  readonly neighbours: readonly OwnNeighbour[];
+  readonly neighbors: readonly OwnNeighbor[];
   readonly faults: readonly Pick<ActiveFault, 'id' | 'on' | 'fault'>[];
 }
 
@@ -52,7 +52,7 @@ interface OwnLinksOptions {
 }
 
 /**
- * The links of one node in a run: it exchanges datagrams with its neighbours, and what it sends suffers the faults. What comes over a link that was cut is
+ * The links of one node in a run: it exchanges datagrams with its neighbors, and what it sends suffers the faults. What comes over a link that was cut is
  * dropped, and so is everything from outside the run.
  */
 export class OwnLinks {
@@ -80,7 +80,7 @@ export class OwnLinks {
     this.faults = new ActiveFaults(new Random(options.seed).fork('faults'));
     this.mark = new RunMark(options.run);
     this.player = new LinkPlayer({
-      behaviour: this.faults,
+      behavior: this.faults,
       clock: () => SYSTEM_CLOCK.now(),
       onSent: (now, link, bytes, delay) => this.report(now, link, bytes, delay),
       deliver: ({ peer }, arriving) => options.send(this.mark.add(arriving), peer),
@@ -88,24 +88,24 @@ export class OwnLinks {
     this.probing = setInterval(() => this.probe(), PROBE_INTERVAL).unref();
   }
 
-  /** The neighbours, in the order of the last view. */
-  get neighbours(): readonly Pick<Link, 'peer' | 'heardName'>[] {
+  /** The neighbors, in the order of the last view. */
+  get neighbors(): readonly Pick<Link, 'peer' | 'heardName'>[] {
     return [...this.links.values()];
   }
 
-  /** Where datagrams came from that are of no neighbour, ip:port, since the neighbours were set. */
+  /** Where datagrams came from that are of no neighbor, ip:port, since the neighbors were set. */
   get unknownSenders(): readonly string[] {
     return this.refused;
   }
 
   /** Throws what `ActiveFaults.add` throws. */
-  update({ names, neighbours, faults }: OwnView): void {
+  update({ names, neighbors, faults }: OwnView): void {
     for (const name of names.slice(this.names.length)) {
       this.names.push(name);
       this.faults.addNode(name);
     }
     this.number = this.names.indexOf(this.options.name);
-    this.setNeighbours(neighbours);
+    this.setNeighbors(neighbors);
     this.setFaults(faults);
     this.probe();
   }
@@ -128,7 +128,7 @@ export class OwnLinks {
   receive(bytes: Uint8Array, host: string, port: number): Uint8Array | undefined {
     const address = formatAddress({ host: canonicalHost(host), port });
     const probe = decodeProbe(bytes);
-    // Whoever asks gets an answer: one that is no neighbour has a wrong address for somebody, and learns whose it is.
+    // Whoever asks gets an answer: one that is no neighbor has a wrong address for somebody, and learns whose it is.
     if (probe?.kind === 'question') this.sendProbe('answer', new UdpPeer(host, port, host, false));
     const link = this.links.get(address);
     if (link !== undefined && probe !== undefined) link.heardName = probe.name;
@@ -152,8 +152,8 @@ export class OwnLinks {
     return undefined;
   }
 
-  private setNeighbours(neighbours: readonly OwnNeighbour[]): void {
-    const links = neighbours.map(({ name, peer }): [string, Link] => {
+  private setNeighbors(neighbors: readonly OwnNeighbor[]): void {
+    const links = neighbors.map(({ name, peer }): [string, Link] => {
       const address = formatAddress(peer);
       const known = this.links.get(address);
       return [address, known?.name === name ? known : { name, peer, number: this.names.indexOf(name), heardName: '' }];
@@ -186,7 +186,7 @@ export class OwnLinks {
     this.reports.add({ wall, to, kind: datagramKind(bytes), bytes: bytes.length, delay, rumors: rumorsIn(bytes) });
   }
 
-  /** Asks the neighbours that have not answered yet. Faults do not concern it. */
+  /** Asks the neighbors that have not answered yet. Faults do not concern it. */
   private probe(): void {
     for (const { heardName, peer } of this.links.values()) if (heardName === '') this.sendProbe('question', peer);
   }
@@ -227,7 +227,7 @@ const LENGTH = 8;
 
 /**
  * The bytes before each datagram of a run. Nodes enter and leave a run one after another: without a mark one that has left already would take rumors of
- * the run for its own network's, and one that has entered those of a neighbour that has not. A datagram that has no room for the mark goes without.
+ * the run for its own network's, and one that has entered those of a neighbor that has not. A datagram that has no room for the mark goes without.
  */
 export class RunMark {
   private readonly bytes: Uint8Array;

@@ -1,13 +1,13 @@
 // Plays a link between two real sockets: loses, delays, repeats and changes datagrams by the same faults as the simulator, on a timer that is more
 // precise than that of Node.js.
 import { LONGEST_TIMER } from '../../../../node/udp/system-clock.js';
-import { DROP, type LinkBehaviour } from '../../../scenario/links/link-rule.js';
+import { DROP, type LinkBehavior } from '../../../scenario/links/link-rule.js';
 import { TimeQueue } from '../../time-queue.js';
 
 interface LinkPlayerOptions<Link> {
   /** Decides what happens to each datagram when it is put on a link. */
-  readonly behaviour: LinkBehaviour;
-  /** ms, the `now` of `behaviour`. */
+  readonly behavior: LinkBehavior;
+  /** ms, the `now` of `behavior`. */
   readonly clock: () => number;
   /** Called for every datagram, lost or not, before anything of it arrives. `delay`: the ms of its way, or DROP. */
   readonly onSent: (now: number, link: Link, bytes: Uint8Array, delay: number) => void;
@@ -33,14 +33,14 @@ export class LinkPlayer<Link> {
 
   /** Node `from` puts a datagram on its link to node `to`. `link`: what `onSent` and `deliver` get. */
   send(from: number, to: number, bytes: Uint8Array, link: Link): void {
-    const { behaviour, clock, onSent } = this.options;
+    const { behavior, clock, onSent } = this.options;
     const now = clock();
-    let more = behaviour.extraCopies(from, to, now);
-    const delay = behaviour.transitTime(from, to, bytes.length, now);
+    let more = behavior.extraCopies(from, to, now);
+    const delay = behavior.transitTime(from, to, bytes.length, now);
     onSent(now, link, bytes, delay);
     this.forward(from, to, bytes, link, now, delay);
     for (; more > 0; more--)
-      this.forward(from, to, bytes, link, now, behaviour.transitTime(from, to, bytes.length, now));
+      this.forward(from, to, bytes, link, now, behavior.transitTime(from, to, bytes.length, now));
   }
 
   /** What is on its way is lost. */
@@ -50,8 +50,8 @@ export class LinkPlayer<Link> {
 
   private forward(from: number, to: number, sent: Uint8Array, link: Link, now: number, delay: number): void {
     if (delay === DROP) return;
-    const { behaviour, deliver } = this.options;
-    const arriving = behaviour.changeOf(from, to, now)?.(sent) ?? sent;
+    const { behavior, deliver } = this.options;
+    const arriving = behavior.changeOf(from, to, now)?.(sent) ?? sent;
     if (delay <= 0) return deliver(link, arriving, sent);
     this.delayed.put(now + delay, { arriving, sent, link });
     this.timer.set(this.delayed.next);

@@ -2,10 +2,10 @@ import { UdpPeer } from '../../../../node/udp/addresses/address-book.js';
 import { type ReceivedDatagram, UdpSocket } from '../../../../node/udp/udp-socket.js';
 import type { DatagramFormat, SocketAddress } from '../../../scenario/courses/course.js';
 
-/** Datagrams kept until the address of their sender is known: a node sends to its neighbours before it reports that it is up. */
+/** Datagrams kept until the address of their sender is known: a node sends to its neighbors before it reports that it is up. */
 const MOST_EARLY = 16;
 
-/** A socket of the proxy, and the ports that have it: one, or those of all neighbours where a node has one address for everybody. */
+/** A socket of the proxy, and the ports that have it: one, or those of all neighbors where a node has one address for everybody. */
 export class ProxySocket {
   readonly ports = new Set<ProxyPort>();
   private readonly socket = UdpSocket.open({ host: '127.0.0.1', port: 0, family: 4 }, () => {});
@@ -36,7 +36,7 @@ export class ProxySocket {
 }
 
 /**
- * Where a socket stands for node `node` towards node `seenBy`: what `seenBy` sends to `node` comes in here, and what `node` sends to `seenBy` goes out here. So
+ * Where a socket stands for node `node` toward node `seenBy`: what `seenBy` sends to `node` comes in here, and what `node` sends to `seenBy` goes out here. So
  * `seenBy` knows `node` by this address only.
  */
 export class ProxyPort {

@@ -1,15 +1,15 @@
 import type { Peer } from '../../../../core/protocol/context.js';
 import type { DatagramFormat, SocketAddress } from '../../../scenario/courses/course.js';
 import { COURSE_2018 } from '../../../scenario/courses/peerster.js';
-import type { LinkBehaviour } from '../../../scenario/links/link-rule.js';
+import type { LinkBehavior } from '../../../scenario/links/link-rule.js';
 import type { DatagramObserver, NetworkObservers } from '../../network-observer.js';
 import { LinkPlayer } from './link-player.js';
 import { ProxyPort, ProxySocket } from './proxy-ports.js';
 
 export interface UdpProxyOptions {
   /** Decides what happens to each datagram when it arrives here. */
-  readonly behaviour: LinkBehaviour;
-  /** ms, the `now` of `behaviour` and of all observers. */
+  readonly behavior: LinkBehavior;
+  /** ms, the `now` of `behavior` and of all observers. */
   readonly clock: () => number;
   /** Called for every datagram that a node puts on a link, lost or not. */
   readonly networkObservers?: Pick<NetworkObservers, 'wantsPackets' | 'onPacket'>;
@@ -20,7 +20,7 @@ export interface UdpProxyOptions {
 const HOST = '127.0.0.1';
 
 /**
- * Links between real sockets that can be delayed, lossy or cut. Each node knows each of its neighbours only by a proxy port, one socket
+ * Links between real sockets that can be delayed, lossy or cut. Each node knows each of its neighbors only by a proxy port, one socket
  * per directed pair, so that no datagram can walk round a cut: the sources and addresses that it learns are proxy ports as well. A datagram
  * comes in at the proxy port of its receiver and goes out at the proxy port of its sender. Where packets name nodes by their addresses, a node has one port
  * for all others, and only it knows its own address.
@@ -42,7 +42,7 @@ export class UdpProxy {
   constructor(private readonly options: UdpProxyOptions) {
     this.format = options.format ?? COURSE_2018.datagrams;
     this.player = new LinkPlayer({
-      behaviour: options.behaviour,
+      behavior: options.behavior,
       clock: options.clock,
       onSent: (now, ingress, bytes, delay) => this.onSent(now, ingress, bytes, delay),
       deliver: (ingress, arriving, sent) => this.deliver(ingress, arriving, sent),
@@ -67,7 +67,7 @@ export class UdpProxy {
     this.closePort(b, a);
   }
 
-  /** The address by which node `seenBy` knows `node`; undefined where the two are not linked, and a node has another address for each neighbour. */
+  /** The address by which node `seenBy` knows `node`; undefined where the two are not linked, and a node has another address for each neighbor. */
   addressOf(node: number, seenBy: number): SocketAddress | undefined {
     return (this.portOf(node, seenBy)?.socket ?? this.sockets.get(node))?.address;
   }
@@ -76,13 +76,13 @@ export class UdpProxy {
   attach(node: number, address: SocketAddress | undefined): void {
     if (address === undefined) this.nodeAddresses.delete(node);
     else this.nodeAddresses.set(node, address);
-    for (const port of this.neighbourPorts(node)) port.attach(address);
+    for (const port of this.neighborPorts(node)) port.attach(address);
   }
 
-  /** Sends a node a datagram without content, as an empty Status, from the neighbour that has this proxy port. */
+  /** Sends a node a datagram without content, as an empty Status, from the neighbor that has this proxy port. */
   greet(node: number, from: Pick<SocketAddress, 'port'>): void {
-    const neighbour = this.nodeByPort.get(from.port);
-    if (neighbour !== undefined) this.portOf(neighbour, node)?.send(this.format.greeting);
+    const neighbor = this.nodeByPort.get(from.port);
+    if (neighbor !== undefined) this.portOf(neighbor, node)?.send(this.format.greeting);
   }
 
   /** The real address of a node; undefined while it is down. */
@@ -92,7 +92,7 @@ export class UdpProxy {
 
   /** A port from which a node sends though it listens at another one: only the node itself knows where this comes in. */
   strayPortOf(node: number): number | undefined {
-    return this.neighbourPorts(node).find(({ strayPort }) => strayPort !== undefined)?.strayPort;
+    return this.neighborPorts(node).find(({ strayPort }) => strayPort !== undefined)?.strayPort;
   }
 
   /** Which node a proxy port stands for. */
@@ -109,7 +109,7 @@ export class UdpProxy {
   close(): void {
     this.isClosed = true;
     this.player.stop();
-    for (const node of this.ports.keys()) for (const port of this.neighbourPorts(node)) this.closePort(port.node, node);
+    for (const node of this.ports.keys()) for (const port of this.neighborPorts(node)) this.closePort(port.node, node);
     for (const socket of this.sockets.values()) socket.close();
   }
 
@@ -133,7 +133,7 @@ export class UdpProxy {
     return this.ports.get(seenBy)?.get(node);
   }
 
-  private neighbourPorts(node: number): readonly ProxyPort[] {
+  private neighborPorts(node: number): readonly ProxyPort[] {
     return [...(this.ports.get(node)?.values() ?? [])];
   }
 

@@ -25,7 +25,7 @@ const SECOND_END = /^(?:target|to|dst|dest|destination)(?: ?node)?(?: ?id)?$|^no
 /**
  * The graph of an edge list: a line for each link with the names of its two ends, separated by tabs, semicolons, commas or blanks. A name alone is a node
  * without links. Lines that begin with # or % are comments. A first line as `source,target,delay_ms` says what the columns are; without one
- * only the two names are read. An adjacency list is read, too: a line for each node with its neighbours. Throws INVALID_REQUEST with the line.
+ * only the two names are read. An adjacency list is read, too: a line for each node with its neighbors. Throws INVALID_REQUEST with the line.
  */
 function parseEdgeList(text: string, addNote: AddNote = () => {}): NamedGraph {
   const rows = withoutArrows(parseRows(withoutBrackets(text)));
@@ -38,11 +38,11 @@ function parseEdgeList(text: string, addNote: AddNote = () => {}): NamedGraph {
     noteComments(text, leader, addNote);
   }
   const header = readHeader(rows);
-  const neighbours = header === undefined ? neighboursIn(rows) : undefined;
-  if (neighbours !== undefined) return readAdjacencyList(neighbours, addNote);
+  const neighbors = header === undefined ? neighborsIn(rows) : undefined;
+  if (neighbors !== undefined) return readAdjacencyList(neighbors, addNote);
   if (header === undefined && rows.some(({ fields }) => fields.length > 2))
     addNote(
-      'only the two names in each line are read; begin with a line as source,target,delay_ms to say what else there is, or each line as "NODE: " if all are neighbours',
+      'only the two names in each line are read; begin with a line as source,target,delay_ms to say what else there is, or each line as "NODE: " if all are neighbors',
     );
   if (header === undefined && beginsAlone(rows))
     addNote(
@@ -85,20 +85,20 @@ function withoutArrows(rows: readonly TextRow[]): readonly TextRow[] {
   return haveArrows ? rows.map((row) => ({ ...row, fields: row.fields.toSpliced(1, 1) })) : rows;
 }
 
-/** A node and its neighbours, as people write them: `a: b, c`. */
+/** A node and its neighbors, as people write them: `a: b, c`. */
 const WITH_COLON = /^[^\s:"]+:(?:\s|$)/;
 
 function withoutColon(row: TextRow): TextRow {
   const colon = row.text.indexOf(':');
-  const [neighbours] = parseRows('\n'.repeat(row.line - 1) + row.text.slice(colon + 1)); // errors name the line
-  return { ...row, fields: [row.text.slice(0, colon), ...(neighbours?.fields ?? [])] };
+  const [neighbors] = parseRows('\n'.repeat(row.line - 1) + row.text.slice(colon + 1)); // errors name the line
+  return { ...row, fields: [row.text.slice(0, colon), ...(neighbors?.fields ?? [])] };
 }
 
 /**
- * Rows of a node and its neighbours; undefined where they are links. In such a list each node begins one line at the most. A link may have values behind its two
+ * Rows of a node and its neighbors; undefined where they are links. In such a list each node begins one line at the most. A link may have values behind its two
  * names, but no further nodes. Throws INVALID_REQUEST where it could be either.
  */
-function neighboursIn(rows: readonly TextRow[]): readonly TextRow[] | undefined {
+function neighborsIn(rows: readonly TextRow[]): readonly TextRow[] | undefined {
   const linked = rows.filter(({ fields }) => fields.length > 1);
   const more = linked.flatMap(({ fields }) => fields.slice(2));
   if (more.length === 0) return undefined;
@@ -125,18 +125,18 @@ function neighboursIn(rows: readonly TextRow[]): readonly TextRow[] | undefined 
   if (unclear === undefined) return undefined;
   throw lineError(
     unclear.line,
-    `"${unclear.text}" has more than two names: if these are neighbours, begin each line as "NODE: "; else name the columns in a first line, as source,target,delay_ms`,
+    `"${unclear.text}" has more than two names: if these are neighbors, begin each line as "NODE: "; else name the columns in a first line, as source,target,delay_ms`,
   );
 }
 
 function readAdjacencyList(rows: readonly TextRow[], addNote: AddNote): NamedGraph {
   checkBrackets(rows.filter(({ text }) => !/: +"/.test(text)));
-  addNote('each line is read as a node and its neighbours');
+  addNote('each line is read as a node and its neighbors');
   const builder = new GraphBuilder();
   for (const { line, fields } of rows) {
-    const [node = '', ...neighbours] = fields;
+    const [node = '', ...neighbors] = fields;
     for (const each of fields) builder.add(each);
-    for (const each of neighbours) builder.link([node, each], line);
+    for (const each of neighbors) builder.link([node, each], line);
   }
   return runToCompletion(builder.build(addNote));
 }
@@ -201,7 +201,7 @@ const ENTITIES: ReadonlyMap<string, string> = new Map(
 );
 
 /**
- * The graph of a file in the Graph Modelling Language (Himsolt 1996): nodes are called by their labels or ids, edges count in both directions and may have
+ * The graph of a file in the Graph Modeling Language (Himsolt 1996): nodes are called by their labels or ids, edges count in both directions and may have
  * delays and bandwidths. Lists inside nodes and edges, which tell how they are drawn, are not read. Throws INVALID_REQUEST with the line.
  */
 function parseGml(text: string, addNote: AddNote = () => {}): NamedGraph {

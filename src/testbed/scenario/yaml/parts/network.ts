@@ -3,7 +3,7 @@
 import { isMap, isScalar, isSeq, type Node } from 'yaml';
 import { type AttachedNode, mapCredentials } from '../../attached-node.js';
 import { YEARS } from '../../courses/years.js';
-import { DISK_FIELDS, type DiskBehaviour, RELIABLE_DISK } from '../../disk-behaviour.js';
+import { DISK_FIELDS, type DiskBehavior, RELIABLE_DISK } from '../../disk-behavior.js';
 import { withCourseCommands } from '../../programs/commands.js';
 import {
   DEFAULT_PROGRAM,
@@ -164,7 +164,7 @@ const edges = listOf(edge, 'links, as [[ann, bob], [bob, eve]]');
 const topologyFile = record('a graph from a file', {
   file: {
     shape: text,
-    about: 'GraphML, GML, or links or neighbours as text or CSV; its path from this file',
+    about: 'GraphML, GML, or links or neighbors as text or CSV; its path from this file',
     required: true,
   },
 });
@@ -312,7 +312,7 @@ function toAssignment(parsed: NonNullable<ReturnType<typeof program.read>>): Pro
 }
 
 /** The disks on which nodes have their logs; undefined: none. */
-const data: Shape<DiskBehaviour | undefined> = shortOr(
+const data: Shape<DiskBehavior | undefined> = shortOr(
   transform(bool, (hasDisks) => (hasDisks ? RELIABLE_DISK : undefined)),
   fieldsShape('disks', DISK_FIELDS),
 );
@@ -342,7 +342,7 @@ const fields = record('a network', {
   profile: {
     shape: profile,
     about:
-      'a year of the course, for its timeouts: 2018 (acknowledgement and anti-entropy 1 s), 2019 (10 s each) or 2021 (3 s and 1 s), and its mongering; settings and spreading win over it',
+      'a year of the course, for its timeouts: 2018 (acknowledgment and anti-entropy 1 s), 2019 (10 s each) or 2021 (3 s and 1 s), and its mongering; settings and spreading win over it',
   },
   overrides: { shape: overrides, about: 'settings of some nodes, over those of all; later entries win' },
   programs: {

@@ -2,7 +2,7 @@
 import { stringify } from 'yaml';
 import { Random } from '../../../../core/protocol/random.js';
 import { type Churn, planChurn } from '../../churn/churn.js';
-import { DISK_FIELDS, type DiskBehaviour } from '../../disk-behaviour.js';
+import { DISK_FIELDS, type DiskBehavior } from '../../disk-behavior.js';
 import { engineFor, LIMIT_FIELDS, type ProgramAssignment } from '../../programs/external-program.js';
 import type { NodeOverride, Scenario } from '../../scenario.js';
 import type { ScenarioNode } from '../../scenario-node.js';
@@ -152,7 +152,7 @@ function writeOverride({ nodes, settings, spreading }: NodeOverride): object {
   return { nodes: writeList(nodes), settings: writeSettings(settings), spreading };
 }
 
-function writeDisks(disks: DiskBehaviour): unknown {
+function writeDisks(disks: DiskBehavior): unknown {
   const written = writeFields(DISK_FIELDS, disks);
   return Object.values(written).every((value) => value === undefined) ? true : written;
 }

@@ -10,7 +10,7 @@ import type { Course, SocketAddress } from '../../../../../src/testbed/scenario/
 import { COURSE_2018 } from '../../../../../src/testbed/scenario/courses/peerster.js';
 import { COURSE_SINCE_2021 } from '../../../../../src/testbed/scenario/courses/since-2021.js';
 import { uniformDelay } from '../../../../../src/testbed/scenario/faults/fault.js';
-import { DROP, type LinkBehaviour, PASS } from '../../../../../src/testbed/scenario/links/link-rule.js';
+import { DROP, type LinkBehavior, PASS } from '../../../../../src/testbed/scenario/links/link-rule.js';
 import { bundle, decode, encode } from '../../../../../src/wire/codec.js';
 import { LinkRules } from '../../../../support/link-rules.js';
 
@@ -56,10 +56,10 @@ class Stub {
 }
 
 /** Two or three stubs with links between all of them. */
-async function linked(behaviour: LinkBehaviour, packet?: NetworkObserver['onPacket'], course: Course = COURSE_2018) {
+async function linked(behavior: LinkBehavior, packet?: NetworkObserver['onPacket'], course: Course = COURSE_2018) {
   const networkObservers = new NetworkObservers();
   if (packet !== undefined) networkObservers.add({ onPacket: packet });
-  const proxy = new UdpProxy({ behaviour, clock: () => performance.now(), networkObservers, format: course.datagrams });
+  const proxy = new UdpProxy({ behavior, clock: () => performance.now(), networkObservers, format: course.datagrams });
   onTestFinished(() => proxy.close());
   for (const [a, b] of [
     [0, 1],
@@ -189,12 +189,12 @@ describe('a proxy', () => {
 
   test('copies arrive too, each after a delay of its own, and corrupted ones as the link makes them', async () => {
     const delays = [2, 1];
-    const behaviour = {
+    const behavior = {
       transitTime: () => delays.shift() ?? PASS,
       extraCopies: () => 1,
       changeOf: () => (delays.length === 0 ? (bytes: Uint8Array) => Uint8Array.of(bytes.length) : undefined),
     };
-    const { proxy, a, b } = await linked(behaviour);
+    const { proxy, a, b } = await linked(behavior);
     a.send(datagram(1), address(proxy, 1, 0));
     const arrivals = await b.arrived(2);
     expect(arrivals.map(({ bytes }) => [...bytes])).toEqual([[datagram(1).length], [...datagram(1)]]);

@@ -18,7 +18,7 @@ export const DISK_FIELDS = {
 } as const satisfies KindFields;
 
 /** How the disks of emulated nodes are, and what goes wrong with them. */
-export type DiskBehaviour = KindValues<typeof DISK_FIELDS>;
+export type DiskBehavior = KindValues<typeof DISK_FIELDS>;
 
 /** Nothing goes wrong. */
-export const RELIABLE_DISK = defaultsOf(DISK_FIELDS) as DiskBehaviour;
+export const RELIABLE_DISK = defaultsOf(DISK_FIELDS) as DiskBehavior;

@@ -12,7 +12,7 @@ import type { PeerSessions } from './session.js';
  * The Statuses that answer rumors: one per peer and turn. A peer that reads bundles sends many at a time and reads differences,
  * so its Status may wait a little for more and names only the origins concerned.
  */
-export class Acknowledgements implements Timer {
+export class Acknowledgments implements Timer {
   private readonly pending = new LinkedMap<Peer, PendingAck>();
   deadline = 0;
   isArmed = false;
@@ -100,7 +100,7 @@ export class Acknowledgements implements Timer {
     if (refusedCount < rumorCount && this.parts.vector.fits(Math.min(CHEAP_STATUS_BYTES, bytes))) return true;
     const isFruitless = refusedCount === rumorCount || !this.parts.vector.fits(bytes);
     const pause = hasNewRumor ? 0 : isFruitless ? this.parts.settings.ackTimeout : this.parts.settings.retransmitMin;
-    if (this.acknowledgedAt === undefined || this.acknowledgedAt.size > BOUNDS.learntPeers)
+    if (this.acknowledgedAt === undefined || this.acknowledgedAt.size > BOUNDS.learnedPeers)
       this.acknowledgedAt = new Map();
     if (now - (this.acknowledgedAt.get(peer) ?? Number.NEGATIVE_INFINITY) < pause) return false;
     this.acknowledgedAt.set(peer, now);
@@ -133,7 +133,7 @@ export class Acknowledgements implements Timer {
   }
 }
 
-/** Ms for which a change of a large vector goes with each acknowledgement. */
+/** Ms for which a change of a large vector goes with each acknowledgment. */
 const RECENT_MS = 1_000;
 
 /** A Status that is still to be sent for rumors of one peer. */

@@ -13,6 +13,7 @@ export const LOSSES = 'losses';
 /** Route rumors of an origin that need not be noted: a restarted node gets so many again from its peers. */
 const MANY_ROUTE_RUMORS = 256;
 
+/** These values are part of the on-disk log format, which is why `learnt` keeps its British spelling. */
 type PeerKind = 'configured' | 'learnt';
 
 interface NotedOrigin {
@@ -26,7 +27,7 @@ interface NotedOrigin {
 }
 
 /** The peers and routes of a node, as facts of its log. The routes that its messages show are not among them. */
-export class Neighbourhood {
+export class Neighborhood {
   private peers: ReadonlyMap<string, PeerKind>;
   private readonly origins = new Map<string, NotedOrigin>();
 
@@ -71,7 +72,7 @@ export class Neighbourhood {
     for (const origin of node.listOriginsBeyondLog(isKeyNoted)) this.noteOrigin(origin, isLast ? 1 : MANY_ROUTE_RUMORS);
   }
 
-  /** The peers that a restarted node needs: those that a user has added, and learnt ones that have shown that they are at their addresses. */
+  /** The peers that a restarted node needs: those that a user has added, and learned ones that have shown that they are at their addresses. */
   private listKnownPeers(node: Node, nameOf: (peer: Peer) => string): ReadonlyMap<string, PeerKind> {
     const known = new Map<string, PeerKind>();
     for (const { peer, configured, heardAt } of node.listPeers()) {

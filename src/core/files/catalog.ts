@@ -72,7 +72,7 @@ export class OwnFile {
 }
 
 /** The files of this node, in order of appearance, each name once: what is shared, what is and was downloaded. */
-export class Catalogue {
+export class Catalog {
   private readonly byName = new Map<string, OwnFile>();
 
   get all(): Iterable<OwnFile> {
