@@ -28,7 +28,7 @@ if __name__ == "__main__":
     parser.add_argument("--submission", metavar="FOLDER", help="an external node, in place of Peerster's")
     parser.add_argument("--interface", choices=["sockets", "lines", "maelstrom"], help="how the nodes of the submission are connected")
     parser.add_argument("--seed", type=int, default=1)
-    parser.add_argument("--within", type=float, default=120.0, help="seconds until everything has arrived")
+    parser.add_argument("--timeout", type=float, default=120.0, help="seconds until everything has arrived")
     options = parser.parse_args()
     result = peerster.grade(
         lambda network: play(network, options.within),

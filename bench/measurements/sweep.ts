@@ -7,7 +7,7 @@ const RUNS = 500;
 
 function play(command: 'run' | 'sweep'): Promise<Figures> {
   return withFolder(async (folder) => {
-    const to = command === 'sweep' ? ['--to', folder] : [];
+    const to = command === 'sweep' ? ['--output-dir', folder] : [];
     return { milliseconds: await timeToExit(program('network', command, FILE, '--runs', String(RUNS), ...to)) };
   });
 }

@@ -23,7 +23,7 @@ func copied(t *testing.T, folder string, names ...string) string {
 // certificatesFor are the three files of somebody else.
 func certificatesFor(t *testing.T, folder string, options ...string) string {
 	to := filepath.Join(t.TempDir(), "ann")
-	runTLS(t, append([]string{"client", folder, "--name", "ann", "--to", to}, options...)...)
+	runTLS(t, append([]string{"client", folder, "--name", "ann", "--output-dir", to}, options...)...)
 	return to
 }
 

@@ -37,7 +37,7 @@ func StartNode(ctx context.Context, name string, flags ...string) (*Node, error)
 func StartNetwork(ctx context.Context, request *pb.CreateNetworkRequest, flags ...string) (*Network, error) {
 	argv := append([]string{"network", "serve", "--port", "0", "--ready"}, flags...)
 	if request.Program != nil {
-		argv = append(argv, "--programs")
+		argv = append(argv, "--allow-programs")
 	}
 	process, ready, err := program.StartApart(ctx, argv...)
 	if err != nil {

@@ -25,9 +25,9 @@ spec:
               "coin=0.2,0.5,0.8",
               --runs,
               "1000",
-              --to,
+              --output-dir,
               results,
-              --part,
+              --shard,
               $(JOB_COMPLETION_INDEX)/20,
             ]
           volumeMounts: [{ name: sweep, mountPath: /sweep }]

@@ -36,15 +36,19 @@ try {
 
 async function playAll(to) {
   const startedAt = performance.now();
-  await peerster([...SWEEP, '--to', to]);
+  await peerster([...SWEEP, '--output-dir', to]);
   return (performance.now() - startedAt) / 1_000;
 }
 
 /** Kills a part after up to so many seconds, unless it is complete before. */
 async function playAndKill(to, part, seconds) {
-  const child = spawn(process.execPath, ['dist/peerster.cjs', ...SWEEP, '--to', to, '--part', `${part}/${parts}`], {
-    stdio: 'ignore',
-  });
+  const child = spawn(
+    process.execPath,
+    ['dist/peerster.cjs', ...SWEEP, '--output-dir', to, '--shard', `${part}/${parts}`],
+    {
+      stdio: 'ignore',
+    },
+  );
   const timer = setTimeout(() => child.kill('SIGKILL'), Math.random() * seconds * 1_000);
   await once(child, 'exit');
   clearTimeout(timer);

@@ -12,7 +12,7 @@ const COMMANDS = {
   'say which': 'say which with --network',
   'add the metadata "peerster-node: NAME" to it': 'add --node NAME',
   'next and beginning,': '--from-start',
-  aggregate_interval: '--sums',
+  aggregate_interval: '--aggregate',
   'with memory lost': 'with --memory lost',
   request_id: '--request-id',
   copies: '--copies',

@@ -61,7 +61,7 @@ function forNode(name: string, method: Method, noFiles?: string): Method {
 /** Answers every call of AttachmentService with the flag that is missing. In bytes, so that nothing of that service is loaded. */
 function refusedAttachments(): Method[] {
   const call = (): never => {
-    throw new PeersterError('UNSUPPORTED', 'this node takes no part in runs of others: start it with -faults');
+    throw new PeersterError('UNSUPPORTED', 'this node takes no part in runs of others: start it with -allow-attach');
   };
   return methodPaths('peerster.v1alpha.AttachmentService').map((path) => ({
     path,

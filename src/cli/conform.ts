@@ -85,7 +85,7 @@ export const conformCommand = commanderCommand((io: Io) =>
     )
     .addOption(
       new Option(
-        '--profile <times>',
+        '--profile <profile>',
         'year of the course, 2018 or 2019, or only its timeouts in seconds: 1 or 10, or ack=1,anti-entropy=10',
       )
         .default({ ack: 1_000, antiEntropy: 1_000 } satisfies Profile, '1')

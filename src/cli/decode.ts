@@ -40,7 +40,7 @@ export const decodeCommand = commanderCommand((io) =>
     .option('--pcap <file>', 'a capture in the classic pcap format; - for standard input')
     .option('--port <number>', 'only datagrams from or to this port of the capture', integerParser(1, 65_535))
     .addOption(
-      new Option('--dialect <form>', 'how to read a private message, unless the capture has a Status of its sender')
+      new Option('--dialect <dialect>', 'how to read a private message, unless the capture has a Status of its sender')
         .choices(['course', 'reference'])
         .default('course'),
     )

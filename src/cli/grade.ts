@@ -64,9 +64,9 @@ files and no network. The folders themselves stay as they are.
 
 Examples:
   peerster grade submissions.zip --homework 1
-  peerster grade submissions --grading homework-1.yaml --to homework-1
-  peerster grade submissions --again "Ann Lee"
-  peerster grade submissions/ann --to ann
+  peerster grade submissions --grading homework-1.yaml --output-dir homework-1
+  peerster grade submissions --regrade "Ann Lee"
+  peerster grade submissions/ann --output-dir ann
   peerster grade submissions --build make \\
       --node './bin/node -UIPort={ui} -gossipAddr={gossip} -name={name} -peers={peers}' \\
       --client './bin/send -UIPort={ui} -msg={text} -dest={dest} -file={file}
@@ -101,18 +101,18 @@ const gradeSubmissions = commanderCommand((io: Io) =>
         '3',
       ]),
     )
-    .option('--to <folder>', 'folder for grades and reports', 'grades')
+    .option('--output-dir <folder>', 'folder for grades and reports', 'grades')
     .option(
       '--jobs <number>',
       'submissions that are graded at the same time (default: as many as this machine can bear)',
       integerParser(1, 1_000),
     )
-    .option('--again <name>', 'grade this student again, though nothing has changed; may be repeated', addText)
+    .option('--regrade <name>', 'grade this student again, though nothing has changed; may be repeated', addText)
     .option('--build <command>', 'shell command that builds every submission (default: found for each)')
     .option('--node <command>', "command that starts a node, as ./Peerster; without {…} it gets the course's flags")
     .option('--client <command>', 'command of its client, as ./client/client; likewise')
     .addOption(interfaceOption('', 'sockets').hideHelp())
-    .option('--trust', 'grade also where this system has no walls: submissions then run with your own rights')
+    .option('--no-sandbox', 'grade also where this system has no walls: submissions then run with your own rights')
     .addHelpText('after', EXAMPLES)
     .action((paths: string[], flags: GradeFlags) => grade(paths, flags, io)),
 );
@@ -169,12 +169,12 @@ async function grade(paths: readonly string[], flags: GradeFlags, io: Io): Promi
 }
 
 async function gradeFound(paths: readonly string[], grader: GraderOptions, flags: GradeFlags, io: Io): Promise<void> {
-  const { to } = flags;
+  const { outputDir: to } = flags;
   const { grading, scratch } = grader;
   const except = createFolder(to);
   if (paths.some((path) => realpathSync(path) === except))
     throw new UsageError(
-      `${to} has the submissions, and results in it would be taken for some: name another folder with --to`,
+      `${to} has the submissions, and results in it would be taken for some: name another folder with --output-dir`,
     );
   const found = await findSubmissions(paths, { scratch, except });
   checkSubmissions(found.submissions, to);
@@ -191,12 +191,12 @@ function programIn(directory: string, commands: GivenCommands, isSandboxed: bool
 }
 
 /** Whether submissions run inside walls. Throws UsageError where there are none and nobody has said that this does not matter. */
-function findWalls({ trust = false }: GradeFlags, io: Io): boolean {
+function findWalls({ sandbox }: GradeFlags, io: Io): boolean {
   const reason = findMissingWalls();
   if (reason === undefined) return true;
-  if (!trust)
+  if (sandbox)
     throw new UsageError(
-      `submissions would run with your own rights: ${reason}; or give --trust if you trust them all`,
+      `submissions would run with your own rights: ${reason}; or give --no-sandbox if you trust them all`,
     );
   io.err(`warning: submissions run with your own rights: ${reason}\n`);
   return false;
@@ -209,7 +209,7 @@ function createFolder(folder: string): string {
     return realpathSync(folder);
   } catch (error) {
     throw new UsageError(
-      `cannot write grades to ${folder}: ${(error as Error).message}; name another folder with --to`,
+      `cannot write grades to ${folder}: ${(error as Error).message}; name another folder with --output-dir`,
     );
   }
 }
@@ -227,7 +227,7 @@ function checkSubmissions(submissions: readonly Submission[], to: string): void 
   );
   if (around !== undefined)
     throw new UsageError(
-      `the folder for grades, ${to}, is in the submission of ${around.name}: name another one with --to`,
+      `the folder for grades, ${to}, is in the submission of ${around.name}: name another one with --output-dir`,
     );
 }
 
@@ -302,13 +302,13 @@ interface GradeFlags {
   readonly grading?: string;
   readonly profile?: `${CourseYear}`;
   readonly homework?: string;
-  readonly to: string;
+  readonly outputDir: string;
   readonly jobs?: number;
-  readonly again?: readonly string[];
+  readonly regrade?: readonly string[];
   readonly build?: string;
   readonly node?: string;
   readonly client?: string;
-  readonly trust?: boolean;
+  readonly sandbox: boolean;
 }
 
 /** Grades the submissions that have no final result of an earlier command, and returns the grades of all. Reports of what is known are there all the time. */
@@ -318,9 +318,9 @@ async function gradeAll(
   flags: GradeFlags,
   io: Io,
 ): Promise<ClassGrades> {
-  const { to, jobs = chooseJobs(), again = [] } = flags;
+  const { outputDir: to, jobs = chooseJobs(), regrade = [] } = flags;
   const store = new ResultStore(join(to, 'results'));
-  const candidates = await findCandidates(submissions, store, grader, again);
+  const candidates = await findCandidates(submissions, store, grader, regrade);
   const results = new Map<string, SubmissionResult>();
   for (const { known } of candidates)
     if (known !== undefined && known.isLate !== true) results.set(known.submission, known);
@@ -382,10 +382,10 @@ async function findCandidates(
   submissions: readonly Submission[],
   store: ResultStore,
   { grading, isSandboxed }: GraderOptions,
-  again: readonly string[],
+  regrade: readonly string[],
 ): Promise<readonly QueuedSubmission[]> {
   const names = submissions.flatMap(({ name }) => [name, dirname(name)]);
-  const unknown = again.find((student) => !names.some((name) => isOf(student, name)));
+  const unknown = regrade.find((student) => !names.some((name) => isOf(student, name)));
   const near = suggestSpelling(unknown ?? '', names);
   if (unknown !== undefined)
     throw new UsageError(
@@ -395,7 +395,7 @@ async function findCandidates(
   const candidates: QueuedSubmission[] = [];
   for (const submission of submissions) {
     const fingerprint = await fingerprintOf(submission, { grading, isSandboxed, program });
-    const known = again.some((student) => isOf(student, submission.name))
+    const known = regrade.some((student) => isOf(student, submission.name))
       ? undefined
       : store.read(submission.name, fingerprint);
     candidates.push({ submission, fingerprint, known });

@@ -48,7 +48,7 @@ peerster help COMMAND explains a command with its options and examples.
 
 Every option has an environment variable, as PEERSTER_NETWORK_UP_NODES; the help names
 those that deployments set. It counts where the option is not given; an empty one is
-as none. Commas separate the values of a list, as of --origin; an option that may be
+as none. Commas separate the values of a list, as of --public-url; an option that may be
 repeated, as --set, takes one value. For all commands,
 PEERSTER_ADDRESS is the node or server that they call, PEERSTER_NETWORK the network,
 PEERSTER_NODE the node, and PEERSTER_TLS the folder of certificates by which that

@@ -21,7 +21,7 @@ export interface Io {
   readonly outFd: number;
   readonly errFd: number;
   /**
-   * Aborted by SIGTERM and Ctrl-C, and by the end of the channel to the process that isolated this one. With PEERSTER_UNTIL_CLOSED it is also aborted by
+   * Aborted by SIGTERM and Ctrl-C, and by the end of the channel to the process that isolated this one. With PEERSTER_EXIT_ON_STDIN_CLOSE it is also aborted by
    * the end of standard input, so that a harness that dies leaves nothing behind. Until the first call signals end the process as usual; a second one
    * ends it at once.
    */
@@ -125,7 +125,7 @@ function stopSignal(): AbortSignal {
   process.on('SIGTERM', stop(143));
   process.on('SIGINT', stop(130));
   if (process.connected) process.once('disconnect', stop(130)); // isolated: the process outside is to stop, or is gone
-  if (process.env['PEERSTER_UNTIL_CLOSED']) process.stdin.on('close', stop(0)).resume();
+  if (process.env['PEERSTER_EXIT_ON_STDIN_CLOSE']) process.stdin.on('close', stop(0)).resume();
   return controller.signal;
 }
 

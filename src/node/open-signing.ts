@@ -15,7 +15,7 @@ export interface SigningFiles {
   /** The file of the private key, made where it is missing. Unset: `sign-key.pem` in the data folder; without one, a new key for each start. */
   readonly key?: string | undefined;
   /** A list of names and public keys: rumors of others are not taken. Unset: a name belongs to the first key that is seen with it. */
-  readonly keys?: string | undefined;
+  readonly trustedKeys?: string | undefined;
 }
 
 /** What an earlier run has left. */
@@ -33,12 +33,12 @@ export function openSigning(name: string, files: SigningFiles, history: SigningH
   if (path !== undefined && history?.signingKey !== undefined) checkSameKey(name, path, history.signingKey);
   const isNewKey = path === undefined || !existsSync(path);
   const host = new Ed25519(path === undefined ? generateKey() : openKeyFile(path));
-  if (files.keys !== undefined && path === undefined)
+  if (files.trustedKeys !== undefined && path === undefined)
     throw invalidRequest(
       `a list of keys cannot have the key of "${name}", a new one for each start: add -sign-key=FILE or -data=FOLDER`,
     );
-  const keys = files.keys === undefined ? undefined : new KeyListFile(files.keys);
-  if (keys !== undefined) checkOwnKey(name, host.key, keys, files.keys as string);
+  const keys = files.trustedKeys === undefined ? undefined : new KeyListFile(files.trustedKeys);
+  if (keys !== undefined) checkOwnKey(name, host.key, keys, files.trustedKeys as string);
   const isHistoryWhole = isNewKey || (history?.signingKey !== undefined && !history.isNewIncarnation);
   const isLostWithKey = files.key === undefined; // the log lies beside the key, or neither is kept
   return { signatures: new RumorSignatures(host), keys, isHistoryKnown: isHistoryWhole && isLostWithKey };

@@ -43,7 +43,16 @@ function sweep(name, parameters) {
   const folder = `.cache/study/${name}`;
   rmSync(folder, { recursive: true, force: true }); // may be of an older build
   const varied = Object.entries(parameters).flatMap(([parameter, all]) => ['--vary', `${parameter}=${all}`]);
-  const argv = ['network', 'sweep', 'docs/studies/spreading.yaml', ...varied, '--runs', values.runs, '--to', folder];
+  const argv = [
+    'network',
+    'sweep',
+    'docs/studies/spreading.yaml',
+    ...varied,
+    '--runs',
+    values.runs,
+    '--output-dir',
+    folder,
+  ];
   const { status } = spawnSync(process.execPath, ['dist/peerster.cjs', ...argv], { stdio: 'inherit' });
   if (status !== 0) process.exit(status ?? 1);
   const [heads, ...rows] = readFileSync(`${folder}/medians.csv`, 'utf8')

@@ -51,7 +51,7 @@ ${combinations
 
 \`\`\`sh
 peerster network sweep docs/studies/spreading.yaml --vary spreading=mongering --vary fanOut=1,2,4 --vary coin=0.2,0.5,0.8 \\
-  --vary loss=0,20% --vary topology=torus:8,regular:4,preferential:2 --runs 30 --to results
+  --vary loss=0,20% --vary topology=torus:8,regular:4,preferential:2 --runs 30 --output-dir results
 \`\`\`
 
 [scale.md](../scale.md) explains sweeps. For a study of your own begin with a copy of the network file.

@@ -142,7 +142,7 @@ ${[pullSection, hyparviewSection, pushSumSection, samplingSection].map((section)
 \`make figures FIGURE=studies\` plays all of this (minutes). A single part, with the values of each node over time as a table:
 
 \`\`\`sh
-peerster network run examples/networks/peer-sampling.yaml --set spreading.parameters.swapper=0 --measures in-degrees.csv
+peerster network run examples/networks/peer-sampling.yaml --set spreading.parameters.swapper=0 --custom-metrics in-degrees.csv
 \`\`\`
 `;
 }

@@ -90,7 +90,7 @@ describe('peerster log', () => {
       acceptTime: '2023-11-14T22:13:20.002Z',
       number: '2',
     });
-    expect((await run('export', data, '--facts')).out).toContain('{"key":"name","value":"Ann"}\n');
+    expect((await run('export', data, '--metadata')).out).toContain('{"key":"name","value":"Ann"}\n');
   });
 
   test('a damaged log is exported and compacted without what is damaged, if that is wanted', async () => {

@@ -132,7 +132,7 @@ describe('the command line', () => {
   });
 
   test('the variable of an option with several values has them with commas between', async () => {
-    const io = new FakeIo({ PEERSTER_NETWORK_SERVE_ORIGIN: 'https://lab.example.org, nowhere' });
+    const io = new FakeIo({ PEERSTER_NETWORK_SERVE_PUBLIC_URL: 'https://lab.example.org, nowhere' });
     expect([await main(['network', 'serve', '--port', '0'], io), io.stderr]).toEqual([
       2,
       expect.stringContaining('"nowhere"'),
@@ -151,8 +151,8 @@ describe('the command line', () => {
     [['client', '-msg=x', '-token-file='], '-token-file is empty'],
     [['network', 'serve', '--token-file', ''], '--token-file is empty'],
     [['network', 'render', 'compose', 'x.yaml', '--image', ''], '--image is empty'],
-    [['network', 'sweep', 'x.yaml', '--to', ''], '--to is empty'],
-    [['network', 'render', 'compose', 'x.yaml', '--to', '-lab'], '--to has -lab as its value'],
+    [['network', 'sweep', 'x.yaml', '--output-dir', ''], '--output-dir is empty'],
+    [['network', 'render', 'compose', 'x.yaml', '--output-dir', '-lab'], '--output-dir has -lab as its value'],
     [['tls', 'renew', 'x', '--host', 'a', ''], '--host is empty'],
     [['log', 'compact', ''], '<folder> is empty'],
   ])('%j has lost a value, and nothing is done without it', async (argv, message) => {

@@ -156,7 +156,7 @@ describe('the verbs of a server of networks', () => {
     await say('hello', 'n1');
     expect(await said('advance', '2s')).toMatch(/^2,\d\d\d ms old\n$/);
     expect(await said('explain')).toContain('n4 lacks rumor 1 of n1: down until a restart\n');
-    const early = await run('network', 'run-until', 'rumor', 'n1', '1', '--at', 'n3', '--within', '1s');
+    const early = await run('network', 'run-until', 'rumor', 'n1', '1', '--at', 'n3', '--timeout', '1s');
     expect([early.status, early.printed]).toEqual([1, '']);
     expect(early.complained).toMatch(
       /^peerster network: the condition does not hold within 1s\nn3 lacks .*\nn4 lacks /,
@@ -164,7 +164,7 @@ describe('the verbs of a server of networks', () => {
     expect(await said('resume', 'n3')).toBe('resumed: n3\n');
     expect(await said('restart', 'n4', '--memory', 'lost')).toBe('restarted, memory lost: n4 (up)\n');
     expect(await said('run-until', 'converged')).toMatch(/^holds, at [\d,]+ ms of the network.s time\n$/);
-    const unpublished = await run('network', 'run-until', 'rumor', 'n1', '2', '--within', '1s');
+    const unpublished = await run('network', 'run-until', 'rumor', 'n1', '2', '--timeout', '1s');
     expect(unpublished.complained).toBe(
       'peerster network: the condition does not hold within 1s\nno node holds rumor 2 of n1\n',
     );
@@ -212,7 +212,7 @@ describe('the verbs of a server of networks', () => {
     await said('create', '--topology', 'regular:4', '--nodes', '20', '--seed', '7');
     await said('partition', 'n1..n10', '--id', 'split');
     for (const node of ['n1', 'n2']) await say('hello', node);
-    const { complained } = await run('network', 'run-until', 'converged', '--within', '10s');
+    const { complained } = await run('network', 'run-until', 'converged', '--timeout', '10s');
     expect(complained.trim().split('\n')).toEqual([
       'peerster network: the condition does not hold within 10s',
       expect.stringMatching(

@@ -189,7 +189,7 @@ describe('peerster network run --compare', () => {
       'nodes=8,10',
       '--runs',
       '1',
-      '--to',
+      '--output-dir',
       join(folder, 'swept'),
     );
     expect(swept.io.stderr.match(/^note: .*/gm)).toEqual([
@@ -207,7 +207,7 @@ describe('peerster network run --compare', () => {
       file('out.yaml', NETWORK),
       '--compare',
       'tree,mongering',
-      '--rows',
+      '--deliveries',
       rows,
       '--junit',
       junit,

@@ -49,7 +49,19 @@ describe('what a spreading rule records', () => {
       string,
       string,
     ];
-    const { io } = await run('network', 'run', file, '--runs', '2', '--measures', csv, '--json', json, '--html', html);
+    const { io } = await run(
+      'network',
+      'run',
+      file,
+      '--runs',
+      '2',
+      '--custom-metrics',
+      csv,
+      '--json',
+      json,
+      '--html',
+      html,
+    );
     expect(io.stdout).toMatch(
       /^at the end, over all nodes and runs +mean +median +10 % +90 % +variance\nestimate +3 +3 +2 +4 +0.8$/m,
     );
@@ -85,12 +97,12 @@ describe('what a spreading rule records', () => {
 
   test('is not missing from a file of measures in silence', async () => {
     const csv = join(folder, 'none.csv');
-    const refused = await run('network', 'run', file, '--engine', 'processes', '--measures', csv);
+    const refused = await run('network', 'run', file, '--engine', 'processes', '--custom-metrics', csv);
     expect([refused.status, refused.io.stderr]).toEqual([
       2,
-      expect.stringContaining('for --measures take emulated or local'),
+      expect.stringContaining('for --custom-metrics take emulated or local'),
     ]);
-    const { io } = await run('network', 'run', file, '--spreading', 'tree', '--measures', csv);
+    const { io } = await run('network', 'run', file, '--spreading', 'tree', '--custom-metrics', csv);
     expect(io.stderr).toBe('no measures: no spreading rule has recorded any (docs/rules.md)\n');
   });
 
@@ -109,7 +121,7 @@ describe('what a spreading rule records', () => {
       'spreading.parameters.factor=1,-2',
       '--runs',
       '2',
-      '--to',
+      '--output-dir',
       to,
     );
     expect(io.stdout).toMatch(
@@ -150,7 +162,7 @@ test('a measure with the name of a column of sweeps gets another one', async () 
     'loss=0',
     '--runs',
     '1',
-    '--to',
+    '--output-dir',
     to,
   );
   const heads = readFileSync(join(to, 'medians.csv'), 'utf8').split(/[,\n]/);

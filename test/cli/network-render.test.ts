@@ -18,7 +18,7 @@ test('standard output has the manifests and nothing else', async () => {
 
 test('a folder gets the manifests and the list of nodes, and the next commands are printed', async () => {
   const lab = join(folder, 'lab');
-  const { status, io } = await render('kubernetes', file, '--to', lab);
+  const { status, io } = await render('kubernetes', file, '--output-dir', lab);
   expect([status, io.stderr]).toEqual([0, '']);
   for (const name of ['kubernetes.yaml', 'nodes.yaml', 'forward.sh'])
     expect(existsSync(join(lab, name)), name).toBe(true);
@@ -35,8 +35,8 @@ test('a folder gets the manifests and the list of nodes, and the next commands a
 
 test("a file is rendered again, but never over another one, or over somebody's own", async () => {
   const lab = join(folder, 'again');
-  expect((await render('compose', file, '--to', lab)).status).toBe(0);
-  expect((await render('compose', file, '--to', lab, '--port', '30001')).status).toBe(0);
+  expect((await render('compose', file, '--output-dir', lab)).status).toBe(0);
+  expect((await render('compose', file, '--output-dir', lab, '--port', '30001')).status).toBe(0);
   expect(readFileSync(join(lab, 'nodes.yaml'), 'utf8')).toContain('127.0.0.1:30001');
   const other = join(folder, 'other.yaml');
   copyFileSync(file, other);
@@ -50,7 +50,7 @@ test("a file is rendered again, but never over another one, or over somebody's o
 
 async function expectRefusal(network: string, lab: string): Promise<void> {
   const before = readFileSync(join(lab, 'compose.yaml'), 'utf8');
-  const { status, io } = await render('compose', network, '--to', lab);
+  const { status, io } = await render('compose', network, '--output-dir', lab);
   expect([status, io.stderr]).toEqual([
     2,
     expect.stringContaining(`compose.yaml is there already, and is not as it was rendered from ${network}`),
@@ -61,7 +61,7 @@ async function expectRefusal(network: string, lab: string): Promise<void> {
 test('standard input is another network when its text is another one', async () => {
   const lab = join(folder, 'piped');
   const renderText = (text: string) =>
-    main(['network', 'render', 'podman', '-', '--to', lab], new FakeIo({}, inputChunks(text)));
+    main(['network', 'render', 'podman', '-', '--output-dir', lab], new FakeIo({}, inputChunks(text)));
   expect([
     await renderText('{nodes: 3, topology: ring}'),
     await renderText('{nodes: 3, topology: ring}'),
@@ -79,7 +79,7 @@ test('--tls takes a folder of certificates, made if it is missing, and leaves th
 
 test('--tls may be the folder of the manifests: the list names it', async () => {
   const lab = join(folder, 'with-certificates');
-  expect((await render('kubernetes', file, '--to', lab, '--tls', lab)).status).toBe(0);
+  expect((await render('kubernetes', file, '--output-dir', lab, '--tls', lab)).status).toBe(0);
   expect(readFileSync(join(lab, 'nodes.yaml'), 'utf8')).toMatch(/^tls: "\."$/m);
 });
 
@@ -87,7 +87,7 @@ test('--set changes the file, here and in the command that plays it', async () =
   const { status, io } = await render(
     'compose',
     file,
-    '--to',
+    '--output-dir',
     join(folder, 'changed'),
     '--set',
     'nodes=4',
@@ -103,13 +103,13 @@ test('--set changes the file, here and in the command that plays it', async () =
 
 test('a file that names its list of nodes is rendered before there is one', async () => {
   const attached = write('attached.yaml', 'nodes: 3\ntopology: ring\nattach: attached/nodes.yaml\n');
-  expect((await render('podman', attached, '--to', join(folder, 'attached'))).status).toBe(0);
-  expect((await render('podman', attached, '--to', join(folder, 'attached'))).status).toBe(0);
+  expect((await render('podman', attached, '--output-dir', join(folder, 'attached'))).status).toBe(0);
+  expect((await render('podman', attached, '--output-dir', join(folder, 'attached'))).status).toBe(0);
 });
 
 test('forward.sh ends once the pods are deleted, and not while the cluster cannot be asked', async () => {
   const lab = join(folder, 'forwarded');
-  await render('kubernetes', file, '--to', lab);
+  await render('kubernetes', file, '--output-dir', lab);
   // Answers as kubectl does: at first there is no connection, then the Service is there, then it is not.
   const kubectl = `#!/bin/sh
 [ "$1" = get ] || exit 1

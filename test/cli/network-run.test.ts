@@ -289,7 +289,7 @@ describe('peerster network run', () => {
     );
     expect(/seed 1 {2}(\w{64})/.exec(io.stdout)?.[1]).toBe(/seed 1 {2}(\w{64})/.exec(plain.io.stdout)?.[1]);
     const [sent, arrived] = await Promise.all(
-      ['sent', 'arrived'].map(async (what) =>
+      ['sent', 'received'].map(async (what) =>
         (await run('decode', '--pcap', join(folder, 'virtual', `rough-1.${what}.pcap`), '--json')).io.stdout
           .trim()
           .split('\n'),

@@ -24,7 +24,7 @@ describe('peerster network shrink', () => {
     const command = /^find the smallest case .*: peerster network (shrink .*)\n$/m.exec(failed.io.stderr)?.[1];
     expect(command).toBe(`shrink ${path} --seed 5 --set antiEntropy=700`);
     const to = join(folder, 'small.yaml');
-    const { status, io } = await network(...(command as string).split(' '), '--to', to);
+    const { status, io } = await network(...(command as string).split(' '), '--output', to);
     expect([status, io.stderr]).toEqual([0, '']);
     expect(io.stdout).toMatch(/^now +2 nodes, 1 link, 1 step, 1 message, after \d+ runs$/m);
     expect(io.stdout).toMatch(/^decided +at [\d.]+ s: /m);
@@ -51,7 +51,7 @@ describe('peerster network shrink', () => {
     ];
     const to = join(folder, 'shown.yaml');
     const argv = command.replace('late.yaml', file('late.yaml', large as string)).split(' ');
-    expect((await network(...argv, '--to', to)).io.stdout).toContain(shown);
+    expect((await network(...argv, '--output', to)).io.stdout).toContain(shown);
     expect(readFileSync(to, 'utf8')).toContain(small);
   });
 
@@ -68,19 +68,19 @@ assert: {delivered: {within: 1 s}}
     const { status, io } = await network(
       'shrink',
       file('least.yaml', smallest),
-      '--picture',
+      '--diagram',
       join(folder, 'least.svg'),
     );
     expect([status, io.stdout]).toEqual([0, expect.stringContaining('written  nothing: no smaller network was found')]);
     expect(io.stderr).toMatch(/least.svg is not written: no wrong answer/);
-    expect(existsSync('least-smallest.yaml')).toBe(false);
+    expect(existsSync('least-minimal.yaml')).toBe(false);
   });
 
   test('says so where the run does not fail', async () => {
     const { status, io } = await network(
       'shrink',
       file('kept.yaml', FAILS.replace('300 ms, part', '2.9 s, part')),
-      '--to',
+      '--output',
       '-',
     );
     expect([status, io.stdout]).toEqual([1, '']);
@@ -91,16 +91,16 @@ assert: {delivered: {within: 1 s}}
 
   test('refuses a file that cannot be written, and the one that is shrunk, before it searches', async () => {
     const path = file('kept-whole.yaml', FAILS);
-    const nowhere = await network('shrink', path, '--to', join(folder, 'nowhere', 'small.yaml'));
+    const nowhere = await network('shrink', path, '--output', join(folder, 'nowhere', 'small.yaml'));
     expect([nowhere.status, nowhere.io.stderr]).toEqual([2, expect.stringContaining('cannot write')]);
-    const itself = await network('shrink', path, '--to', `${folder}/./kept-whole.yaml`);
+    const itself = await network('shrink', path, '--output', `${folder}/./kept-whole.yaml`);
     expect([itself.status, itself.io.stderr]).toEqual([2, expect.stringContaining('is the network file itself')]);
     expect(readFileSync(path, 'utf8')).toBe(FAILS);
   });
 
   test('writes a file that can be read whatever the name of the network is', async () => {
     const to = join(folder, 'small-named.yaml');
-    await network('shrink', file('named.yaml', `name: "two\\nlines: 2"${FAILS}`), '--seed', '5', '--to', to);
+    await network('shrink', file('named.yaml', `name: "two\\nlines: 2"${FAILS}`), '--seed', '5', '--output', to);
     expect((await network('check', to)).status).toBe(0);
   });
 

@@ -30,7 +30,7 @@ test('a row stands for each run, with the varied values, its outcome and what it
     'nodes=3,4',
     '--runs',
     '2',
-    '--to',
+    '--output-dir',
     results(),
   );
   expect(status).toBe(0);
@@ -51,7 +51,19 @@ test('a row stands for each run, with the varied values, its outcome and what it
 });
 
 test('a run is the same as by peerster network run with the same values', async () => {
-  await sweep(file, '--vary', 'ackTimeout=300', '--vary', 'loss=30%', '--runs', '1', '--seed', '9', '--to', results());
+  await sweep(
+    file,
+    '--vary',
+    'ackTimeout=300',
+    '--vary',
+    'loss=30%',
+    '--runs',
+    '1',
+    '--seed',
+    '9',
+    '--output-dir',
+    results(),
+  );
   const { io } = await run(
     'network',
     'run',
@@ -79,16 +91,16 @@ test('a run is the same as by peerster network run with the same values', async 
 });
 
 test('parts bring their runs together, from 0 or from 1, and merge says which are missing', async () => {
-  const flags = [file, '--vary', 'loss=0,5%', '--runs', '3', '--to', results()];
-  expect((await sweep(...flags, '--part', '1/3')).io.stdout).toContain(
+  const flags = [file, '--vary', 'loss=0,5%', '--runs', '3', '--output-dir', results()];
+  expect((await sweep(...flags, '--shard', '1/3')).io.stdout).toContain(
     'lab, part 1 of 3: complete; missing: 4 runs of parts 2, 3 of 3',
   );
-  expect((await sweep(...flags, '--part', '0/3')).status).toBe(0);
+  expect((await sweep(...flags, '--shard', '0/3')).status).toBe(0);
   const incomplete = await sweep('merge', results());
   expect(incomplete.status).toBe(1);
   const [message, command, ...rest] = incomplete.io.stderr.trimEnd().split('\n');
   expect(message).toBe('peerster network: missing: 2 runs of part 2 of 3');
-  expect([command, rest]).toEqual([`peerster network sweep ${flags.join(' ')} --part 2/3`, []]);
+  expect([command, rest]).toEqual([`peerster network sweep ${flags.join(' ')} --shard 2/3`, []]);
   expect(table()).toHaveLength(5);
   const last = await sweep(...(command as string).split(' ').slice(3));
   expect(last.status).toBe(0);
@@ -97,7 +109,7 @@ test('parts bring their runs together, from 0 or from 1, and merge says which ar
 });
 
 test('the same command again plays nothing that is there', async () => {
-  const flags = [file, '--runs', '3', '--to', results()];
+  const flags = [file, '--runs', '3', '--output-dir', results()];
   await sweep(...flags);
   const before = table();
   expect((await sweep(...flags)).io.stderr).toBe('lab: 3 runs, 0 of them to be played\n');
@@ -108,7 +120,7 @@ test('the same command again plays nothing that is there', async () => {
 
 test('the tables, the last line and merge are about the runs that the last command names, more or fewer, in parts or not', async () => {
   const play = async (...flags: readonly string[]) => {
-    const { status, io } = await sweep(file, '--to', results(), ...flags);
+    const { status, io } = await sweep(file, '--output-dir', results(), ...flags);
     return [
       status,
       io.stdout
@@ -118,15 +130,15 @@ test('the tables, the last line and merge are about the runs that the last comma
     ];
   };
   const complete = (runs: number) => [0, `${results()}/runs.csv: ${runs} runs`];
-  expect(await play('--runs', '9', '--part', '1/3')).toEqual([
+  expect(await play('--runs', '9', '--shard', '1/3')).toEqual([
     0,
     'lab, part 1 of 3: complete; missing: 6 runs of parts 2, 3 of 3',
   ]);
   expect(await play('--runs', '2')).toEqual(complete(2));
   expect((await sweep('merge', results())).status).toBe(0);
   expect(await play('--runs', '5')).toEqual(complete(5));
-  expect(await play('--runs', '3', '--part', '2/2')).toEqual(complete(3));
-  expect(await play('--runs', '9', '--part', '1/3')).toEqual([
+  expect(await play('--runs', '3', '--shard', '2/2')).toEqual(complete(3));
+  expect(await play('--runs', '9', '--shard', '1/3')).toEqual([
     0,
     expect.stringMatching(/complete; missing: \d runs? of parts? /),
   ]);
@@ -139,7 +151,7 @@ test('the tables, the last line and merge are about the runs that the last comma
 });
 
 test('provenance.json has all that is needed to repeat it', async () => {
-  await sweep(file, '--vary', 'loss=0,5%', '--runs', '1', '--to', results());
+  await sweep(file, '--vary', 'loss=0,5%', '--runs', '1', '--output-dir', results());
   const provenance = JSON.parse(readFileSync(join(results(), 'provenance.json'), 'utf8'));
   expect(provenance).toMatchObject({
     title: 'lab',
@@ -156,7 +168,7 @@ test('a run and a sweep record the same facts', async () => {
     file,
     'topology: { file: road.txt }\nspreading: mongering\nsettings: { coin: 0.3 }\nworkload: { once: 0 }\n',
   );
-  await sweep(file, '--runs', '1', '--to', results());
+  await sweep(file, '--runs', '1', '--output-dir', results());
   const swept = JSON.parse(readFileSync(join(results(), 'provenance.json'), 'utf8'));
   const { notes: _, ...ran } = JSON.parse((await run('network', 'run', file, '--json', '-')).io.stdout).provenance;
   expect(swept).toMatchObject({ ...ran, command: expect.stringContaining('network sweep') });
@@ -173,24 +185,24 @@ test.each([
   [['--vary', 'topology=ring,regular:9'], 'with topology=regular:9 has a problem'],
   [['--vary', 'coin=0.3'], 'coin is a setting of mongering'],
   [['--vary', 'coin=0,1', '--runs', '5000001'], 'these are 10,000,002 runs'],
-  [['--part', '4/3'], 'Write it as PART/PARTS'],
+  [['--shard', '4/3'], 'Write it as PART/PARTS'],
   [['--engine', 'attached'], 'Allowed choices are emulated, local, processes'],
   [['--engine', 'local', '--jobs', '2'], "take each other's time"],
 ])('%j is refused before anything runs', async (flags, message) => {
-  const { status, io } = await sweep(file, ...flags, '--to', results());
+  const { status, io } = await sweep(file, ...flags, '--output-dir', results());
   expect([status, io.stdout]).toEqual([2, '']);
   expect(io.stderr).toContain(message);
 });
 
 test('nodes that run already are left to peerster network run', async () => {
   writeFileSync(file, `${readFileSync(file, 'utf8')}engine: attached\n`);
-  const { status, io } = await sweep(file, '--to', results());
+  const { status, io } = await sweep(file, '--output-dir', results());
   expect([status, io.stderr]).toEqual([2, expect.stringContaining('a sweep starts its own nodes')]);
 });
 
 test('a folder of another sweep is refused by name', async () => {
-  await sweep(file, '--runs', '1', '--to', results());
-  const other = await sweep(file, '--runs', '1', '--vary', 'loss=0', '--to', results());
+  await sweep(file, '--runs', '1', '--output-dir', results());
+  const other = await sweep(file, '--runs', '1', '--vary', 'loss=0', '--output-dir', results());
   expect([other.status, other.io.stderr]).toEqual([
     2,
     `peerster network: ${results()} has the runs of another sweep, with another list of varied values: take another folder\n`,
@@ -198,7 +210,7 @@ test('a folder of another sweep is refused by name', async () => {
 });
 
 test('medians with their intervals are shown, and written beside the runs with pictures of them', async () => {
-  const { io } = await sweep(file, '--vary', 'delay=20 ms,40 ms', '--runs', '6', '--to', results());
+  const { io } = await sweep(file, '--vary', 'delay=20 ms,40 ms', '--runs', '6', '--output-dir', results());
   expect(io.stdout.split('\n').slice(0, 3)).toEqual([
     'delay   runs   time to 100 %   datagrams per delivery',
     expect.stringMatching(/^20 ms +6 +40 ms \(40\) /),
@@ -210,12 +222,12 @@ test('medians with their intervals are shown, and written beside the runs with p
 });
 
 test('--until has runs enough to decide, and refuses fewer', async () => {
-  const few = await sweep(file, '--until', 'ci=5%', '--runs', '31', '--to', results());
+  const few = await sweep(file, '--until', 'ci=5%', '--runs', '31', '--output-dir', results());
   expect([few.status, few.io.stderr]).toEqual([
     2,
     expect.stringContaining('before 32 runs: let --runs be at least that'),
   ]);
-  expect((await sweep(file, '--until', 'ci=5%', '--to', results())).io.stderr).toContain('at most 1,000 runs');
+  expect((await sweep(file, '--until', 'ci=5%', '--output-dir', results())).io.stderr).toContain('at most 1,000 runs');
   expect(table()).toHaveLength(1 + 32);
 });
 
@@ -229,19 +241,20 @@ test('--until plays as many runs as the precision takes, whatever the number of 
     '--until',
     'ci=20%',
   ];
-  await sweep(...flags, '--to', results());
+  await sweep(...flags, '--output-dir', results());
   const whole = table();
   expect(whole.filter((row) => row.startsWith('20 ms,'))).toHaveLength(32);
   expect(whole.length).toBeLessThan(1 + 32 + 200);
   const parts = join(folder, 'parts');
-  for (const part of ['1/3', '2/3', '3/3']) await sweep(...flags, '--to', parts, '--part', part, '--jobs', '1');
+  for (const part of ['1/3', '2/3', '3/3'])
+    await sweep(...flags, '--output-dir', parts, '--shard', part, '--jobs', '1');
   expect(readFileSync(join(parts, 'runs.csv'), 'utf8').trimEnd().split('\n')).toEqual(whole);
 });
 
 test('runs that are there already and are not needed for the precision are left out of the tables', async () => {
-  await sweep(file, '--runs', '40', '--to', results());
+  await sweep(file, '--runs', '40', '--output-dir', results());
   expect(table()).toHaveLength(1 + 40);
-  expect((await sweep(file, '--runs', '40', '--until', 'ci=5%', '--to', results())).io.stderr).toContain(
+  expect((await sweep(file, '--runs', '40', '--until', 'ci=5%', '--output-dir', results())).io.stderr).toContain(
     ' 0 of them to be played',
   );
   expect(table()).toHaveLength(1 + 32);
@@ -249,7 +262,15 @@ test('runs that are there already and are not needed for the precision are left 
 
 test('runs that cannot be played are named with the command that plays one alone, and all others are played', async () => {
   writeFileSync(join(folder, 'rule.ts'), "export default (node) => ({ onRumor() { throw new Error('no idea'); } });\n");
-  const { status, io } = await sweep(file, '--vary', 'spreading=./rule.ts,tree', '--runs', '5', '--to', results());
+  const { status, io } = await sweep(
+    file,
+    '--vary',
+    'spreading=./rule.ts,tree',
+    '--runs',
+    '5',
+    '--output-dir',
+    results(),
+  );
   expect(status).toBe(1);
   expect(io.stderr).toMatch(
     /: 3 runs could not be played: \S*rule\.ts:1: Error: no idea; the run alone: peerster network run .*lab\.yaml --seed 1 --engine emulated --set spreading=\.\/rule\.ts$/m,

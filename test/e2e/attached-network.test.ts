@@ -14,7 +14,9 @@ let attached: readonly AttachedNode[];
 
 beforeAll(async () => {
   const names = ['n0', 'n1', 'n2', 'n3', 'late', 'talker', 'a', 'b'];
-  const nodes = await Promise.all(names.map((name) => programs.localNode(`-name=${name}`, '-faults', '-output=none')));
+  const nodes = await Promise.all(
+    names.map((name) => programs.localNode(`-name=${name}`, '-allow-attach', '-output=none')),
+  );
   attached = nodes.map(({ is }) => ({ name: is.name, api: is.uiAddress, gossip: is.gossipAddress }));
 });
 afterAll(() => programs.killAll());
@@ -30,7 +32,7 @@ describe('a network of nodes that run already', () => {
   thoroughly(() => settingStatements(open)); // how a node is told them: test/testbed/engines/attached
 
   test('a node whose program was killed is down, also after it had lost its memory in the run, and is taken anew once it has been started again', async () => {
-    const program = await programs.node('-name=mortal', '-faults', '-output=none');
+    const program = await programs.node('-name=mortal', '-allow-attach', '-output=none');
     const { uiAddress: api, gossipAddress: gossip } = program.is;
     const openWithMortal: typeof open = (options) =>
       open({ ...options, attached: [...attached, { name: 'mortal', api, gossip }] });
@@ -42,7 +44,7 @@ describe('a network of nodes that run already', () => {
     expect(await engine.time.until(() => engine.state(mortal) === 'down', 20_000)).toBe(true);
     await programs.localNode(
       '-name=mortal',
-      '-faults',
+      '-allow-attach',
       '-output=none',
       `-UIPort=${api.split(':')[1]}`,
       `-gossipAddr=${gossip}`,

@@ -24,7 +24,7 @@ function startNodes(names: readonly string[], ...flags: string[]): Promise<reado
     names.map(async (name) => {
       const { is } = await programs.localNode(
         `-name=${name}`,
-        '-faults',
+        '-allow-attach',
         '-output=none',
         ...flags.map((flag) => flag.replace('@', name)),
       );
@@ -145,7 +145,7 @@ test('of two runs that want the same nodes at the same moment, one waits for the
 
 test('the port of its metrics, which the system has chosen, and the peers that were added by command: a node has them again after each run', async () => {
   const [n2] = (await startNodes(['n2'])) as [Place];
-  const { is } = await programs.localNode('-name=n1', '-faults', '-output=none', '-metrics=0');
+  const { is } = await programs.localNode('-name=n1', '-allow-attach', '-output=none', '-metrics=0');
   const own = connect(is.uiAddress);
   await own.node.addPeer({ address: n2.gossip });
   for (let run = 0; run < 2; run++) {
@@ -163,7 +163,7 @@ test('nodes that cannot be had are named, with what to do', async () => {
   const refusal = async (...nodes: readonly Place[]) => (await runLine(nodes.length, nodes)).complaints.at(-1);
   const { is } = await programs.localNode('-name=n2');
   expect(await refusal(n1, { name: 'n2', api: is.uiAddress, gossip: is.gossipAddress })).toMatch(
-    /n2 at .*: start it with -faults/,
+    /n2 at .*: start it with -allow-attach/,
   );
   expect(await refusal(n1, { ...n2, api: n3.api })).toMatch(/the node at .* is n3, not n2: .*-name=n2/);
   expect(await refusal(n1, { ...n2, gossip: n3.gossip }, { ...n3, gossip: n2.gossip })).toMatch(

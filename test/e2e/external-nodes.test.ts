@@ -148,7 +148,7 @@ describe('a network of external nodes, through NetworkService and NodeService', 
     );
     expect(refused).toMatchObject({
       reason: 'UNSUPPORTED',
-      message: expect.stringMatching(/start it with --programs/),
+      message: expect.stringMatching(/start it with --allow-programs/),
     });
   });
 });
@@ -413,7 +413,7 @@ describe('external programs that fail', () => {
 
   test('nothing is left of them where the server is killed by SIGKILL', requires('linux'), async () => {
     const programs = new TestProcesses();
-    const server = programs.start(['network', 'serve', '--port=0', '--ready', '--programs']);
+    const server = programs.start(['network', 'serve', '--port=0', '--ready', '--allow-programs']);
     await server.until(({ lines }) => lines.length > 0);
     const { address } = JSON.parse(server.lines[0] as string) as { address: string };
     const channel = createChannel(address);

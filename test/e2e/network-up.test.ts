@@ -44,7 +44,7 @@ describe.concurrent('peerster network up', () => {
       'emulated',
       '--loss',
       '1',
-      '--within',
+      '--timeout',
       '1',
     );
     expect([status, complaints]).toEqual([

@@ -126,7 +126,7 @@ test('a teacher gives out a folder that only lets look, and a token that can be 
     '--name=bob',
     '--scope=read',
     '--days=120',
-    '--to',
+    '--output-dir',
     join(folder, 'bob'),
   );
   expect([made.status, made.lines]).toEqual([

@@ -20,14 +20,14 @@ const THIRD_TASKS: Readonly<Record<string, () => string>> = {
   'GitHub Actions': () => {
     const { steps } = parse(read('github-actions.yaml')).jobs.part as { steps: readonly { run?: string }[] };
     const play = steps.map(({ run = '' }) => run).find((run) => run.includes('network sweep')) as string;
-    return play.replace('${{ matrix.part }}', '3');
+    return play.replace('${{ matrix.shard }}', '3');
   },
   'GNU parallel': () => (read('parallel.sh').split('--jobs 1 \\\n')[1] as string).replace('{}', '3'),
 };
 
 /** What a task of each of them runs. */
 const TASK =
-  'network sweep bursts.yaml --vary fanOut=1,2,3 --vary coin=0.2,0.5,0.8 --runs 1000 --to results --part 3/20';
+  'network sweep bursts.yaml --vary fanOut=1,2,3 --vary coin=0.2,0.5,0.8 --runs 1000 --output-dir results --shard 3/20';
 
 test.each(Object.entries(THIRD_TASKS))('the example for %s gives each task a part of its own', (_engine, commandOf) => {
   writeFileSync(join(folder, 'peerster'), '#!/bin/sh\necho "$@"\n', { mode: 0o755 });

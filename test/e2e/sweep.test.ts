@@ -40,10 +40,10 @@ function countSaved(to: string, part: number): number {
 test('a part that is killed at a random moment and one that was never begun are completed later, and give the same table, byte for byte', async () => {
   const [whole, killed] = [join(folder, 'whole'), join(folder, 'killed')];
   const flags = [...sweep, '--runs', String(RUNS), '--jobs', '1'];
-  expect((await programs.runToEnd(...flags, '--to', whole)).status).toBe(0);
+  expect((await programs.runToEnd(...flags, '--output-dir', whole)).status).toBe(0);
   const seed = chooseDefaultSeed();
   const runs = 1 + new Random(seed).below(RUNS / 5);
-  const process = programs.start([...flags, '--to', killed, '--part', `1/${PARTS}`]);
+  const process = programs.start([...flags, '--output-dir', killed, '--shard', `1/${PARTS}`]);
   await expect.poll(() => countSaved(killed, 1) >= runs || process.child.exitCode !== null, { interval: 5 }).toBe(true);
   await process.stop('SIGKILL');
   const merged = await runCommand('network', 'sweep', 'merge', killed);
@@ -58,7 +58,17 @@ test('a part that is killed at a random moment and one that was never begun are 
 });
 
 test('Ctrl-C keeps every run that is over, and ends with status 1', async () => {
-  const process = programs.start([...sweep, '--runs', '10000', '--to', folder, '--part', `1/${PARTS}`, '--jobs', '1']);
+  const process = programs.start([
+    ...sweep,
+    '--runs',
+    '10000',
+    '--output-dir',
+    folder,
+    '--shard',
+    `1/${PARTS}`,
+    '--jobs',
+    '1',
+  ]);
   await expect.poll(() => countSaved(folder, 1), { interval: 5 }).toBeGreaterThan(0);
   expect(await process.stop('SIGINT')).toBe(1);
   const [, kept] = /stopped after ([\d,]+) runs?, which are kept/.exec(process.stderr) ?? [];
@@ -66,7 +76,17 @@ test('Ctrl-C keeps every run that is over, and ends with status 1', async () => 
 });
 
 test('a worker that the system kills takes at most its own run with it', async () => {
-  const process = programs.start([...sweep, '--runs', '40', '--to', folder, '--part', `1/${PARTS}`, '--jobs', '1']);
+  const process = programs.start([
+    ...sweep,
+    '--runs',
+    '40',
+    '--output-dir',
+    folder,
+    '--shard',
+    `1/${PARTS}`,
+    '--jobs',
+    '1',
+  ]);
   await expect.poll(() => countSaved(folder, 1), { interval: 5 }).toBeGreaterThan(0);
   const [worker] = execFileSync('pgrep', ['-P', String(process.child.pid)], { encoding: 'utf8' }).split('\n');
   globalThis.process.kill(Number(worker), 'SIGKILL');
@@ -77,7 +97,7 @@ test('a worker that the system kills takes at most its own run with it', async (
 test('a folder records by which build it was begun, and refuses another one: it may play the same runs in another way', async () => {
   const other = copyProgram(folder);
   writeFileSync(other, `${readFileSync(PROGRAM, 'utf8')}\n// changed`);
-  const flags = [...sweep, '--runs', '1', '--jobs', '1', '--to', join(folder, 'results')];
+  const flags = [...sweep, '--runs', '1', '--jobs', '1', '--output-dir', join(folder, 'results')];
   expect(await programs.run(process.execPath, [other, ...flags]).exited).toBe(0);
   const { version, commit = '' } = JSON.parse(readFileSync(join(folder, 'results/provenance.json'), 'utf8')) as Record<
     string,

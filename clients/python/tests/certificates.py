@@ -21,7 +21,7 @@ def copy(folder: Path, to: Path, *names: str) -> Path:
 
 def make_client(folder: Path, to: Path, *options: str) -> Path:
     """The three files of somebody else."""
-    _run("client", folder, "--name", "ann", "--to", str(to), *options)
+    _run("client", folder, "--name", "ann", "--output-dir", str(to), *options)
     return to
 
 

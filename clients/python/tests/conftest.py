@@ -70,7 +70,7 @@ def attached_nodes(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Path]:
     folder = tmp_path_factory.mktemp("attached")
 
     def start(name: str) -> Node:
-        return Node.start(name, flags=["-faults", f"-downloads={folder / name}"])
+        return Node.start(name, flags=["-allow-attach", f"-downloads={folder / name}"])
 
     with ThreadPoolExecutor() as threads:
         nodes = list(threads.map(start, [f"n{number}" for number in range(1, ATTACHED_NODES + 1)]))

@@ -35,7 +35,7 @@ def test_a_submission_in_go_passes() -> None:
 @needs_go
 @pytest.mark.thorough
 def test_a_submission_that_tells_ids_from_0_never_passes_and_is_told_the_sentence_that_it_breaks() -> None:
-    status, said = graded("--submission", str(GO_NODE), "--within", "2", GO_NODE_MUTANT="ids-start-at-0")
+    status, said = graded("--submission", str(GO_NODE), "--timeout", "2", GO_NODE_MUTANT="ids-start-at-0")
     assert (status, said[0]) in {(1, "FAIL"), (3, "INVALID")}, said
     # On a machine that is too busy its client may not even reach the node, which then sends nothing.
     assert status == 3 or "client" in said[1] or any(line.startswith("G1: ") for line in said), said

@@ -48,7 +48,7 @@ const STATEMENTS = {
     for (const file of [...examples, join(folder, 'mixed.yaml')])
       for (const options of [[], ['--insecure'], ['--tls', join(folder, 'certificates')]]) {
         const to = join(folder, `rendered-${manifests.length}`);
-        await must('peerster', ['network', 'render', 'kubernetes', file, '--to', to, ...options], { env });
+        await must('peerster', ['network', 'render', 'kubernetes', file, '--output-dir', to, ...options], { env });
         manifests.push(join(to, 'kubernetes.yaml'));
       }
     await validateManifests(manifests);
@@ -80,7 +80,7 @@ async function playOnContainers(platform) {
   await preparePodman();
   await buildNodeImage();
   const to = join(folder, platform);
-  const argv = ['network', 'render', platform, resolve(TEN_NODES), '--to', to, '--image', 'localhost/peerster'];
+  const argv = ['network', 'render', platform, resolve(TEN_NODES), '--output-dir', to, '--image', 'localhost/peerster'];
   const commands = (await must('peerster', argv, { env })).trimEnd().split('\n');
   const [run, remove] = commands.splice(-2);
   try {

@@ -116,7 +116,7 @@ function upParser(io: Io): Parser {
       0,
     )
     .option(
-      '--within <seconds>',
+      '--timeout <seconds>',
       'time limit for a message to reach all nodes, in seconds or with a unit (2min)',
       parseTimeLimit,
       30,
@@ -164,10 +164,10 @@ function serveParser(io: Io): Parser {
       'allow a --host that other machines can reach, although nothing is encrypted: for laboratories',
     )
     .option(
-      '--origin <url...>',
+      '--public-url <url...>',
       'where else browsers find the page, as https://lab.example.org, if a proxy stands in front (docs/remote.md)',
     )
-    .option('--programs', 'let requests start external programs as nodes: they can run any command')
+    .option('--allow-programs', 'let requests start external programs as nodes: they can run any command')
     .option(
       '--rules',
       'let network files bring spreading rules of their own: code that runs with the rights of this server',
@@ -199,7 +199,7 @@ Examples:
   peerster network diff fire.yaml --seed 1,2
   peerster network diff fire.yaml --spreading tree,mongering
   peerster network diff fire.yaml --set loss=0,5%
-  peerster network diff fire.yaml smallest.yaml --json fire.json
+  peerster network diff fire.yaml minimal.yaml --json fire.json
   peerster network diff net.yaml --node 'python3 node.py' --seed 1,2
   peerster network diff net.yaml --node ./good --node ./mine
 
@@ -267,7 +267,7 @@ function collect(text: string, before: readonly string[] = []): readonly string[
 const SHRINK_EXAMPLES = `
 Examples:
   peerster network shrink fire.yaml --seed 7
-  peerster network shrink fire.yaml --seed 7 --invariants --within 5min --to small.yaml
+  peerster network shrink fire.yaml --seed 7 --invariants --timeout 5min --output small.yaml
 
 A run that fails ends with the command that shrinks it. What is left fails in the
 same way: the same assertion or invariant is broken, and a message that is late
@@ -276,7 +276,7 @@ links, messages, faults and steps. The seed stays, for another one is another ru
 Ctrl-C ends the search with the smallest network so far.
 
 Exit status: 0 for a new file, or if nothing smaller is found, and none is written
-unless --to names it; 1 if the run does not fail; 2 for an invalid file or bad flags.`;
+unless --output names it; 1 if the run does not fail; 2 for an invalid file or bad flags.`;
 
 /** `peerster network shrink`. */
 function shrinkParser(io: Io): Parser {
@@ -295,9 +295,12 @@ function shrinkParser(io: Io): Parser {
     .option('--spreading <rule>', `${SPREADING} (default: the file's)`)
     .addOption(CHANGE_OPTION)
     .option('--invariants', 'check invariants after every step of every node')
-    .option('--within <duration>', 'how long to search', '1min')
-    .option('--picture <file>', 'draw the first wrong answer of an external node, and what led to it, as an SVG')
-    .option('--to <file>', 'where to write the new network file; - for standard output (default: NAME-smallest.yaml)')
+    .option('--timeout <duration>', 'how long to search', '1min')
+    .option('--diagram <file>', 'draw the first wrong answer of an external node, and what led to it, as an SVG')
+    .option(
+      '--output <file>',
+      'where to write the new network file; - for standard output (default: NAME-minimal.yaml)',
+    )
     .addHelpText('after', SHRINK_EXAMPLES)
     .action(async (file: string, flags: ShrinkFlags) => (await import('./shrink.js')).shrinkFile(file, flags, io));
 }
@@ -305,10 +308,10 @@ function shrinkParser(io: Io): Parser {
 const RENDER_EXAMPLES = `
 Examples:
   peerster network render kubernetes examples/networks/broadcast.yaml | kubectl apply --filename -
-  peerster network render kubernetes examples/networks/broadcast.yaml --to lab
-  peerster network render compose broadcast.yaml --to lab --image example.org/peerster:1.0
+  peerster network render kubernetes examples/networks/broadcast.yaml --output-dir lab
+  peerster network render compose broadcast.yaml --output-dir lab --image example.org/peerster:1.0
 
-With --to, the folder also has the list of nodes for peerster network run
+With --output-dir, the folder also has the list of nodes for peerster network run
 --attach, and the next commands are printed: docs/clusters.md.`;
 
 /** `peerster network render`. */
@@ -321,7 +324,7 @@ function renderParser(io: Io): Parser {
     .addArgument(new Argument('<platform>', 'what runs the nodes').choices(PLATFORMS))
     .argument('<file>', 'a network file, or - for standard input')
     .option(
-      '--to <folder>',
+      '--output-dir <folder>',
       'write the manifests and the list of nodes into this folder (default: manifests on standard output)',
     )
     .addOption(CHANGE_OPTION)
@@ -413,11 +416,11 @@ function withFileFlags(parser: Parser): Parser {
     .option('--junit <file>', 'write the results as JUnit XML')
     .option('--html <file>', 'write the report as an HTML page with charts')
     .option(
-      '--rows <file>',
+      '--deliveries <file>',
       'write a CSV row for each message at each node that has it at the end, below a line with # and the command',
     )
     .option(
-      '--measures <file>',
+      '--custom-metrics <file>',
       'write what a spreading rule of your own records as CSV: a row for each node, at equal steps of time',
     )
     .option('--pcap <folder>', 'write captures of all links: the datagrams sent, and those that arrived')

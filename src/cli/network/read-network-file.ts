@@ -321,8 +321,8 @@ export interface RunFlags extends ScenarioFlags {
   readonly shiviz?: string;
   readonly json?: string;
   readonly junit?: string;
-  readonly rows?: string;
-  readonly measures?: string;
+  readonly deliveries?: string;
+  readonly customMetrics?: string;
   readonly html?: string;
   readonly digest?: boolean;
   readonly invariants?: boolean;
@@ -341,9 +341,9 @@ export function resolveFlags(flags: RunFlags, scenario: Scenario): ResolvedRunFl
   const { engine = scenario.engine, seed = scenario.seed ?? 1, runs, repeat } = flags;
   const sizeError = sizeProblem(engine, scenario.nodes.length);
   if (sizeError !== undefined) throw new UsageError(sizeError);
-  if (flags.measures !== undefined && engine !== 'emulated' && engine !== 'local')
+  if (flags.customMetrics !== undefined && engine !== 'emulated' && engine !== 'local')
     throw new UsageError(
-      `the engine ${engine} has no measures of spreading rules: for --measures take emulated or local`,
+      `the engine ${engine} has no measures of spreading rules: for --custom-metrics take emulated or local`,
     );
   const resolved = { ...flags, engine, seed };
   if (repeat === undefined) return { ...resolved, sameSeed: false };

@@ -26,7 +26,7 @@ import {
 
 /** The options of `peerster network render`. */
 export interface RenderFlags {
-  readonly to?: string;
+  readonly outputDir?: string;
   /** Changes of the file, as they are typed. */
   readonly set?: readonly string[];
   readonly image: string;
@@ -45,9 +45,9 @@ export async function renderFile(platform: Platform, file: string, flags: Render
   const scenario = await readChangedScenario(read, { set: flags.set }, io);
   const access = await accessOf(flags);
   const network = withUsageErrors(() => render(platform, scenario, flags, access));
-  if (flags.to === undefined) return io.out(network.files[network.manifest] as string);
-  writeFiles(flags.to, network.files, read);
-  io.out(formatNextSteps(network, flags.to, file, flags.set));
+  if (flags.outputDir === undefined) return io.out(network.files[network.manifest] as string);
+  writeFiles(flags.outputDir, network.files, read);
+  io.out(formatNextSteps(network, flags.outputDir, file, flags.set));
 }
 
 /** Throws UsageError for options that would do nothing. */
@@ -91,7 +91,7 @@ function render(
   return platform === 'compose' ? renderCompose(scenario, options) : renderPodman(scenario, options);
 }
 
-async function accessOf({ tls, insecure, port = FIRST_PORT, to = '.' }: RenderFlags): Promise<PodAccess> {
+async function accessOf({ tls, insecure, port = FIRST_PORT, outputDir: to = '.' }: RenderFlags): Promise<PodAccess> {
   if (insecure === true) return { kind: 'insecure' };
   if (tls === undefined) return { kind: 'forwarded', firstPort: port };
   const folder = new CertificateFolder(tls);
@@ -119,7 +119,7 @@ function writeFiles(folder: string, files: Readonly<Record<string, string>>, fro
     const other = paths.find(({ path }) => existsSync(path) && !isFrom(source, readFileSync(path, 'utf8')));
     if (other !== undefined)
       throw new UsageError(
-        `${other.path} is there already, and is not as it was rendered from ${labelOf(from.file)}: delete it, or take another folder for --to`,
+        `${other.path} is there already, and is not as it was rendered from ${labelOf(from.file)}: delete it, or take another folder for --output-dir`,
       );
     ensureFolder(folder);
     for (const { path, text } of paths) replaceFile(path, text);

@@ -19,14 +19,14 @@ export interface ServeFlags extends ProgramFlags {
   readonly host: string;
   readonly insecure?: boolean;
   /** Where else browsers find the page. */
-  readonly origin?: readonly string[];
+  readonly publicUrl?: readonly string[];
   readonly tls?: string;
   readonly tokenFile?: string;
   /** Where networks are kept beyond this server. */
   readonly data?: string;
   readonly ready?: boolean;
   /** Whether requests may start external programs. */
-  readonly programs?: boolean;
+  readonly allowPrograms?: boolean;
   /** Whether network files may bring spreading rules of their own. */
   readonly rules?: boolean;
   /** A list of nodes that run already. */
@@ -61,7 +61,7 @@ async function serveUntilStopped(
     insecure = false,
     tls,
     tokenFile,
-    programs = false,
+    allowPrograms = false,
     rules = false,
     metrics,
     attach,
@@ -84,10 +84,10 @@ async function serveUntilStopped(
     onInternalError: (message, error) =>
       log(`peerster network: ${message}: ${error instanceof Error ? error.stack : String(error)}`, 'error'),
     page: findPage(),
-    origins: withUsageErrors(() => readOrigins(flags.origin ?? [])),
+    origins: withUsageErrors(() => readOrigins(flags.publicUrl ?? [])),
     metrics,
     programs: {
-      allowsPrograms: programs,
+      allowsPrograms: allowPrograms,
       allowsRules: rules,
       defaultProgram,
       attached: attach === undefined ? [] : readNodeList(attach),

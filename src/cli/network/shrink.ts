@@ -27,9 +27,9 @@ import {
 
 /** Writes the smallest network file that fails in the same way, unless this one is it. Throws an Error of one line where the run does not fail. */
 export async function shrinkFile(file: string, flags: ShrinkFlags, io: Io): Promise<void> {
-  const within = parseMs(flags.within, '--within');
+  const within = parseMs(flags.timeout, '--timeout');
   const scenario = await readScenario(file, flags, io);
-  const to = flags.to ?? freeFile(`${toFileName(scenario.name)}-smallest.yaml`);
+  const to = flags.output ?? freeFile(`${toFileName(scenario.name)}-minimal.yaml`);
   checkTarget(to, file);
   const seed = flags.seed ?? scenario.seed ?? 1;
   const result = await search(scenario, { seed, within, invariants: flags.invariants === true }, io);
@@ -41,10 +41,10 @@ export async function shrinkFile(file: string, flags: ShrinkFlags, io: Io): Prom
   }
   const format = (found: Scenario, comments?: readonly string[]): string =>
     formatNetworkFile({ ...withPathsFrom(dirname(to), found), name: '' }, comments); // it is called as its file
-  const isNew = flags.to !== undefined || format(result.smallest.scenario) !== format(scenario);
+  const isNew = flags.output !== undefined || format(result.smallest.scenario) !== format(scenario);
   if (isNew) write(to, format(result.smallest.scenario, formatComments(result, to, flags)), io);
   if (to !== '-') io.out(formatResult(result, isNew ? to : undefined, flags));
-  if (flags.picture !== undefined) writePicture(flags.picture, result, io);
+  if (flags.diagram !== undefined) writePicture(flags.diagram, result, io);
 }
 
 /** Throws UsageError for a scenario that cannot be shrunk. */
@@ -61,7 +61,7 @@ async function readScenario(file: string, flags: ShrinkFlags, io: Io): Promise<S
 
 /** Throws UsageError where there is such a file: it may be somebody's. */
 function freeFile(file: string): string {
-  if (existsSync(file)) throw new UsageError(`${file} is there already: delete it, or name the new file with --to`);
+  if (existsSync(file)) throw new UsageError(`${file} is there already: delete it, or name the new file with --output`);
   return file;
 }
 
@@ -70,7 +70,7 @@ function checkTarget(to: string, source: string): void {
   if (to === '-') return;
   const isThere = existsSync(to);
   if (isThere && source !== '-' && realpathSync(to) === realpathSync(source))
-    throw new UsageError(`${to} is the network file itself, which is still needed: name another file with --to`);
+    throw new UsageError(`${to} is the network file itself, which is still needed: name another file with --output`);
   try {
     closeSync(openSync(to, 'a'));
     if (!isThere) rmSync(to);
@@ -122,14 +122,14 @@ function withPathsFrom(folder: string, scenario: Scenario): Scenario {
 /** The options of `peerster network shrink`. */
 export interface ShrinkFlags extends ProgramFlags, Pick<RunFlags, 'seed' | 'spreading' | 'set' | 'invariants'> {
   /** A duration, as 1min. */
-  readonly within: string;
-  readonly to?: string;
+  readonly timeout: string;
+  readonly output?: string;
   /** The file of an SVG. */
-  readonly picture?: string;
+  readonly diagram?: string;
 }
 
 /** The command that shrinks a run of a network file. */
-export function formatShrinkCommand(file: string, seed: number, flags: Omit<ShrinkFlags, 'within'>): string {
+export function formatShrinkCommand(file: string, seed: number, flags: Omit<ShrinkFlags, 'timeout'>): string {
   return `peerster network shrink ${formatShellWord(file)} --seed ${seed}${formatScenarioFlags(flags)}${flags.invariants === true ? ' --invariants' : ''}`;
 }
 
@@ -169,7 +169,7 @@ function formatResult(result: ShrinkResult, file: string | undefined, flags: Shr
     ...formatStory(story),
     `before   ${formatSize(original.scenario)}`,
     `now      ${formatSize(smallest.scenario)}, after ${formatCount(played, 'run')}`,
-    ...(isDone ? [] : ['         the search was ended; with more time (--within) less may be left']),
+    ...(isDone ? [] : ['         the search was ended; with more time (--timeout) less may be left']),
     file === undefined
       ? 'written  nothing: no smaller network was found'
       : `written  ${file}; play it with: ${playCommand(file, flags)}`,

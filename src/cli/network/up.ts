@@ -127,7 +127,7 @@ export interface UpFlags extends ProgramFlags {
   readonly port: number;
   readonly uiPort: number;
   /** Seconds. */
-  readonly within: number;
+  readonly timeout: number;
   readonly once?: boolean;
   readonly plain?: boolean;
   readonly record?: string;
@@ -374,9 +374,9 @@ async function waitForDelivery(demo: Demo, nodes: readonly number[], of: (row: R
       .flatMap((node) =>
         board.rows.filter((row) => of(row) && row.heldAt[node] === undefined).map((row) => ({ node, row })),
       );
-  if (await waitUntil(() => missing().length === 0, demo.flags.within * 1_000, demo.signal)) return;
+  if (await waitUntil(() => missing().length === 0, demo.flags.timeout * 1_000, demo.signal)) return;
   const all = missing().map(({ node, row }) => `${board.names[node]} lacks ${row.origin}:${row.id}`);
-  throw new NotConvergedError(`not everything has spread within ${demo.flags.within} s: ${formatNames(all)}`);
+  throw new NotConvergedError(`not everything has spread within ${demo.flags.timeout} s: ${formatNames(all)}`);
 }
 
 function pauseToRead(demo: Demo): Promise<void> {

@@ -49,7 +49,7 @@ async function run(values: FlagValues, io: Io): Promise<number> {
   let stopRequestedAt = performance.now();
   try {
     const outputs = { lineWriter, logWriter, logger, isInteractive: io.isInteractive };
-    const attached = options.hasFaults
+    const attached = options.allowsAttach
       ? await import('../../testbed/engines/attached/node/attachable-node.js')
       : undefined;
     const attachable = attached && new attached.AttachableNode(options.spreading);
@@ -72,7 +72,7 @@ const DRAIN_TIMEOUT = 200;
 const STALLED_TIMEOUT = 80;
 
 /**
- * Runs a node until a signal or a Shutdown call. One that others may take into their runs (-faults) begins anew for each of them: its process, its ports and its
+ * Runs a node until a signal or a Shutdown call. One that others may take into their runs (-allow-attach) begins anew for each of them: its process, its ports and its
  * API stay, and one node after another stands behind them.
  */
 class NodeProgram {
@@ -268,7 +268,7 @@ interface Outputs {
 /** Writes the events of a node on standard output, in the format that its user has chosen. */
 function writeEvents(node: UdpNode, output: Output, writer: LineWriter): void {
   if (output === 'none') return;
-  if (output === 'lines') {
+  if (output === 'text') {
     const formatter = new LineFormatter(() => node.query((core) => core.neighbors));
     node.onEvent(PRINTED_KINDS, (event) => writer.write(formatter.format(event)));
     return;

@@ -97,7 +97,7 @@ export const NODE_FLAGS: readonly Flag[] = [
   },
   {
     name: 'retention-age',
-    value: 'TIME',
+    value: 'DURATION',
     about: 'age from which messages may go from -data, as 12h or 30d (default: no limit)',
   },
   {
@@ -111,7 +111,7 @@ export const NODE_FLAGS: readonly Flag[] = [
       'the private key, made where it is missing (default: sign-key.pem in the folder of -data; without that a new one for each start)',
   },
   {
-    name: 'keys',
+    name: 'trusted-keys',
     value: 'FILE',
     about:
       "take only messages signed with the public keys in this list (default: a name belongs to the first key seen); see 'peerster keys'",
@@ -123,7 +123,7 @@ export const NODE_FLAGS: readonly Flag[] = [
       'port of the web page and of the API as JSON; it may be that of UIPort; 0 for any free one (default: no page)',
   },
   {
-    name: 'origin',
+    name: 'public-url',
     value: 'URL,…',
     about:
       'where else browsers find the page, as https://lab.example.org, if a proxy stands in front of GUIPort (docs/remote.md)',
@@ -146,12 +146,12 @@ export const NODE_FLAGS: readonly Flag[] = [
   {
     name: 'output',
     value: 'FORMAT',
-    fallback: 'lines',
+    fallback: 'text',
     about:
-      'what standard output has: lines, as course programs print them; json, the same events as one object a line; or none',
+      'what standard output has: text, the lines that course programs print; json, the same events as one object a line; or none',
   },
   {
-    name: 'faults',
+    name: 'allow-attach',
     about:
       'let others take this node into runs of network files, with faults on its links: for laboratories (peerster network run --attach, docs/attached.md)',
   },
@@ -219,11 +219,11 @@ export interface NodeArguments
   /** Where Prometheus and probes ask; undefined: nowhere. */
   readonly metrics: MetricsAddress | undefined;
   /** Whether others may take the node into their runs. */
-  readonly hasFaults: boolean;
+  readonly allowsAttach: boolean;
 }
 
 /** What a node writes on standard output: the lines of the course programs, the same events as JSON, or none. */
-const OUTPUTS = ['lines', 'json', 'none'] as const;
+const OUTPUTS = ['text', 'json', 'none'] as const;
 export type Output = (typeof OUTPUTS)[number];
 
 /** Throws UsageError. */
@@ -244,7 +244,7 @@ export function parseNodeArguments(values: FlagValues): NodeArguments {
       ...(isSigning(values) && { signatures: 1 }),
       ...parseSettings(values.list('set')),
     },
-    signing: { key: toAbsolute(values.text('sign-key')), keys: toAbsolute(values.text('keys')) },
+    signing: { key: toAbsolute(values.text('sign-key')), trustedKeys: toAbsolute(values.text('trusted-keys')) },
     seed: parseOptionalNumber('seed', values, Number.MAX_SAFE_INTEGER),
     folders: {
       shared: values.text('shared') as string,
@@ -256,7 +256,7 @@ export function parseNodeArguments(values: FlagValues): NodeArguments {
     ui: parseUi(values),
     guiPort: parseOptionalNumber('GUIPort', values, 65_535),
     origins: withUsageErrors(() =>
-      readOrigins((values.text('origin') ?? '').split(',').filter((origin) => origin !== '')),
+      readOrigins((values.text('public-url') ?? '').split(',').filter((origin) => origin !== '')),
     ),
     spreading: parseSpreading(values),
     verbose: values.isOn('v'),
@@ -270,7 +270,7 @@ export function parseNodeArguments(values: FlagValues): NodeArguments {
           : 'pretty'
         : parseChoice('log-format', LOG_FORMATS, values),
     metrics: metrics === '' ? undefined : withUsageErrors(() => parseMetricsAddress(metrics, '-metrics')),
-    hasFaults: values.isOn('faults'),
+    allowsAttach: values.isOn('allow-attach'),
   };
 }
 
@@ -325,7 +325,7 @@ function parseSpreading(values: FlagValues): string {
 
 /** Whoever names a file of keys wants signatures. */
 function isSigning(values: FlagValues): boolean {
-  return values.isOn('sign') || values.text('sign-key') !== undefined || values.text('keys') !== undefined;
+  return values.isOn('sign') || values.text('sign-key') !== undefined || values.text('trusted-keys') !== undefined;
 }
 
 function toAbsolute(path: string | undefined): string | undefined {

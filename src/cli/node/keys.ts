@@ -12,15 +12,17 @@ import { type Io, withUsageErrors } from '../io.js';
 const NOTES = `
 Each node gets its own private key, and the list with the public keys of all:
   peerster keys keys alice bob
-  peerster node -name=alice -sign-key=keys/alice.pem -keys=keys/list
-  peerster node -name=bob -sign-key=keys/bob.pem -keys=keys/list
+  peerster node -name=alice -sign-key=keys/alice.pem -trusted-keys=keys/trusted-keys
+  peerster node -name=bob -sign-key=keys/bob.pem -trusted-keys=keys/trusted-keys
 
 What is there already stays as it is: further names can be added at any time. Nodes that run find them there.`;
 
 /** `peerster keys`: makes the keys of a network whose nodes sign. */
 export const keysCommand = commanderCommand((io) =>
   new Parser('peerster keys')
-    .description('Makes signing keys for nodes, FOLDER/NAME.pem, and the list of their public keys, FOLDER/list.')
+    .description(
+      'Makes signing keys for nodes, FOLDER/NAME.pem, and the list of their public keys, FOLDER/trusted-keys.',
+    )
     .argument('<folder>', 'where the keys are kept')
     .argument('<name...>', 'the names of nodes')
     .addHelpText('after', NOTES)
@@ -29,7 +31,7 @@ export const keysCommand = commanderCommand((io) =>
 
 function makeKeys(folder: string, names: readonly string[], io: Io): void {
   withUsageErrors(() => names.forEach((name) => checkName(name)));
-  const list = join(folder, 'list');
+  const list = join(folder, 'trusted-keys');
   const keys = new Map(existsSync(list) ? readKeyList(list) : []);
   for (const name of names) {
     const file = join(folder, `${encodeURIComponent(name)}.pem`);

@@ -52,7 +52,7 @@ const EXPORT: Subcommand = {
   about:
     'Prints the messages of a log, oldest first, a line of JSON each, as peerster messages --json does. The node may be running.',
   options: [
-    ['--facts', 'print instead what the log holds beside messages: peers, answered requests and so on'],
+    ['--metadata', 'print instead what the log holds beside messages: peers, answered requests and so on'],
     ['--skip-damaged', 'leave out what is damaged, and print all else'],
   ],
   examples: ['peerster log export data > messages.jsonl', 'peerster log export data | jq -r .text'],
@@ -65,7 +65,7 @@ const COMPACT: Subcommand = {
     'Writes the log of a node anew, without what is outdated. The node must not be running. The old log goes when the new one is complete.',
   options: [
     ['--retention-size <size>', 'remove the oldest messages until the log is no larger, as 500MB or 10GiB'],
-    ['--retention-age <time>', 'remove messages that are older, as 12h or 30d'],
+    ['--retention-age <duration>', 'remove messages that are older, as 12h or 30d'],
     ['--skip-damaged', 'leave out what is damaged, and keep all else'],
   ],
   examples: [
@@ -252,17 +252,21 @@ async function restore(
 }
 
 interface ExportFlags {
-  readonly facts?: boolean;
+  readonly metadata?: boolean;
   readonly skipDamaged?: boolean;
 }
 
-/** Prints the messages of a log, or its facts. Throws an Error of one line. */
-async function exportLog(folder: string, { facts = false, skipDamaged = false }: ExportFlags, io: Io): Promise<void> {
+/** Prints the messages of a log, or its metadata records. Throws an Error of one line. */
+async function exportLog(
+  folder: string,
+  { metadata = false, skipDamaged = false }: ExportFlags,
+  io: Io,
+): Promise<void> {
   const lines: string[] = [];
   const reader: LogReader = {
     onStart() {},
     onMessage: (record, position) =>
-      void (!facts && position !== undefined && lines.push(formatStored(record.read(), position))),
+      void (!metadata && position !== undefined && lines.push(formatStored(record.read(), position))),
   };
   const steps = readOrSalvage(
     findLog(folder),
@@ -271,7 +275,7 @@ async function exportLog(folder: string, { facts = false, skipDamaged = false }:
   );
   let step = steps.next();
   for (; step.done !== true; step = steps.next()) io.out(lines.splice(0).join(''));
-  if (facts) for (const [key, value] of step.value.state.facts) io.out(`${JSON.stringify({ key, value })}\n`);
+  if (metadata) for (const [key, value] of step.value.state.facts) io.out(`${JSON.stringify({ key, value })}\n`);
 }
 
 function formatStored(stored: StoredMessage, position: number): string {

@@ -43,7 +43,7 @@ function clientParser(io: Io): Parser {
         .default('write'),
     )
     .addOption(daysOption(VALID_DAYS.client))
-    .option('--to <folder>', 'the folder to make (default: the name)')
+    .option('--output-dir <folder>', 'the folder to make (default: the name)')
     .action((folder, flags) => makeClient(folder, flags, io));
 }
 
@@ -74,7 +74,7 @@ function daysOption(fallback: number): Option {
 }
 
 interface ClientFlags extends ClientIdentity {
-  readonly to?: string;
+  readonly outputDir?: string;
 }
 
 interface RenewFlags {
@@ -82,11 +82,11 @@ interface RenewFlags {
   readonly days: number;
 }
 
-async function makeClient(folder: string, { to, ...identity }: ClientFlags, io: Io): Promise<void> {
+async function makeClient(folder: string, { outputDir: to, ...identity }: ClientFlags, io: Io): Promise<void> {
   const { name, scope } = identity;
   if (name.trim() === '' || name.length > 64) throw new UsageError('--name must have 1 to 64 characters');
   if (to === undefined && /[/\\]|^\.+$/.test(name))
-    throw new UsageError(`the name ${name} is no folder's: say by --to where its files go`);
+    throw new UsageError(`the name ${name} is no folder's: say by --output-dir where its files go`);
   const copy = new CertificateFolder(to ?? name);
   const certificate = await issueClient(open(folder), copy, identity);
   io.out(

@@ -54,7 +54,7 @@ const MINUTE = 60_000;
 const MOST_WARNED = 1_024;
 
 function refusalWarning(origin: string): string {
-  return `messages of "${shownName(origin)}" come without a valid signature and are dropped: they are forged, that node signs with another key or not at all, or the list of -keys lacks its name`;
+  return `messages of "${shownName(origin)}" come without a valid signature and are dropped: they are forged, that node signs with another key or not at all, or the list of -trusted-keys lacks its name`;
 }
 
 const WARNINGS = {

@@ -43,7 +43,7 @@ export function renderNodes(scenario: Scenario): RenderedNode[] {
 
 function flagsOf({ spreading, settings: own }: ScenarioNode, scenario: Scenario): readonly string[] {
   return [
-    '-faults',
+    '-allow-attach',
     `-spreading=${spreading ?? spreadingOf(scenario)}`,
     `-set=${formatChangedSettings(settings({ ...scenario.settings, ...own }))}`,
   ];

@@ -75,7 +75,7 @@ export function readProgram(
 
 /** Throws UNSUPPORTED for a server that starts no programs of its callers, and MISSING_SCOPE for a caller whose programs it does not start. */
 export function checkProgramsAllowed({ allowsPrograms, advice, checkCaller }: ProgramPolicy): void {
-  const toDo = advice ?? 'start it with --programs, if it is to run whatever they say';
+  const toDo = advice ?? 'start it with --allow-programs, if it is to run whatever they say';
   if (!allowsPrograms) throw new PeersterError('UNSUPPORTED', `this server starts no programs of its callers: ${toDo}`);
   checkCaller?.('starting a program');
 }

@@ -129,16 +129,16 @@ describe('nodes that sign with Ed25519', () => {
       /bad.pem cannot be used \(it is for x25519/,
     );
     writeFileSync(keys, '');
-    const { message } = await refusal(start('A', { signing: { key: join(folder, 'good.pem'), keys } }));
+    const { message } = await refusal(start('A', { signing: { key: join(folder, 'good.pem'), trustedKeys: keys } }));
     expect(message).toMatch(/keys has no key for "A": write "[0-9a-f]{64} A" there, at every node$/);
-    expect((await refusal(start('A', { signing: { keys } }))).message).toMatch(
+    expect((await refusal(start('A', { signing: { trustedKeys: keys } }))).message).toMatch(
       /a new one for each start: add -sign-key=FILE/,
     );
   });
 
   test('take messages of a node that is added to the list while they run', async () => {
     const team = join(folder, 'growing');
-    const signing = (name: string) => ({ key: join(team, `${name}.pem`), keys: join(team, 'list') });
+    const signing = (name: string) => ({ key: join(team, `${name}.pem`), trustedKeys: join(team, 'trusted-keys') });
     await keysCommand([team, 'A'], new FakeIo({}));
     const a = await start('A', { signing: signing('A') });
     await keysCommand([team, 'B'], new FakeIo({}));
@@ -152,7 +152,7 @@ describe('nodes that sign with Ed25519', () => {
     expect(await keysCommand([join(folder, 'team'), 'C'], io)).toBe(0);
     const signing = (name: string) => ({
       key: join(folder, 'team', `${name}.pem`),
-      keys: join(folder, 'team', 'list'),
+      trustedKeys: join(folder, 'team', 'trusted-keys'),
     });
     const a = await start('A', { signing: signing('A') });
     const [b, stranger] = [

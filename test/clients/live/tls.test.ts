@@ -47,7 +47,7 @@ function copy(from: string, to: string, names = THREE): string {
 
 /** The three files of somebody else. */
 function certificatesFor(name: string, ...options: readonly string[]): string {
-  runTls('client', folder, '--name', name, '--to', join(root, name), ...options);
+  runTls('client', folder, '--name', name, '--output-dir', join(root, name), ...options);
   return join(root, name);
 }
 

@@ -83,7 +83,7 @@ test('run reports, comparison pages and sweep pages have no axe violations', asy
       '--vary=loss=0,5%',
       '--vary=spreading=tree,mongering',
       '--runs=1',
-      '--to=sweep',
+      '--output-dir=sweep',
     ],
   };
   for (const [file, args] of Object.entries(commands)) {

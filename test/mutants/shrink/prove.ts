@@ -59,7 +59,7 @@ export async function prove(): Promise<Proof | undefined> {
   })) as ShrinkResult;
   const { user, system } = process.cpuUsage(before);
   const file = formatNetworkFile(result.smallest.scenario);
-  const again = parseNetworkFile(file, 'smallest.yaml');
+  const again = parseNetworkFile(file, 'minimal.yaml');
   const acts: number[] = [];
   const digests = [await digestOf(again, acts), await digestOf(again, acts)] as const;
   const { at, reason } = result.moment as LostMoment;

@@ -68,7 +68,7 @@ test('Compose has a service for each node', () => {
   expect(Object.keys(services)).toEqual(['ann', 'bob', 'bob-2']);
   expect(services['bob-2']).toMatchObject({
     image: 'peerster',
-    command: ['node', '-name=Bob', '-faults', '-spreading=tree', expect.stringMatching(/^-set=/)],
+    command: ['node', '-name=Bob', '-allow-attach', '-spreading=tree', expect.stringMatching(/^-set=/)],
     environment: { PEERSTER_DATA: '' },
     ports: ['127.0.0.1:20003:10000'],
     volumes: ['tls:/data/tls'],
@@ -87,7 +87,7 @@ test('podman has a Pod for each node, named after the network, too, whose API is
     'Pod lab-bob-2',
   ]);
   expect(pods[2].spec.containers[0]).toMatchObject({
-    args: expect.arrayContaining(['node', '-faults']),
+    args: expect.arrayContaining(['node', '-allow-attach']),
     ports: [{ containerPort: 10_000, hostIP: '127.0.0.1', hostPort: 20_003 }],
   });
   expect(pods[2].spec.containers[0].env).toContainEqual({ name: 'PEERSTER_NAME', value: 'Bob' });
@@ -187,7 +187,7 @@ function flagOf(set: Manifest, name: string): string | undefined {
 test('nodes start with all settings of the file, also with those of a rule that only others have', () => {
   const [set] = setsOf('nodes: 2\ntopology: line\nspreading: tree\nsettings: { coin: 0.8 }\n');
   const values = parseFlags(NODE_FLAGS, containerOf(set).args.slice(1), {});
-  expect(parseNodeArguments(values)).toMatchObject({ spreading: 'tree', settings: { coin: 0.8 }, hasFaults: true });
+  expect(parseNodeArguments(values)).toMatchObject({ spreading: 'tree', settings: { coin: 0.8 }, allowsAttach: true });
 });
 
 test('equal nodes are one StatefulSet, whose pods have their numbers', () => {

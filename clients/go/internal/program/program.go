@@ -62,7 +62,7 @@ func start(ctx context.Context, folder string, defaults, argv []string) (*Proces
 	}
 	command := exec.Command(program[0], append(program[1:], argv...)...)
 	command.Dir = folder
-	command.Env = append(append(defaults, os.Environ()...), "PEERSTER_UNTIL_CLOSED=1") // of two values the last one counts
+	command.Env = append(append(defaults, os.Environ()...), "PEERSTER_EXIT_ON_STDIN_CLOSE=1") // of two values the last one counts
 	p := &Process{command: command, folder: folder, ready: make(chan map[string]any, 1), ended: make(chan struct{})}
 	if err := p.run(); err != nil {
 		_ = os.RemoveAll(folder)

@@ -56,7 +56,7 @@ class Process:
             encoding="utf-8",
             errors="replace",  # a reader that fails would stop the program
             start_new_session=True,
-            env={**(defaults or {}), **os.environ, "PEERSTER_UNTIL_CLOSED": "1"},
+            env={**(defaults or {}), **os.environ, "PEERSTER_EXIT_ON_STDIN_CLOSE": "1"},
         )
         self._lines: deque[str] = deque(maxlen=_KEPT_LINES)
         self._ready: dict[str, str] | None = None

@@ -30,7 +30,7 @@ class SweepProcess:
                 stdout=subprocess.DEVNULL,
                 stderr=theirs,
                 start_new_session=True,  # Ctrl-C reaches this process, which then ends the program in order
-                env={**os.environ, "PEERSTER_UNTIL_CLOSED": "1"},
+                env={**os.environ, "PEERSTER_EXIT_ON_STDIN_CLOSE": "1"},
             )
         finally:
             os.close(theirs)

@@ -45,7 +45,7 @@ export class Program implements AsyncDisposable {
 
   constructor(argv: readonly string[], { folder = makeFolder(), cwd = folder, defaults = {} }: ProgramOptions = {}) {
     this.folder = folder;
-    const env = { ...defaults, ...process.env, PEERSTER_UNTIL_CLOSED: '1' };
+    const env = { ...defaults, ...process.env, PEERSTER_EXIT_ON_STDIN_CLOSE: '1' };
     // A group of its own, so that Ctrl-C in a terminal reaches the test runner only, which then ends it in order.
     this.child = spawn(process.execPath, [programPath(), ...argv], {
       env,

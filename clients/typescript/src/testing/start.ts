@@ -79,7 +79,7 @@ export async function startNetwork(
   { tls }: StartNetworkOptions = {},
 ): Promise<Started<Network>> {
   const secured = tls === undefined ? [] : ['--tls', resolve(tls)];
-  const programs = request.program === undefined ? [] : ['--programs'];
+  const programs = request.program === undefined ? [] : ['--allow-programs'];
   const program = new Program(['network', 'serve', '--port', '0', '--ready', ...secured, ...programs]);
   const ready = await program.ready();
   const server = await connectTo(program, ready['address'] as string, ready);

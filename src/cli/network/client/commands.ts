@@ -189,11 +189,11 @@ export async function advance({ networks, network, io }: Context, [duration = ''
 
 /** Lets time pass until a condition holds. Throws an Error with the reason if it does not within the time. */
 export async function runUntil(
-  { networks, network, flags, io }: Context<{ readonly within: string; readonly at?: string }>,
+  { networks, network, flags, io }: Context<{ readonly timeout: string; readonly at?: string }>,
   words: readonly string[],
 ): Promise<void> {
   const condition = readCondition(words, flags.at);
-  const limit = toDuration(parseMs(flags.within, '--within'));
+  const limit = toDuration(parseMs(flags.timeout, '--timeout'));
   const answer = await networks.runUntil({ network, condition, limit }, { signal: io.stopSignal() });
   if (flags.json) io.out(formatJsonLine(api.RunUntilResponse.toJSON(answer)));
   else if (answer.conditionMet) io.out(`holds, at ${formatMs(answer.time)} of the network's time\n`);
@@ -202,7 +202,7 @@ export async function runUntil(
   // The rumor of the condition may be one that was never published.
   const isUnpublished = condition.$case === 'vector' && totalMissing === 0n;
   throw new ExplainedError(
-    `the condition does not hold within ${flags.within}`,
+    `the condition does not hold within ${flags.timeout}`,
     isUnpublished ? `no node holds rumor ${words[2]} of ${words[1]}` : text,
   );
 }
@@ -414,14 +414,14 @@ interface WatchFlags {
   readonly node?: string;
   readonly kind?: string;
   readonly fromStart?: boolean;
-  readonly sums?: string;
+  readonly aggregate?: string;
 }
 
 const KINDS = ['packet', 'accepted', 'node', 'link', 'fault'];
 
 /** Prints the events of a network, one per line, until Ctrl-C or the end of the network. */
 export async function watch({ networks, network, flags, io }: Context<WatchFlags>): Promise<void> {
-  const { node, kind, fromStart, sums, json } = flags;
+  const { node, kind, fromStart, aggregate, json } = flags;
   const signal = io.stopSignal();
   const filter = { nodes: node?.split(',') ?? [], kinds: kind?.split(',').map(readKind) ?? [] };
   const stream = networks.watchNetwork(
@@ -429,7 +429,7 @@ export async function watch({ networks, network, flags, io }: Context<WatchFlags
       network,
       filter,
       beginning: fromStart === true,
-      ...(sums !== undefined && { aggregateInterval: toDuration(parseMs(sums, '--sums')) }),
+      ...(aggregate !== undefined && { aggregateInterval: toDuration(parseMs(aggregate, '--aggregate')) }),
     },
     { signal },
   );

@@ -84,12 +84,12 @@ const COMMANDS: readonly CommandDefinition[] = [
     args: [['<condition...>', 'converged: all nodes hold all rumors; or rumor ORIGIN NUMBER: nodes hold this one']],
     options: [
       new Option(
-        '--within <duration>',
+        '--timeout <duration>',
         "limit in the network's time; exit status 1 if the condition does not hold by then",
       ).default('1min'),
       new Option('--at <nodes>', 'with rumor: which nodes (default: all that are up)'),
     ],
-    examples: ['run-until converged', 'run-until rumor n1 1 --at n7,n8 --within 10s'],
+    examples: ['run-until converged', 'run-until rumor n1 1 --at n7,n8 --timeout 10s'],
     loadHandler: async () => (await loadCommands()).runUntil,
   },
   {
@@ -99,9 +99,9 @@ const COMMANDS: readonly CommandDefinition[] = [
       new Option('--node <nodes>', 'only events at these nodes, as n1,n2'),
       new Option('--kind <kinds>', 'only these kinds: packet, accepted, node, link or fault'),
       new Option('--from-start', 'start with the oldest event that is kept'),
-      new Option('--sums <duration>', 'sums over intervals of this length in place of events, as 1s'),
+      new Option('--aggregate <duration>', 'sums over intervals of this length in place of events, as 1s'),
     ],
-    examples: ['watch --kind accepted,fault', 'watch --sums 1s'],
+    examples: ['watch --kind accepted,fault', 'watch --aggregate 1s'],
     loadHandler: async () => (await loadCommands()).watch,
   },
   {
@@ -173,7 +173,7 @@ const COMMANDS: readonly CommandDefinition[] = [
     about: 'restart crashed nodes',
     args: NODES_ARGUMENT,
     options: [
-      new Option('--memory <what>', 'whether the nodes keep what they held').choices(['kept', 'lost']).default('kept'),
+      new Option('--memory <mode>', 'whether the nodes keep what they held').choices(['kept', 'lost']).default('kept'),
     ],
     examples: ['restart n3 --memory lost'],
     loadHandler: async () => (await loadCommands()).restart,

@@ -57,7 +57,7 @@ export async function runFile(file: string, given: RunFlags, io: Io): Promise<vo
   const scenario = withWalls(await readChangedScenario(source, given, io), given, io);
   const flags = resolveFlags(given, scenario);
   const variants = await variantsOf(scenario, flags, source);
-  for (const out of [flags.json, flags.junit, flags.rows, flags.measures, flags.html])
+  for (const out of [flags.json, flags.junit, flags.deliveries, flags.customMetrics, flags.html])
     if (out !== undefined && out !== '-') createEmptyFile(out);
   const provenance = provenanceOf(formatCommand(file, flags), scenario, source.sources);
   let rules: readonly [RuleRuns, ...RuleRuns[]];
@@ -70,8 +70,8 @@ export async function runFile(file: string, given: RunFlags, io: Io): Promise<vo
     throw error;
   }
   await writeReports(rules, provenance, flags, io);
-  if (flags.measures !== undefined) {
-    writeOutput(flags.measures, measuresCsv(rules), io);
+  if (flags.customMetrics !== undefined) {
+    writeOutput(flags.customMetrics, measuresCsv(rules), io);
     if (rules.every((rule) => measureTable(rule.runs).length === 1))
       io.err('no measures: no spreading rule has recorded any (docs/rules.md)\n');
   }
@@ -96,7 +96,7 @@ async function playAll(
     return rules;
   } finally {
     trafficFiles.close();
-    if (flags.rows !== undefined) writeOutput(flags.rows, rows.join(''), io);
+    if (flags.deliveries !== undefined) writeOutput(flags.deliveries, rows.join(''), io);
   }
 }
 
@@ -134,8 +134,9 @@ async function playRuns(
       onProgress: (run, progress) => show(run, () => formatProgress(progress)),
       onRunEnd: (network, run) => {
         if (flags.html !== undefined && gathered.length === 0) gathered.push(collectChartData(network));
-        if (flags.rows !== undefined) for (const row of csvRowsOf(network, run, rows.length === 0)) rows.push(row);
-        if (flags.measures !== undefined) samples.push(network.recorder.measures.samples());
+        if (flags.deliveries !== undefined)
+          for (const row of csvRowsOf(network, run, rows.length === 0)) rows.push(row);
+        if (flags.customMetrics !== undefined) samples.push(network.recorder.measures.samples());
       },
     });
     return { title, scenario, ...runs, chartData: gathered[0], samples };

@@ -16,7 +16,7 @@ network file; one with a comma in it stands in brackets or quotes.
 Examples:
   peerster network sweep bursts.yaml --vary fanOut=1,2,3 --vary loss=0,5% --runs 100
   peerster network sweep bursts.yaml --vary 'delay=20 ms,20-50 ms,{ normal: { mean: 50 ms, jitter: 9 ms } }'
-  peerster network sweep bursts.yaml --runs 10000 --to bursts --part 3/20
+  peerster network sweep bursts.yaml --runs 10000 --output-dir bursts --shard 3/20
   peerster network sweep merge bursts
 
 Parts are for several machines, which share the folder or bring their files together
@@ -46,14 +46,14 @@ export function sweepParser(io: Io): Parser {
       integerParser(1, 10_000_000),
     )
     .option(
-      '--until <ci=share>',
+      '--until <ci=fraction>',
       'end a combination before that once it is precise: ci=5% is when half the width of the 95 % interval of the median time to all deliveries is at most ' +
         '5 % of that median',
       parsePrecision,
     )
     .addOption(FIRST_SEED_OPTION)
-    .option('--to <folder>', 'folder for the results', 'sweep')
-    .option('--part <part/parts>', 'play only this share of the runs, as 3/20', parsePart)
+    .option('--output-dir <folder>', 'folder for the results', 'sweep')
+    .option('--shard <index/count>', 'play only this share of the runs, as 3/20', parsePart)
     .option(
       '--jobs <number>',
       'runs that are played at the same time (default: one for each processor)',

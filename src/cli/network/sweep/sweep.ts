@@ -69,8 +69,8 @@ interface PartRuns {
 /** Plays the runs of a sweep, or of a part of it, that its folder has not yet. Throws an Error of one line when it is stopped. */
 export async function sweep(file: string, flags: SweepFlags, io: Io): Promise<void> {
   const read = await readSweep(file, flags, io);
-  const { part, parts } = flags.part ?? { part: 1, parts: 1 };
-  const folder = withUsageErrors(() => SweepFolder.begin(flags.to, read.sweep));
+  const { part, parts } = flags.shard ?? { part: 1, parts: 1 };
+  const folder = withUsageErrors(() => SweepFolder.begin(flags.outputDir, read.sweep));
   const finished = withUsageErrors(() => folder.readRuns());
   const needed = neededRuns(read.sweep, finished).filter((run) => partOfRun(read.sweep, run, parts) === part);
   const missing = needed.filter(({ number }) => !finished.has(number));
@@ -120,7 +120,7 @@ async function play(runs: PartRuns, recorder: PartRecorder, read: ReadSweep, fla
     throw new Error(
       `stopped after ${formatCount(display.done, 'run')}, which are kept: the same command plays the others`,
     );
-  throwFirst(errors, read.sweep, flags.to);
+  throwFirst(errors, read.sweep, flags.outputDir);
 }
 
 /** Throws nothing if all runs were played. */
@@ -228,12 +228,12 @@ function describeMissing({ sweep, parts, path }: SweepFolder, finished: Finished
   if (missing.length === 0) return undefined;
   const incomplete = [...new Set(missing.map((run) => partOfRun(sweep, run, parts)))].sort((one, other) => one - other);
   const names = parts === 1 ? '' : ` of part${incomplete.length === 1 ? '' : 's'} ${incomplete.join(', ')} of ${parts}`;
-  const command = `${sweep.command} --to ${formatShellWord(path)}`;
+  const command = `${sweep.command} --output-dir ${formatShellWord(path)}`;
   return {
     summary: `missing: ${sweep.until === undefined ? '' : 'at most '}${formatCount(missing.length, 'run')}${names}`,
     commands: incomplete
       .slice(0, MOST_COMMANDS)
-      .map((part) => (parts === 1 ? command : `${command} --part ${part}/${parts}`)),
+      .map((part) => (parts === 1 ? command : `${command} --shard ${part}/${parts}`)),
   };
 }
 
@@ -419,8 +419,8 @@ export interface SweepFlags {
   /** Half the width of an interval, as a share of the median. */
   readonly until?: number;
   readonly seed?: number;
-  readonly to: string;
-  readonly part?: SweepPart;
+  readonly outputDir: string;
+  readonly shard?: SweepPart;
   readonly jobs?: number;
   readonly engine?: EngineKind;
 }

@@ -11,7 +11,7 @@ const NO_ADDRESS: SocketAddress = { host: '0.0.0.0', port: 0 };
 
 /**
  * Writes what the links of a network carry as two captures: `NAME.sent.pcap` has what nodes put on their links, also what was lost there, and
- * `NAME.arrived.pcap` what was handed to them. Nodes have their own addresses in it, not those of the proxy ports.
+ * `NAME.received.pcap` what was handed to them. Nodes have their own addresses in it, not those of the proxy ports.
  */
 export class TrafficCapture implements RunObserver {
   private readonly sentFile: GrowingFile;
@@ -31,7 +31,7 @@ export class TrafficCapture implements RunObserver {
       throw invalidRequest(`cannot write captures into ${folder}: ${(error as Error).message}`);
     }
     this.sentFile = new GrowingFile(join(folder, `${name}.sent.pcap`), encodePcapHeader());
-    this.arrivedFile = new GrowingFile(join(folder, `${name}.arrived.pcap`), encodePcapHeader());
+    this.arrivedFile = new GrowingFile(join(folder, `${name}.received.pcap`), encodePcapHeader());
   }
 
   sent(at: number, from: number, to: number, bytes: Uint8Array): void {

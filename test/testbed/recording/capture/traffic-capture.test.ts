@@ -49,7 +49,7 @@ test('a recording has what left and what arrived, with the last address of each 
   addresses[1] = undefined;
   recording.arrived(2, 0, 1, bytes);
   recording.close();
-  const [sent, arrived] = ['sent', 'arrived'].map((what) =>
+  const [sent, arrived] = ['sent', 'received'].map((what) =>
     framesOf(readFileSync(join(folder, 'new', `two.${what}.pcap`))),
   );
   expect(sent?.map(({ datagram }) => (datagram as { from: string }).from)).toEqual([

@@ -88,7 +88,7 @@ let path: string;
 beforeEach(() => (path = mkdtempSync(join(all, 'folder-'))));
 
 const SWEEP: SweepProvenance = {
-  ...provenanceOf('peerster network sweep lab.yaml --runs 5 --to lab', { settings: {} }, []),
+  ...provenanceOf('peerster network sweep lab.yaml --runs 5 --output-dir lab', { settings: {} }, []),
   title: 'lab',
   version: '1.2.3',
   engine: 'emulated',

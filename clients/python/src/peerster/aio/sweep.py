@@ -39,7 +39,7 @@ async def sweep(
     require_pandas()
     with TemporaryDirectory() as temporary:
         results = Path(folder or temporary)
-        options = {"--runs": 30 if runs is None and until is None else runs, "--seed": seed, "--until": until, "--to": results}
+        options = {"--runs": 30 if runs is None and until is None else runs, "--seed": seed, "--until": until, "--output-dir": results}
         given = [word for name, value in options.items() if value is not None for word in (name, str(value))]
         varied = [word for name, values in vary.items() for word in ("--vary", f"{name}={','.join(map(_format, values))}")]
         process = SweepProcess([*program(program_path), "network", "sweep", os.fspath(file), *varied, *given], progress)

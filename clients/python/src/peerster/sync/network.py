@@ -108,7 +108,7 @@ class Network:
         """
         shape = (topology, nodes, file, files)
         request = creation(*shape, engine, seed, settings, spreading, delay, loss, keep_lines, external, interface, data)
-        command = [*program(program_path), "network", "serve", "--port", "0", "--ready", *(["--programs"] if external else [])]
+        command = [*program(program_path), "network", "serve", "--port", "0", "--ready", *(["--allow-programs"] if external else [])]
         secured = [] if tls is None else ["--tls", os.path.abspath(tls)]
         attached = [] if attach is None else ["--attach", os.path.abspath(attach)]
         process, ready = start_program([*command, *secured, *attached], folder)

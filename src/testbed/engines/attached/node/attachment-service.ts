@@ -1,4 +1,4 @@
-// The side of the node: `peerster node -faults` serves its own API together with AttachmentService, by which a run takes it, one run at a time.
+// The side of the node: `peerster node -allow-attach` serves its own API together with AttachmentService, by which a run takes it, one run at a time.
 import { setMaxListeners } from 'node:events';
 import { toDuration, toTimestamp } from '../../../../../clients/typescript/src/durations.js';
 import { toMilliseconds } from '../../../../api/messages/durations.js';
