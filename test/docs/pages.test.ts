@@ -17,6 +17,7 @@ const FOLDERS = [
   'clients/grpcurl',
   'clients/python',
   'clients/typescript',
+  'src/web',
 ];
 const PAGES = FOLDERS.flatMap((folder) =>
   readdirSync(join(ROOT, folder))
@@ -51,6 +52,15 @@ describe.each(PAGES)('%s', (path) => {
     expect(missing).toEqual([]);
   });
 
+  it('mentions only repository paths that exist', () => {
+    const paths = [...page.matchAll(/`((?:src|test|core|docs|scripts|bench|studies)\/[\w./-]+)`/g)].map(
+      ([, mentioned = '']) => mentioned,
+    );
+    const exists = (mentioned: string) =>
+      ['.', 'src', dirname(path)].some((base) => existsSync(join(ROOT, base, mentioned)));
+    expect(paths.filter((mentioned) => !exists(mentioned))).toEqual([]);
+  });
+
   it('names targets of the Makefile that there are', () => {
     const targets = [...read('Makefile').matchAll(/^([a-z-]+):/gm)].map(([, target]) => target as string);
     const named = [...page.matchAll(/`make ([a-z-]+)/g)].map(([, target]) => target as string);
@@ -62,16 +72,6 @@ it('CONTRIBUTING.md documents every public Make target', () => {
   const listed = read('CONTRIBUTING.md');
   const targets = [...read('Makefile').matchAll(/^([a-z-]+):.*## /gm)].map(([, target]) => target as string);
   expect(targets.filter((target) => !listed.includes(`\`make ${target}\``))).toEqual([]);
-});
-
-it('CONTRIBUTING.md and ARCHITECTURE.md name files that there are', () => {
-  const named = ['CONTRIBUTING.md', 'ARCHITECTURE.md'].flatMap((path) => [
-    ...read(path).matchAll(/`((?:src|test|core|docs|scripts)\/[\w./-]+\.\w+)`/g),
-  ]);
-  const missing = named
-    .map(([, path]) => path as string)
-    .filter((path) => ![path, `src/${path}`].some((each) => existsSync(join(ROOT, each))));
-  expect(missing).toEqual([]);
 });
 
 describe('pictures', () => {
