@@ -29,7 +29,7 @@ function leadMarkup({ combinations, provenance }: SweepMedians): string {
   const outcome =
     failed === 0 ? '' : ` <span class="broken">${formatCount(failed, 'run')} failed (runs.csv names them).</span>`;
   const facts = `${formatCount(runs, 'run')} of ${formatCount(combinations.length, 'combination')} of parameters.${outcome}`;
-  const how = 'Points are medians, bars are their 95 % confidence intervals.';
+  const how = 'Points are medians, bars are their 95 % confidence intervals. Points with too few runs have no bar.';
   return `<p>${facts} ${how}</p>${provenanceMarkup(provenance)}`;
 }
 
