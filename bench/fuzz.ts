@@ -7,7 +7,7 @@ import type { Socket } from 'node:dgram';
 import { readFileSync } from 'node:fs';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { fromHex } from '../src/core/hashing/hash.js';
-import { HEADER_BYTES } from '../src/core/protocol/bounds.js';
+import { HEADER_BYTES } from '../src/core/protocol/limits.js';
 import { rumor } from '../src/core/protocol/packet.js';
 import { Ed25519, generateKey } from '../src/node/ed25519.js';
 import { bundle, encode } from '../src/wire/codec.js';

@@ -3,6 +3,6 @@ nodes: 1000000
 topology: regular:8
 links: { delay: 10-100 ms }
 spreading: mongering
-settings: { earlyStatus: 0 } # mongering and anti-entropy alone, as the literature has them
+settings: { earlyStatusDelay: 0 } # mongering and anti-entropy alone, as the literature has them
 warmUp: 300 ms
 workload: { from: n1, once: 0 }

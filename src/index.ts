@@ -21,14 +21,14 @@ export type {
   RuleParameters,
   SpreadingRule,
 } from './core/dissemination/spreading-rule.js';
-export { BOUNDS } from './core/protocol/bounds.js';
 export type { Peer } from './core/protocol/context.js';
 export { type ErrorCode, PeersterError } from './core/protocol/errors.js';
 export { type DropReason, EVENT_KINDS, type EventKind, type Match, type NodeEvent } from './core/protocol/events.js';
+export { LIMITS } from './core/protocol/limits.js';
 export type { Rumor, Status, Want } from './core/protocol/packet.js';
 export {
-  CONSTANTS,
   DEFAULT_SETTINGS,
+  SETTING_DEFINITIONS,
   SETTING_NAMES,
   type SettingName,
   type Settings,

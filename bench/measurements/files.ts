@@ -49,7 +49,7 @@ const bare = (relays: number) => (): Promise<Figures> =>
     let { port } = await start('bare-files').ask<{ port: number }>('source', { file: join(folder, 'film') });
     for (let relay = 0; relay < relays; relay++)
       ({ port } = await start('bare-files').ask<{ port: number }>('relay', { port }));
-    const order = { port, chunks: CHUNKS, window: DEFAULT_SETTINGS.dataWindow };
+    const order = { port, chunks: CHUNKS, window: DEFAULT_SETTINGS.downloadWindow };
     const getter = start('bare-files');
     for (const name of WARM_UPS) await getter.ask('fetch', { ...order, file: join(folder, `${name} copy`) });
     touchMemory(folder);

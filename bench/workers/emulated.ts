@@ -28,7 +28,7 @@ function spreadAll({ nodes, rumors, encoded }: EmulatedFacts): Found {
     seed: 1,
     nodes: Array.from({ length: nodes }, (_, node) => ({ name: `n${node + 1}` })),
     links: makeLinks('regular:8', nodes, random.fork('topology')),
-    settings: settings({ earlyStatus: 0 }),
+    settings: settings({ earlyStatusDelay: 0 }),
     behavior: {
       transitTime: uniformDelay({ min: 10, max: 100 }, random.fork('delay')),
       extraCopies: () => 0,

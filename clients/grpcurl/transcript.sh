@@ -67,7 +67,7 @@ told() {
 
 step_1_create() {
   network CreateNetwork '{"engine": "'"$ENGINE"'", "seed": 7, "topology": {"name": "line", "nodes": 5}, "keepLines": 2000,
-    "settings": {"antiEntropy": 1000, "searchPatience": 300}}' >/dev/null
+    "settings": {"antiEntropy": 1000, "searchTimeout": 300}}' >/dev/null
   answer=$(network GetNetwork)
   for name in n1 n2 n3 n4 n5; do holds 1 "$answer" "\"name\":\"$name\",\"state\":\"NODE_STATE_UP\""; done
   holds 1 "$answer" '"links":\[{"a":"n1","b":"n2"},{"a":"n2","b":"n3"},{"a":"n3","b":"n4"},{"a":"n4","b":"n5"}\]'

@@ -5,7 +5,7 @@ about: A complete graph, a coin with probability 1/2, no anti-entropy, no loss. 
 nodes: 1000
 topology: complete
 spreading: mongering
-settings: { antiEntropy: 0, earlyStatus: 0 }
+settings: { antiEntropy: 0, earlyStatusDelay: 0 }
 links: { delay: 20-40 ms }
 
 workload:

@@ -1,14 +1,14 @@
-// docs/settings.md, from src/core/protocol/settings.ts and the comments of src/core/protocol/bounds.ts.
+// docs/settings.md, from src/core/protocol/settings.ts and the comments of src/core/protocol/limits.ts.
 import { readFileSync } from 'node:fs';
 import { load } from './load.mjs';
 
 const grouped = (number) =>
   Number.isInteger(number) ? String(number).replace(/\B(?=(\d{3})+$)/g, ',') : String(number);
 
-/** @param {[string, import('../../src/core/protocol/settings.js').Constant]} entry */
-function settingRow([name, { unit, about, value, min, max, spreading }]) {
+/** @param {[string, import('../../src/core/protocol/settings.js').SettingDefinition]} entry */
+function settingRow([name, { unit, description, default: value, min, max, spreading }]) {
   const rule = spreading === undefined ? '' : `; only with \`spreading: ${spreading}\``;
-  return `| \`${name}\` | ${grouped(value)} | ${unit} | ${grouped(min)} to ${grouped(max)} | ${about}${rule} |`;
+  return `| \`${name}\` | ${grouped(value)} | ${unit} | ${grouped(min)} to ${grouped(max)} | ${description}${rule} |`;
 }
 
 /** Name and comment of each bound; one without a comment shares that of the bound above it. */
@@ -45,9 +45,9 @@ function memoryRows(bounds) {
     ['messages of the log, with long names', 'core/rumors/log.ts', bounds.logEntries, 550],
     ['their texts, two bytes a character, and signatures', 'core/rumors/log.ts', bounds.logBytes, 2],
     ['origins, with their routes, keys and places in trees', 'core/rumors/rumors.ts', bounds.origins, 2_200],
-    ['rumors before their turn', 'core/rumors/rumors.ts', bounds.heldRumors, 1_000],
-    ['their texts', 'core/rumors/rumors.ts', bounds.heldBytes, 2],
-    ['learned peers, with their sessions', 'core/peers/peers.ts', bounds.learnedPeers, 16_000],
+    ['rumors before their turn', 'core/rumors/rumors.ts', bounds.bufferedRumors, 1_000],
+    ['their texts', 'core/rumors/rumors.ts', bounds.bufferedRumorBytes, 2],
+    ['learned peers, with their sessions', 'core/peers/peers.ts', bounds.discoveredPeers, 16_000],
     ['origins on which peers are behind', 'core/dissemination/replicator.ts', behind, 150],
     [
       'wishes of neighbors in trees',
@@ -62,8 +62,8 @@ function memoryRows(bounds) {
       3 * bounds.returnRoutes,
       400,
     ],
-    ['chunk numbers that searches found', 'core/search/searches.ts', 3 * bounds.foundChunks, 8],
-    ['blocks that are being read', 'core/files/files.ts', bounds.waitingReads, 9_000],
+    ['chunk numbers that searches found', 'core/search/searches.ts', 3 * bounds.searchResultChunks, 8],
+    ['blocks that are being read', 'core/files/files.ts', bounds.pendingBlockReads, 9_000],
     [
       'bytes that wait to be sent',
       'node/udp/udp-socket.ts',
@@ -104,23 +104,23 @@ function memoryTable(full, small) {
 
 export async function settingsReference() {
   /** @type {typeof import('../../src/core/protocol/settings.js')} */
-  const { CONSTANTS } = await load('src/core/protocol/settings.ts');
-  /** @type {typeof import('../../src/core/protocol/bounds.js')} */
-  const { BOUNDS } = await load('src/core/protocol/bounds.ts');
-  /** @type {typeof import('../../src/core/protocol/memory-bounds.js')} */
-  const { memoryBounds } = await load('src/core/protocol/memory-bounds.ts');
-  const comments = boundComments(readFileSync('src/core/protocol/bounds.ts', 'utf8').replace(/^[\s\S]*?= \{/, ''));
-  return `<!-- Made by \`make docs\` from src/core/protocol/settings.ts and src/core/protocol/bounds.ts. Edit these. -->
+  const { SETTING_DEFINITIONS } = await load('src/core/protocol/settings.ts');
+  /** @type {typeof import('../../src/core/protocol/limits.js')} */
+  const { LIMITS } = await load('src/core/protocol/limits.ts');
+  /** @type {typeof import('../../src/core/protocol/memory-limits.js')} */
+  const { memoryLimits } = await load('src/core/protocol/memory-limits.ts');
+  const comments = boundComments(readFileSync('src/core/protocol/limits.ts', 'utf8').replace(/^[\s\S]*?= \{/, ''));
+  return `<!-- Made by \`make docs\` from src/core/protocol/settings.ts and src/core/protocol/limits.ts. Edit these. -->
 # Settings and bounds
 
 ## Settings
 
 Every constant of the protocol. GetNode tells those in force.
-Settings in ms or bytes also accept a [unit](units.md), for example \`ackTimeout=1.5s\` or \`bundleBytes=8KiB\`.
+Settings in ms or bytes also accept a [unit](units.md), for example \`ackTimeout=1.5s\` or \`maxBundleBytes=8KiB\`.
 
 | name | default | unit | bounds | |
 | --- | --: | --- | --- | --- |
-${Object.entries(CONSTANTS).map(settingRow).join('\n')}
+${Object.entries(SETTING_DEFINITIONS).map(settingRow).join('\n')}
 
 ## Bounds
 
@@ -128,7 +128,7 @@ What keeps a node's memory and its answers finite, whatever others send. They ar
 
 | name | value | |
 | --- | --: | --- |
-${Object.entries(BOUNDS)
+${Object.entries(LIMITS)
   .map(([name, value]) => `| \`${name}\` | ${grouped(value)} | ${comments.get(name) ?? ''} |`)
   .join('\n')}
 
@@ -141,6 +141,6 @@ neighbors in trees, for each neighbor as many as there may be origins.
 
 | what | \`src/\` | most | bytes each | MB | with 1 GiB |
 | --- | --- | --: | --: | --: | --: |
-${memoryTable(BOUNDS, { ...BOUNDS, ...memoryBounds(2 ** 30) })}
+${memoryTable(LIMITS, { ...LIMITS, ...memoryLimits(2 ** 30) })}
 `;
 }

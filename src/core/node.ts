@@ -9,11 +9,11 @@ import { RumorReceiver } from './node/rumor-receiver.js';
 import { SaveGate } from './node/save-gate.js';
 import { UnicastServices } from './node/unicast-services.js';
 import { type PeerInfo, Peers } from './peers/peers.js';
-import { BOUNDS } from './protocol/bounds.js';
 import type { Connections, Context, GuardedOutbox, Outbox, Peer, PeerList } from './protocol/context.js';
 import { invalidSetting, PeersterError } from './protocol/errors.js';
 import type { DropReason, EventKind, NodeEvent } from './protocol/events.js';
-import { memoryBounds } from './protocol/memory-bounds.js';
+import { LIMITS } from './protocol/limits.js';
+import { memoryLimits } from './protocol/memory-limits.js';
 import { Ability, addressCheck, type Dialect, type Packet, type Status, type Want, want } from './protocol/packet.js';
 import type { Random } from './protocol/random.js';
 import { checkSettingsOfSimpleMode, type Settings } from './protocol/settings.js';
@@ -83,7 +83,7 @@ export class Node {
     );
     if (!simple) this.startAntiEntropy();
     if (!simple && this.spreadingRule.isMadeAtStart) this.dissemination = this.spreadingRule.create(this.parts);
-    if (!simple && settings.routeRumors > 0) this.startRouteRumors(settings.routeRumors);
+    if (!simple && settings.routeRumorInterval > 0) this.startRouteRumors(settings.routeRumorInterval);
   }
 
   get name(): string {
@@ -300,7 +300,7 @@ export class Node {
 
   /** Shows others the way here. */
   issueRoute(): void {
-    if (!this.isSettled || this.nextId(this.name) > BOUNDS.lastId || this.log.durable?.full !== undefined) return;
+    if (!this.isSettled || this.nextId(this.name) > LIMITS.maxRumorId || this.log.durable?.full !== undefined) return;
     this.issue('');
   }
 
@@ -362,7 +362,7 @@ export class Node {
   /** Anti-entropy begins, and a peer is told at once that this node is there: its answer shows whether the name was here before. */
   private startAntiEntropy(): void {
     const antiEntropy = new AntiEntropy(this.parts, this);
-    for (let at = 0; at < Math.min(this.settings.greet, this.parts.peers.count); at++)
+    for (let at = 0; at < Math.min(this.settings.startupStatusPeers, this.parts.peers.count); at++)
       antiEntropy.sendVector(this.parts.peers.at(at));
   }
 
@@ -450,7 +450,7 @@ export interface NodeOptions {
   readonly now: number;
   /** The disk, or what stands for it, of the node of this name. Called once, when the node first has to do with files. */
   readonly fileHost?: ((name: string) => FileHost) | undefined;
-  /** Bytes that the node may take; unset: it keeps as much as BOUNDS say. */
+  /** Bytes that the node may take; unset: it keeps as much as LIMITS say. */
   readonly memory?: number | undefined;
   /** How rumors spread; mongering unless told otherwise. */
   readonly rule?: DisseminationFactory | undefined;
@@ -497,7 +497,7 @@ class NodeParts extends Timers implements Context, Parts, GuardedOutbox {
     this.abilitiesOf = options.abilitiesOf;
     this.connections = options.connections;
     this.peers = new Peers(this, options.settings, options.isSelf, options.peers, listener, options.abilitiesOf);
-    this.rumors = new Rumors(this, this.peers, memoryBounds(options.memory), takesAnyOrder);
+    this.rumors = new Rumors(this, this.peers, memoryLimits(options.memory), takesAnyOrder);
     const { extensions, signatures } = options.settings;
     this.vector = new Vector(
       this.rumors,

@@ -1,6 +1,6 @@
 import { areEqual } from '../core/hashing/hash.js';
-import { BOUNDS } from '../core/protocol/bounds.js';
 import type { DropReason } from '../core/protocol/events.js';
+import { LIMITS } from '../core/protocol/limits.js';
 import {
   type Dialect,
   type Packet,
@@ -84,7 +84,7 @@ let slabUsed = 0;
  * Only the data of a DataReply shares memory with `bytes`: who keeps it copies it. `dialect`: how the sender writes a PrivateMessage.
  */
 export function decode(bytes: Uint8Array, dialect: Dialect): Packet | Bundle | DropReason {
-  if (bytes.length > BOUNDS.datagramBytes) return 'oversize';
+  if (bytes.length > LIMITS.datagramBytes) return 'oversize';
   reader.open(bytes, 0, bytes.length);
   let field = 0;
   let messages = 0;
@@ -154,7 +154,7 @@ function readMessage(field: number, dialect: Dialect): Packet | Bundle | DropRea
 }
 
 /** Where every packet is written first. One that is passed on may grow fivefold: a search result of two bytes gets all the fields that it lacked. */
-const scratch = new Uint8Array(8 * BOUNDS.datagramBytes);
+const scratch = new Uint8Array(8 * LIMITS.datagramBytes);
 
 /** Bytes of the packet's datagram. */
 export function encodedSize(packet: Packet | Bundle): number {

@@ -131,7 +131,7 @@ export class TurnQueue {
       }
     }
     if (areApart(peers, left)) for (let at = 0; at < left; at++) send(packets[at] as Packet, peers[at] as Peer);
-    else sendTogether(packets.slice(0, left) as (Rumor | TreeStatus)[], peers, node.settings.bundleBytes, send);
+    else sendTogether(packets.slice(0, left) as (Rumor | TreeStatus)[], peers, node.settings.maxBundleBytes, send);
   }
 }
 

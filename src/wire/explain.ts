@@ -1,6 +1,6 @@
 import { areEqual, toHex } from '../core/hashing/hash.js';
-import { BOUNDS } from '../core/protocol/bounds.js';
 import type { DropReason } from '../core/protocol/events.js';
+import { LIMITS } from '../core/protocol/limits.js';
 import type { Dialect, Packet } from '../core/protocol/packet.js';
 import { validatePacket } from '../core/protocol/validity.js';
 import { type Bundle, decode, unbundle } from './codec.js';
@@ -32,7 +32,7 @@ type Disposition =
 /** Explains any bytes; never throws. `dialect`: how a PrivateMessage is read. */
 export function explain(bytes: Uint8Array, dialect: Dialect): Explanation {
   const parser = new DatagramParser(bytes, dialect);
-  const oversize = bytes.length > BOUNDS.datagramBytes;
+  const oversize = bytes.length > LIMITS.datagramBytes;
   const fields = oversize ? [] : parser.packet();
   const packet = decode(bytes, dialect);
   const json = parseJsonPacket(bytes);
@@ -63,14 +63,14 @@ function dispositionOf(
 }
 
 const WHY_REFUSED: Partial<Record<DropReason, string>> = {
-  'bad-id': `ids go from 1 to ${BOUNDS.lastId}`,
-  oversize: `a message of a spreading rule has at most ${BOUNDS.ruleMessageBytes} bytes`,
-  'bad-name': `a name has 1 to ${BOUNDS.nameBytes} bytes`,
+  'bad-id': `ids go from 1 to ${LIMITS.maxRumorId}`,
+  oversize: `a message of a spreading rule has at most ${LIMITS.strategyMessageBytes} bytes`,
+  'bad-name': `a name has 1 to ${LIMITS.nameBytes} bytes`,
 };
 
 function whyUnread(reason: DropReason, fields: readonly ExplainedField[], where: string, bytes: number): string {
   const messages = fields.filter((field) => 'message' in field.value).map((field) => field.name);
-  if (reason === 'oversize') return `${bytes} bytes; a UDP datagram carries at most ${BOUNDS.datagramBytes}`;
+  if (reason === 'oversize') return `${bytes} bytes; a UDP datagram carries at most ${LIMITS.datagramBytes}`;
   if (reason === 'malformed') return where;
   if (reason === 'bad-status') return 'a Status speaks of a range or of a list, not of both';
   if (reason === 'unknown-kind')

@@ -1,4 +1,4 @@
-import { BOUNDS } from '../core/protocol/bounds.js';
+import { LIMITS } from '../core/protocol/limits.js';
 import { utf8Length } from '../core/protocol/utf8.js';
 
 /** Wire types of protobuf that a datagram may use; groups (3, 4) may not. */
@@ -224,7 +224,7 @@ const NAME_SLOTS = 2_048;
 const nameCache: string[] = Array.from({ length: NAME_SLOTS }, () => '');
 
 /** Where texts are measured. Three bytes a character are the most that UTF-8 takes. */
-const scratch = new Uint8Array(3 * BOUNDS.textBytes);
+const scratch = new Uint8Array(3 * LIMITS.messageBytes);
 
 /** The text at `at` to `end`; what is not UTF-8 becomes U+FFFD. */
 function readText(bytes: Uint8Array, at: number, end: number): string {

@@ -17,7 +17,7 @@ export function simulateMongering(nodes: number, coin: number, seed: number): Mo
   const simulator = openSimulator({
     links: new CompleteGraph(nodes),
     seed,
-    settings: settings({ coin, antiEntropy: 0, earlyStatus: 0, settleTime: 0 }),
+    settings: settings({ coin, antiEntropy: 0, earlyStatusDelay: 0, idRecoveryTimeout: 0 }),
     linkRule: uniformDelay({ min: 10, max: 100 }, random.fork('delay')),
   });
   simulator.runUntil(() => simulator.isQuiet, 1_000_000);

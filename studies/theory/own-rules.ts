@@ -39,7 +39,7 @@ export function spreadInRounds(
   const simulator = openSimulator({
     links: new CompleteGraph(nodes),
     seed,
-    settings: settings({ antiEntropy: 0, settleTime: 0 }),
+    settings: settings({ antiEntropy: 0, idRecoveryTimeout: 0 }),
     spreadingRule: rule,
     linkRule: () => 10,
   });

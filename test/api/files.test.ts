@@ -27,7 +27,7 @@ async function start(
   changes: Partial<Settings> = {},
 ): Promise<TestServer<UdpNode>> {
   const folders = { shared: join(folder, '_SharedFiles'), downloads: join(folder, '_Downloads') };
-  const settings = { routeRumors: 60_000, ...changes };
+  const settings = { routeRumorInterval: 60_000, ...changes };
   return startTestServer(await startUdpNode(name, { peers, settings, folders }));
 }
 
@@ -128,7 +128,7 @@ describe('files over gRPC', () => {
   });
 
   test('a download that cannot be says so: no hash, no source, no answer, no such download', async () => {
-    const { client } = await start('ann', [], { dataPatience: 300 });
+    const { client } = await start('ann', [], { downloadIdleTimeout: 300 });
     const metahash = 'ab'.repeat(32);
     expect(await callError(all(client.downloadFile({ metahash: 'xyz', name: 'x', sources: ['bob'] })))).toMatchObject({
       code: Status.INVALID_ARGUMENT,
@@ -148,7 +148,7 @@ describe('files over gRPC', () => {
   });
 
   test('a download goes on without its caller, is followed by another call, and ends by a cancel', async () => {
-    const { client } = await start('ann', [], { dataPatience: 3_600_000 });
+    const { client } = await start('ann', [], { downloadIdleTimeout: 3_600_000 });
     const order = { metahash: 'ab'.repeat(32), name: 'x', sources: ['bob'] };
     for await (const { event } of client.downloadFile(order)) if (event?.$case === 'started') break;
     const second = client.downloadFile(order)[Symbol.asyncIterator]();

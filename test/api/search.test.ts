@@ -15,7 +15,7 @@ import { callError, startTestServer, stepReader, type TestServer } from './test-
 const METAHASH = 'a1'.repeat(32);
 
 async function start(options: Partial<UdpNodeOptions> = {}): Promise<TestServer<UdpNode>> {
-  return startTestServer(await startUdpNode('ann', { settings: { searchPatience: 20 }, ...options }));
+  return startTestServer(await startUdpNode('ann', { settings: { searchTimeout: 20 }, ...options }));
 }
 
 /** As if a node had answered that it has these chunks of two. */

@@ -8,8 +8,8 @@ import type { Method } from '../../src/api/method.js';
 import { serveNode } from '../../src/api/serve-node.js';
 import { listen } from '../../src/api/server/listen.js';
 import { reflectionMethods } from '../../src/api/server/reflection.js';
-import { BOUNDS } from '../../src/core/protocol/bounds.js';
 import { PeersterError } from '../../src/core/protocol/errors.js';
+import { LIMITS } from '../../src/core/protocol/limits.js';
 import { HealthDefinition } from '../../src/gen/grpc/health/v1/health.js';
 import { NodeServiceDefinition } from '../../src/gen/peerster/v1/node.js';
 import { FakeControl } from './fake-control.js';
@@ -104,7 +104,7 @@ test('an address that this machine does not have is one clear error', async () =
 test('a client that leaves all its connections open locks out nobody', async () => {
   const { server, client } = await startTestServer();
   const port = Number(server.address.split(':')[1]);
-  const idle = Array.from({ length: BOUNDS.apiConnections }, () => connect(port, '127.0.0.1').on('error', () => {}));
+  const idle = Array.from({ length: LIMITS.apiConnections }, () => connect(port, '127.0.0.1').on('error', () => {}));
   await Promise.all(idle.map((socket) => once(socket.resume(), 'connect')));
   const ended = Promise.race(idle.map((socket) => once(socket, 'close')));
   expect((await client.getNode({})).node?.name).toBe('ann');

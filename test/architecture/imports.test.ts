@@ -93,7 +93,7 @@ describe('layers', () => {
   test('the scan finds imports in the core, in .tsx files and in the TypeScript client', () => {
     expect(fileImports.map(format)).toEqual(
       expect.arrayContaining([
-        'src/core/rumors/log.ts imports src/core/protocol/bounds.ts',
+        'src/core/rumors/log.ts imports src/core/protocol/limits.ts',
         'src/web/main.tsx imports src/web/app.tsx',
         'clients/typescript/src/connect.ts imports src/gen/peerster/v1/node.ts',
       ]),

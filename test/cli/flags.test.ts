@@ -123,7 +123,7 @@ describe('the flags of a node', () => {
       defaultName: expect.stringMatching(/^node-5000-[0-9a-f]{6}$/) as string,
       peers: [],
       spreading: 'mongering',
-      settings: { antiEntropy: 1_000, routeRumors: 0 },
+      settings: { antiEntropy: 1_000, routeRumorInterval: 0 },
       level: 'warn',
     });
   });
@@ -137,14 +137,14 @@ describe('the flags of a node', () => {
       name: 'B',
       peers: ['127.0.0.1:5000', '127.0.0.1:5002'],
       spreading: 'simple',
-      settings: { antiEntropy: 2_000, routeRumors: 3_000 },
+      settings: { antiEntropy: 2_000, routeRumorInterval: 3_000 },
     });
   });
 
   test('set any protocol constant, and the later one wins', () => {
     expect(read('-antiEntropy=5', '-set=antiEntropy=250,coin=0.25', '-set', 'coin=1').settings).toEqual({
       antiEntropy: 250,
-      routeRumors: 0,
+      routeRumorInterval: 0,
       coin: 1,
     });
   });
@@ -173,7 +173,9 @@ describe('the flags of a node', () => {
     const message =
       'coin is a setting of mongering, and nodes spread by tree unless told otherwise: add -spreading=mongering';
     expect(() => readIn({ PEERSTER_SPREADING: 'tree' }, '-set=coin=0.3')).toThrow(message);
-    expect(() => read('-set=treePatience=20')).toThrow(/^treePatience is a setting of tree, .*: add -spreading=tree$/);
+    expect(() => read('-set=treeGraftTimeout=20')).toThrow(
+      /^treeGraftTimeout is a setting of tree, .*: add -spreading=tree$/,
+    );
     expect(read('-spreading=tree', '-set=coin=0.3').settings).toMatchObject({ coin: 0.3 });
   });
 
@@ -218,7 +220,7 @@ describe('the flags of a node', () => {
     ],
     ['-set=coin', /-set has "coin"; write NAME=VALUE/],
     ['-set=coin=many', /coin=many: many must be a share, as 0.2 or 20%, from 0 to 1/],
-    ['-set=window=80%', /80% must be a number from 1 to 1024/],
+    ['-set=sendWindow=80%', /80% must be a number from 1 to 1024/],
     ['-log-level=loud', /must be one of error, warn, info, debug/],
     ['-log-format=xml', /must be one of pretty, json/],
   ])('%s is refused', (argument, message) => {

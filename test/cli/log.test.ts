@@ -115,7 +115,7 @@ describe('peerster log', () => {
       name: 'Ann',
       gossipAddress: '127.0.0.1:0',
       folders: { data },
-      settings: { settleTime: 100 },
+      settings: { idRecoveryTimeout: 100 },
     });
     const { client } = await startTestServer(node);
     const { id, next } = await client.sendMessage({ text: 'text 3', requestId: 'r3' });

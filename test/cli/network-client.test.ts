@@ -183,7 +183,7 @@ describe('the verbs of a server of networks', () => {
   });
 
   test('list how much of a file is there', async () => {
-    await said('create', write('slow.yaml', 'nodes: 2\ntopology: line\nsettings: { dataRate: 100 }\n'));
+    await said('create', write('slow.yaml', 'nodes: 2\ntopology: line\nsettings: { uploadRate: 100 }\n'));
     const [, metahash = ''] = (
       await run('share', write('film', Buffer.from(seededBytes(409_600)).toString('hex')), '--node', 'n1')
     ).printed.split('\n');

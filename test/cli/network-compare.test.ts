@@ -178,7 +178,10 @@ describe('peerster network run --compare', () => {
   });
 
   test('a setting is noted by the rule that is played, whichever the file has', async () => {
-    const network = file('patient.yaml', `${NETWORK}spreading: mongering\nsettings: { treePatience: 5, coin: 0.2 }`);
+    const network = file(
+      'patient.yaml',
+      `${NETWORK}spreading: mongering\nsettings: { treeGraftTimeout: 5, coin: 0.2 }`,
+    );
     const { io } = await run(network, '--spreading', 'tree');
     expect(io.stdout.match(/^note: .*/gm)).toEqual(['note: coin is a setting of mongering, and nodes spread by tree']);
     const swept = await runCommand(
@@ -193,7 +196,7 @@ describe('peerster network run --compare', () => {
       join(folder, 'swept'),
     );
     expect(swept.io.stderr.match(/^note: .*/gm)).toEqual([
-      'note: treePatience is a setting of tree, and nodes spread by mongering',
+      'note: treeGraftTimeout is a setting of tree, and nodes spread by mongering',
     ]);
   });
 

@@ -59,7 +59,7 @@ const matchesGradingSchema = ajv.compile(readSchema('grading'));
 
 function networkFile(size: string, time: string): string {
   const workload = `workload: { once: ${time}, size: ${size} }`;
-  return `{ nodes: 3, topology: ring, ${workload}, settings: { bundleBytes: ${size} }, assert: [noneLost] }`;
+  return `{ nodes: 3, topology: ring, ${workload}, settings: { maxBundleBytes: ${size} }, assert: [noneLost] }`;
 }
 
 function gradingFile(size: string, time: string): string {
@@ -86,13 +86,15 @@ describe('units', () => {
 
   test.each(spellings(SIZES))('flags, settings and files read %s as 8,192 bytes', (size) => {
     expect(parseRetention('-', size, undefined).bytes).toBeCloseTo(8_192);
-    expect(parseSetting('bundleBytes', size)).toBe(8_192);
+    expect(parseSetting('maxBundleBytes', size)).toBe(8_192);
     expectFilesToAccept(size, '54 s');
   });
 
   test.each(spellings(DURATIONS))('flags, settings and files read %s as 54 seconds', (time) => {
     expect(parseRetention('-', undefined, time).age).toBeCloseTo(54_000);
-    expect(parseNodeArguments(parseFlags(NODE_FLAGS, [`-rtimer=${time}`], {})).settings['routeRumors']).toBe(54_000);
+    expect(parseNodeArguments(parseFlags(NODE_FLAGS, [`-rtimer=${time}`], {})).settings['routeRumorInterval']).toBe(
+      54_000,
+    );
     expect(parseMs(time, '--for')).toBe(54_000);
     expect(parseTimeLimit(time)).toBeCloseTo(54);
     expect(parseDelayRange(time)).toEqual({ min: 54_000, max: 54_000 });
@@ -104,7 +106,7 @@ describe('units', () => {
     'flags, files and schemas reject the size %s',
     (size) => {
       expect(() => parseRetention('-', size, undefined)).toThrow('(B, kB, MB, GB, TB, KiB, MiB, GiB, TiB)');
-      expect(() => parseSetting('bundleBytes', size)).toThrow('must be a size');
+      expect(() => parseSetting('maxBundleBytes', size)).toThrow('must be a size');
       expect(problemsOf(networkFile(size, '1 s'))).toHaveLength(2);
       expect(matchesNetworkSchema(parse(networkFile(size, '1 s')))).toBe(false);
     },

@@ -30,7 +30,7 @@ test.each([
   ['local', NetworkEngine.NETWORK_ENGINE_LOCAL, createThere],
 ])('the transcript of the clients, %s', async (_, engine, open) => {
   const shape = { $case: 'topology', value: { name: 'line', nodes: 5 } } as const;
-  const settings = { antiEntropy: 1_000, searchPatience: 3_000 };
+  const settings = { antiEntropy: 1_000, searchTimeout: 3_000 };
   const network = await open({ engine, seed: 7n, shape, settings, keepLines: 2_000 });
   try {
     await step1Create(network);

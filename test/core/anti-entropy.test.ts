@@ -105,7 +105,7 @@ describe('an early Status', () => {
       expect(new Set(told(harness, 1_000))).toEqual(new Set(others));
     });
 
-    test.each([{ earlyStatus: 0 }, { antiEntropy: 0 }])('nobody gets one with %o', (settings) => {
+    test.each([{ earlyStatusDelay: 0 }, { antiEntropy: 0 }])('nobody gets one with %o', (settings) => {
       const harness = node(settings);
       endMongering(harness);
       expect(told(harness, 10_000)).toEqual([]);

@@ -4,7 +4,7 @@ import { LinkedMap } from '../../src/core/collections.js';
 import { VectorSums } from '../../src/core/dissemination/anti-entropy.js';
 import { checkName } from '../../src/core/protocol/node-name.js';
 import { Random } from '../../src/core/protocol/random.js';
-import { CONSTANTS, DEFAULT_SETTINGS, SETTING_NAMES, settings } from '../../src/core/protocol/settings.js';
+import { DEFAULT_SETTINGS, SETTING_DEFINITIONS, SETTING_NAMES, settings } from '../../src/core/protocol/settings.js';
 import { type Timer, Timers } from '../../src/core/protocol/timers.js';
 import { utf8Length } from '../../src/core/protocol/utf8.js';
 import { Log } from '../../src/core/rumors/log.js';
@@ -89,7 +89,7 @@ describe('settings', () => {
     expect(settings({ coin: 0.25 })).toEqual({ ...DEFAULT_SETTINGS, coin: 0.25 });
   });
 
-  test.each(SETTING_NAMES.map((name) => [name, CONSTANTS[name]] as const))(
+  test.each(SETTING_NAMES.map((name) => [name, SETTING_DEFINITIONS[name]] as const))(
     '%s: bounds are taken, beyond is refused',
     (name, { min, max }) => {
       expect(settings({ [name]: min })[name]).toBe(min);

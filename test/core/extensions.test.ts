@@ -127,7 +127,7 @@ describe('a vector too large for a datagram', () => {
   /** Knows two hundred origins, and tells at most a thousand bytes at once. */
   function large(): NodeHarness {
     const node = new NodeHarness({
-      settings: { coin: 0, extensions: 1, antiEntropy: 1_000, statusBytes: 1_000, statusPartBytes: 1_000 },
+      settings: { coin: 0, extensions: 1, antiEntropy: 1_000, maxStatusBytes: 1_000, maxStatusPartBytes: 1_000 },
     });
     node.receive(a, ours(undefined));
     node.receive(b, ...NAMES.map((name) => rumor(name, 1, 'x')));

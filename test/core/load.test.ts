@@ -29,7 +29,7 @@ describe('sending under load', () => {
     }
 
     test('a Status of a few bytes is compared with some of them, and with the next ones after that', () => {
-      const node = rich({ strangerFactor: 3 });
+      const node = rich({ amplificationLimit: 3 });
       expect(countCalls('endFor', () => node.receive(peer(3), vector()))).toBeLessThan(1_000);
       const held = new Set<string>();
       for (let round = 0; round < 300 && held.size < 1_200; round++) {

@@ -22,7 +22,7 @@ class Network {
   constructor(private readonly settings: { readonly extensions?: number; readonly signatures?: number } = {}) {}
 
   start(address: Peer, storage = new SavedLog()): NodeHarness {
-    const settings = { antiEntropy: 1_000, settleTime: 200, extensions: 1, ...this.settings };
+    const settings = { antiEntropy: 1_000, idRecoveryTimeout: 200, extensions: 1, ...this.settings };
     const peers = [...NAMES.keys()].filter((other) => other !== address);
     const node = new NodeHarness({
       name: NAMES.get(address) as string,

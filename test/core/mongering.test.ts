@@ -151,7 +151,7 @@ describe('the coin', () => {
   });
 
   test('falls on either side about equally often', () => {
-    const node = new NodeHarness({ peers: [a], settings: { window: 1_000 } });
+    const node = new NodeHarness({ peers: [a], settings: { sendWindow: 1_000 } });
     for (let id = 1; id <= 1_000; id++) node.publish('x');
     node.takeEvents();
     const coins = node.receive(a, vector('Me', 1_001)).takeEvents('coin');

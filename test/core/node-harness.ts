@@ -67,7 +67,13 @@ export class NodeHarness {
     };
     this.node = new Node({
       name: options.name ?? 'Me',
-      settings: settings({ antiEntropy: 0, settleTime: 0, extensions: 0, strangerFactor: 0, ...options.settings }),
+      settings: settings({
+        antiEntropy: 0,
+        idRecoveryTimeout: 0,
+        extensions: 0,
+        amplificationLimit: 0,
+        ...options.settings,
+      }),
       random: new Random(options.seed ?? 1),
       fileHost: options.fileHost,
       outbox,

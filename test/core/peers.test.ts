@@ -1,5 +1,5 @@
 import { describe, expect, test } from 'vitest';
-import { BOUNDS } from '../../src/core/protocol/bounds.js';
+import { LIMITS } from '../../src/core/protocol/limits.js';
 import {
   Ability,
   ALL_ORIGINS,
@@ -53,10 +53,10 @@ test('a removed peer is sent nothing more, until it is heard from again', () => 
 
 test('a full list drops the learned peer that was silent longest; configured ones stay', () => {
   const node = new NodeHarness({ peers: [c] });
-  for (let i = 0; i < BOUNDS.learnedPeers; i++) node.receive(peer(10_000 + i), vector()).wait(1);
+  for (let i = 0; i < LIMITS.discoveredPeers; i++) node.receive(peer(10_000 + i), vector()).wait(1);
   node.receive(peer(10_000), vector()).wait(1).receive(a, vector());
   const list = addresses(node);
-  expect(list).toHaveLength(BOUNDS.learnedPeers + 1);
+  expect(list).toHaveLength(LIMITS.discoveredPeers + 1);
   expect(list[0]).toBe('3 configured');
   expect(list).toContain('10000');
   expect(list).not.toContain('10001');
@@ -65,14 +65,14 @@ test('a full list drops the learned peer that was silent longest; configured one
 
 test('the next ones to be dropped are those that are still there, learned and silent', () => {
   const node = new NodeHarness({ peers: [c] });
-  for (let i = 0; i < BOUNDS.learnedPeers; i++) node.receive(peer(10_000 + i), vector()).wait(1);
+  for (let i = 0; i < LIMITS.discoveredPeers; i++) node.receive(peer(10_000 + i), vector()).wait(1);
   node.receive(a, vector()).wait(1).receive(peer(10_001), vector()).wait(1);
   node.node.addPeer(peer(10_002));
   node.node.removePeer(peer(10_003));
   node.takeEvents('peer-removed');
-  for (let i = 0; i < 2 * BOUNDS.learnedPeers; i++) node.receive(peer(20_000 + i), vector()).wait(1);
+  for (let i = 0; i < 2 * LIMITS.discoveredPeers; i++) node.receive(peer(20_000 + i), vector()).wait(1);
   const dropped = node.takeEvents('peer-removed').map((event) => event.peer.port);
-  const silent = Array.from({ length: BOUNDS.learnedPeers - 4 }, (_, i) => 10_004 + i);
+  const silent = Array.from({ length: LIMITS.discoveredPeers - 4 }, (_, i) => 10_004 + i);
   expect(dropped.slice(0, silent.length + 3)).toEqual([...silent, 1, 10_001, 20_000]);
   expect(addresses(node).slice(0, 2)).toEqual(['3 configured', '10002 configured']);
 });
@@ -88,7 +88,7 @@ test('a long list knows its peers before and after changes', () => {
 });
 
 test('a learned peer that has been silent for many periods is chosen ever more rarely, and a configured one as before', () => {
-  const settings = { antiEntropy: 1_000, antiEntropyJitter: 0, silentPeriods: 10 };
+  const settings = { antiEntropy: 1_000, antiEntropyJitter: 0, peerIdlePeriods: 10 };
   const node = new NodeHarness({ peers: [b, c], settings }).receive(a, vector()).skip();
   const toLearned = (ms: number) => {
     const told = node.wait(ms).takeStatuses();
@@ -119,7 +119,7 @@ describe('strangers', () => {
 
   /** Holds Ann 1 to 20 from its friend, and knows nobody else. */
   function guarded(settings = {}, text = TEXT): NodeHarness {
-    const node = new NodeHarness({ peers: [friend], settings: { coin: 0, strangerFactor: 3, ...settings } });
+    const node = new NodeHarness({ peers: [friend], settings: { coin: 0, amplificationLimit: 3, ...settings } });
     node.receive(friend, ...Array.from({ length: 20 }, (_, at) => rumor('Ann', at + 1, text)));
     return node.skip();
   }
@@ -175,7 +175,7 @@ describe('strangers', () => {
 
     test('gets nothing once it had to make room for others, though a rumor of its is still waiting for an earlier one', () => {
       const node = guarded().receive(stranger, rumor('Zoe', 2, 'too early'));
-      for (let other = 0; other < BOUNDS.learnedPeers; other++) node.receive(peer(10 + other), vector());
+      for (let other = 0; other < LIMITS.discoveredPeers; other++) node.receive(peer(10 + other), vector());
       node.skip();
       expect(sentTo(node.receive(friend, rumor('Zoe', 1, 'x')).wait(1))).toEqual([]);
       expect(node.node.nextId('Zoe')).toBe(3);
@@ -217,7 +217,7 @@ describe('strangers', () => {
         return sentTo(node).length;
       };
       expect(blocksFor(1)).toBe(1);
-      expect(blocksFor(1_000)).toBeLessThan(5 * BOUNDS.strangerBlocks);
+      expect(blocksFor(1_000)).toBeLessThan(5 * LIMITS.unvalidatedBlockRate);
     });
 
     test('is acknowledged by as much of the vector as is small', () => {
@@ -297,7 +297,7 @@ describe('strangers', () => {
 });
 
 test('copies are held by neighbors: neither by an address that has acknowledged nothing nor by a peer that was removed', () => {
-  const node = new NodeHarness({ peers: [a], settings: { strangerFactor: 3 } }).publish('x');
+  const node = new NodeHarness({ peers: [a], settings: { amplificationLimit: 3 } }).publish('x');
   const { copies } = node.node;
   node.receive(b, vector('Me', 2));
   expect(copies.holdersOf(1)).toBe(0);

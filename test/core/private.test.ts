@@ -1,5 +1,5 @@
 import { describe, expect, test } from 'vitest';
-import { BOUNDS } from '../../src/core/protocol/bounds.js';
+import { LIMITS } from '../../src/core/protocol/limits.js';
 import { Ability, ALL_ORIGINS, privateMessage, rumor, status } from '../../src/core/protocol/packet.js';
 import { dropsOf, NodeHarness, peer } from './node-harness.js';
 
@@ -103,7 +103,8 @@ describe('a private message for this node', () => {
 
   test('leaves no more behind than the bound for ids', () => {
     const node = knowing();
-    for (let id = 1; id <= BOUNDS.privateIds + 1; id++) node.receive(a, privateMessage('Ann', id, 'hi', 'Me', 5));
+    for (let id = 1; id <= LIMITS.privateMessageIds + 1; id++)
+      node.receive(a, privateMessage('Ann', id, 'hi', 'Me', 5));
     node.takeEvents();
     expect(node.receive(a, privateMessage('Ann', 1, 'hi', 'Me', 5)).takeEvents('private')).toHaveLength(1);
     expect(node.receive(a, privateMessage('Ann', 3, 'hi', 'Me', 5)).takeEvents('private')).toHaveLength(0);
@@ -126,7 +127,7 @@ describe('a private message for another node', () => {
       a,
       ...[2 ** 32 - 1, 1, 0].map((hops) => privateMessage('Ann', 0, 'hi', 'Bob', hops)),
     );
-    expect(node.takePackets('private').map((one) => one.packet.hopLimit)).toEqual([BOUNDS.hops - 1, 0]);
+    expect(node.takePackets('private').map((one) => one.packet.hopLimit)).toEqual([LIMITS.hops - 1, 0]);
     expect(dropsOf(node)).toEqual(['hop-limit']);
   });
 

@@ -1,7 +1,7 @@
 import { describe, expect, test } from 'vitest';
 import { VectorSums } from '../../src/core/dissemination/anti-entropy.js';
-import { BOUNDS } from '../../src/core/protocol/bounds.js';
 import type { Peer } from '../../src/core/protocol/context.js';
+import { LIMITS } from '../../src/core/protocol/limits.js';
 import {
   Ability,
   type Fingerprints,
@@ -115,7 +115,7 @@ describe('fingerprints that are false', () => {
   test('draw no more in a period than two parts of a vector', () => {
     const node = holding(NAMES, b);
     for (let salt = 0; salt < 100; salt++) node.receive(b, fingerprintStatus(lies(salt), Ability.bundles));
-    const part = DEFAULT_SETTINGS.statusPartBytes;
+    const part = DEFAULT_SETTINGS.maxStatusPartBytes;
     expect(bytesTo(node)).toBeLessThan(3.2 * part);
     node.receive(b, fingerprintStatus(lies(1), Ability.bundles));
     expect(bytesTo(node)).toBe(0);
@@ -133,7 +133,7 @@ describe('fingerprints that are false', () => {
   });
 
   test('draw nothing to an address that is not validated', () => {
-    const node = new NodeHarness({ settings: { ...SETTINGS, strangerFactor: 3 } });
+    const node = new NodeHarness({ settings: { ...SETTINGS, amplificationLimit: 3 } });
     node.receive(source, ...NAMES.slice(0, 1_000).map((name) => rumor(name, 1, 'x'))).skip();
     node.receive(b, fingerprintStatus(lies(1), Ability.bundles));
     const [answer, ...more] = node.takeSent();
@@ -142,7 +142,7 @@ describe('fingerprints that are false', () => {
   });
 
   test('are compared for a peer some thirty times a period, and for an address that is not validated never: each new salt costs hashes', () => {
-    const compared = (settings: { readonly strangerFactor: number }, time = 0) => {
+    const compared = (settings: { readonly amplificationLimit: number }, time = 0) => {
       const node = new NodeHarness({ settings: { ...SETTINGS, ...settings } })
         .receive(source, rumor('Ann', 1, 'x'))
         .skip();
@@ -161,14 +161,14 @@ describe('fingerprints that are false', () => {
       }
       return node.takeEvents('in-sync').length;
     };
-    expect(compared({ strangerFactor: 0 })).toBe(32);
-    expect(compared({ strangerFactor: 0 }, 1_000)).toBe(1_000);
-    expect(compared({ strangerFactor: 3 })).toBe(0);
+    expect(compared({ amplificationLimit: 0 })).toBe(32);
+    expect(compared({ amplificationLimit: 0 }, 1_000)).toBe(1_000);
+    expect(compared({ amplificationLimit: 3 })).toBe(0);
   });
 
   test('with bounds longer than names are dropped: answers repeat them', () => {
     const node = holding(NAMES, b);
-    const ranges = [{ after: '', upTo: 'x'.repeat(BOUNDS.nameBytes + 1), fingerprint: 1 }];
+    const ranges = [{ after: '', upTo: 'x'.repeat(LIMITS.nameBytes + 1), fingerprint: 1 }];
     node.receive(b, fingerprintStatus({ salt: 1, ranges }, Ability.bundles));
     expect(dropsOf(node)).toEqual(['bad-name']);
   });

@@ -3,7 +3,7 @@ import { rumor } from '../../src/core/protocol/packet.js';
 import { NodeHarness, peer, vector } from './node-harness.js';
 
 const a = peer(1);
-const waiting = () => new NodeHarness({ peers: [a], settings: { settleTime: 200, coin: 0 } });
+const waiting = () => new NodeHarness({ peers: [a], settings: { idRecoveryTimeout: 200, coin: 0 } });
 
 test('with configured peers the first own id waits for a Status', () => {
   const node = waiting();
@@ -18,7 +18,7 @@ test('or for 200 ms', () => {
 });
 
 test('without configured peers it does not wait', () => {
-  expect(new NodeHarness({ settings: { settleTime: 200 } }).node.isSettled).toBe(true);
+  expect(new NodeHarness({ settings: { idRecoveryTimeout: 200 } }).node.isSettled).toBe(true);
 });
 
 test('a name that others know with higher ids goes on above them', () => {
@@ -57,7 +57,10 @@ test('also where the first peer that answers lacks the last text of the earlier 
 });
 
 test('but no earlier text that has taken the id of a route rumor', () => {
-  const node = new NodeHarness({ peers: [a], settings: { settleTime: 200, coin: 0, routeRumors: 60_000 } })
+  const node = new NodeHarness({
+    peers: [a],
+    settings: { idRecoveryTimeout: 200, coin: 0, routeRumorInterval: 60_000 },
+  })
     .wait(200)
     .publish('mine');
   node.receive(a, rumor('Me', 1, 'earlier')).wait(1_000);

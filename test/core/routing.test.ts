@@ -1,5 +1,5 @@
 import { describe, expect, test } from 'vitest';
-import { BOUNDS } from '../../src/core/protocol/bounds.js';
+import { LIMITS } from '../../src/core/protocol/limits.js';
 import {
   dataReply,
   dataRequest,
@@ -111,8 +111,8 @@ describe('the way back to a node that has published nothing', () => {
 
   test('is remembered for a bounded number of nodes', () => {
     const node = new NodeHarness();
-    for (let count = 0; count <= BOUNDS.returnRoutes; count++) node.receive(a, searchRequest(`n${count}`, 1, ['x']));
-    expect(routes(node)).toHaveLength(BOUNDS.returnRoutes);
+    for (let count = 0; count <= LIMITS.returnRoutes; count++) node.receive(a, searchRequest(`n${count}`, 1, ['x']));
+    expect(routes(node)).toHaveLength(LIMITS.returnRoutes);
     expect(node.node.routes.nextHop('n0')).toBeUndefined();
   });
 });
@@ -157,13 +157,13 @@ describe('route rumors', () => {
   });
 
   test('begin at the start with id 1, also without a peer, and are no messages', () => {
-    const node = new NodeHarness({ settings: { routeRumors: 5_000 } });
+    const node = new NodeHarness({ settings: { routeRumorInterval: 5_000 } });
     expect(node.node.nextId('Me')).toBe(2);
     expect(node.publish('x').log).toEqual(['Me 2 x']);
   });
 
   test('go on a period after a peer was first heard from, and then every period', () => {
-    const node = new NodeHarness({ peers: [a], settings: { routeRumors: 5_000, coin: 0 } }).wait(20_000);
+    const node = new NodeHarness({ peers: [a], settings: { routeRumorInterval: 5_000, coin: 0 } }).wait(20_000);
     expect(node.node.nextId('Me')).toBe(2);
     node.receive(a, vector('Me', 2)).wait(1_000).receive(b, vector('Me', 2));
     expect(node.wait(3_999).node.nextId('Me')).toBe(2);
@@ -173,7 +173,7 @@ describe('route rumors', () => {
   });
 
   test('wait with the first id for a word of the configured peers, and go on above an earlier incarnation', () => {
-    const node = new NodeHarness({ peers: [a], settings: { routeRumors: 5_000, settleTime: 200 } });
+    const node = new NodeHarness({ peers: [a], settings: { routeRumorInterval: 5_000, idRecoveryTimeout: 200 } });
     expect(node.node.isSettled).toBe(false);
     node.receive(a, vector('Me', 3)).receive(a, rumor('Me', 1, 'earlier'), rumor('Me', 2, ''));
     node.wait(500);
@@ -182,12 +182,12 @@ describe('route rumors', () => {
   });
 
   test('are not sent in simple mode', () => {
-    const node = new NodeHarness({ peers: [a], simple: true, settings: { routeRumors: 1_000 } }).wait(10_000);
+    const node = new NodeHarness({ peers: [a], simple: true, settings: { routeRumorInterval: 1_000 } }).wait(10_000);
     expect(node.takeSent()).toEqual([]);
   });
 
   test('take no place in the log however long they go on', () => {
-    const node = new NodeHarness({ settings: { routeRumors: 10 } }).receive(a, vector()).wait(100_000);
+    const node = new NodeHarness({ settings: { routeRumorInterval: 10 } }).receive(a, vector()).wait(100_000);
     expect(node.node.nextId('Me')).toBe(10_002);
     expect(node.node.log.end).toBe(0);
   });

@@ -1,5 +1,5 @@
 import { describe, expect, test } from 'vitest';
-import { BOUNDS } from '../../src/core/protocol/bounds.js';
+import { LIMITS } from '../../src/core/protocol/limits.js';
 import { Ability, ALL_ORIGINS, rumor, status } from '../../src/core/protocol/packet.js';
 import { Log } from '../../src/core/rumors/log.js';
 import { ReorderBuffer } from '../../src/core/rumors/rumors.js';
@@ -17,7 +17,7 @@ describe('own rumors', () => {
 
   test.each([
     ['an empty text', ''],
-    ['a text of more bytes than a message holds', 'é'.repeat(BOUNDS.textBytes / 2 + 1)],
+    ['a text of more bytes than a message holds', 'é'.repeat(LIMITS.messageBytes / 2 + 1)],
   ])('%s is refused and changes nothing', (_what, text) => {
     const node = new NodeHarness({ peers: [a] });
     expect(() => node.publish(text)).toThrow(/text/);
@@ -27,7 +27,7 @@ describe('own rumors', () => {
   });
 
   test('a text of just as many bytes as a message holds is taken', () => {
-    expect(new NodeHarness().publish('é'.repeat(BOUNDS.textBytes / 2)).log).toHaveLength(1);
+    expect(new NodeHarness().publish('é'.repeat(LIMITS.messageBytes / 2)).log).toHaveLength(1);
   });
 });
 
@@ -91,17 +91,18 @@ describe('rumors of others', () => {
   });
 
   test('an id far above the next is dropped and not held', () => {
-    const node = new NodeHarness().receive(a, rumor('Ann', BOUNDS.heldAhead + 2, 'x'));
+    const node = new NodeHarness().receive(a, rumor('Ann', LIMITS.reorderWindow + 2, 'x'));
     expect(dropsOf(node)).toEqual(['out-of-window']);
   });
 
   test('what is held is bounded: the longest held goes first', () => {
     const node = new NodeHarness();
     node.receive(a, rumor('Old', 2, 'late'));
-    for (let at = 0; at < BOUNDS.heldRumors; at++) node.receive(a, rumor(`N${at % 8}`, 2 + Math.floor(at / 8), 'x'));
+    for (let at = 0; at < LIMITS.bufferedRumors; at++)
+      node.receive(a, rumor(`N${at % 8}`, 2 + Math.floor(at / 8), 'x'));
     node.receive(a, rumor('Old', 1, 'first'), rumor('N0', 1, 'first'));
     expect(node.node.nextId('Old')).toBe(2);
-    expect(node.node.nextId('N0')).toBe(2 + BOUNDS.heldRumors / 8);
+    expect(node.node.nextId('N0')).toBe(2 + LIMITS.bufferedRumors / 8);
   });
 });
 
@@ -182,7 +183,7 @@ describe('the log', () => {
 
 test('what is held out of order is bounded in bytes: the longest held goes first', () => {
   const node = new NodeHarness();
-  const count = Math.floor(BOUNDS.heldBytes / LARGE.length);
+  const count = Math.floor(LIMITS.bufferedRumorBytes / LARGE.length);
   for (let at = 0; at <= count; at++) node.receive(a, rumor(`N${at}`, 2, LARGE));
   for (const at of [0, count]) node.receive(a, rumor(`N${at}`, 1, 'x'));
   expect([node.node.nextId('N0'), node.node.nextId(`N${count}`)]).toEqual([2, 3]);
@@ -199,19 +200,19 @@ describe('new origins', () => {
 
   test('of one peer that nobody named fill half of the learned peers’ room at the most, and leave the named ones theirs', () => {
     const node = new NodeHarness({ peers: [a] });
-    const half = BOUNDS.originsOfLearnedPeers / 2;
-    expect(taken(node, b, 'b', BOUNDS.originsOfLearnedPeers)).toBe(half);
-    expect(taken(node, c, 'c', BOUNDS.originsOfLearnedPeers)).toBeLessThan(half);
-    expect(taken(node, a, 'a', BOUNDS.originsOfLearnedPeers)).toBe(BOUNDS.originsOfLearnedPeers);
+    const half = LIMITS.discoveredPeerOrigins / 2;
+    expect(taken(node, b, 'b', LIMITS.discoveredPeerOrigins)).toBe(half);
+    expect(taken(node, c, 'c', LIMITS.discoveredPeerOrigins)).toBeLessThan(half);
+    expect(taken(node, a, 'a', LIMITS.discoveredPeerOrigins)).toBe(LIMITS.discoveredPeerOrigins);
   });
 
   test('may come from anybody where the user has named nobody', () => {
-    expect(taken(new NodeHarness(), b, 'b', BOUNDS.originsOfLearnedPeers)).toBe(BOUNDS.originsOfLearnedPeers);
+    expect(taken(new NodeHarness(), b, 'b', LIMITS.discoveredPeerOrigins)).toBe(LIMITS.discoveredPeerOrigins);
   });
 
   test('without room are not asked for, and called held to a peer that reads differences', () => {
     const node = new NodeHarness({ peers: [a], settings: { extensions: 1, ackDelay: 0 } });
-    taken(node, b, 'b', BOUNDS.originsOfLearnedPeers);
+    taken(node, b, 'b', LIMITS.discoveredPeerOrigins);
     node.receive(b, bundles).takeSent();
     node.receive(b, rumor('refused', 1, 'x'));
     expect(node.takeStatuses().map((one) => one.status.want)).toEqual([[{ identifier: 'refused', nextId: 2 }]]);
@@ -225,7 +226,7 @@ describe('new origins', () => {
 
   test('without room are acknowledged to others once in a while, or they would be sent for ever', () => {
     const node = new NodeHarness({ peers: [a] });
-    taken(node, b, 'b', BOUNDS.originsOfLearnedPeers);
+    taken(node, b, 'b', LIMITS.discoveredPeerOrigins);
     node.node.endTurn();
     node.wait(2_000).takeSent();
     for (let time = 0; time < 100; time++) node.receive(b, rumor('refused', 1, 'x')).wait(10);

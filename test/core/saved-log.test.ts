@@ -77,7 +77,7 @@ test('a restarted node goes on with its positions and ids', () => {
 
 test('an own route rumor uses up its id after a restart, too', () => {
   const log = new SavedLog();
-  open(log, { routeRumors: 1_000 });
+  open(log, { routeRumorInterval: 1_000 });
   expect(log.lines).toEqual(['Me 1']);
   const next = new SavedLog({ origins: [{ name: 'Me', nextId: 2, nextHop: undefined }] });
   expect(open(next).publish('text').node.nextId('Me')).toBe(3);
@@ -101,7 +101,7 @@ test('it knows its routes and its learned peers, and trusts them', () => {
 
 test('it waits for a Status before its first own id, and goes on above what others hold', () => {
   const log = new SavedLog({ entries: [rumorEntry('Me', 1, 'old')] });
-  const node = open(log, { settleTime: 200 });
+  const node = open(log, { idRecoveryTimeout: 200 });
   expect(node.node.isSettled).toBe(false);
   node
     .receive(a, vector('Me', 4), rumor('Me', 2, 'lost'), rumor('Me', 3, 'too'))
@@ -122,7 +122,7 @@ describe('a node whose log ends below the ids that it has used', () => {
 
   test('gives its peers time to send the texts that it lacks', () => {
     const storage = log();
-    const node = open(storage, { settleTime: 200 });
+    const node = open(storage, { idRecoveryTimeout: 200 });
     node.wait(1_000).receive(a, vector('Me', 4), rumor('Me', 2, 'lost'), rumor('Me', 3, 'too'));
     node.wait(200).publish('new');
     storage.save();
@@ -130,7 +130,7 @@ describe('a node whose log ends below the ids that it has used', () => {
   });
 
   test('does not wait for ever for texts that nobody has', () => {
-    const node = open(log(), { settleTime: 200 }).receive(a, vector('Me', 2)).wait(4_900);
+    const node = open(log(), { idRecoveryTimeout: 200 }).receive(a, vector('Me', 2)).wait(4_900);
     expect(node.node.isSettled).toBe(false);
     node.wait(100).publish('new');
     expect(node.node.log.at(1)).toMatchObject({ id: 4, text: 'new' });
@@ -138,7 +138,7 @@ describe('a node whose log ends below the ids that it has used', () => {
 });
 
 test('a node whose log may lack its newest texts gives its peers more time to say what they hold', () => {
-  const node = open(new SavedLog({ isDoubtful: true }), { settleTime: 200 }).wait(4_900);
+  const node = open(new SavedLog({ isDoubtful: true }), { idRecoveryTimeout: 200 }).wait(4_900);
   expect([node.node.isSettled, node.wait(100).node.isSettled]).toEqual([false, true]);
 });
 

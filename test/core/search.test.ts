@@ -1,6 +1,6 @@
 import { describe, expect, test } from 'vitest';
 import { fromHex } from '../../src/core/hashing/hash.js';
-import { BOUNDS } from '../../src/core/protocol/bounds.js';
+import { LIMITS } from '../../src/core/protocol/limits.js';
 import { rumor, searchReply, searchRequest, searchResult } from '../../src/core/protocol/packet.js';
 import { MemoryDisk } from '../../src/testbed/engines/emulated/disks.js';
 import { nativeSha256 } from '../support/bytes.js';
@@ -167,10 +167,10 @@ describe('a reply', () => {
   test.each([
     ['a hash of another length', searchResult('f', new Uint8Array(31), [1], 1)],
     ['no name', searchResult('', bytesOf(X), [1], 1)],
-    ['a name that no file can have', searchResult('f'.repeat(BOUNDS.nameBytes + 1), bytesOf(X), [1], 1)],
+    ['a name that no file can have', searchResult('f'.repeat(LIMITS.nameBytes + 1), bytesOf(X), [1], 1)],
     ['no chunks', searchResult('f', bytesOf(X), [], 1)],
     ['only chunks beyond its end', searchResult('f', bytesOf(X), [2, 3], 1)],
-    ['a map without end', searchResult('f', bytesOf(X), new Array<number>(BOUNDS.chunkMap + 1).fill(1), 1)],
+    ['a map without end', searchResult('f', bytesOf(X), new Array<number>(LIMITS.chunkMapEntries + 1).fill(1), 1)],
   ])('with %s tells of nothing', (_what, result) => {
     const { node } = searching();
     expect(lines(node.receive(a, searchReply('Ann', 'Me', 5, [result])))).toEqual([]);
@@ -182,12 +182,12 @@ describe('a reply', () => {
     expect(node.receive(a, other).takeSent()).toEqual([{ packet: { ...other, hopLimit: 3 }, to: b }]);
   });
 
-  test.each([1, BOUNDS.chunkMap])(
+  test.each([1, LIMITS.chunkMapEntries])(
     'keeps no more matches of %i chunks than the bound, the newest ones',
     (chunkCount) => {
       const { node } = searching();
       const chunks = Array.from({ length: chunkCount }, (_, at) => at + 1);
-      const files = Math.floor(BOUNDS.foundChunks / (chunkCount + 64)) + 1;
+      const files = Math.floor(LIMITS.searchResultChunks / (chunkCount + 64)) + 1;
       const metahash = (file: number) => file.toString(16).padStart(64, '0');
       for (let file = 0; file < files; file++) node.receive(a, reply('Ann', 'f', metahash(file), chunks, chunkCount));
       expect(node.node.services.matchIndex.holders(metahash(0))).toEqual([]);
@@ -213,7 +213,7 @@ describe('a search is refused', () => {
   test.each([
     [[], 0],
     [['', ''], 0],
-    [['x'.repeat(BOUNDS.keywordBytes + 1)], 0],
+    [['x'.repeat(LIMITS.searchKeywordBytes + 1)], 0],
     [['f'], -1],
     [['f'], 1.5],
     [['f'], 2 ** 53],
@@ -231,10 +231,10 @@ describe('a search is refused', () => {
 
   test('when as many are going on as there may be; one that is over makes room', () => {
     const node = new NodeHarness({ peers: [a] });
-    for (let count = 0; count < BOUNDS.searches; count++) search(node, [`f${count}`]);
+    for (let count = 0; count < LIMITS.searches; count++) search(node, [`f${count}`]);
     expect(() => search(node, ['one more'])).toThrow(expect.objectContaining({ code: 'TOO_MANY_SEARCHES' }));
     node.run(({ services }) => services.searches.cancel(5));
-    expect(search(node, ['one more']).id).toBe(BOUNDS.searches + 1);
+    expect(search(node, ['one more']).id).toBe(LIMITS.searches + 1);
     expect(node.node.services.searches.find(5)).toBeUndefined();
   });
 });
@@ -263,7 +263,10 @@ describe("others' search requests", () => {
   });
 
   test('leave no share to a stranger that may be sent nothing: anybody can invent any number of them', () => {
-    const node = new NodeHarness({ peers: [a, b], settings: { strangerFactor: 1 } }).receive(c, rumor('Carl', 1, 'x'));
+    const node = new NodeHarness({ peers: [a, b], settings: { amplificationLimit: 1 } }).receive(
+      c,
+      rumor('Carl', 1, 'x'),
+    );
     node.takeSent();
     expect(asked(node.receive(a, request('Ann', 5, 'f'))).map(({ packet: { budget }, to }) => [to, budget])).toEqual([
       [b, 4],
@@ -316,7 +319,7 @@ describe("others' search requests", () => {
 
   test('are remembered within bounds', () => {
     const node = new NodeHarness({ settings: { searchRate: 1_000_000 } });
-    for (let count = 0; count <= BOUNDS.searchRequests; count++) node.receive(a, request(`n${count}`, 3, 'f'));
+    for (let count = 0; count <= LIMITS.recentSearchRequests; count++) node.receive(a, request(`n${count}`, 3, 'f'));
     node.takeEvents();
     node.receive(a, request('n1', 3, 'f'), request('n0', 3, 'f'));
     expect(dropsOf(node)).toEqual(['copy']);

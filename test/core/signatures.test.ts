@@ -1,5 +1,5 @@
 import { describe, expect, test } from 'vitest';
-import { BOUNDS } from '../../src/core/protocol/bounds.js';
+import { LIMITS } from '../../src/core/protocol/limits.js';
 import {
   Ability,
   ALL_ORIGINS,
@@ -159,7 +159,7 @@ describe('a node that checks signatures', () => {
 
 describe('texts of one turn', () => {
   const signing = (name: string) => ({ ...keys.open(name), isHistoryKnown: true });
-  const signsOnce = () => checking({ name: 'Ann', peers: [a], signing, settings: { window: 1_000 } });
+  const signsOnce = () => checking({ name: 'Ann', peers: [a], signing, settings: { sendWindow: 1_000 } });
   const { signatures } = keys.open('Ann');
   const texts = (node: NodeHarness) => node.log.map((line) => line.slice('Ann '.length));
 
@@ -315,9 +315,9 @@ describe('the rumors of a node that signs', () => {
 describe('ids that only a signature shows to be those of route rumors', () => {
   const c = peer(3);
   const open = (storage = new SavedLog()) =>
-    checking({ storage, settings: { extensions: 1, window: 1_024, catchUpFrom: 1_000_000 } });
+    checking({ storage, settings: { extensions: 1, sendWindow: 1_024, catchUpThreshold: 1_000_000 } });
   const sign = (name: string, id: number) => new Signer(name).sign(id, 'x');
-  const far = sign('Far', BOUNDS.lastId);
+  const far = sign('Far', LIMITS.maxRumorId);
 
   test('are sent one by one where they are few; else their origin is withheld from peers that check none, and holds up no other', () => {
     const node = open()
@@ -333,7 +333,7 @@ describe('ids that only a signature shows to be those of route rumors', () => {
       .receive(a, far)
       .skip()
       .receive(c, status([], ALL_ORIGINS, Ability.bundles | Ability.signatures));
-    expect(rumorsOf(node)).toEqual([`Far ${BOUNDS.lastId} to 3`]);
+    expect(rumorsOf(node)).toEqual([`Far ${LIMITS.maxRumorId} to 3`]);
     expect(node.node.withheld).toBeUndefined();
   });
 
@@ -352,6 +352,6 @@ describe('ids that only a signature shows to be those of route rumors', () => {
         .receive(peer(10 + at), status([want(`gap ${at}`, 1)], LISTED_ORIGINS))
         .takeRumors().length > 0;
     const offered = Array.from({ length: 100 }, (_, at) => at).filter(isOffered);
-    expect(offered).toHaveLength(Math.floor((BOUNDS.vouchedIds + 100 * 8) / 200));
+    expect(offered).toHaveLength(Math.floor((LIMITS.impliedRouteRumors + 100 * 8) / 200));
   });
 });

@@ -1,9 +1,9 @@
 import { describe, expect, test } from 'vitest';
 import type { CreateRule, RuleNode, SpreadingRule } from '../../src/core/dissemination/spreading-rule.js';
 import { factoryOfFunction, ruleHash, userRuleFactory } from '../../src/core/dissemination/user-rule.js';
-import { BOUNDS, HEADER_BYTES } from '../../src/core/protocol/bounds.js';
 import type { Peer } from '../../src/core/protocol/context.js';
 import type { NodeEvent } from '../../src/core/protocol/events.js';
+import { HEADER_BYTES, LIMITS } from '../../src/core/protocol/limits.js';
 import {
   Ability,
   abilitiesOfRule,
@@ -92,7 +92,7 @@ function openRing(rules: readonly (CreateRule | undefined)[], settings: Partial<
       name: `n${index}`,
       index,
       peers: [...new Set([(index + 1) % size, (index + size - 1) % size])],
-      settings: { settleTime: 0, ...settings },
+      settings: { idRecoveryTimeout: 0, ...settings },
       ...(create !== undefined && { rule: factoryOfFunction(create) }),
     }),
   );
@@ -184,7 +184,7 @@ describe('a rule of the user', () => {
     const [a, b] = peers(2) as [Peer, Peer];
     const rule = userRuleFactory({ create, hash: 1, parameters: {}, takesAnyOrder: true, run: (act) => act() });
     const harness = new NodeHarness({ peers: [a, b], rule });
-    const [first, second, last] = [1, 2, BOUNDS.heldAhead + 9].map((id) => rumor('Ann', id, `text ${id}`)) as [
+    const [first, second, last] = [1, 2, LIMITS.reorderWindow + 9].map((id) => rumor('Ann', id, `text ${id}`)) as [
       Rumor,
       Rumor,
       Rumor,
@@ -304,7 +304,7 @@ describe('a flood', () => {
 describe('messages between rules', () => {
   test('take no round trip and no datagram more to a peer of which nothing was heard yet', () => {
     const { create, views, calls } = spy();
-    const ring = openRing([create, create], { greet: 0, antiEntropy: 0 });
+    const ring = openRing([create, create], { startupStatusPeers: 0, antiEntropy: 0 });
     const [first] = views as [RuleNode];
     ring.nodes[0]?.command(() => first.sendMessage(BYTES, first.peers.at(0) as Peer));
     ring.network.run(10);
@@ -316,7 +316,7 @@ describe('messages between rules', () => {
 
   test('after the first one wait for the abilities of such a peer', () => {
     const { create, views, calls } = spy();
-    const { network, nodes } = openRing([create, create], { greet: 0, antiEntropy: 0 });
+    const { network, nodes } = openRing([create, create], { startupStatusPeers: 0, antiEntropy: 0 });
     const [first] = views as [RuleNode];
     nodes[0]?.command(() => {
       const content = Buffer.from(BYTES);
@@ -326,7 +326,7 @@ describe('messages between rules', () => {
     });
     network.run(10);
     const message = ['n1', 'message', BYTES, nodes[0]?.address];
-    expect(calls).toEqual(Array.from({ length: 1 + BOUNDS.waitingRuleMessages }, () => message));
+    expect(calls).toEqual(Array.from({ length: 1 + LIMITS.pendingStrategyMessages }, () => message));
   });
 
   test('go to no other rule, and not to nodes without one', () => {
@@ -342,7 +342,7 @@ describe('messages between rules', () => {
     expect([calls, sent(ring, 'rule_message')]).toEqual([[], 0]);
   });
 
-  test(`have at most ${BOUNDS.ruleMessageBytes} bytes`, () => {
+  test(`have at most ${LIMITS.strategyMessageBytes} bytes`, () => {
     const { create, views } = spy();
     openRing([create, create]);
     const [first] = views as [RuleNode];
@@ -389,7 +389,10 @@ describe('messages between rules', () => {
 
   test('to peers of which the rule was only told wait for an answer to 100 bytes, which go to a few of them a second', () => {
     const { create, views } = spy();
-    const node = new NodeHarness({ rule: factoryOfFunction(create), settings: { extensions: 1, strangerFactor: 3 } });
+    const node = new NodeHarness({
+      rule: factoryOfFunction(create),
+      settings: { extensions: 1, amplificationLimit: 3 },
+    });
     const [rule] = views as [RuleNode];
     const victims = peers(1_000).map(({ port }) => `${port}`);
     const tell = () =>
@@ -398,7 +401,7 @@ describe('messages between rules', () => {
       );
     node.run(tell);
     const greetings = node.takeSent();
-    expect(greetings).toHaveLength(BOUNDS.greetings);
+    expect(greetings).toHaveLength(LIMITS.unvalidatedGreetingRate);
     for (const { packet } of greetings) expect(encodedSize(packet) + HEADER_BYTES).toBeLessThanOrEqual(100);
     const [{ packet, to }] = greetings as [{ packet: Status; to: Peer }];
     node.receive(
@@ -410,7 +413,7 @@ describe('messages between rules', () => {
 
   test('that were invented for a peer that never answers are not kept', () => {
     const { create, views } = spy();
-    const ring = openRing([create, undefined], { antiEntropy: 0, greet: 0 });
+    const ring = openRing([create, undefined], { antiEntropy: 0, startupStatusPeers: 0 });
     ring.nodes[1]?.stop();
     const [first] = views as [RuleNode];
     for (let round = 0; round < 5; round++) {

@@ -1,7 +1,7 @@
 import { describe, expect, test } from 'vitest';
 import { SPREADING_RULES } from '../../src/core/dissemination/spreading-rules.js';
-import { BOUNDS } from '../../src/core/protocol/bounds.js';
 import type { Peer } from '../../src/core/protocol/context.js';
+import { LIMITS } from '../../src/core/protocol/limits.js';
 import {
   Ability,
   ALL_ORIGINS,
@@ -311,7 +311,7 @@ describe('in a tree, a hostile neighbor', () => {
     const node = inTree(a, b)
       .receive(b, rumor('Ann', 1, 'x'))
       .skip();
-    for (let round = 1; round < BOUNDS.origins; round++) node.receive(a, KNOWS_TREES, says('Ann', 2));
+    for (let round = 1; round < LIMITS.origins; round++) node.receive(a, KNOWS_TREES, says('Ann', 2));
     expect(told(node.receive(a, KNOWS_TREES))).toContain('Ann 2 told to 1');
   });
 

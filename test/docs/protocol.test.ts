@@ -1,7 +1,7 @@
 import { readFileSync } from 'node:fs';
 import { describe, expect, it } from 'vitest';
-import { BOUNDS } from '../../src/core/protocol/bounds.js';
 import { DROP_REASONS } from '../../src/core/protocol/events.js';
+import { LIMITS } from '../../src/core/protocol/limits.js';
 import { DEFAULT_SETTINGS } from '../../src/core/protocol/settings.js';
 import { sourcesIn } from '../architecture/sources.js';
 
@@ -51,53 +51,56 @@ describe('docs/protocol.md', () => {
     for (const name of [
       'datagramBytes',
       'nameBytes',
-      'textBytes',
+      'messageBytes',
       'origins',
-      'heldRumors',
-      'heldAhead',
-      'learnedPeers',
-      'privateIds',
+      'bufferedRumors',
+      'reorderWindow',
+      'discoveredPeers',
+      'privateMessageIds',
       'fileBytes',
-      'keywordBytes',
+      'searchKeywordBytes',
     ] as const)
-      expect(text).toContain(BOUNDS[name].toLocaleString('en-US'));
-    expect(BOUNDS.lastId).toBe(2 ** 32 - 2);
+      expect(text).toContain(LIMITS[name].toLocaleString('en-US'));
+    expect(LIMITS.maxRumorId).toBe(2 ** 32 - 2);
   });
 
   it('states the defaults of the settings', () => {
     const is = DEFAULT_SETTINGS;
     const big = (value: number) => value.toLocaleString('en-US');
     const stated: readonly (readonly [string, string])[] = [
-      ['X4', `up to ${big(is.bundleBytes)} bytes`],
+      ['X4', `up to ${big(is.maxBundleBytes)} bytes`],
       ['X5', `this program: ${is.ackDelay} ms`],
-      ['X7', `larger than ${big(is.statusPartBytes)} bytes`],
-      ['P4', `for ${is.silentPeriods} periods`],
+      ['X7', `larger than ${big(is.maxStatusPartBytes)} bytes`],
+      ['P4', `for ${is.peerIdlePeriods} periods`],
       ['G7', `within ${is.ackTimeout / 1_000} s`],
-      ['G15', `at least ${is.statusAnswerEvery} ms apart`],
-      ['L2', `At most ${is.window} rumors`],
+      ['G15', `at least ${is.minStatusReplyInterval} ms apart`],
+      ['L2', `At most ${is.sendWindow} rumors`],
       ['L2', `(${is.bundleWindow} to a peer with ability bit 1)`],
-      ['L4', `at least ${is.retransmitMin} ms and ${is.retransmitStart} ms before anything was measured`],
+      [
+        'L4',
+        `at least ${is.minRetransmitTimeout} ms and ${is.initialRetransmitTimeout} ms before anything was measured`,
+      ],
       ['L7', `this program: ${is.catchUpRate} on all of them`],
       ['L8', `sends ${is.redundantRate} of them a second`],
-      ['A4', `of up to ${is.earlyStatus} ms`],
+      ['A4', `of up to ${is.earlyStatusDelay} ms`],
       ['A1', `The period is ${is.antiEntropy / 1_000} s`],
-      ['I5', `or ${is.settleTime} ms`],
+      ['I5', `or ${is.idRecoveryTimeout} ms`],
       [
         'F5',
-        `at least ${is.dataRetryMin} ms, ${is.dataRetryStart} ms before anything was measured and at most ${is.dataRetryMax / 1_000} s`,
+        `at least ${is.minBlockTimeout} ms, ${is.initialBlockTimeout} ms before anything was measured and at most ${is.maxBlockTimeout / 1_000} s`,
       ],
-      ['F5', `for ${is.dataPatience / 1_000} s`],
-      ['F11', `up to ${is.dataWindow} while`],
+      ['F5', `for ${is.downloadIdleTimeout / 1_000} s`],
+      ['F11', `up to ${is.downloadWindow} while`],
       [
         'Q4',
-        `starts with ${is.searchFirst} and repeats every second with twice as much, up to ${is.searchMost}, until there are ${is.searchMatches} full`,
+        `starts with ${is.initialSearchBudget} and repeats every second with twice as much, up to ${is.maxSearchBudget}, until there are ${is.searchMatchThreshold} full`,
       ],
-      ['Q6', `within ${is.searchWindow / 1_000} s`],
-      ['Q12', `at ${big(is.searchReplyBytes)} bytes`],
-      ['Q15', `over ${is.searchPatience / 1_000} s after`],
+      ['Q6', `within ${is.searchDedupWindow / 1_000} s`],
+      ['Q12', `at ${big(is.maxSearchReplyBytes)} bytes`],
+      ['Q15', `over ${is.searchTimeout / 1_000} s after`],
       ['Q16', `at most ${is.searchRate} requests per second`],
       ['M2', `hop limit ${is.hopLimit}`],
-      ['R11', `for ${is.returnRouteSilence / 1_000} s after`],
+      ['R11', `for ${is.returnRouteTimeout / 1_000} s after`],
     ];
     expect(stated.filter(([number, words]) => !textOf(number).includes(words))).toEqual([]);
     expect([is.coin, is.fanOut, is.antiEntropyJitter]).toEqual([0.5, 1, 0.1]); // a fair coin, one peer, up to a tenth

@@ -158,7 +158,7 @@ describe('a line of three external nodes with routes', () => {
   const node = (name: string) => server.node(name);
   beforeAll(async () => {
     server = await openTestServer({ programs: { allowsPrograms: true, defaultProgram: EXTERNAL } });
-    await server.networks.createNetwork(networkRequest('line', 3, { engine, settings: { routeRumors: 1_000 } }));
+    await server.networks.createNetwork(networkRequest('line', 3, { engine, settings: { routeRumorInterval: 1_000 } }));
     for (const [at, origin] of [
       ['n1', 'n3'],
       ['n3', 'n1'],

@@ -53,7 +53,7 @@ describe('the verbs for files', () => {
   });
 
   test('go on with a download in a node that was killed and has the same data folder again', async () => {
-    const alice = await programs.localNode('-name=alice', `-shared=${folder}`, '-rtimer=60', '-set=dataRate=200');
+    const alice = await programs.localNode('-name=alice', `-shared=${folder}`, '-rtimer=60', '-set=uploadRate=200');
     const bobs = ['-name=bob', `-downloads=${join(folder, 'got')}`, `-data=${join(folder, 'data')}`, '-rtimer=60'];
     const startBob = async () => {
       const bob = await programs.node(...bobs, `-peers=${alice.is.gossipAddress}`);
@@ -94,7 +94,7 @@ describe('the verbs for files', () => {
   });
 
   test('say what is wrong in one line', async () => {
-    const { is } = await programs.localNode('-set=dataPatience=200');
+    const { is } = await programs.localNode('-set=downloadIdleTimeout=200');
     const at = ['--address', is.uiAddress];
     const hash = 'ab'.repeat(32);
     const failing = [

@@ -15,7 +15,7 @@ export const CORE = [
   [
     'unknown-origin-of-a-status-is-overlooked',
     'dissemination/replicator.ts',
-    'if (nextId > 1 && rumors.hasRoomFor(this.from) && utf8Length(name) <= BOUNDS.nameBytes)\n        this.addAhead(want(name, 1));',
+    'if (nextId > 1 && rumors.hasRoomFor(this.from) && utf8Length(name) <= LIMITS.nameBytes)\n        this.addAhead(want(name, 1));',
     '',
   ],
   [
@@ -118,7 +118,7 @@ export const CORE = [
     'this.states?.has(subject.origin.name)',
     'false',
   ],
-  ['queue-of-entries-has-no-bound', 'dissemination/tree-updates.ts', 'updates.queue.length >= BOUNDS.origins', 'false'],
+  ['queue-of-entries-has-no-bound', 'dissemination/tree-updates.ts', 'updates.queue.length >= LIMITS.origins', 'false'],
   ['tree-asks-for-nothing', 'dissemination/tree-updates.ts', 'this.request(missing.origin, holder);', 'void holder;'],
   ['tree-goes-to-who-does-not-want-it', 'dissemination/tree.ts', 'if (wish !== undefined) return wish;', ''],
   [
@@ -130,7 +130,7 @@ export const CORE = [
   [
     'status-answers-are-not-limited',
     'dissemination/replicator.ts',
-    '< this.parts.settings.statusAnswerEvery)\n      return;',
+    '< this.parts.settings.minStatusReplyInterval)\n      return;',
     '< 0) return;',
   ],
   [
@@ -345,7 +345,7 @@ export const CORE = [
   [
     'search-ends-at-one-match',
     'search/searches.ts',
-    'search.fullMatches < this.settings.searchMatches',
+    'search.fullMatches < this.settings.searchMatchThreshold',
     'search.fullMatches < 1',
   ],
   [
@@ -354,12 +354,12 @@ export const CORE = [
     "if (search.verdict === undefined) this.end(search, 'found');",
     '',
   ],
-  ['search-does-not-widen', 'search/searches.ts', 'Math.min(2 * budget, searchMost)', 'budget'],
+  ['search-does-not-widen', 'search/searches.ts', 'Math.min(2 * budget, maxSearchBudget)', 'budget'],
   [
     'search-with-a-budget-widens',
     'search/searches.ts',
-    'search.budget !== undefined || budget >= searchMost',
-    'budget >= searchMost',
+    'search.budget !== undefined || budget >= maxSearchBudget',
+    'budget >= maxSearchBudget',
   ],
   [
     'late-replies-are-ignored',
@@ -511,7 +511,7 @@ export const CORE = [
   [
     'messages-for-a-silent-peer-grow-without-end',
     'dissemination/rule-node.ts',
-    'else if (waiting.contents.length < BOUNDS.waitingRuleMessages) ',
+    'else if (waiting.contents.length < LIMITS.pendingStrategyMessages) ',
     'else ',
   ],
   ['stranger-gets-a-rule-message-before-it-answers', 'dissemination/rule-node.ts', 'peers.isStranger(peer)', 'false'],

@@ -50,7 +50,7 @@ class PlumtreeNetwork {
     this.simulator = openSimulator({
       links: runToCompletion(regular(nodes, 5, new Random(1))),
       seed: 1,
-      settings: settings({ antiEntropy: 0, settleTime: 0 }),
+      settings: settings({ antiEntropy: 0, idRecoveryTimeout: 0 }),
       spreadingRule,
       linkRule: () => 20,
       observer: { wants: (kind) => kind === 'rumor', onEvent: () => this.copies++ },

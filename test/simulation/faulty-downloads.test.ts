@@ -44,7 +44,7 @@ class Run {
     this.simulator = openSimulator({
       links: makeLinks(SPECS[random.below(SPECS.length)] as string, nodes + (nodes % 2), random.fork('topology')),
       seed,
-      settings: settings({ routeRumors: 5_000, dataPatience: TIMEOUT }),
+      settings: settings({ routeRumorInterval: 5_000, downloadIdleTimeout: TIMEOUT }),
       linkRule: (...packet) => rules.transitTime(...packet),
       copies: duplication(random.fraction() * 0.2, random.fork('copies')),
       encoded: random.chance(0.5),

@@ -1,6 +1,6 @@
 import { beforeAll, describe, expect, it } from 'vitest';
 import { SPREADING_RULES } from '../../src/core/dissemination/spreading-rules.js';
-import { HEADER_BYTES } from '../../src/core/protocol/bounds.js';
+import { HEADER_BYTES } from '../../src/core/protocol/limits.js';
 import { rumor } from '../../src/core/protocol/packet.js';
 import { bundle, encode } from '../../src/wire/codec.js';
 import { cut } from '../support/cut.js';

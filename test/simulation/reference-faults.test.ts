@@ -22,7 +22,7 @@ const WIRES = [
 describe.each(WIRES)('on $wire, what the reference node gets wrong', ({ extensions }) => {
   it('route rumors do not storm: three nodes that send one a second send few datagrams, for ever', () => {
     const network = new MemoryNetwork(1);
-    const nodes = ring(network, 3, { extensions, routeRumors: 1_000 });
+    const nodes = ring(network, 3, { extensions, routeRumorInterval: 1_000 });
     network.run(10_000);
     // Each of 3 rumors a second goes over about 4 links until the coin stops it, and each time draws a Status; anti-entropy besides.
     expect(rate(network, nodes, 60)).toBeLessThan(60);
@@ -32,7 +32,12 @@ describe.each(WIRES)('on $wire, what the reference node gets wrong', ({ extensio
     const network = new MemoryNetwork(1);
     const reference = new GoNode(network, { name: 'ref', index: 2, peers: [0, 1], reference: true, routeEvery: 1_000 });
     const nodes = [0, 1].map((index) =>
-      network.spawn({ name: `n${index}`, index, peers: [1 - index, 2], settings: { extensions, routeRumors: 1_000 } }),
+      network.spawn({
+        name: `n${index}`,
+        index,
+        peers: [1 - index, 2],
+        settings: { extensions, routeRumorInterval: 1_000 },
+      }),
     );
     network.run(10_000);
     const before = reference.sent;

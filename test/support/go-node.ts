@@ -1,4 +1,4 @@
-import { BOUNDS } from '../../src/core/protocol/bounds.js';
+import { LIMITS } from '../../src/core/protocol/limits.js';
 import {
   type Packet,
   type Rumor,
@@ -149,7 +149,7 @@ export class GoNode {
 
   private send(packet: Packet, to: MemoryPeer): void {
     const bytes = encode(packet, 'course');
-    if (bytes.length > BOUNDS.datagramBytes) return void this.sentCounts.tooLarge++;
+    if (bytes.length > LIMITS.datagramBytes) return void this.sentCounts.tooLarge++;
     if (packet.kind === 'rumor') this.sentCounts.rumors++;
     else this.sentCounts.statuses++;
     this.network.send(bytes, this.address, to);

@@ -1,8 +1,8 @@
 import type { Files } from '../../src/core/files/files.js';
 import type { Node, NodeOptions, Published } from '../../src/core/node.js';
-import { BOUNDS } from '../../src/core/protocol/bounds.js';
 import type { Peer } from '../../src/core/protocol/context.js';
 import type { NodeEvent } from '../../src/core/protocol/events.js';
+import { LIMITS } from '../../src/core/protocol/limits.js';
 import { Random } from '../../src/core/protocol/random.js';
 import { type Settings, settings } from '../../src/core/protocol/settings.js';
 import { MemoryDisk } from '../../src/testbed/engines/emulated/disks.js';
@@ -75,7 +75,7 @@ export class MemoryNetwork {
 
   /** Throws where a socket would refuse the datagram: whoever writes one so large has lost it. */
   send(bytes: Uint8Array, from: MemoryPeer, to: MemoryPeer): void {
-    if (bytes.length > BOUNDS.datagramBytes) throw new Error(`${bytes.length} bytes are no datagram`);
+    if (bytes.length > LIMITS.datagramBytes) throw new Error(`${bytes.length} bytes are no datagram`);
     const { loss, duplication } = this.conditions;
     const ruleDelay = this.rules.transitTime(from.index, to.index, bytes.length, this.now);
     const isLost = this.random.chance(loss) || ruleDelay === DROP;

@@ -1,7 +1,7 @@
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { toHex } from '../../src/core/hashing/hash.js';
-import { BOUNDS } from '../../src/core/protocol/bounds.js';
+import { LIMITS } from '../../src/core/protocol/limits.js';
 import { ALL_ORIGINS, LISTED_ORIGINS, rumor, status, want } from '../../src/core/protocol/packet.js';
 import { bundle, decode, encode, encodedSize } from '../../src/wire/codec.js';
 import { DecodeCache } from '../../src/wire/decode-cache.js';
@@ -31,8 +31,8 @@ describe('a datagram', () => {
     expect(decode(inside.subarray(1, 15), 'course')).toEqual(hello);
   });
   it('larger than UDP can carry is refused', () => {
-    expect(decode(new Uint8Array(BOUNDS.datagramBytes + 1), 'course')).toBe('oversize');
-    expect(decode(new Uint8Array(BOUNDS.datagramBytes), 'course')).toBe('malformed');
+    expect(decode(new Uint8Array(LIMITS.datagramBytes + 1), 'course')).toBe('oversize');
+    expect(decode(new Uint8Array(LIMITS.datagramBytes), 'course')).toBe('malformed');
   });
   it('with a damaged second message is malformed before it is two', () => expect(read('1a00 1a05')).toBe('malformed'));
 });

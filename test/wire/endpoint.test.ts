@@ -24,7 +24,7 @@ import { MemoryNetwork } from '../support/memory-network.js';
 import { fromHex } from './support/hex.js';
 
 /** Nobody is a stranger, and the node says nothing by itself. */
-const QUIET = { antiEntropy: 0, strangerFactor: 0 };
+const QUIET = { antiEntropy: 0, amplificationLimit: 0 };
 
 /** A node "A" at address 0, and peers that send it what the test wants and write down what they get. */
 function openNode(settings: object = QUIET) {

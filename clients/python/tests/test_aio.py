@@ -17,7 +17,7 @@ def test_a_network_and_its_nodes_are_driven_with_asyncio() -> None:
 
 
 async def drive_a_network() -> None:
-    async with await Network.start(topology="line", nodes=3, seed=7, settings={"searchPatience": 300}) as network:
+    async with await Network.start(topology="line", nodes=3, seed=7, settings={"searchTimeout": 300}) as network:
         async with await network["n3"].watch() as watch:
             await network["n1"].send("hello")
             assert await network.await_converged() == {"n1": 1}

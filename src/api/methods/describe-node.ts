@@ -1,7 +1,7 @@
 import { toTimestamp } from '../../../clients/typescript/src/durations.js';
 import { toHex } from '../../core/hashing/hash.js';
 import { DROP_REASONS } from '../../core/protocol/events.js';
-import { CONSTANTS, SETTING_NAMES, type Settings } from '../../core/protocol/settings.js';
+import { SETTING_DEFINITIONS, SETTING_NAMES, type Settings } from '../../core/protocol/settings.js';
 import {
   type Counters,
   type GetStatusResponse,
@@ -45,7 +45,7 @@ export function getStatus({ control, numberingOf }: ReadonlyServiceContext): Get
 }
 
 export function describeSettings(settings: Settings): Setting[] {
-  return SETTING_NAMES.map((name) => ({ name, value: settings[name], unit: CONSTANTS[name].unit }));
+  return SETTING_NAMES.map((name) => ({ name, value: settings[name], unit: SETTING_DEFINITIONS[name].unit }));
 }
 
 /** A node's name, incarnation and addresses. */

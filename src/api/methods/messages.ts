@@ -1,8 +1,8 @@
 // The methods of a node for its messages: pages of its log, the stream of what it accepts, and the wait for rumors.
 import { setImmediate } from 'node:timers/promises';
 import type { CallContext } from 'nice-grpc-common';
-import { BOUNDS } from '../../core/protocol/bounds.js';
 import { invalidRequest } from '../../core/protocol/errors.js';
+import { LIMITS } from '../../core/protocol/limits.js';
 import type { Log } from '../../core/rumors/log.js';
 import type { Duration } from '../../gen/google/protobuf/duration.js';
 import type {
@@ -30,7 +30,7 @@ import { findNext, gone, readNext, type StartPosition } from '../messages/next.j
 import { type PageBounds, pageSizeOf } from '../messages/pages.js';
 import { type NodeMethod, type ReadonlyServiceContext, responseWith } from '../service-context.js';
 
-const PAGE: PageBounds = { fallback: 100, most: BOUNDS.pageMessages };
+const PAGE: PageBounds = { fallback: 100, most: LIMITS.pageMessages };
 
 /** Entries looked at for one page: a filter that matches little gives short pages, not a busy node. */
 const PAGE_SCAN = 65_536;
@@ -56,7 +56,7 @@ function pageOf(context: ReadonlyServiceContext, request: ListMessagesRequest): 
   const { log, nextOf } = context;
   const { newestFirst, pageToken } = request;
   const filter = toEntryFilter(request.filter);
-  const most = { messages: pageSizeOf(request, PAGE), bytes: BOUNDS.pageBytes, entries: PAGE_SCAN };
+  const most = { messages: pageSizeOf(request, PAGE), bytes: LIMITS.pageBytes, entries: PAGE_SCAN };
   const start =
     pageToken === '' ? (newestFirst ? log.end - 1 : log.oldest) : startAfter(pageToken, newestFirst, context);
   const { found, position, hasMore } = readLog(log, start, filter, most, newestFirst);
@@ -186,7 +186,7 @@ function startOf({ log, incarnation }: ReadonlyServiceContext, { next, beginning
 const CATCHING_UP = 16;
 const ONE: Portion = { messages: 1, bytes: 1, entries: CATCHING_UP };
 /** `entries`: before other calls get their turn. */
-const BATCH: Portion = { messages: BOUNDS.batchMessages, bytes: BOUNDS.batchBytes, entries: 8_192 };
+const BATCH: Portion = { messages: LIMITS.batchMessages, bytes: LIMITS.batchBytes, entries: 8_192 };
 
 /**
  * The next response for a reader that has read all below `position`, and how far it has read then. Undefined where nothing has matched this time: there may
@@ -233,8 +233,8 @@ function checkVector(origins: readonly OriginStatus[]): void {
   for (const { origin, lastId } of origins) {
     if (origin === '')
       throw invalidRequest('an entry of origins has no origin: name the node whose rumors to wait for');
-    if (textSize(origin) > BOUNDS.nameBytes)
-      throw invalidRequest(`an origin is longer than ${BOUNDS.nameBytes} bytes: no node has such a name`);
+    if (textSize(origin) > LIMITS.nameBytes)
+      throw invalidRequest(`an origin is longer than ${LIMITS.nameBytes} bytes: no node has such a name`);
     if (lastId === 0)
       throw invalidRequest(
         `last_id of "${origin}" is 0; give the id of the last rumor to wait for, from 1; a private message has none, and is watched for at its destination`,

@@ -1,5 +1,5 @@
-import { BOUNDS } from '../../core/protocol/bounds.js';
 import type { NodeEvent } from '../../core/protocol/events.js';
+import { LIMITS } from '../../core/protocol/limits.js';
 import type { WatchEventsResponse } from '../../gen/peerster/v1/node.js';
 import { toEvent, toEventKinds } from '../messages/event-messages.js';
 import type { NodeMethod, ReadonlyServiceContext } from '../service-context.js';
@@ -16,8 +16,8 @@ export class WatchQueue {
   private missed = 0;
 
   constructor(
-    private readonly capacity: number = BOUNDS.waitingEvents,
-    private readonly byteCapacity: number = BOUNDS.waitingEventBytes,
+    private readonly capacity: number = LIMITS.queuedEvents,
+    private readonly byteCapacity: number = LIMITS.queuedEventBytes,
   ) {}
 
   push(event: NodeEvent, at: number): void {

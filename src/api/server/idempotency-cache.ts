@@ -1,5 +1,5 @@
 import { fingerprint } from '../../core/hashing/fingerprint.js';
-import { BOUNDS } from '../../core/protocol/bounds.js';
+import { LIMITS } from '../../core/protocol/limits.js';
 import { apiError } from '../api-error.js';
 
 interface CachedAnswer<Answer> {
@@ -12,14 +12,14 @@ interface CachedAnswer<Answer> {
 export class IdempotencyCache<Answer> {
   private readonly answers = new Map<string, CachedAnswer<Answer>>();
 
-  constructor(private readonly capacity: number = BOUNDS.requestIds) {}
+  constructor(private readonly capacity: number = LIMITS.requestIds) {}
 
   /** Throws REQUEST_ID_REUSED where the id came with another question, INVALID_REQUEST for an id too long to remember. */
   answer(id: string, request: string, act: () => Promise<Answer>): Promise<Answer> {
-    if (id.length > BOUNDS.requestIdLength)
+    if (id.length > LIMITS.requestIdLength)
       throw apiError(
         'INVALID_REQUEST',
-        (say) => `${say('request_id')} is longer than ${BOUNDS.requestIdLength} characters`,
+        (say) => `${say('request_id')} is longer than ${LIMITS.requestIdLength} characters`,
       );
     const cached = this.answers.get(id);
     if (cached === undefined) return this.remember(id, fingerprint(request), act());

@@ -11,8 +11,8 @@ import {
   type MethodDefinition,
 } from 'nice-grpc';
 import { formatAddress } from '../../core/protocol/address.js';
-import { BOUNDS } from '../../core/protocol/bounds.js';
 import type { ErrorCode } from '../../core/protocol/errors.js';
+import { LIMITS } from '../../core/protocol/limits.js';
 import { processMemory } from '../../node/process-memory.js';
 import type { PortAccess } from '../access/port-access.js';
 import { DEADLINE_KEY } from '../call-context.js';
@@ -49,7 +49,7 @@ function connectionLimits(): ChannelOptions {
     'grpc.keepalive_time_ms': PING_AFTER,
     'grpc.keepalive_timeout_ms': 20_000,
     'grpc.max_connection_idle_ms': 600_000,
-    'grpc.max_concurrent_streams': BOUNDS.connectionCalls,
+    'grpc.max_concurrent_streams': LIMITS.callsPerConnection,
     'grpc-node.max_session_memory': Math.ceil(Math.min(64, processMemory() / 16 / 1_000_000)),
   };
 }
@@ -83,7 +83,7 @@ export async function listen(options: ListenOptions, handled: readonly Method[])
       throw toBindError(error, options, host);
     },
   );
-  const connections = new ConnectionLimit(BOUNDS.apiConnections);
+  const connections = new ConnectionLimit(LIMITS.apiConnections);
   for (const listener of bound.listeners) connections.watchGrpc(listener);
   const sharedPort = access?.protect({ ...bound, connections });
   if (access !== undefined && calls !== undefined) access.control.onRefused = observeRefusals(methods, calls);

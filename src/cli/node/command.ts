@@ -161,7 +161,7 @@ class NodeProgram {
     if (!isFirst) return;
     this.web = await this.servePage(server);
     // That others know a route to it precedes the announcement that it is up. It fails only where the node is closing.
-    if (options.settings['routeRumors'] !== 0) await Promise.race([node.ready().catch(() => {}), ended]);
+    if (options.settings['routeRumorInterval'] !== 0) await Promise.race([node.ready().catch(() => {}), ended]);
     this.announce(node, server, metrics);
     if (attachable === undefined) return;
     this.options = {

@@ -240,7 +240,7 @@ export function parseNodeArguments(values: FlagValues): NodeArguments {
     peers: (values.text('peers') ?? '').split(',').filter((peer) => peer.trim() !== ''),
     settings: {
       antiEntropy: parseSeconds('antiEntropy', values),
-      routeRumors: parseSeconds('rtimer', values),
+      routeRumorInterval: parseSeconds('rtimer', values),
       ...(isSigning(values) && { signatures: 1 }),
       ...parseSettings(values.list('set')),
     },

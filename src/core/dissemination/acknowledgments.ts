@@ -1,5 +1,5 @@
 import { LinkedMap } from '../collections.js';
-import { BOUNDS } from '../protocol/bounds.js';
+import { LIMITS } from '../protocol/limits.js';
 import { Ability, type Rumor, type Want, want } from '../protocol/packet.js';
 import type { Peer } from '../protocol/peer.js';
 import type { Timer } from '../protocol/timers.js';
@@ -99,8 +99,12 @@ export class Acknowledgments implements Timer {
     const bytes = statusBytesFor(this.parts, peer);
     if (refusedCount < rumorCount && this.parts.vector.fits(Math.min(CHEAP_STATUS_BYTES, bytes))) return true;
     const isFruitless = refusedCount === rumorCount || !this.parts.vector.fits(bytes);
-    const pause = hasNewRumor ? 0 : isFruitless ? this.parts.settings.ackTimeout : this.parts.settings.retransmitMin;
-    if (this.acknowledgedAt === undefined || this.acknowledgedAt.size > BOUNDS.learnedPeers)
+    const pause = hasNewRumor
+      ? 0
+      : isFruitless
+        ? this.parts.settings.ackTimeout
+        : this.parts.settings.minRetransmitTimeout;
+    if (this.acknowledgedAt === undefined || this.acknowledgedAt.size > LIMITS.discoveredPeers)
       this.acknowledgedAt = new Map();
     if (now - (this.acknowledgedAt.get(peer) ?? Number.NEGATIVE_INFINITY) < pause) return false;
     this.acknowledgedAt.set(peer, now);

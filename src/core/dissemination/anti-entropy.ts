@@ -1,7 +1,7 @@
 import { fingerprint } from '../hashing/fingerprint.js';
 import { QUESTION_BYTES } from '../peers/strangers.js';
-import { BOUNDS } from '../protocol/bounds.js';
 import type { Peer } from '../protocol/context.js';
+import { LIMITS } from '../protocol/limits.js';
 import {
   Ability,
   type Fingerprints,
@@ -145,7 +145,7 @@ export class Reconciliation {
 
   /** Sends this node's entries of a range. Returns false where that was too much. */
   private list({ after, upTo }: NameRange, to: Peer): boolean {
-    const part = this.parts.vector.part(after, upTo, this.parts.settings.statusPartBytes);
+    const part = this.parts.vector.part(after, upTo, this.parts.settings.maxStatusPartBytes);
     if (!this.send(part, to)) return false;
     const end = part.scope.kind === 'range' ? part.scope.upTo : upTo;
     return end === undefined || end === upTo || this.list({ after: end, upTo }, to);
@@ -181,11 +181,11 @@ export class Reconciliation {
 
   private bytesLeft(peer: Peer): number {
     const { context, settings } = this.parts;
-    if (context.now >= this.periodEndsAt || this.costs.size > BOUNDS.learnedPeers) {
+    if (context.now >= this.periodEndsAt || this.costs.size > LIMITS.discoveredPeers) {
       this.costs.clear();
       this.periodEndsAt = context.now + (settings.antiEntropy || 1_000);
     }
-    return PARTS_PER_PERIOD * settings.statusPartBytes - (this.costs.get(peer) ?? 0);
+    return PARTS_PER_PERIOD * settings.maxStatusPartBytes - (this.costs.get(peer) ?? 0);
   }
 }
 

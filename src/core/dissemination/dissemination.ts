@@ -46,7 +46,7 @@ export const CHEAP_STATUS_BYTES = 4_096;
 export function statusBytesFor({ settings, peers }: Parts, peer: Peer): number {
   const room = peers.roomFor(peer) - STATUS_HEADER_BYTES;
   return Math.min(
-    settings.statusBytes,
+    settings.maxStatusBytes,
     Math.max(0, room - 2 * QUESTION_BYTES, Math.min(room, QUESTION_BYTES - STATUS_HEADER_BYTES)),
   );
 }

@@ -129,8 +129,8 @@ export class Mongering extends Replicator implements Dissemination {
 
   /** The mongering of a rumor has ended here. */
   private onEnded(rumor: Rumor): void {
-    const { antiEntropy, earlyStatus } = this.parts.settings;
-    if (antiEntropy === 0 || earlyStatus === 0) return;
+    const { antiEntropy, earlyStatusDelay } = this.parts.settings;
+    if (antiEntropy === 0 || earlyStatusDelay === 0) return;
     if (this.isLoaded && this.earlyStatuses !== undefined) return; // it waits for the end of the load
     const entry = this.parts.rumors.recentEntry(rumor);
     if (entry === undefined) return;
@@ -196,7 +196,7 @@ class EarlyStatuses implements Timer {
     this.left = Math.min(peers.count, MOST_LOOKED_AT);
     this.allowance = MOST_STATUSES;
     // Others need as long as this node did, and may reach a neighbor in that time.
-    this.pause = Math.max(settings.earlyStatus, Math.min(context.now - at, LONGEST_PAUSE));
+    this.pause = Math.max(settings.earlyStatusDelay, Math.min(context.now - at, LONGEST_PAUSE));
     if (!this.isArmed) this.wait();
   }
 

@@ -1,6 +1,6 @@
 import { NOTHING, withAnother } from '../collections.js';
-import { BOUNDS } from '../protocol/bounds.js';
 import type { Peer } from '../protocol/context.js';
+import { LIMITS } from '../protocol/limits.js';
 import { Ability, type Rumor, type Scope, type Status, type Want, want } from '../protocol/packet.js';
 import { utf8Length } from '../protocol/utf8.js';
 import type { Origin } from '../rumors/origin.js';
@@ -132,7 +132,7 @@ export abstract class Replicator implements SessionRule {
 
   /** Whether a peer has to catch up. A new one that is met in a burst has not: what it lacks is the burst itself. */
   private lacksMuch({ behindCount }: VectorComparison, wasMissing: boolean): boolean {
-    return behindCount > this.parts.settings.catchUpFrom && (wasMissing || !this.sessions.isLoaded);
+    return behindCount > this.parts.settings.catchUpThreshold && (wasMissing || !this.sessions.isLoaded);
   }
 
   /** Returns the rumors that are acknowledged. */
@@ -220,7 +220,7 @@ export abstract class Replicator implements SessionRule {
   private requestMissing(session: PeerSession, comparison: VectorComparison): void {
     const { now, outbox } = this.parts.context;
     const isAsked = comparison.isOfListed && this.parts.rumors.version === 0;
-    if (!isAsked && session.requestedAt >= 0 && now - session.requestedAt < this.parts.settings.statusAnswerEvery)
+    if (!isAsked && session.requestedAt >= 0 && now - session.requestedAt < this.parts.settings.minStatusReplyInterval)
       return;
     if (outbox.send(this.buildRequest(session.peer, comparison), session.peer)) session.requestedAt = now;
   }
@@ -318,7 +318,7 @@ class UnlistedOrigins {
   private shareOf(peer: Peer): Share {
     let share = this.shares.get(peer);
     if (share !== undefined) return share;
-    if (this.shares.size >= BOUNDS.learnedPeers) this.shares.clear();
+    if (this.shares.size >= LIMITS.discoveredPeers) this.shares.clear();
     this.shares.set(peer, (share = { left: 0, renewedAt: Number.NEGATIVE_INFINITY, next: 0 }));
     return share;
   }
@@ -408,7 +408,7 @@ class VectorComparison {
     const near = rumors.origins[place];
     const origin = near?.name === name ? near : rumors.find(name);
     if (origin === undefined) {
-      if (nextId > 1 && rumors.hasRoomFor(this.from) && utf8Length(name) <= BOUNDS.nameBytes)
+      if (nextId > 1 && rumors.hasRoomFor(this.from) && utf8Length(name) <= LIMITS.nameBytes)
         this.addAhead(want(name, 1));
       return;
     }

@@ -1,7 +1,7 @@
 import { lowerBound } from '../collections.js';
 import { formatAddress } from '../protocol/address.js';
-import { BOUNDS } from '../protocol/bounds.js';
 import type { Context, Peer, PeerList } from '../protocol/context.js';
+import { LIMITS } from '../protocol/limits.js';
 import { announcesRule, type Rumor, ruleMessage } from '../protocol/packet.js';
 import type { Random } from '../protocol/random.js';
 import type { Timer } from '../protocol/timers.js';
@@ -158,15 +158,15 @@ export class RuleMessages {
   /** Returns false for a peer that does not have the rule. Throws RangeError for too many bytes. */
   send(content: Uint8Array, to: Peer): boolean {
     const { peers, vector } = this.parts;
-    if (content.length > BOUNDS.ruleMessageBytes)
+    if (content.length > LIMITS.strategyMessageBytes)
       throw new RangeError(
-        `a message of a rule has at most ${BOUNDS.ruleMessageBytes} bytes; this one has ${content.length}`,
+        `a message of a rule has at most ${LIMITS.strategyMessageBytes} bytes; this one has ${content.length}`,
       );
     if (vector.abilities === 0 || !peers.has(to)) return false;
     if (peers.hasShownDialect(to) || this.parts.abilitiesOf?.(to) !== undefined) return this.sendNow(content, to);
     const waiting = this.waiting.get(to);
     if (waiting === undefined || waiting.askedAt < this.parts.context.now - PATIENCE) this.greet(to, content);
-    else if (waiting.contents.length < BOUNDS.waitingRuleMessages) waiting.contents.push(content);
+    else if (waiting.contents.length < LIMITS.pendingStrategyMessages) waiting.contents.push(content);
     return true;
   }
 

@@ -275,7 +275,8 @@ export class PeerSessions implements Timer {
     const session = this.get(peer);
     if (session === undefined || !session.isIdle || session.isBusy || this.isLoaded) return;
     const hasRequested =
-      session.requestedAt >= 0 && this.parts.context.now - session.requestedAt < this.parts.settings.statusAnswerEvery;
+      session.requestedAt >= 0 &&
+      this.parts.context.now - session.requestedAt < this.parts.settings.minStatusReplyInterval;
     if (!hasRequested) this.close(session);
   }
 
@@ -437,7 +438,7 @@ export class PeerSessions implements Timer {
 
   private windowOf(session: PeerSession): number {
     const { settings, peers } = this.parts;
-    if (!peers.can(session.peer, Ability.bundles)) return settings.window;
+    if (!peers.can(session.peer, Ability.bundles)) return settings.sendWindow;
     return settings.signatures === 0 ? settings.bundleWindow : Math.ceil(settings.bundleWindow * SIGNED_SHARE);
   }
 
@@ -478,7 +479,7 @@ export class PeerSessions implements Timer {
     return (
       session.state !== 'catch-up' &&
       progress.fedByOthersAt >= 0 &&
-      now - progress.fedByOthersAt < this.parts.settings.feedWait &&
+      now - progress.fedByOthersAt < this.parts.settings.suppressionDelay &&
       this.isLoaded
     );
   }
@@ -507,7 +508,7 @@ export class PeerSessions implements Timer {
   /** Datagrams that a rumor takes: a part of one where several share it. */
   private costOf(rumor: Rumor, session: PeerSession): number {
     if (!this.parts.peers.can(session.peer, Ability.bundles)) return 1;
-    return Math.min(1, (rumor.text.length + rumor.origin.length + 16) / this.parts.settings.bundleBytes);
+    return Math.min(1, (rumor.text.length + rumor.origin.length + 16) / this.parts.settings.maxBundleBytes);
   }
 
   // What peers hold.
@@ -632,10 +633,10 @@ export class PeerSessions implements Timer {
 
   /** Ms after which a rumor in flight is sent again. */
   private retransmitTimeout(session: PeerSession): number {
-    const { retransmitMin, retransmitStart, ackTimeout } = this.parts.settings;
+    const { minRetransmitTimeout, initialRetransmitTimeout, ackTimeout } = this.parts.settings;
     return Math.min(
       ackTimeout,
-      session.rtt.timeout(retransmitMin + (this.rule.ackDelayOf?.(session.peer) ?? 0), retransmitStart),
+      session.rtt.timeout(minRetransmitTimeout + (this.rule.ackDelayOf?.(session.peer) ?? 0), initialRetransmitTimeout),
     );
   }
 

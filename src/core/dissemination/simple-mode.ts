@@ -1,6 +1,6 @@
 import type { Peers } from '../peers/peers.js';
-import { BOUNDS } from '../protocol/bounds.js';
 import type { Context, Peer } from '../protocol/context.js';
+import { LIMITS } from '../protocol/limits.js';
 import { type SimpleMessage, simple } from '../protocol/packet.js';
 import type { Log } from '../rumors/log.js';
 
@@ -33,7 +33,7 @@ export class SimpleMode {
   }
 
   private forward(message: SimpleMessage, except: Peer | undefined): void {
-    const count = Math.min(this.peers.count, this.peers.configuredCount + BOUNDS.simpleLearnedPeers);
+    const count = Math.min(this.peers.count, this.peers.configuredCount + LIMITS.simpleModeDiscoveredPeers);
     for (let at = 0; at < count; at++)
       if (this.peers.at(at) !== except) this.context.outbox.send(message, this.peers.at(at));
   }

@@ -1,6 +1,6 @@
 import { NOTHING, withAnother } from '../collections.js';
-import { BOUNDS } from '../protocol/bounds.js';
 import type { Context, Peer } from '../protocol/context.js';
+import { LIMITS } from '../protocol/limits.js';
 import { type TreeEntry, treeStatus } from '../protocol/packet.js';
 import type { Settings } from '../protocol/settings.js';
 import type { Timer } from '../protocol/timers.js';
@@ -48,8 +48,8 @@ export class TreeUpdates implements Timer {
   add(peer: Peer, branch: Branch, isAwaited: boolean): void {
     const updates = this.updatesFor(peer);
     updates.queue.add(branch, isAwaited);
-    this.hasten(updates, Math.max(this.context.now + ACK_DELAY, updates.sentAt + this.settings.treeUpdates));
-    if (updates.queue.length >= BOUNDS.origins) this.hasten(updates, this.context.now); // a peer can have one origin canceled and added without end
+    this.hasten(updates, Math.max(this.context.now + ACK_DELAY, updates.sentAt + this.settings.treeUpdateInterval));
+    if (updates.queue.length >= LIMITS.origins) this.hasten(updates, this.context.now); // a peer can have one origin canceled and added without end
   }
 
   /** What waits for the peer acknowledges one more of its rumors, and leaves soon: under load its window is full long before the next update. */

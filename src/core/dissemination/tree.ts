@@ -187,7 +187,7 @@ export class Tree implements Dissemination, StatusPolicy {
     const { rumors, settings } = this.parts;
     const heldNextId = rumors.find(origin)?.nextId ?? 1;
     const isMissing = holder.nextId > heldNextId && (heldNextId > 1 || rumors.hasRoomFor(holder.peer));
-    if (isMissing) this.missing.add(origin, holder, heldNextId === 1 ? 0 : settings.treePatience);
+    if (isMissing) this.missing.add(origin, holder, heldNextId === 1 ? 0 : settings.treeGraftTimeout);
     return heldNextId;
   }
 

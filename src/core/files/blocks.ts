@@ -1,5 +1,5 @@
 import { HASH_BYTES } from '../hashing/hash.js';
-import { BOUNDS } from '../protocol/bounds.js';
+import { LIMITS } from '../protocol/limits.js';
 
 /** Bytes of a chunk, but for the last one of a file; and the most that any block has. */
 export const CHUNK_BYTES = 8_192;
@@ -89,7 +89,7 @@ function readTreeBlock(bytes: Uint8Array): HashBlock | string {
   const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.length);
   const level = bytes[MAGIC.length] as number;
   const size = view.getUint32(8) * 4_294_967_296 + view.getUint32(12);
-  if (level < 1 || size > BOUNDS.fileBytes) return `it claims ${size} bytes; a file has at most ${BOUNDS.fileBytes}`;
+  if (level < 1 || size > LIMITS.fileBytes) return `it claims ${size} bytes; a file has at most ${LIMITS.fileBytes}`;
   const count = (bytes.length - HEADER_BYTES) / HASH_BYTES;
   if (size <= coveredBytes(level - 1) || Math.ceil(size / coveredBytes(level - 1)) !== count || count > TREE_CHILDREN)
     return 'a block of its tree does not fit its size';

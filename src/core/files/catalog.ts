@@ -1,5 +1,5 @@
-import { BOUNDS } from '../protocol/bounds.js';
 import { PeersterError } from '../protocol/errors.js';
+import { LIMITS } from '../protocol/limits.js';
 import { METAFILE_CHUNKS } from './blocks.js';
 
 /** A file that this node has, or some chunks of it. */
@@ -91,10 +91,10 @@ export class Catalog {
 
   /** Replaces one of the same name. Throws TOO_MANY_FILES. */
   put(file: OwnFile): OwnFile {
-    if (!this.byName.has(file.name) && this.byName.size >= BOUNDS.ownFiles)
+    if (!this.byName.has(file.name) && this.byName.size >= LIMITS.sharedFiles)
       throw new PeersterError(
         'TOO_MANY_FILES',
-        `a node has at most ${BOUNDS.ownFiles} files; start another node for more`,
+        `a node has at most ${LIMITS.sharedFiles} files; start another node for more`,
       );
     this.byName.set(file.name, file);
     return file;

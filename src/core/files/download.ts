@@ -24,7 +24,7 @@ const PARTS_PER_STEP = 4;
  * One download: walks through the file's hash tree, asks for what the store lacks, and has the file put together in the end.
  *
  * Invariant 1: a chunk is kept only if its hash is the one that was asked for.
- * Invariant 2: it ends: done, or failed with the reason once nothing has come for `dataPatience`.
+ * Invariant 2: it ends: done, or failed with the reason once nothing has come for `downloadIdleTimeout`.
  */
 export class Download implements BlockReceiver {
   state: DownloadState = 'running';
@@ -63,7 +63,7 @@ export class Download implements BlockReceiver {
   /** Monotonic ms of the next `tick`. */
   get deadline(): number {
     if (this.state !== 'running') return Number.POSITIVE_INFINITY;
-    return Math.min(this.resumeAt, this.progressAt + this.shared.settings.dataPatience, this.scheduler.deadline);
+    return Math.min(this.resumeAt, this.progressAt + this.shared.settings.downloadIdleTimeout, this.scheduler.deadline);
   }
 
   /** Time has passed. */
@@ -71,7 +71,7 @@ export class Download implements BlockReceiver {
     if (this.state !== 'running') return;
     const { now } = this.shared.context;
     this.scheduler.requeueOverdue();
-    if (now >= this.progressAt + this.shared.settings.dataPatience)
+    if (now >= this.progressAt + this.shared.settings.downloadIdleTimeout)
       return this.fail('SOURCES_SILENT', this.timeoutMessage());
     this.advance();
   }
@@ -144,7 +144,7 @@ export class Download implements BlockReceiver {
   }
 
   private timeoutMessage(): string {
-    const seconds = this.shared.settings.dataPatience / 1_000;
+    const seconds = this.shared.settings.downloadIdleTimeout / 1_000;
     return `nothing of ${this.order.name} has come for ${seconds} s: ${this.scheduler.stallReason}`;
   }
 

@@ -1,9 +1,9 @@
 import { areEqual, fromHex, HASH_BYTES, toHex } from '../hashing/hash.js';
 import { RateLimiter } from '../peers/rate-limiter.js';
-import { BOUNDS } from '../protocol/bounds.js';
 import type { Context, PacketRouter, Peer } from '../protocol/context.js';
 import { PeersterError } from '../protocol/errors.js';
 import type { DropReason } from '../protocol/events.js';
+import { LIMITS } from '../protocol/limits.js';
 import { type DataBlock, type DataReply, type DataRequest, dataReply } from '../protocol/packet.js';
 import type { Settings } from '../protocol/settings.js';
 import type { Timer } from '../protocol/timers.js';
@@ -127,7 +127,7 @@ export class Files implements Timer {
   private receiveReply(reply: DataReply): DropReason | undefined {
     const receivers = new Set<BlockReceiver>();
     let reason = this.takeBlock(reply, reply.origin, receivers);
-    for (const block of reply.more.slice(0, BOUNDS.replyBlocks - 1))
+    for (const block of reply.more.slice(0, LIMITS.blocksPerReply - 1))
       reason = this.takeBlock(block, reply.origin, receivers) ?? reason;
     for (const receiver of receivers) receiver.advance();
     this.rearm();
@@ -151,10 +151,10 @@ export class Files implements Timer {
   }
 
   private checkStart(download: Download): void {
-    if (this.downloads.size >= BOUNDS.downloads)
+    if (this.downloads.size >= LIMITS.concurrentDownloads)
       throw new PeersterError(
         'TOO_MANY_FILES',
-        `a node downloads at most ${BOUNDS.downloads} files at a time; wait for one to end`,
+        `a node downloads at most ${LIMITS.concurrentDownloads} files at a time; wait for one to end`,
       );
     const { metahash, name } = download.order;
     if (download.scheduler.sources.length > 0 || this.find(metahash)?.isComplete === true) return;
@@ -192,15 +192,15 @@ class DataRequestHandler {
     private readonly router: PacketRouter,
   ) {
     // A request is small and its answer large: so many a second for each neighbor, and no more at once than in a tenth of it.
-    this.rateLimiter = new RateLimiter(settings.dataRate, settings.dataRate / 10);
+    this.rateLimiter = new RateLimiter(settings.uploadRate, settings.uploadRate / 10);
   }
 
   /** Returns why there will be no answer, or one too few, if so. */
   receive(request: DataRequest, from: Peer): DropReason | undefined {
-    const maxBlocks = Math.min(request.blocksPerReply, BOUNDS.replyBlocks);
+    const maxBlocks = Math.min(request.blocksPerReply, LIMITS.blocksPerReply);
     const blocks: DataBlock[] = [];
     let reason = this.serve(request, request.hashValue, from, blocks);
-    for (const hash of request.more.slice(0, BOUNDS.requestBlocks - 1)) {
+    for (const hash of request.more.slice(0, LIMITS.blocksPerRequest - 1)) {
       if (blocks.length >= maxBlocks) reason = this.answer(request.origin, blocks.splice(0)) ?? reason;
       reason = this.serve(request, hash, from, blocks) ?? reason;
     }
@@ -217,7 +217,8 @@ class DataRequestHandler {
     if (hashValue.length !== HASH_BYTES) return 'bad-hash';
     const key = toHex(hashValue);
     if (this.host.lengthOf(key) < 0) return 'not-held';
-    if (this.reads.count >= BOUNDS.waitingReads || !this.rateLimiter.tryAcquire(from, this.context.now)) return 'busy';
+    if (this.reads.count >= LIMITS.pendingBlockReads || !this.rateLimiter.tryAcquire(from, this.context.now))
+      return 'busy';
     const data = this.reads.read(key, {
       onRead: (bytes) => void (bytes !== undefined && this.answer(origin, [{ hashValue, data: bytes }])), // without the request, which may be long
     });

@@ -1,5 +1,5 @@
-import { BOUNDS } from '../protocol/bounds.js';
 import type { Context, PacketRouter } from '../protocol/context.js';
+import { LIMITS } from '../protocol/limits.js';
 import { dataRequest } from '../protocol/packet.js';
 import type { Settings } from '../protocol/settings.js';
 import { METAFILE_CHUNKS } from './blocks.js';
@@ -86,7 +86,7 @@ export class RequestScheduler {
     if (!host.hasRoom) return;
     for (const source of this.sources)
       for (let room = source.usableWindow(context.now); room > 0; room = source.usableWindow(context.now)) {
-        const requests = this.takeRequests(Math.min(room, BOUNDS.requestBlocks), source, nextRequest);
+        const requests = this.takeRequests(Math.min(room, LIMITS.blocksPerRequest), source, nextRequest);
         if (requests.length === 0 || !this.sendRequest(requests, source)) break;
       }
   }
@@ -285,7 +285,7 @@ class Source {
    * fragments, and is lost with any of them.
    */
   get blocksPerReply(): number {
-    return this.answersSinceLoss >= this.batchAfter ? BOUNDS.replyBlocks : 1;
+    return this.answersSinceLoss >= this.batchAfter ? LIMITS.blocksPerReply : 1;
   }
 
   /** Blocks that it may be asked for now: as fill datagrams, or some from when enough of the window is free to when it is full. */
@@ -360,15 +360,15 @@ class Source {
 
   private growWindow(): void {
     const step = this.window < this.slowStartThreshold ? 1 : 1 / this.window;
-    this.window = Math.min(Math.max(MIN_WINDOW, this.settings.dataWindow), this.window + step);
+    this.window = Math.min(Math.max(MIN_WINDOW, this.settings.downloadWindow), this.window + step);
   }
 
   /** Ms until an answer counts as lost. Waits in vain make it longer, all in a row or those for one block, whichever were more. */
   private timeout(factor: number): number {
-    const { dataRetryMin, dataRetryStart, dataRetryMax } = this.settings;
+    const { minBlockTimeout, initialBlockTimeout, maxBlockTimeout } = this.settings;
     const measured =
-      this.smoothedRtt < 0 ? dataRetryStart : Math.max(dataRetryMin, this.smoothedRtt + 4 * this.rttVariation);
-    return Math.min(measured * Math.max(this.backOff, factor), dataRetryMax);
+      this.smoothedRtt < 0 ? initialBlockTimeout : Math.max(minBlockTimeout, this.smoothedRtt + 4 * this.rttVariation);
+    return Math.min(measured * Math.max(this.backOff, factor), maxBlockTimeout);
   }
 
   private addRttSample(ms: number): void {

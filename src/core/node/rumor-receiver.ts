@@ -29,7 +29,7 @@ export class RumorReceiver {
     private readonly node: ReceivingNode,
     private readonly signer: RumorSigner | undefined,
   ) {
-    this.routes = new RoutingTable(parts.context, parts.rumors, parts.peers, parts.settings.returnRouteSilence);
+    this.routes = new RoutingTable(parts.context, parts.rumors, parts.peers, parts.settings.returnRouteTimeout);
     this.signedRumors = signer && new SignedRumors(signer.options.signatures, signer.chains, parts.rumors, this);
   }
 

@@ -2,10 +2,10 @@ import type { Parts } from '../dissemination/dissemination.js';
 import type { OwnFile } from '../files/catalog.js';
 import type { FileHost } from '../files/file-host.js';
 import { Files } from '../files/files.js';
-import { BOUNDS } from '../protocol/bounds.js';
 import type { Peer } from '../protocol/context.js';
 import { PeersterError } from '../protocol/errors.js';
 import type { DropReason } from '../protocol/events.js';
+import { LIMITS } from '../protocol/limits.js';
 import type { DataReply, DataRequest, SearchRequest, UnicastPacket } from '../protocol/packet.js';
 import { checkText } from '../protocol/validity.js';
 import type { Published } from '../rumors/log.js';
@@ -34,7 +34,7 @@ export class UnicastServices {
   ) {
     const { context, settings, peers, rumors } = parts;
     const flood = new SearchFlood(context, peers);
-    this.router = new Router(context, routes, peers, Math.max(settings.hopLimit, BOUNDS.hops));
+    this.router = new Router(context, routes, peers, Math.max(settings.hopLimit, LIMITS.hops));
     this.privateMessages = new PrivateMessages(context, settings, this.router, rumors.log);
     this.ownSearches = new Searches(context, settings, flood, this.matchIndex);
     this.searchRequestHandler = new SearchRequestHandler(context, settings, this.router, flood, this, peers);

@@ -1,6 +1,6 @@
-import { BOUNDS } from '../protocol/bounds.js';
 import type { Context, Peer, PeerList } from '../protocol/context.js';
 import { PeersterError } from '../protocol/errors.js';
+import { LIMITS } from '../protocol/limits.js';
 import type { Dialect, Packet, Status } from '../protocol/packet.js';
 import type { Random } from '../protocol/random.js';
 import type { Settings } from '../protocol/settings.js';
@@ -14,7 +14,7 @@ import { Strangers } from './strangers.js';
  * and gets little until it has acknowledged something. Beside that a peer is new or has returned from an absence until it is brought up to date.
  *
  * Invariant 1: a peer is in the list once; one's own address is never in it.
- * Invariant 2: configured peers stay until they are removed; learned ones are at most BOUNDS.learnedPeers.
+ * Invariant 2: configured peers stay until they are removed; learned ones are at most LIMITS.discoveredPeers.
  * Invariant 3: a learned peer is a stranger until it has acknowledged something.
  */
 export class Peers extends PeerTable {
@@ -169,10 +169,10 @@ export class Peers extends PeerTable {
     if (this.isSelf(peer)) return undefined;
     const at = this.indexOf(peer);
     if (at < 0 || at >= this.configured) {
-      if (this.configured >= BOUNDS.configuredPeers)
+      if (this.configured >= LIMITS.configuredPeers)
         throw new PeersterError(
           'TOO_MANY_PEERS',
-          `a node has at most ${BOUNDS.configuredPeers} configured peers; remove one first`,
+          `a node has at most ${LIMITS.configuredPeers} configured peers; remove one first`,
         );
       this.trust(peer);
       const state = at < 0 ? [] : this.removeWithState(at, peer);
@@ -234,7 +234,7 @@ export class Peers extends PeerTable {
   private isWorthTrying(learned: Peer): boolean {
     if (this.strangers?.isWorthTrying(learned) === false) return false;
     const silence = this.context.now - (this.lastHeard(learned) ?? Number.NEGATIVE_INFINITY);
-    const limit = this.settings.silentPeriods * (this.settings.antiEntropy || 1_000);
+    const limit = this.settings.peerIdlePeriods * (this.settings.antiEntropy || 1_000);
     return silence <= limit || (this.random as Random).chance(limit / silence);
   }
 
@@ -261,10 +261,10 @@ export class Peers extends PeerTable {
 
   private learn(peer: Peer): void {
     const { outbox } = this.context;
-    const isFull = this.list.length - this.configured >= BOUNDS.learnedPeers;
+    const isFull = this.list.length - this.configured >= LIMITS.discoveredPeers;
     const dropped = isFull ? this.replaceLongestSilent(peer) : undefined;
     if (!isFull) this.insertWithState(this.list.length, peer, []);
-    if (this.settings.strangerFactor > 0 && this.abilitiesOf?.(peer) === undefined) {
+    if (this.settings.amplificationLimit > 0 && this.abilitiesOf?.(peer) === undefined) {
       this.strangers ??= new Strangers(this.context, this.settings);
       this.strangers.add(peer);
     }

@@ -1,5 +1,5 @@
-import { BOUNDS } from '../protocol/bounds.js';
 import type { Peer } from '../protocol/context.js';
+import { LIMITS } from '../protocol/limits.js';
 
 /** The answers that a neighbor may still get, as of a time. */
 interface TokenBucket {
@@ -27,7 +27,7 @@ export class RateLimiter {
   }
 
   private addBucket(peer: Peer, at: number): TokenBucket {
-    if (this.buckets.size >= BOUNDS.servedNeighbors) this.buckets.delete(this.buckets.keys().next().value as Peer);
+    if (this.buckets.size >= LIMITS.rateLimitedPeers) this.buckets.delete(this.buckets.keys().next().value as Peer);
     const bucket = { tokens: this.burst, at };
     this.buckets.set(peer, bucket);
     return bucket;

@@ -1,5 +1,5 @@
-import { BOUNDS, HEADER_BYTES } from '../protocol/bounds.js';
 import type { Context, Peer } from '../protocol/context.js';
+import { HEADER_BYTES, LIMITS } from '../protocol/limits.js';
 import type { Packet, Rumor, Status } from '../protocol/packet.js';
 import { NO_PEER } from '../protocol/peer.js';
 import type { Random } from '../protocol/random.js';
@@ -32,7 +32,7 @@ interface Allowance {
 
 /**
  * The peers whose addresses are not validated: learned ones that have acknowledged nothing yet. Anybody can write another's address into a
- * datagram, and the answers then hit that one. So a stranger gets at most `strangerFactor` times the bytes that came from it (the anti-amplification limit
+ * datagram, and the answers then hit that one. So a stranger gets at most `amplificationLimit` times the bytes that came from it (the anti-amplification limit
  * of QUIC: RFC 9000, section 8). An empty Status pays for a short rumor, which it acknowledges, or for a Status with one origin that it lacks. It answers that
  * one too, which pays for more.
  *
@@ -40,8 +40,8 @@ interface Allowance {
  */
 export class Strangers {
   private readonly allowances = new Map<Peer, Allowance>();
-  private readonly blocks = new RateLimiter(BOUNDS.strangerBlocks, BOUNDS.strangerBlocks * BURST);
-  private readonly greetings = new RateLimiter(BOUNDS.greetings, BOUNDS.greetings);
+  private readonly blocks = new RateLimiter(LIMITS.unvalidatedBlockRate, LIMITS.unvalidatedBlockRate * BURST);
+  private readonly greetings = new RateLimiter(LIMITS.unvalidatedGreetingRate, LIMITS.unvalidatedGreetingRate);
   private random: Random | undefined = undefined;
 
   constructor(
@@ -96,8 +96,8 @@ export class Strangers {
     const allowance = this.allowances.get(from);
     if (allowance === undefined || bytes === 0) return;
     allowance.bytes = Math.min(
-      allowance.bytes + this.settings.strangerFactor * (bytes + HEADER_BYTES),
-      BOUNDS.datagramBytes + HEADER_BYTES,
+      allowance.bytes + this.settings.amplificationLimit * (bytes + HEADER_BYTES),
+      LIMITS.datagramBytes + HEADER_BYTES,
     );
     const isAnswer = packet.kind === 'status' && this.context.now - allowance.heardAt < this.settings.ackTimeout;
     allowance.questions = isAnswer ? Math.max(0, allowance.questions - 1) : 0;
@@ -121,7 +121,7 @@ export class Strangers {
   willPayFor(packet: Packet, peer: Peer): boolean {
     const allowance = this.allowances.get(peer);
     if (allowance === undefined) return true;
-    const answers = allowance.questions * this.settings.strangerFactor * (LEAST_ANSWER_BYTES + HEADER_BYTES);
+    const answers = allowance.questions * this.settings.amplificationLimit * (LEAST_ANSWER_BYTES + HEADER_BYTES);
     return allowance.bytes + answers >= this.context.outbox.sizeOf(packet) + HEADER_BYTES;
   }
 
@@ -202,7 +202,7 @@ const SMALL_STATUS_BYTES = 1_200;
 /** Of the last rumors sent to a stranger. */
 const REMEMBERED_RUMORS = 8;
 
-/** Seconds whose blocks may go at once: with `strangerBlocks` that is a file of 2 MiB. */
+/** Seconds whose blocks may go at once: with `unvalidatedBlockRate` that is a file of 2 MiB. */
 const BURST = 4;
 
 /** The largest uint32. */

@@ -1,5 +1,5 @@
-import { BOUNDS } from './bounds.js';
 import { PeersterError } from './errors.js';
+import { LIMITS } from './limits.js';
 import { utf8Length } from './utf8.js';
 
 const UNPRINTABLE = /[\p{Cc}\u2028\u2029]/gu;
@@ -29,6 +29,6 @@ function problemWith(name: string): string | undefined {
   if (name.search(UNPRINTABLE) >= 0) return 'the name contains a control character or a line break';
   if (/\p{Cs}/u.test(name)) return 'the name is not well-formed Unicode';
   if (name.trim() !== name) return 'the name begins or ends with a blank';
-  if (utf8Length(name) > BOUNDS.nameBytes) return `the name is longer than ${BOUNDS.nameBytes} bytes`;
+  if (utf8Length(name) > LIMITS.nameBytes) return `the name is longer than ${LIMITS.nameBytes} bytes`;
   return undefined;
 }

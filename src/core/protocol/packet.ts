@@ -1,4 +1,4 @@
-import { BOUNDS } from './bounds.js';
+import { LIMITS } from './limits.js';
 
 /**
  * What nodes say to one another, as values without a wire format. Packets are immutable: one object may be handed to many
@@ -223,7 +223,7 @@ export function want(identifier: string, nextId: number): Want {
   const cached = wantCache[slot];
   if (cached !== undefined && cached.nextId === nextId && cached.identifier === identifier) return cached;
   const created = { identifier, nextId };
-  if (identifier.length <= BOUNDS.nameBytes) wantCache[slot] = created;
+  if (identifier.length <= LIMITS.nameBytes) wantCache[slot] = created;
   return created;
 }
 

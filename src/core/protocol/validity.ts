@@ -1,6 +1,6 @@
-import { BOUNDS } from './bounds.js';
 import { PeersterError } from './errors.js';
 import type { DropReason } from './events.js';
+import { LIMITS } from './limits.js';
 import type { Packet, RangeFingerprint } from './packet.js';
 import { utf8Length } from './utf8.js';
 
@@ -8,7 +8,7 @@ import { utf8Length } from './utf8.js';
 export function validatePacket(packet: Packet): DropReason | undefined {
   switch (packet.kind) {
     case 'rumor':
-      if (packet.id < 1 || packet.id > BOUNDS.lastId) return 'bad-id';
+      if (packet.id < 1 || packet.id > LIMITS.maxRumorId) return 'bad-id';
       return isName(packet.origin) ? undefined : 'bad-name';
     case 'private':
     case 'dataRequest':
@@ -20,21 +20,21 @@ export function validatePacket(packet: Packet): DropReason | undefined {
     case 'status':
       return packet.fingerprints?.ranges.every(hasNames) === false ? 'bad-name' : undefined;
     case 'simple':
-      return utf8Length(packet.originalName) <= BOUNDS.nameBytes ? undefined : 'bad-name';
+      return utf8Length(packet.originalName) <= LIMITS.nameBytes ? undefined : 'bad-name';
     case 'tree':
       return packet.entries.every(({ origin }) => isName(origin)) ? undefined : 'bad-name';
     case 'ruleMessage':
-      return packet.content.length > BOUNDS.ruleMessageBytes ? 'oversize' : undefined;
+      return packet.content.length > LIMITS.strategyMessageBytes ? 'oversize' : undefined;
   }
 }
 
 /** The ends of a range are sent back in answers. */
 function hasNames({ after, upTo }: RangeFingerprint): boolean {
-  return utf8Length(after) <= BOUNDS.nameBytes && (upTo === undefined || utf8Length(upTo) <= BOUNDS.nameBytes);
+  return utf8Length(after) <= LIMITS.nameBytes && (upTo === undefined || utf8Length(upTo) <= LIMITS.nameBytes);
 }
 
 function isName(name: string): boolean {
-  return name !== '' && utf8Length(name) <= BOUNDS.nameBytes;
+  return name !== '' && utf8Length(name) <= LIMITS.nameBytes;
 }
 
 /** Throws INVALID_TEXT or TEXT_TOO_LONG for a text that no message can carry. */
@@ -43,12 +43,12 @@ export function checkText(text: string): void {
   if (/\p{Cs}/u.test(text))
     throw new PeersterError('INVALID_TEXT', 'the text is not well-formed Unicode: a character of it is cut in half');
   const bytes = utf8Length(text);
-  if (bytes > BOUNDS.textBytes) {
+  if (bytes > LIMITS.messageBytes) {
     throw new PeersterError(
       'TEXT_TOO_LONG',
-      `the text has ${bytes} bytes; ${BOUNDS.textBytes} is the most that fits a message`,
+      `the text has ${bytes} bytes; ${LIMITS.messageBytes} is the most that fits a message`,
       {
-        limit: String(BOUNDS.textBytes),
+        limit: String(LIMITS.messageBytes),
       },
     );
   }

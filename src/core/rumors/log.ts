@@ -1,7 +1,7 @@
 import { lowerBound, withAnother } from '../collections.js';
-import { BOUNDS } from '../protocol/bounds.js';
 import type { Peer } from '../protocol/context.js';
 import { PeersterError } from '../protocol/errors.js';
+import { LIMITS } from '../protocol/limits.js';
 import { type Rumor, rumor } from '../protocol/packet.js';
 
 /**
@@ -29,8 +29,8 @@ export class Log {
   private extraBytes: Map<number, number> | undefined = undefined;
 
   constructor(
-    private readonly capacity: number = BOUNDS.logEntries,
-    private readonly byteCapacity: number = BOUNDS.logBytes,
+    private readonly capacity: number = LIMITS.logEntries,
+    private readonly byteCapacity: number = LIMITS.logBytes,
     private readonly listener?: EvictionListener,
   ) {}
 

@@ -1,6 +1,6 @@
 import { lowerBound, withAnother } from '../collections.js';
-import { BOUNDS } from '../protocol/bounds.js';
 import type { Peer } from '../protocol/context.js';
+import { LIMITS } from '../protocol/limits.js';
 import { type Dialect, type Rumor, rumor, type Want, want } from '../protocol/packet.js';
 import type { IdRange, RestoredTexts } from './log.js';
 
@@ -93,7 +93,7 @@ export class Origin {
   /** Appends the next rumor: `next.id` must be `nextId`. */
   append(next: Rumor): void {
     this.removeRouteRumor();
-    if (next.text !== '' || (next.raw !== undefined && next.raw.length <= BOUNDS.routeRumorBytes))
+    if (next.text !== '' || (next.raw !== undefined && next.raw.length <= LIMITS.routeRumorBytes))
       this.insertText(this.texts.length, next);
     if (next.text === '' && next.raw !== undefined) this.hasKeptRouteRumor = true;
     if (next.text !== '') {

@@ -1,10 +1,10 @@
 import { NOTHING, withAnother } from '../collections.js';
 import { areEqual } from '../hashing/hash.js';
-import { BOUNDS } from '../protocol/bounds.js';
 import type { Context, Peer } from '../protocol/context.js';
 import { PeersterError } from '../protocol/errors.js';
 import type { DropReason } from '../protocol/events.js';
-import type { MemoryBounds } from '../protocol/memory-bounds.js';
+import { LIMITS } from '../protocol/limits.js';
+import type { MemoryLimits } from '../protocol/memory-limits.js';
 import { type Rumor, rumor, type Status, want } from '../protocol/packet.js';
 import { type DurableLog, type Entry, Log, type Losses, type RestoredState, type RestoredTexts } from './log.js';
 import { Origin } from './origin.js';
@@ -44,7 +44,7 @@ export class Rumors {
   constructor(
     private readonly context: Context,
     private readonly peers: NamedPeers,
-    private readonly bounds: MemoryBounds,
+    private readonly limits: MemoryLimits,
     /** The spreading rule gets rumors as they come, and not in their turn. */
     readonly areSpreadInAnyOrder: boolean,
   ) {}
@@ -68,7 +68,7 @@ export class Rumors {
   }
 
   get log(): Log {
-    this.messageLog ??= new Log(this.bounds.logEntries, this.bounds.logBytes, this);
+    this.messageLog ??= new Log(this.limits.logEntries, this.limits.logBytes, this);
     return this.messageLog;
   }
 
@@ -114,7 +114,7 @@ export class Rumors {
   /** Issues the next own rumor, signed where there is a `signer`. Throws IDS_EXHAUSTED. */
   issue(text: string, signer?: { sign(rumor: Rumor): Rumor }): { rumor: Rumor; position: number } {
     const own = this.find(this.context.name) ?? this.admit(this.context.name, undefined, true);
-    if (own.nextId > BOUNDS.lastId)
+    if (own.nextId > LIMITS.maxRumorId)
       throw new PeersterError('IDS_EXHAUSTED', `every id of "${own.name}" has been used; start under another name`);
     const plain = rumor(own.name, own.nextId, text);
     const next = signer?.sign(plain) ?? plain;
@@ -161,8 +161,8 @@ export class Rumors {
   hasRoomFor(from: Peer): boolean {
     const isNamed = this.peers.isNamed(from);
     const free = Math.min(
-      this.bounds.origins - this.origins.length,
-      isNamed ? this.bounds.origins : BOUNDS.originsOfLearnedPeers - this.countByLearnedPeers,
+      this.limits.origins - this.origins.length,
+      isNamed ? this.limits.origins : LIMITS.discoveredPeerOrigins - this.countByLearnedPeers,
     );
     if ((isNamed ? this.origins.length : this.countByLearnedPeers) < free) return true;
     this.countByIntroducer ??= countByPeer(this.origins);
@@ -285,8 +285,8 @@ export class Rumors {
 
   private bufferRumor(rumor: Rumor, nextId: number, from: Peer): Reception {
     if (this.areSpreadInAnyOrder) return this.takeEarly(rumor, from);
-    if (rumor.id - nextId > BOUNDS.heldAhead) return 'out-of-window';
-    this.reorderBuffer ??= new ReorderBuffer(this.bounds.heldBytes);
+    if (rumor.id - nextId > LIMITS.reorderWindow) return 'out-of-window';
+    this.reorderBuffer ??= new ReorderBuffer(this.limits.bufferedRumorBytes);
     this.reorderBuffer.put(rumor, from, this.context.now);
     return 'buffered';
   }
@@ -302,7 +302,7 @@ export class Rumors {
     );
     if (this.reorderBuffer.get(rumor.origin, rumor.id) !== undefined) return 'known';
     const bytes = earlyBytes(rumor);
-    if (origin.earlyBytes + bytes > this.bounds.heldBytes - this.earlyBytes) return 'out-of-window'; // whoever invents rumors gets half of the room
+    if (origin.earlyBytes + bytes > this.limits.bufferedRumorBytes - this.earlyBytes) return 'out-of-window'; // whoever invents rumors gets half of the room
     origin.earlyBytes += bytes;
     this.earlyBytes += bytes;
     this.reorderBuffer.put(rumor, from, this.context.now);
@@ -395,7 +395,7 @@ export class ReorderBuffer {
   /** `longestWait`: ms. */
   constructor(
     private readonly byteCapacity: number,
-    private readonly capacity: number = BOUNDS.heldRumors,
+    private readonly capacity: number = LIMITS.bufferedRumors,
     private readonly longestWait = LONGEST_WAIT,
   ) {}
 

@@ -57,7 +57,7 @@ export class SequenceRecovery implements Timer {
     private readonly publisher: Publisher,
   ) {
     const { settings } = context;
-    this.isSettled = !start.mustWait || settings.settleTime === 0;
+    this.isSettled = !start.mustWait || settings.idRecoveryTimeout === 0;
     this.startedAt = context.now;
     this.restoredNextId = start.nextOwnId;
     this.claimedNextId = start.nextOwnId;
@@ -65,7 +65,7 @@ export class SequenceRecovery implements Timer {
     else
       context.timers.arm(
         this,
-        context.now + settings.settleTime * (this.isBehind || start.isDoubtful ? MAX_SETTLE_TIMES : 1),
+        context.now + settings.idRecoveryTimeout * (this.isBehind || start.isDoubtful ? MAX_SETTLE_TIMES : 1),
       );
   }
 
@@ -93,7 +93,7 @@ export class SequenceRecovery implements Timer {
   /** A peer's vector came. `isNamed`: the user named the peer, so its vector is trusted. */
   onStatus(status: Status, isNamed: boolean): void {
     const { name, now } = this.context;
-    this.unconfirmedUntil ??= now + MAX_SETTLE_TIMES * this.context.settings.settleTime;
+    this.unconfirmedUntil ??= now + MAX_SETTLE_TIMES * this.context.settings.idRecoveryTimeout;
     let reportedNextId = 1;
     for (const { identifier, nextId } of status.want)
       if (identifier === name && nextId > reportedNextId) reportedNextId = nextId;
@@ -147,20 +147,20 @@ export class SequenceRecovery implements Timer {
 
   /** Waits longer for rumors of an earlier incarnation, up to a limit. */
   private extendWait(): void {
-    const { settleTime } = this.context.settings;
+    const { idRecoveryTimeout } = this.context.settings;
     this.context.timers.arm(
       this,
-      Math.min(this.context.now + settleTime, this.startedAt + MAX_SETTLE_TIMES * settleTime),
+      Math.min(this.context.now + idRecoveryTimeout, this.startedAt + MAX_SETTLE_TIMES * idRecoveryTimeout),
     );
   }
 
   /** Waits for further conflicts, up to a limit: a peer may claim rumors that it never sends. */
   private reissueSoon(): void {
     const { now, timers } = this.context;
-    const { settleTime } = this.context.settings;
-    if (settleTime === 0 && !this.isBehind) return this.reissue();
-    this.reissueDeadline ??= now + MAX_SETTLE_TIMES * settleTime;
-    timers.arm(this, Math.min(now + settleTime, this.reissueDeadline));
+    const { idRecoveryTimeout } = this.context.settings;
+    if (idRecoveryTimeout === 0 && !this.isBehind) return this.reissue();
+    this.reissueDeadline ??= now + MAX_SETTLE_TIMES * idRecoveryTimeout;
+    timers.arm(this, Math.min(now + idRecoveryTimeout, this.reissueDeadline));
   }
 
   /** Happens once an incarnation, and the new ids are final: two nodes that share a name would answer each other for ever. */

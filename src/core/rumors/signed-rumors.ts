@@ -1,6 +1,6 @@
 import { areEqual } from '../hashing/hash.js';
-import { BOUNDS } from '../protocol/bounds.js';
 import type { DropReason } from '../protocol/events.js';
+import { LIMITS } from '../protocol/limits.js';
 import { type Rumor, rumor } from '../protocol/packet.js';
 import type { Peer } from '../protocol/peer.js';
 import type { Origin } from './origin.js';
@@ -29,8 +29,8 @@ interface RumorHandler {
 export class SignedRumors {
   /** Those of this turn, by origin. */
   private arrivals = new Map<string, Arrival[]>();
-  /** See `BOUNDS.vouchedIds`. */
-  private vouchedIds: number = BOUNDS.vouchedIds;
+  /** See `LIMITS.impliedRouteRumors`. */
+  private vouchedIds: number = LIMITS.impliedRouteRumors;
 
   constructor(
     private readonly signatures: Signatures,
@@ -160,7 +160,7 @@ export class SignedRumors {
   /** Makes an id the next of its origin: all that is missing before it are route rumors. One datagram can show any number of these. */
   private passRouteRumors(origin: Origin, id: number): void {
     const passed = Math.max(0, id - origin.nextId);
-    this.vouchedIds = Math.min(BOUNDS.vouchedIds, this.vouchedIds + IDS_PER_RUMOR);
+    this.vouchedIds = Math.min(LIMITS.impliedRouteRumors, this.vouchedIds + IDS_PER_RUMOR);
     if (passed <= this.vouchedIds) this.vouchedIds -= passed;
     else this.rumors.noteVouched(origin, id);
     origin.passRouteRumors(id);
@@ -210,7 +210,7 @@ export class SignedRumors {
   }
 }
 
-/** What a signed rumor adds to `vouchedIds`. */
+/** What a signed rumor adds to `impliedRouteRumors`. */
 const IDS_PER_RUMOR = 8;
 
 function lastOf(series: readonly Arrival[]): Arrival {

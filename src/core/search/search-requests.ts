@@ -3,9 +3,9 @@ import { fromHex } from '../hashing/hash.js';
 import type { Peers } from '../peers/peers.js';
 import { RateLimiter } from '../peers/rate-limiter.js';
 import { QUESTION_BYTES } from '../peers/strangers.js';
-import { BOUNDS } from '../protocol/bounds.js';
 import type { Context, PacketRouter, Peer } from '../protocol/context.js';
 import type { DropReason } from '../protocol/events.js';
+import { LIMITS } from '../protocol/limits.js';
 import { type SearchRequest, type SearchResult, searchReply, searchRequest, searchResult } from '../protocol/packet.js';
 import type { Random } from '../protocol/random.js';
 import type { Settings } from '../protocol/settings.js';
@@ -24,7 +24,7 @@ export class SearchRequestHandler {
     private readonly files: SearchableFiles,
     private readonly peers: Pick<Peers, 'isStranger' | 'roomFor'>,
   ) {
-    this.recentRequests = new RecentRequests(settings.searchWindow);
+    this.recentRequests = new RecentRequests(settings.searchDedupWindow);
     this.rateLimiter = new RateLimiter(settings.searchRate, settings.searchRate);
   }
 
@@ -33,22 +33,22 @@ export class SearchRequestHandler {
     const { name, now } = this.context;
     if (request.origin === name) return 'copy';
     // Before it is noted as taken: the same request may come by a neighbor that asks less.
-    if (keywordBytes(request) > BOUNDS.keywordBytes || !this.rateLimiter.tryAcquire(from, now)) return 'busy';
+    if (keywordBytes(request) > LIMITS.searchKeywordBytes || !this.rateLimiter.tryAcquire(from, now)) return 'busy';
     if (this.recentRequests.isRepeated(request, now)) return 'copy';
     this.flood.send(
-      limitBudget(request, this.peers.isStranger(from) ? BOUNDS.strangerBudget : BOUNDS.searchBudget),
+      limitBudget(request, this.peers.isStranger(from) ? LIMITS.unvalidatedSearchBudget : LIMITS.searchBudget),
       from,
     );
     return this.answer(request, from);
   }
 
   private answer({ origin, keywords }: SearchRequest, from: Peer): DropReason | undefined {
-    const { hopLimit, searchReplyBytes } = this.settings;
-    const bytes = Math.min(searchReplyBytes, this.peers.roomFor(from) / 2); // the names of both nodes take room too
+    const { hopLimit, maxSearchReplyBytes } = this.settings;
+    const bytes = Math.min(maxSearchReplyBytes, this.peers.roomFor(from) / 2); // the names of both nodes take room too
     let count = 0;
-    for (const { results, trees } of collectResults(this.files, keywords.slice(0, BOUNDS.keywords), bytes)) {
+    for (const { results, trees } of collectResults(this.files, keywords.slice(0, LIMITS.searchKeywords), bytes)) {
       count += results.length + trees.length;
-      if (count > BOUNDS.searchMatches) return 'busy';
+      if (count > LIMITS.searchMatches) return 'busy';
       const hopOrReason = this.router.send(searchReply(this.context.name, origin, hopLimit, results, trees));
       if (typeof hopOrReason === 'string') return hopOrReason;
     }
@@ -201,7 +201,7 @@ class RecentRequests {
     this.takenAt.delete(key);
     this.takenAt.set(key, now);
     for (const [oldest, at] of this.takenAt) {
-      if (now - at < this.window && this.takenAt.size <= BOUNDS.searchRequests) break;
+      if (now - at < this.window && this.takenAt.size <= LIMITS.recentSearchRequests) break;
       this.takenAt.delete(oldest);
     }
     return false;

@@ -1,8 +1,8 @@
 import { HASH_BYTES, toHex } from '../hashing/hash.js';
-import { BOUNDS } from '../protocol/bounds.js';
 import type { Context } from '../protocol/context.js';
 import { PeersterError } from '../protocol/errors.js';
 import type { DropReason, Match, SearchVerdict } from '../protocol/events.js';
+import { LIMITS } from '../protocol/limits.js';
 import { type SearchReply, type SearchResult, searchRequest } from '../protocol/packet.js';
 import type { Settings } from '../protocol/settings.js';
 import type { Timer } from '../protocol/timers.js';
@@ -30,7 +30,12 @@ export class Searches implements Timer {
     const nonEmpty = keywords.filter((keyword) => keyword !== '');
     checkQuery(nonEmpty, budget);
     this.makeRoom();
-    const search = new Search(++this.lastId, nonEmpty, budget === 0 ? undefined : budget, this.settings.searchFirst);
+    const search = new Search(
+      ++this.lastId,
+      nonEmpty,
+      budget === 0 ? undefined : budget,
+      this.settings.initialSearchBudget,
+    );
     this.searches = [...this.searches, search];
     this.sendRound(search);
     this.rearm();
@@ -40,7 +45,7 @@ export class Searches implements Timer {
   /** Searches for a file by its metahash, unless that goes on or there are too many searches. An answer shows the way to its sender too. */
   seek(metahash: string): void {
     const running = this.searches.filter(({ verdict }) => verdict === undefined);
-    if (running.length < BOUNDS.searches && !running.some(({ keywords }) => keywords.includes(metahash)))
+    if (running.length < LIMITS.searches && !running.some(({ keywords }) => keywords.includes(metahash)))
       this.start([metahash], 0);
   }
 
@@ -81,11 +86,11 @@ export class Searches implements Timer {
 
   /** One round. The last one is given more time: what it finds is farthest away. */
   private sendRound(search: Search): void {
-    const { searchEvery, searchMost, searchPatience } = this.settings;
+    const { searchInterval, maxSearchBudget, searchTimeout } = this.settings;
     const budget = search.nextBudget;
-    const isLast = search.budget !== undefined || budget >= searchMost;
-    search.nextBudget = isLast ? 0 : Math.min(2 * budget, searchMost);
-    search.dueAt = this.context.now + (isLast ? searchPatience : searchEvery);
+    const isLast = search.budget !== undefined || budget >= maxSearchBudget;
+    search.nextBudget = isLast ? 0 : Math.min(2 * budget, maxSearchBudget);
+    search.dueAt = this.context.now + (isLast ? searchTimeout : searchInterval);
     this.flood.send(searchRequest(this.context.name, budget, search.keywords), undefined);
   }
 
@@ -113,7 +118,7 @@ export class Searches implements Timer {
 
   /** Told once, when there are enough full matches: also when the search is over by then. */
   private checkFinished(search: Search): void {
-    if (search.isFinished || search.fullMatches < this.settings.searchMatches) return;
+    if (search.isFinished || search.fullMatches < this.settings.searchMatchThreshold) return;
     search.isFinished = true;
     if (this.context.outbox.wants('search-finished'))
       this.context.outbox.emit({ kind: 'search-finished', search: search.id });
@@ -134,16 +139,16 @@ export class Searches implements Timer {
   }
 
   private makeRoom(): void {
-    if (this.searches.length >= BOUNDS.searches && !this.forgetOldest())
+    if (this.searches.length >= LIMITS.searches && !this.forgetOldest())
       throw new PeersterError(
         'TOO_MANY_SEARCHES',
-        `a node has at most ${BOUNDS.searches} searches at a time; wait for one, or cancel one`,
+        `a node has at most ${LIMITS.searches} searches at a time; wait for one, or cancel one`,
       );
   }
 
   /** All searches together may keep twice as much as one. */
   private hasRoomForMatches(): boolean {
-    while (this.searches.reduce((sum, { weight }) => sum + weight, 0) >= 2 * BOUNDS.foundChunks)
+    while (this.searches.reduce((sum, { weight }) => sum + weight, 0) >= 2 * LIMITS.searchResultChunks)
       if (!this.forgetOldest()) return false;
     return true;
   }
@@ -159,10 +164,10 @@ export class Searches implements Timer {
 function checkQuery(keywords: readonly string[], budget: number): void {
   if (keywords.length === 0)
     throw new PeersterError('INVALID_REQUEST', 'a search needs a keyword; "*" finds every file');
-  if (keywords.reduce((sum, keyword) => sum + utf8Length(keyword), 0) > BOUNDS.keywordBytes)
+  if (keywords.reduce((sum, keyword) => sum + utf8Length(keyword), 0) > LIMITS.searchKeywordBytes)
     throw new PeersterError(
       'INVALID_REQUEST',
-      `the keywords are longer than ${BOUNDS.keywordBytes} bytes together; use fewer`,
+      `the keywords are longer than ${LIMITS.searchKeywordBytes} bytes together; use fewer`,
     );
   if (!Number.isSafeInteger(budget) || budget < 0)
     throw new PeersterError(
@@ -208,7 +213,7 @@ export class Search {
     const key = `${match.metahash} ${match.fileName.length} ${match.fileName} ${match.node}`;
     const known = this.newest.get(key);
     if (known !== undefined && hasSameChunks(known, match)) return false;
-    if (this.matches.length >= BOUNDS.searchMatches || this.weight >= BOUNDS.foundChunks) return false;
+    if (this.matches.length >= LIMITS.searchMatches || this.weight >= LIMITS.searchResultChunks) return false;
     this.weight += weightOf(match);
     this.newest.set(key, match);
     this.matches.push(match);
@@ -219,8 +224,8 @@ export class Search {
 
 /** Undefined for a result that nobody can use. A map that holds 0 counts from 0, as reference nodes do. */
 function readMatch({ fileName, metafileHash, chunkMap, chunkCount }: SearchResult, node: string): Match | undefined {
-  if (metafileHash.length !== HASH_BYTES || chunkMap.length > BOUNDS.chunkMap) return undefined;
-  if (fileName === '' || utf8Length(fileName) > BOUNDS.nameBytes) return undefined;
+  if (metafileHash.length !== HASH_BYTES || chunkMap.length > LIMITS.chunkMapEntries) return undefined;
+  if (fileName === '' || utf8Length(fileName) > LIMITS.nameBytes) return undefined;
   const offset = chunkMap.includes(0) ? 1 : 0;
   const chunks = new Set(chunkMap.map((chunk) => chunk + offset).filter((chunk) => chunk <= chunkCount));
   if (chunks.size === 0) return undefined;
@@ -289,7 +294,7 @@ export class MatchIndex {
     this.weight += weightOf(match) - (replaced === undefined ? 0 : weightOf(replaced));
     this.files.delete(match.metahash);
     this.files.set(match.metahash, holders.set(match.node, match));
-    while (this.weight > BOUNDS.foundChunks) this.forgetOldest();
+    while (this.weight > LIMITS.searchResultChunks) this.forgetOldest();
   }
 
   private forgetOldest(): void {

@@ -1,8 +1,8 @@
 import { fingerprint } from '../hashing/fingerprint.js';
-import { BOUNDS } from '../protocol/bounds.js';
 import type { Context, PacketRouter, Peer } from '../protocol/context.js';
 import { PeersterError } from '../protocol/errors.js';
 import type { DropReason } from '../protocol/events.js';
+import { LIMITS } from '../protocol/limits.js';
 import { type PrivateMessage, privateMessage } from '../protocol/packet.js';
 import type { Random } from '../protocol/random.js';
 import type { Settings } from '../protocol/settings.js';
@@ -81,7 +81,7 @@ class DuplicateFilter {
     const key = fingerprint(`${id}:${origin}:${text}`);
     if (this.seen.has(key)) return true;
     this.seen.add(key);
-    if (this.seen.size > BOUNDS.privateIds) this.seen.delete(this.seen.keys().next().value as number);
+    if (this.seen.size > LIMITS.privateMessageIds) this.seen.delete(this.seen.keys().next().value as number);
     return false;
   }
 }

@@ -1,6 +1,6 @@
-import { BOUNDS } from '../protocol/bounds.js';
 import type { Context, Peer } from '../protocol/context.js';
 import type { DropReason } from '../protocol/events.js';
+import { LIMITS } from '../protocol/limits.js';
 import {
   Ability,
   type DataReply,
@@ -53,12 +53,12 @@ export class Router {
     const { origin, destination, hopLimit, hashValue } = packet;
     if (packet.kind === 'dataRequest') {
       const hopOrReason = this.send(dataRequest(origin, destination, hopLimit, hashValue));
-      for (const each of packet.more.slice(0, BOUNDS.requestBlocks - 1))
+      for (const each of packet.more.slice(0, LIMITS.blocksPerRequest - 1))
         this.send(dataRequest(origin, destination, hopLimit, each));
       return hopOrReason;
     }
     const hopOrReason = this.send(dataReply(origin, destination, hopLimit, hashValue, packet.data));
-    for (const block of packet.more.slice(0, BOUNDS.replyBlocks - 1))
+    for (const block of packet.more.slice(0, LIMITS.blocksPerReply - 1))
       this.send(dataReply(origin, destination, hopLimit, block.hashValue, block.data));
     return hopOrReason;
   }

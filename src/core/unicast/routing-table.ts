@@ -1,5 +1,5 @@
-import { BOUNDS } from '../protocol/bounds.js';
 import type { Context, Peer } from '../protocol/context.js';
+import { LIMITS } from '../protocol/limits.js';
 import { findSpelling } from '../protocol/names.js';
 import type { Rumor } from '../protocol/packet.js';
 import type { Timer } from '../protocol/timers.js';
@@ -148,7 +148,7 @@ class ReturnRoutes {
 
   private add(origin: string, route: ReturnRoute): void {
     this.routes.set(origin, route);
-    if (this.routes.size > BOUNDS.returnRoutes) this.routes.delete(this.routes.keys().next().value as string);
+    if (this.routes.size > LIMITS.returnRoutes) this.routes.delete(this.routes.keys().next().value as string);
   }
 }
 

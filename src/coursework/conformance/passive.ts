@@ -1,6 +1,6 @@
 // What every line and every datagram of a node must be like, whatever is checked: looked at in passing.
 
-import { BOUNDS } from '../../core/protocol/bounds.js';
+import { LIMITS } from '../../core/protocol/limits.js';
 import type { Packet } from '../../core/protocol/packet.js';
 import { nestedMessages, outOfOrder } from '../../testbed/checker/traffic/field-order.js';
 import { type Bundle, decode, encode } from '../../wire/codec.js';
@@ -72,13 +72,13 @@ export const WIRE_REQUIREMENTS: Readonly<Record<Requirement, string>> = {
   W5: 'writes fields in ascending order',
   W6: 'writes every scalar, text and byte string, also when it is zero or empty',
   W14: 'writes numbers no longer than they need be',
-  W17: `writes no packet of more than ${BOUNDS.datagramBytes} bytes`,
+  W17: `writes no packet of more than ${LIMITS.datagramBytes} bytes`,
 };
 
 /** The requirements that a datagram breaks, each with the expected form. */
 export function wireViolations(bytes: Uint8Array): readonly (readonly [Requirement, string])[] {
   const { fields, verdict } = explain(bytes, 'course');
-  if (verdict.dropped && verdict.reason === 'oversize') return [['W17', `at most ${BOUNDS.datagramBytes} bytes`]];
+  if (verdict.dropped && verdict.reason === 'oversize') return [['W17', `at most ${LIMITS.datagramBytes} bytes`]];
   if (verdict.dropped && verdict.reason === 'malformed') return [['W1', `a packet; ${verdict.why}`]];
   // Packets of another year of the course, or of a student's project.
   if (fields.some(({ number }) => number === 9 || number === 10)) return [['W4', 'no field 9 or 10']];

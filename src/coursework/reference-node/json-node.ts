@@ -20,7 +20,14 @@ export interface JsonNodeOptions extends FileOptions {
 }
 
 /** With these the core answers as nodes of the course do. They have no window: with a small one, texts would wait for a neighbor that is gone. */
-const PLAIN = { extensions: 0, window: 64, settleTime: 0, statusAnswerEvery: 0, strangerFactor: 0, greet: 0 };
+const PLAIN = {
+  extensions: 0,
+  sendWindow: 64,
+  idRecoveryTimeout: 0,
+  minStatusReplyInterval: 0,
+  amplificationLimit: 0,
+  startupStatusPeers: 0,
+};
 /** The longest wait of the core, ms. */
 const LONGEST_WAIT = 3_600_000;
 

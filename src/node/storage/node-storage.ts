@@ -1,7 +1,7 @@
 import { toHex } from '../../core/hashing/hash.js';
 import { formatAddress } from '../../core/protocol/address.js';
-import { BOUNDS } from '../../core/protocol/bounds.js';
 import { PeersterError } from '../../core/protocol/errors.js';
+import { LIMITS } from '../../core/protocol/limits.js';
 import type { DurableLog, Entry, IdRange, OpenedLog, RestoredState } from '../../core/rumors/log.js';
 import { readRumorSignature } from '../../wire/rumor-signatures.js';
 import type { MessageRequest, StorageControl, StoredAnswer } from '../control/node-control.js';
@@ -372,7 +372,7 @@ export class StoredAnswers {
     const { requestId, fingerprint, id, position } = answer;
     const facts: Fact[] = [{ key: PREFIX + requestId, value: JSON.stringify([fingerprint, id, position]) }];
     for (const oldest of this.answers.keys()) {
-      if (this.answers.size < BOUNDS.requestIds) break;
+      if (this.answers.size < LIMITS.requestIds) break;
       this.answers.delete(oldest);
       facts.push({ key: PREFIX + oldest, value: undefined });
     }

@@ -12,7 +12,7 @@ import { factoryOfFunction } from '../../core/dissemination/user-rule.js';
 import { formatAddress } from '../../core/protocol/address.js';
 import type { Connections } from '../../core/protocol/context.js';
 import { invalidRequest } from '../../core/protocol/errors.js';
-import { memoryBounds } from '../../core/protocol/memory-bounds.js';
+import { memoryLimits } from '../../core/protocol/memory-limits.js';
 import { checkName } from '../../core/protocol/node-name.js';
 import { checkSettingsOfRule, type Settings, settings } from '../../core/protocol/settings.js';
 import type { SigningOptions } from '../../core/rumors/signatures.js';
@@ -218,7 +218,7 @@ async function openData(folder: string, options: CheckedOptions, book: AddressBo
     const storage = openNodeStorage(logDisk, {
       ...options,
       folder,
-      messages: memoryBounds(memory).logEntries,
+      messages: memoryLimits(memory).logEntries,
       clock: SYSTEM_CLOCK,
       random: () => randomInt(2 ** 32),
       newIncarnation: randomUUID,

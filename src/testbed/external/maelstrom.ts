@@ -5,8 +5,8 @@ import { Socket } from 'node:net';
 import { join } from 'node:path';
 import { setInterval } from 'node:timers/promises';
 import { formatAddress } from '../../core/protocol/address.js';
-import { BOUNDS } from '../../core/protocol/bounds.js';
 import { PeersterError } from '../../core/protocol/errors.js';
+import { LIMITS } from '../../core/protocol/limits.js';
 import { checkText } from '../../core/protocol/validity.js';
 import { UdpPeer } from '../../node/udp/addresses/address-book.js';
 import { timeoutSignal } from '../../node/udp/system-clock.js';
@@ -205,8 +205,8 @@ export class MaelstromInstance extends SupervisedInstance {
       throw new MessageError(`a message to "${to}", which is no neighbor of it: ${advice}`);
     }
     const bytes = seal(message);
-    if (bytes.length > BOUNDS.datagramBytes)
-      throw new MessageError(`a message of ${bytes.length} bytes to "${to}": a datagram takes ${BOUNDS.datagramBytes}`);
+    if (bytes.length > LIMITS.datagramBytes)
+      throw new MessageError(`a message of ${bytes.length} bytes to "${to}": a datagram takes ${LIMITS.datagramBytes}`);
     const address = this.init.links.addressOf(node, this.number);
     if (address !== undefined) this.socket.send(bytes, new UdpPeer(address.host, address.port, address.host, false));
   }

@@ -1,5 +1,5 @@
 // When each link was up, and what passed on it: datagrams and bytes, by their kind.
-import { HEADER_BYTES } from '../../core/protocol/bounds.js';
+import { HEADER_BYTES } from '../../core/protocol/limits.js';
 import type { CountedKind } from '../../wire/packet-counters.js';
 import type { NetworkObserver } from '../engines/network-observer.js';
 import { DROP } from '../scenario/links/link-rule.js';

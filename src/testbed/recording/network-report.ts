@@ -1,4 +1,4 @@
-import { HEADER_BYTES } from '../../core/protocol/bounds.js';
+import { HEADER_BYTES } from '../../core/protocol/limits.js';
 import { exactMs } from '../scenario/links/link-rule.js';
 import type { EngineKind } from '../scenario/scenario-node.js';
 import type { GraphMeasures } from '../scenario/topology/measures.js';

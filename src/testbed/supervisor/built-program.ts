@@ -33,7 +33,7 @@ export function formatChangedSettings(requested: Settings): string {
   const defaults = settings({});
   const names = Object.keys(requested) as (keyof Settings)[];
   const differing = names.filter(
-    (name) => requested[name] !== defaults[name] || name === 'antiEntropy' || name === 'routeRumors',
+    (name) => requested[name] !== defaults[name] || name === 'antiEntropy' || name === 'routeRumorInterval',
   );
   return differing.map((name) => `${name}=${requested[name]}`).join(',');
 }

@@ -1,7 +1,7 @@
 import type { Client } from '@connectrpc/connect';
 import { type ReadonlySignal, type Signal, signal } from '@preact/signals';
 import { formatBytes } from '../../core/format.js';
-import { BOUNDS } from '../../core/protocol/bounds.js';
+import { LIMITS } from '../../core/protocol/limits.js';
 import {
   type DownloadProgress,
   type NodeFile,
@@ -206,10 +206,10 @@ export class Uploads {
 }
 
 function firstState({ size }: File): UploadState {
-  if (size > BOUNDS.fileBytes)
+  if (size > LIMITS.fileBytes)
     return {
       kind: 'failed',
-      why: `it has ${formatBytes(size)}, and a node shares at most ${formatBytes(BOUNDS.fileBytes)}: share it in parts`,
+      why: `it has ${formatBytes(size)}, and a node shares at most ${formatBytes(LIMITS.fileBytes)}: share it in parts`,
     };
   return { kind: 'waiting' };
 }

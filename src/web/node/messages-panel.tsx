@@ -1,7 +1,7 @@
 import { useSignal } from '@preact/signals';
 import { Component } from 'preact';
 import { useCallback, useEffect, useRef } from 'preact/hooks';
-import { BOUNDS } from '../../core/protocol/bounds.js';
+import { LIMITS } from '../../core/protocol/limits.js';
 import { utf8Length } from '../../core/protocol/utf8.js';
 import { MessageKind, type NodeMessage, type Route } from '../../gen/web/peerster/v1/node_pb.js';
 import { isPageSeen } from '../route.js';
@@ -265,7 +265,7 @@ function MessageForm({
   const { partner, draft } = conversation;
   const command = useCommand();
   const request = useRef({ text: '', id: '' });
-  const left = BOUNDS.textBytes - utf8Length(draft.value);
+  const left = LIMITS.messageBytes - utf8Length(draft.value);
   const send = async (): Promise<void> => {
     const text = draft.value;
     if (text === '' || left < 0) return;
@@ -303,7 +303,7 @@ function MessageForm({
 }
 
 function Room({ left }: { readonly left: number }) {
-  const limit = BOUNDS.textBytes.toLocaleString('en');
+  const limit = LIMITS.messageBytes.toLocaleString('en');
   return left >= 0 ? (
     <p class="quiet">{left} bytes left</p>
   ) : (

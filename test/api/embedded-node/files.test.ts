@@ -80,7 +80,7 @@ describe('the files of a node in the library', () => {
   });
 
   it('go on being downloaded when nobody follows, until they are canceled, and tell why they are not there', async () => {
-    const [a, b] = await pair({ dataRate: 10 });
+    const [a, b] = await pair({ uploadRate: 10 });
     const { metahash } = await a.files.shareBytes('film', seededBytes(200 * 8_192));
     const caller = new AbortController();
     const follower = b.files.download(metahash, { from: 'A', signal: caller.signal });
@@ -116,7 +116,7 @@ describe('the files of a node in the library', () => {
     const first = await start('A', { folders });
     const { metahash } = await first.files.shareBytes('film', seededBytes(40 * 8_192));
     await first.close();
-    const b = await start('B', { settings: { dataPatience: 2_000 } });
+    const b = await start('B', { settings: { downloadIdleTimeout: 2_000 } });
     const second = await start('A', { folders, peers: [b.gossipAddress] });
     await Promise.all([second.send('here again'), b.send('there')]);
     await Promise.all([second.awaitRumors({ B: 1 }), b.awaitRumors({ A: 1 })]);

@@ -101,7 +101,7 @@ describe('the library', () => {
   });
 
   it('searches, tells what is found, and ends when it is over', async () => {
-    const node = await startNode('A', { settings: { searchPatience: 50 } });
+    const node = await startNode('A', { settings: { searchTimeout: 50 } });
     const search = node.search(['f'], { budget: 3 });
     const first = search.next();
     const result = searchResult('file', new Uint8Array(32), [1], 2);

@@ -88,7 +88,7 @@ describe('nodes that sign with Ed25519', () => {
   test('know after a restart whose a name is, also where they hold no text of it', async () => {
     const data = join(folder, 'verifier');
     mkdirSync(data);
-    const settings = { signatures: 1, routeRumors: 100 };
+    const settings = { signatures: 1, routeRumorInterval: 100 };
     const first = await start('B', { folders: { data } });
     const a = await start('A', { settings, peers: [first.gossipAddress], signing: { key: join(folder, 'quiet.pem') } });
     await first.awaitRumors({ A: 2 }, { timeout: 10_000 });

@@ -8,7 +8,7 @@ export async function startNode(name: string, options: Partial<NodeOptions> = {}
   const node = await Node.open({
     name,
     ...options,
-    settings: { antiEntropy: 100, settleTime: 20, ...options.settings },
+    settings: { antiEntropy: 100, idRecoveryTimeout: 20, ...options.settings },
   });
   onTestFinished(() => node.close());
   return node;
@@ -19,7 +19,7 @@ export async function startUdpNode(name: string, options: Partial<UdpNodeOptions
   const node = await openUdpNode({
     name,
     gossipAddress: '127.0.0.1:0',
-    settings: { antiEntropy: 50, settleTime: 20 },
+    settings: { antiEntropy: 50, idRecoveryTimeout: 20 },
     ...options,
   });
   onTestFinished(() => close(node));

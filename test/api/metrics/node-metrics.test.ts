@@ -99,7 +99,7 @@ describe('the metrics of a node', () => {
     const silent = await openSocket();
     const { node, scrape } = await start('ann', {
       peers: [`127.0.0.1:${silent.address().port}`],
-      settings: { settleTime: 0, ackTimeout: 60_000, retransmitMin: 5, retransmitStart: 5 },
+      settings: { idRecoveryTimeout: 0, ackTimeout: 60_000, minRetransmitTimeout: 5, initialRetransmitTimeout: 5 },
     });
     for (let i = 0; i < 8; i++) node.command((core) => core.publish(`text ${i}`));
     await expect.poll(async () => valueOf(await scrape(), 'peerster_retransmissions_total')).toBeGreaterThan(0);
@@ -155,7 +155,7 @@ describe('the metrics of a node', () => {
 describe('the probes of a node', () => {
   test('say that it is alive from the start, and ready once it may issue ids', async () => {
     const silent = await openSocket();
-    const settings = { settleTime: 60_000 };
+    const settings = { idRecoveryTimeout: 60_000 };
     const { node, probe, scrape } = await start('ann', { peers: [`127.0.0.1:${silent.address().port}`], settings });
     expect(await probe('/livez')).toEqual([200, 'ok\n']);
     expect(await probe('/readyz')).toEqual([503, expect.stringContaining('waits for a peer')]);

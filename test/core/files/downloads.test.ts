@@ -45,7 +45,11 @@ describe('a download', () => {
   });
 
   it('asks together for what it may ask for at a time, in requests that fit every link', () => {
-    const { harness, bob, metahash } = begun(seededBytes(300 * CHUNK), ['Bob'], new FilesHarness({ dataWindow: 100 }));
+    const { harness, bob, metahash } = begun(
+      seededBytes(300 * CHUNK),
+      ['Bob'],
+      new FilesHarness({ downloadWindow: 100 }),
+    );
     transferAll(harness, bob);
     expect(harness.requestSizes.slice(0, 3)).toEqual([1, 1, 18]); // a tree block, a metafile, and a window that both made wider
     expect(Math.max(...harness.requestSizes)).toBeLessThanOrEqual(32);

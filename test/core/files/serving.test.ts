@@ -102,7 +102,7 @@ describe('a node that is asked for blocks', () => {
   });
 
   it('gives a neighbor so many blocks a second and no more', () => {
-    const harness = new FilesHarness({ dataRate: 100 });
+    const harness = new FilesHarness({ uploadRate: 100 });
     harness.share('film', seededBytes(1));
     const answered = (tries: number) =>
       Array.from({ length: tries }, () => harness.request(nativeSha256(seededBytes(1)))).filter(

@@ -20,7 +20,7 @@ async function createPair(url: string): Promise<void> {
   await callApi(url, 'NetworkService/CreateNetwork', {
     name: 'pair',
     topology: { name: 'line', nodes: 2 },
-    settings: { routeRumors: 500 },
+    settings: { routeRumorInterval: 500 },
   });
   await callApi(url, 'NetworkService/SetSpeed', { network: 'pair', speed: 5 });
 }

@@ -28,7 +28,7 @@ export function randomNetwork(seed: number): Scenario {
     nodes,
     topology,
     spreading: pick(['tree', 'mongering']),
-    settings: { antiEntropy: pick([300, 500, 1_000]), routeRumors: pick([0, 3_000]) },
+    settings: { antiEntropy: pick([300, 500, 1_000]), routeRumorInterval: pick([0, 3_000]) },
     links: [
       { on: { links: 'all' }, fault: { kind: 'delay', distribution: 'uniform', min: 5, max: 10 + random.below(50) } },
     ],

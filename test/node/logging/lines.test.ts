@@ -137,7 +137,7 @@ function printedByThird(): string {
   const simulator = openSimulator({
     links: makeLinks('ring', 5, new Random(1)),
     seed: 1,
-    settings: settings({ extensions: 0, earlyStatus: 0 }),
+    settings: settings({ extensions: 0, earlyStatusDelay: 0 }),
     linkRule: () => 10,
     observer: {
       wants: (kind) => PRINTED_KINDS.has(kind),

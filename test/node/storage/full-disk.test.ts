@@ -8,7 +8,7 @@ const textsAt = async (client: NodeClient) => (await client.listMessages({})).me
 
 test('a full disk stops writing, and nothing else; with room the node goes on by itself', async () => {
   const reports: string[] = [];
-  const settings = { antiEntropy: 100, settleTime: 20 };
+  const settings = { antiEntropy: 100, idRecoveryTimeout: 20 };
   const { control, client: bob } = await startTestServer(await startUdpNode('Bob', { settings }));
   const options = {
     settings,

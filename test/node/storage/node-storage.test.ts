@@ -1,7 +1,7 @@
 // @module-tag real-time
 import { expect, onTestFinished, test, vi } from 'vitest';
-import { BOUNDS } from '../../../src/core/protocol/bounds.js';
 import { PeersterError } from '../../../src/core/protocol/errors.js';
+import { LIMITS } from '../../../src/core/protocol/limits.js';
 import { type Rumor, rumor } from '../../../src/core/protocol/packet.js';
 import { Random } from '../../../src/core/protocol/random.js';
 import { OpenFile } from '../../../src/node/storage/blobs/open-file.js';
@@ -17,9 +17,9 @@ import { StoredNode } from './stored-node.js';
 test.each([
   ['knows a peer again that it trusts', 0, [peer(1)]],
   ['does not know one that may have invented its address', 8, []],
-])('a restarted node %s', (_, strangerFactor, known) => {
+])('a restarted node %s', (_, amplificationLimit, known) => {
   const disk = new TestLogDisk();
-  const first = new StoredNode(disk, { seed: 1, settings: { strangerFactor } });
+  const first = new StoredNode(disk, { seed: 1, settings: { amplificationLimit } });
   first.node.receive(peer(1), rumor('Bob', 1, 'hello'));
   first.close();
   const second = new StoredNode(disk, { seed: 2 });
@@ -102,12 +102,12 @@ const answer = (position: number) => ({ requestId: `r${position}`, fingerprint: 
 
 test('the oldest answers go from the log, too, and the next run has the others in their order', () => {
   const [answers, facts] = [new StoredAnswers(new Map()), new Map<string, string>()];
-  for (let position = 0; position < BOUNDS.requestIds + 2; position++)
+  for (let position = 0; position < LIMITS.requestIds + 2; position++)
     for (const { key, value } of answers.add(answer(position))) {
       if (value === undefined) facts.delete(key);
       else facts.set(key, value);
     }
-  expect(facts.size).toBe(BOUNDS.requestIds);
+  expect(facts.size).toBe(LIMITS.requestIds);
   const restored = [...new StoredAnswers(new Map([...facts].reverse())).list()];
   expect(restored).toEqual([...answers.list()]);
   expect(restored[0]).toEqual(answer(2));
@@ -130,7 +130,7 @@ test.each(['always', 'interval'] as const)(
 
 test('a node that finds its disk failed while it closes closes once, and has the reason', async () => {
   const data = newFolder();
-  const settings = { antiEntropy: 0, settleTime: 0 };
+  const settings = { antiEntropy: 0, idRecoveryTimeout: 0 };
   const node = await openUdpNode({
     name: 'Ann',
     gossipAddress: '127.0.0.1:0',

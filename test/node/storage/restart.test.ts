@@ -14,7 +14,7 @@ let folder: string;
 folderForEachTest((path) => void (folder = path));
 
 async function start(options: Partial<UdpNodeOptions> = {}): Promise<UdpNode> {
-  const settings = { antiEntropy: 100, settleTime: 100 };
+  const settings = { antiEntropy: 100, idRecoveryTimeout: 100 };
   const node = await startUdpNode('Ann', { settings, folders: { data: join(folder, 'data') }, ...options });
   await node.ready();
   return node;
@@ -92,7 +92,7 @@ test('it knows its peers and routes before it has heard of anybody', async () =>
   await publish(bob, 'I am here');
   await untilMessages(first, 1);
   await close(first);
-  const second = await start({ settings: { antiEntropy: 0, greet: 0, settleTime: 0 } });
+  const second = await start({ settings: { antiEntropy: 0, startupStatusPeers: 0, idRecoveryTimeout: 0 } });
   second.command((core) => core.services.sendPrivate('hello', 'Bob'));
   await untilMessages(bob, 2);
   expect(messagesOf(bob)).toContain('1 Ann 0 hello');
@@ -208,7 +208,7 @@ function snapshot(path: string): { copyBack(): void; setBack(): void } {
 }
 
 test('a node that signs and ends while it is paused goes on with texts that others take', async () => {
-  const settings = { antiEntropy: 100, settleTime: 100, signatures: 1 };
+  const settings = { antiEntropy: 100, idRecoveryTimeout: 100, signatures: 1 };
   const first = await start({ settings });
   for (const text of ['one', 'two']) first.command((core) => core.publish(text));
   first.pause(); // in the same turn
@@ -231,7 +231,7 @@ test('a paused node shows its messages, and what it holds', async () => {
 test.each([0, 1])(
   'what damage has taken out of a log comes back from neighbors, own texts included: signatures %i',
   async (signatures) => {
-    const settings = { antiEntropy: 100, settleTime: 100, signatures };
+    const settings = { antiEntropy: 100, idRecoveryTimeout: 100, signatures };
     const bob = await startBob({ settings });
     const ann = await start({ settings, peers: [bob.info.gossipAddress] });
     const texts = Array.from({ length: 8 }, (_, at) => `text ${at}`);

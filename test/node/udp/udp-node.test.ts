@@ -181,7 +181,7 @@ describe('a node on UDP', () => {
 
   it('sends what it has just accepted before it closes', async () => {
     const a = await startUdpNode('A');
-    const b = await startUdpNode('B', { settings: { settleTime: 0 }, peers: [a.info.gossipAddress] });
+    const b = await startUdpNode('B', { settings: { idRecoveryTimeout: 0 }, peers: [a.info.gossipAddress] });
     b.command((core) => core.publish('my last word'));
     b.close();
     await untilMessages(a, 1);
@@ -189,7 +189,7 @@ describe('a node on UDP', () => {
   });
 
   it('closes at once: its port is free, commands are refused, waiting ends', async () => {
-    const node = await startUdpNode('A', { settings: { settleTime: 60_000 }, peers: ['127.0.0.1:9'] });
+    const node = await startUdpNode('A', { settings: { idRecoveryTimeout: 60_000 }, peers: ['127.0.0.1:9'] });
     const waiting = refusal(node.ready(new AbortController().signal));
     const aborted = once(node.closing, 'abort');
     node.close();
@@ -201,7 +201,7 @@ describe('a node on UDP', () => {
   });
 
   it('lets go of a caller that no longer waits for it to settle', async () => {
-    const node = await startUdpNode('A', { settings: { settleTime: 60_000 }, peers: ['127.0.0.1:9'] });
+    const node = await startUdpNode('A', { settings: { idRecoveryTimeout: 60_000 }, peers: ['127.0.0.1:9'] });
     const caller = new AbortController();
     const waiting = node.ready(caller.signal);
     caller.abort(new Error('enough'));
@@ -249,7 +249,7 @@ describe('a node that stands still', () => {
   it('gets the answers of its disk when it goes on', async () => {
     const folder = newFolder();
     const folders = { shared: folder, downloads: folder };
-    const settings = { routeRumors: 60_000, settleTime: 20 };
+    const settings = { routeRumorInterval: 60_000, idRecoveryTimeout: 20 };
     const ann = await startUdpNode('ann', { folders, settings });
     const bob = await startUdpNode('bob', { folders, settings, peers: [ann.info.gossipAddress] });
     await expect.poll(() => [nextId(bob, 'ann'), nextId(ann, 'bob')]).toEqual([2, 2]);

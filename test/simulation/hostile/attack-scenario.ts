@@ -1,5 +1,5 @@
 import { expect } from 'vitest';
-import { BOUNDS } from '../../../src/core/protocol/bounds.js';
+import { LIMITS } from '../../../src/core/protocol/limits.js';
 import type { Packet } from '../../../src/core/protocol/packet.js';
 import { encode } from '../../../src/wire/codec.js';
 import { MemoryNetwork, type MemoryNode } from '../../support/memory-network.js';
@@ -88,8 +88,8 @@ export class AttackScenario {
   /** Nothing that a node keeps has outgrown its bound. */
   expectBounded(): void {
     for (const { node } of this.nodes) {
-      expect(node.vector().length).toBeLessThanOrEqual(BOUNDS.origins);
-      expect(node.neighbors.length).toBeLessThanOrEqual(2 + BOUNDS.learnedPeers);
+      expect(node.vector().length).toBeLessThanOrEqual(LIMITS.origins);
+      expect(node.neighbors.length).toBeLessThanOrEqual(2 + LIMITS.discoveredPeers);
     }
   }
 

@@ -40,7 +40,7 @@ class Target {
   constructor() {
     this.endpoint = new Endpoint({
       name: NAME,
-      settings: settings({ antiEntropy: 0, settleTime: 0 }),
+      settings: settings({ antiEntropy: 0, idRecoveryTimeout: 0 }),
       random: new Random(SEED),
       simple: false,
       address: '10.0.0.1:5000',

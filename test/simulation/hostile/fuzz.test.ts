@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
 import { fromHex } from '../../../src/core/hashing/hash.js';
-import { HEADER_BYTES } from '../../../src/core/protocol/bounds.js';
+import { HEADER_BYTES } from '../../../src/core/protocol/limits.js';
 import type { MemoryNode } from '../../support/memory-network.js';
 import { replay, seeds } from '../../support/seeds.js';
 import { AttackScenario } from './attack-scenario.js';

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { BOUNDS } from '../../../src/core/protocol/bounds.js';
+import { LIMITS } from '../../../src/core/protocol/limits.js';
 import {
   Ability,
   dataReply,
@@ -22,7 +22,7 @@ const [a, b, c] = [peer(1), peer(2), peer(3)];
 
 test('a packet with a hop limit of four billion, in a loop of forged routes, goes round it for a moment', () => {
   const network = new MemoryNetwork(1);
-  const settings = { antiEntropy: 0, settleTime: 0 };
+  const settings = { antiEntropy: 0, idRecoveryTimeout: 0 };
   const nodes = [0, 1].map((index) => network.spawn({ name: `n${index}`, index, peers: [1 - index], settings }));
   const say = (packet: Packet, from: number, to: number) =>
     network.send(encode(packet, 'course'), network.peer(from), network.peer(to));
@@ -32,7 +32,7 @@ test('a packet with a hop limit of four billion, in a loop of forged routes, goe
   say(privateMessage('x', 1, 'x', 'nobody', TOP), 9, 0);
   network.run(5_000);
   const drawn = nodes.reduce((sum, node, at) => sum + datagramsOut(node) - (before[at] as number), 0);
-  expect(drawn).toBeLessThanOrEqual(BOUNDS.hops);
+  expect(drawn).toBeLessThanOrEqual(LIMITS.hops);
 });
 
 test('thousands of empty blocks in one answer are not passed on in a datagram each', () => {
@@ -49,12 +49,12 @@ test('thousands of empty blocks in one answer are not passed on in a datagram ea
       Array.from({ length: 10_000 }, () => empty),
     ),
   );
-  expect(node.takeSent()).toHaveLength(BOUNDS.replyBlocks);
+  expect(node.takeSent()).toHaveLength(LIMITS.blocksPerReply);
 });
 
 test('a search with a budget without end goes on with a bounded one', () => {
   const node = new NodeHarness({ peers: [a, b] }).receive(a, searchRequest('Ann', Number.MAX_SAFE_INTEGER, ['*']));
-  expect(node.takeSent()).toMatchObject([{ packet: { budget: BOUNDS.searchBudget - 1 }, to: b }]);
+  expect(node.takeSent()).toMatchObject([{ packet: { budget: LIMITS.searchBudget - 1 }, to: b }]);
 });
 
 test('a name as long as a datagram is kept by nobody', () => {

@@ -1,4 +1,4 @@
-import { BOUNDS } from '../../../src/core/protocol/bounds.js';
+import { LIMITS } from '../../../src/core/protocol/limits.js';
 import { Ability, addressCheck, rumor } from '../../../src/core/protocol/packet.js';
 import { Random } from '../../../src/core/protocol/random.js';
 import type { Signatures } from '../../../src/core/rumors/signatures.js';
@@ -47,7 +47,7 @@ export const STRANGER_KINDS = PACKET_KINDS.filter((kind) => kind !== 'data_reque
 export class PacketFuzzer {
   readonly random: Random;
   private readonly names: readonly string[];
-  private readonly buffer = new Uint8Array(4 * BOUNDS.datagramBytes);
+  private readonly buffer = new Uint8Array(4 * LIMITS.datagramBytes);
   /** The sender sees no answer, and so acknowledges nothing. */
   private isSilent = false;
 
@@ -59,14 +59,14 @@ export class PacketFuzzer {
     private readonly signatures: Signatures,
   ) {
     this.random = new Random(seed).fork('packets');
-    this.names = [...names, ...names, '', 'é', 'y'.repeat(BOUNDS.nameBytes), 'z'.repeat(BOUNDS.nameBytes + 1)];
+    this.names = [...names, ...names, '', 'é', 'y'.repeat(LIMITS.nameBytes), 'z'.repeat(LIMITS.nameBytes + 1)];
   }
 
   next(kind: string, isSilent: boolean): Uint8Array {
     this.isSilent = isSilent;
     const packet = PACKETS.get(kind) as { readonly number: number; readonly kind: KnownField['kind'] };
     const end = this.writeField(packet.number, { name: kind, kind: packet.kind }, 0);
-    const bytes = this.buffer.slice(0, Math.min(end, BOUNDS.datagramBytes));
+    const bytes = this.buffer.slice(0, Math.min(end, LIMITS.datagramBytes));
     return end < 300 && this.random.chance(0.1) ? mutate(bytes, this.random) : bytes;
   }
 
@@ -80,7 +80,7 @@ export class PacketFuzzer {
       // Mostly one or two things of a list, and now and then as many as fit.
       const most = LISTS.has(name) ? this.random.below(3) + Math.floor(2_000 * this.random.fraction() ** 64) : 1;
       const count = this.random.chance(Number(number) < EXTENSIONS ? 0.98 : 0.3) ? most : 0;
-      for (let each = 0; each < count && end < BOUNDS.datagramBytes; each++)
+      for (let each = 0; each < count && end < LIMITS.datagramBytes; each++)
         end = this.writeField(Number(number), { name, kind }, end);
     }
     return end;
@@ -117,11 +117,11 @@ export class PacketFuzzer {
   private nameFor(field: string): string {
     if (field === 'route' && this.isSilent) return '';
     if (this.random.chance(0.3)) return this.one(this.names);
-    return `fuzz ${this.random.below(2 ** 16)}`.padEnd(this.random.chance(0.1) ? BOUNDS.nameBytes : 0, 'x');
+    return `fuzz ${this.random.below(2 ** 16)}`.padEnd(this.random.chance(0.1) ? LIMITS.nameBytes : 0, 'x');
   }
 
   private text(): string {
-    const length = this.random.chance(0.01) ? 2 * BOUNDS.textBytes : this.one([0, 1, 10, 100, 1_000]);
+    const length = this.random.chance(0.01) ? 2 * LIMITS.messageBytes : this.one([0, 1, 10, 100, 1_000]);
     return this.one(['x', '*', 'ж', '😀']).repeat(length);
   }
 

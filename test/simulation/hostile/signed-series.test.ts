@@ -14,7 +14,7 @@ const open = (name: string, seed = 1, isHistoryKnown = false) =>
     seed,
     peers: [a, b],
     signing: (of) => ({ ...keys.open(of), isHistoryKnown }),
-    settings: { signatures: 1, coin: 0, window: 1_000 },
+    settings: { signatures: 1, coin: 0, sendWindow: 1_000 },
   });
 const takeRumors = (node: NodeHarness): Rumor[] => node.takeRumors().map((sent) => sent.rumor);
 

@@ -115,7 +115,7 @@ class Target {
   private readonly stranger = this.network.peer(9);
 
   constructor() {
-    const settings = { antiEntropy: 0, settleTime: 0 };
+    const settings = { antiEntropy: 0, idRecoveryTimeout: 0 };
     this.node = this.network.spawn({ name: 'target', index: 0, peers: [1], settings });
     const friend = this.network.spawn({ name: 'friend', index: 1, peers: [0], settings });
     for (let at = 0; at < 100; at++) friend.publish(TEXT);
@@ -161,9 +161,9 @@ describe('an address that never answers draws three times its bytes at most, and
 
 describe('a Go node that joins by a node that does not know it has everything', () => {
   /** Ms from its first Status on. A round trip is 100 ms. */
-  function timeToJoin(length: number, strangerFactor: number): number {
+  function timeToJoin(length: number, amplificationLimit: number): number {
     const network = new MemoryNetwork(1, { delay: { least: 50, most: 50 } });
-    const nodes = ring(network, 3, { strangerFactor });
+    const nodes = ring(network, 3, { amplificationLimit });
     for (let at = 0; at < 10; at++) for (const node of nodes) node.publish('x'.repeat(length) + at);
     network.run(5_000);
     const start = network.now;

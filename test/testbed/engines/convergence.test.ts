@@ -16,7 +16,7 @@ async function line(): Promise<Network> {
     nodes,
     topology: 'line',
     links,
-    settings: { routeRumors: 100, antiEntropy: 500 },
+    settings: { routeRumorInterval: 100, antiEntropy: 500 },
   };
   return openScenario(scenario, { seed: 1 });
 }

@@ -250,7 +250,7 @@ export function settingStatements(open: OpenEngine): void {
 
   test('a node may have settings of its own over those of the network', async () => {
     const engine = await openTestEngine(open, { nodes: 2, topology: 'line', settings: settings({ antiEntropy: 300 }) });
-    const talker = await engine.add({ name: 'talker', settings: { routeRumors: 100 } });
+    const talker = await engine.add({ name: 'talker', settings: { routeRumorInterval: 100 } });
     await engine.link(talker, 0);
     expect(await eventuallyHolds(engine, 1, 'talker', 3)).toBe(true);
     expect(engine.nextId(talker, 'n0')).toBe(1);

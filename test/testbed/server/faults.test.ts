@@ -39,7 +39,7 @@ test('a selection may be drawn by the seed of the network', async () => {
 });
 
 test('Explain tells what is down, what is lossy, what is on its way and when anti-entropy is due', async () => {
-  const { networks, node } = await startTestNetwork('line', 4, { settings: { greet: 0 } });
+  const { networks, node } = await startTestNetwork('line', 4, { settings: { startupStatusPeers: 0 } });
   await networks.addFaults({
     faults: [{ id: 'bad', kind: { $case: 'loss', value: 0.999 }, selection: { senders: { names: ['n1'] } } }],
   });

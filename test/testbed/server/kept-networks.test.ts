@@ -399,10 +399,12 @@ test('a network is opened again by its name, and only as it was made', async () 
   const request = {
     name: 'board',
     openExisting: true,
-    ...networkRequest('ring', 4, { settings: { hopLimit: 9, routeRumors: 0 } }),
+    ...networkRequest('ring', 4, { settings: { hopLimit: 9, routeRumorInterval: 0 } }),
   };
   expect((await networks.createNetwork(request)).existed).toBe(false);
-  expect((await networks.createNetwork({ ...request, settings: { routeRumors: 0, hopLimit: 9 } })).existed).toBe(true); // in any order
+  expect((await networks.createNetwork({ ...request, settings: { routeRumorInterval: 0, hopLimit: 9 } })).existed).toBe(
+    true,
+  ); // in any order
   expect((await networks.createNetwork({ name: 'board', openExisting: true })).network?.nodes).toBe(4);
   expect((await networks.createNetwork({ ...request, links: {} })).existed).toBe(true);
   await expect(

@@ -158,7 +158,7 @@ def read_start(event: Any) -> Start:
         address=event["address"],
         peers=event["peers"],
         anti_entropy=settings.get("antiEntropy", 1000) / 1000,
-        route_rumors=settings.get("routeRumors", 0) / 1000,
+        route_rumors=settings.get("routeRumorInterval", 0) / 1000,
         is_simple=event.get("simple", False),
     )
 

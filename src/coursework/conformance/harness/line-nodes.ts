@@ -70,7 +70,7 @@ class LineHarness extends Harness {
       address,
       seed,
       simple,
-      settings: settings({ ackTimeout, antiEntropy, routeRumors: 1_000 * rtimer }),
+      settings: settings({ ackTimeout, antiEntropy, routeRumorInterval: 1_000 * rtimer }),
     };
     const peers = configuredPeers(setup, 0, NUMBERS).map((number) => new VirtualPeer(number));
     this.node = new ProgramNode(pool.start(options.program), host, facts, peers);

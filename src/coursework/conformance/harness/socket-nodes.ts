@@ -185,7 +185,7 @@ class SocketHarness extends Harness {
     );
     const facts = { name: NAME, gossip: this.address, ui: ports[1], peers, seed, isSimple: simple };
     const { antiEntropy } = this.deadlines.profile;
-    return node.append(...flags).forNode({ ...facts, routeRumors: (rtimer ?? 0) * 1_000, antiEntropy });
+    return node.append(...flags).forNode({ ...facts, routeRumorInterval: (rtimer ?? 0) * 1_000, antiEntropy });
   }
 
   private async waitUntilStarted(): Promise<void> {

@@ -6,8 +6,8 @@ import { CHUNK_BYTES } from '../../../core/files/blocks.js';
 import type { SharedFile } from '../../../core/files/files.js';
 import { HashTree, Indexer } from '../../../core/files/hash-tree.js';
 import { fromHex, toHex } from '../../../core/hashing/hash.js';
-import { BOUNDS } from '../../../core/protocol/bounds.js';
 import { PeersterError } from '../../../core/protocol/errors.js';
+import { LIMITS } from '../../../core/protocol/limits.js';
 import type { BlockStore } from './block-store.js';
 import { sha256 } from './sha256.js';
 
@@ -117,10 +117,10 @@ export async function indexBytes(
 
 function checkSize(name: string, size: number): void {
   if (size === 0) throw new PeersterError('INVALID_FILE', `${name} is empty: there is nothing to share`);
-  if (size > BOUNDS.fileBytes)
+  if (size > LIMITS.fileBytes)
     throw new PeersterError(
       'INVALID_FILE',
-      `${name} has more than ${BOUNDS.fileBytes} bytes, the most that a shared file may have`,
+      `${name} has more than ${LIMITS.fileBytes} bytes, the most that a shared file may have`,
     );
 }
 

@@ -1,5 +1,5 @@
 import type { Node } from '../../../core/node.js';
-import { BOUNDS } from '../../../core/protocol/bounds.js';
+import { LIMITS } from '../../../core/protocol/limits.js';
 import { decode } from '../../../wire/codec.js';
 import type { Datagram } from './emulated-node.js';
 
@@ -82,8 +82,8 @@ export class Invariants {
     if (node.vectorVersion === state.version) return;
     state.version = node.vectorVersion;
     for (const { identifier, nextId } of node.vector()) this.checkNext(node, state, identifier, nextId, network.now);
-    if (state.nextIds.size > BOUNDS.origins) fail(4, node, 'knows too many origins', network.now);
-    if (node.neighbors.length > Math.max(BOUNDS.configuredPeers, network.names.length) + BOUNDS.learnedPeers)
+    if (state.nextIds.size > LIMITS.origins) fail(4, node, 'knows too many origins', network.now);
+    if (node.neighbors.length > Math.max(LIMITS.configuredPeers, network.names.length) + LIMITS.discoveredPeers)
       fail(4, node, 'knows too many peers', network.now);
   }
 

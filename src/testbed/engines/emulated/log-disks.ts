@@ -3,7 +3,7 @@
 import type { Node } from '../../../core/node.js';
 import { formatAddress } from '../../../core/protocol/address.js';
 import type { Peer } from '../../../core/protocol/context.js';
-import { memoryBounds } from '../../../core/protocol/memory-bounds.js';
+import { memoryLimits } from '../../../core/protocol/memory-limits.js';
 import { Random } from '../../../core/protocol/random.js';
 import type { OpenedLog } from '../../../core/rumors/log.js';
 import type { LogDisk, LogFile, OnDone } from '../../../node/storage/log/log-disk.js';
@@ -68,7 +68,7 @@ export class LogDisks {
       folder: formatAddress(this.host.peer(index)),
       sync: 'always',
       retention: {},
-      messages: memoryBounds(undefined).logEntries,
+      messages: memoryLimits(undefined).logEntries,
       clock: this.clockOf(index),
       random: () => random.next(),
       newIncarnation: () => `${this.seed}-${index}-${start}-${random.next()}`,

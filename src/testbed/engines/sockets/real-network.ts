@@ -342,7 +342,7 @@ export abstract class RealNetwork<Links extends SocketLinks = SocketLinks> imple
     const { observers, socketLinks, time, traffic } = this;
     const instance = slot.instanceCount++;
     const resolved = resolveNode(this.options, slot.scenarioNode, instance);
-    if (resolved.settings.routeRumors > 0) this.mayHaveRouteRumors = true;
+    if (resolved.settings.routeRumorInterval > 0) this.mayHaveRouteRumors = true;
     return {
       ...resolved,
       node,

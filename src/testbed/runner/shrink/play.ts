@@ -117,11 +117,11 @@ function mannerOfLate(deadline: Deadline, run: RecordedRun, paths: OpenPaths): M
 /** Settings with which a node of this program does no more than the course asks for. */
 export const PLAIN = {
   extensions: 0,
-  settleTime: 0,
-  statusAnswerEvery: 0,
-  earlyStatus: 0,
-  retransmitStart: 1_000,
-  retransmitMin: 1_000,
+  idRecoveryTimeout: 0,
+  minStatusReplyInterval: 0,
+  earlyStatusDelay: 0,
+  initialRetransmitTimeout: 1_000,
+  minRetransmitTimeout: 1_000,
 };
 
 export interface PlayOptions {

@@ -272,7 +272,7 @@ class StoryTeller {
       links: this.links,
       nodes: this.names.map((name) => ({ name })),
       seed: this.seed,
-      settings: { ...start.settings, ...PLAIN, routeRumors: 0 },
+      settings: { ...start.settings, ...PLAIN, routeRumorInterval: 0 },
       behavior: { transitTime: () => DROP, extraCopies: () => 0, changeOf: () => undefined },
       createObservers: () => ({
         datagramObservers: [{ sent: (at, from, to, bytes) => void (from === own && sent.push({ at, to, bytes })) }],

@@ -6,7 +6,7 @@ import { basename, join } from 'node:path';
 import { formatBytes } from '../../../core/format.js';
 import { invalidRequest, PeersterError } from '../../../core/protocol/errors.js';
 import { Random } from '../../../core/protocol/random.js';
-import { CONSTANTS } from '../../../core/protocol/settings.js';
+import { SETTING_DEFINITIONS } from '../../../core/protocol/settings.js';
 import { ensureFolder } from '../../../node/storage/ensure-folder.js';
 import { PUBLIC, removeAbandoned, replaceFile } from '../../../node/storage/partial-files.js';
 import { type Provenance, provenanceInWords } from '../../report/provenance.js';
@@ -135,7 +135,9 @@ export function checkParameters(parameters: readonly SweepParameter[]): void {
 }
 
 function unitOfSetting(name = ''): string | undefined {
-  return Object.hasOwn(CONSTANTS, name) ? CONSTANTS[name as keyof typeof CONSTANTS].unit : undefined;
+  return Object.hasOwn(SETTING_DEFINITIONS, name)
+    ? SETTING_DEFINITIONS[name as keyof typeof SETTING_DEFINITIONS].unit
+    : undefined;
 }
 
 const PROVENANCE = 'provenance.json';

@@ -1,7 +1,8 @@
 // What contradicts itself in a scenario that was read without a mistake: unknown nodes, commands that find nothing to do, assertions that no run
 // could break.
-import { BOUNDS } from '../../../core/protocol/bounds.js';
+
 import { invalidSetting, PeersterError } from '../../../core/protocol/errors.js';
+import { LIMITS } from '../../../core/protocol/limits.js';
 import { checkNameInNetwork } from '../../../core/protocol/node-name.js';
 import { Random } from '../../../core/protocol/random.js';
 import { checkSettingsOfSimpleMode, settings } from '../../../core/protocol/settings.js';
@@ -269,8 +270,8 @@ function* problemsOfWorkload(workload: Workload, scenario: Scenario): Generator<
   if (end === undefined && messages === undefined && scenario.end.kind === 'converged')
     yield 'it never ends: say messages or until, or end of the run';
   if (size !== undefined && text !== undefined) yield 'it has a size and a text: leave one of the two out';
-  if (size !== undefined && size.max > BOUNDS.textBytes)
-    yield `${size.max} bytes are too many for a text: ${BOUNDS.textBytes} are the most`;
+  if (size !== undefined && size.max > LIMITS.messageBytes)
+    yield `${size.max} bytes are too many for a text: ${LIMITS.messageBytes} are the most`;
   const error = text === undefined ? undefined : errorOf(() => checkText(text));
   if (error !== undefined) yield error.message;
 }

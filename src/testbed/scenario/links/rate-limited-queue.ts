@@ -1,4 +1,4 @@
-import { HEADER_BYTES } from '../../../core/protocol/bounds.js';
+import { HEADER_BYTES } from '../../../core/protocol/limits.js';
 import { DROP, exactMs, type LinkRule } from './link-rule.js';
 import { PairTable } from './pair-table.js';
 

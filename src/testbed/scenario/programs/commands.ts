@@ -81,11 +81,11 @@ export class CommandTemplate {
   }
 
   /** The words that start a node. */
-  forNode({ name, gossip, peers, ui, seed, isSimple, routeRumors, antiEntropy }: NodeFacts): readonly string[] {
+  forNode({ name, gossip, peers, ui, seed, isSimple, routeRumorInterval, antiEntropy }: NodeFacts): readonly string[] {
     return this.expand({
       ...{ name, gossip, ui: String(ui), seed: String(seed) },
       peers: peers.length === 0 ? undefined : peers.join(','),
-      rtimer: String(Math.ceil(routeRumors / 1_000)),
+      rtimer: String(Math.ceil(routeRumorInterval / 1_000)),
       antientropy: String(Math.ceil(antiEntropy / 1_000)),
       simple: isSimple ? '-simple' : undefined,
     });
@@ -121,7 +121,7 @@ interface NodeFacts {
   readonly ui: number;
   readonly seed: number;
   readonly isSimple: boolean;
-  readonly routeRumors: number;
+  readonly routeRumorInterval: number;
   readonly antiEntropy: number;
 }
 

@@ -80,12 +80,12 @@ function spawnNode(
   kind: NodeKind,
   peers: readonly number[],
 ): MemoryNode {
-  const routeRumors = random.below(2) * 5_000;
+  const routeRumorInterval = random.below(2) * 5_000;
   return network.spawn({
     name: `n${index}`,
     index,
     peers,
-    settings: { extensions: kind === 'extended' ? 1 : 0, routeRumors },
+    settings: { extensions: kind === 'extended' ? 1 : 0, routeRumorInterval },
   });
 }
 

@@ -1,8 +1,8 @@
 // @module-tag real-time
 import { expect, onTestFinished, test } from 'vitest';
 import { formatAddress } from '../../../../src/core/protocol/address.js';
-import { BOUNDS } from '../../../../src/core/protocol/bounds.js';
 import type { Peer } from '../../../../src/core/protocol/context.js';
+import { LIMITS } from '../../../../src/core/protocol/limits.js';
 import { Random } from '../../../../src/core/protocol/random.js';
 import { settings } from '../../../../src/core/protocol/settings.js';
 import { peerAt } from '../../../../src/node/udp/addresses/address-book.js';
@@ -80,11 +80,11 @@ test('a neighbor that has not entered the run yet, or is in another one, is not 
 
 test('a datagram that is as large as datagrams can be arrives', () => {
   const sent = linksOfAnn();
-  for (const length of [BOUNDS.datagramBytes, BOUNDS.datagramBytes - 7, BOUNDS.datagramBytes - 8]) {
+  for (const length of [LIMITS.datagramBytes, LIMITS.datagramBytes - 7, LIMITS.datagramBytes - 8]) {
     const datagram = new Uint8Array(length).fill(7);
     links.send(datagram, BOB);
     const bytes = sent.pop() as Uint8Array;
-    expect(bytes.length).toBeLessThanOrEqual(BOUNDS.datagramBytes);
+    expect(bytes.length).toBeLessThanOrEqual(LIMITS.datagramBytes);
     expect(isEqual(links.receive(bytes, '10.0.0.2', 5_000), datagram)).toBe(true);
   }
 });

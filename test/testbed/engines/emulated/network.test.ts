@@ -17,7 +17,7 @@ import { openSimulator, type SimulatorOptions } from '../../../support/simulator
 import { engineStatements } from '../statements.js';
 import { IDEAL_LINKS } from '../test-engine.js';
 
-const QUIET = settings({ antiEntropy: 0, settleTime: 0, greet: 0 });
+const QUIET = settings({ antiEntropy: 0, idRecoveryTimeout: 0, startupStatusPeers: 0 });
 
 function open(options: Partial<EmulatedOptions> = {}): EmulatedNetwork {
   const links = makeLinks('line', 3, new Random(1));
@@ -90,7 +90,7 @@ test('what happens in one ms of a large network is done in several turns of the 
     links,
     nodes,
     loop,
-    settings: settings({ greet: 8 }),
+    settings: settings({ startupStatusPeers: 8 }),
     behavior: { ...IDEAL_LINKS, transitTime: () => 0 },
   });
   const seen = new Set<number>();
@@ -235,7 +235,7 @@ const simulate = (options: Partial<SimulatorOptions> = {}) =>
   openSimulator({ links: makeLinks('ring', 10, new Random(1)), seed: 1, settings: settings({}), ...options });
 
 test('what nobody wants to happen any more ends: without anti-entropy a network falls quiet', () => {
-  const simulator = simulate({ settings: settings({ antiEntropy: 0, settleTime: 0 }), linkRule: () => 5 });
+  const simulator = simulate({ settings: settings({ antiEntropy: 0, idRecoveryTimeout: 0 }), linkRule: () => 5 });
   expect(simulator.runUntil(() => simulator.isQuiet, 100_000)).toBe(true);
   expect(simulator.now).toBeLessThan(100_000);
   simulator.run(10_000_000);

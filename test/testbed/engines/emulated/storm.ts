@@ -81,7 +81,7 @@ class Storm {
     const delay: Fault = { kind: 'delay', distribution: 'uniform', min: 1, max: slowest };
     this.faults = new ActiveFaults(this.random.fork('faults'), names, [{ on: { links: 'all' }, fault: delay }]);
     const drawn = settings({ ...this.drawSettings(), signatures: isSigned ? 1 : 0 });
-    this.sendsRoutes = drawn.routeRumors > 0;
+    this.sendsRoutes = drawn.routeRumorInterval > 0;
     this.network = EmulatedNetwork.open({
       seed,
       settings: drawn,
@@ -140,8 +140,8 @@ class Storm {
     return {
       extensions: random.below(2),
       antiEntropy: 300 + random.below(1_500),
-      routeRumors: random.chance(0.25) ? 8_000 + random.below(8_000) : 0,
-      settleTime: random.below(300),
+      routeRumorInterval: random.chance(0.25) ? 8_000 + random.below(8_000) : 0,
+      idRecoveryTimeout: random.below(300),
     };
   }
 

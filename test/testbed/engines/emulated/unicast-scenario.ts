@@ -50,7 +50,7 @@ export function runUnicastScenario(
   const simulator = openSimulator({
     links: makeLinks(TOPOLOGIES[random.below(TOPOLOGIES.length)] as string, plan.size, random.fork('topology')),
     seed,
-    settings: settings({ routeRumors: ROUTE_PERIOD }),
+    settings: settings({ routeRumorInterval: ROUTE_PERIOD }),
     linkRule: (...packet) => faults.transitTime(...packet),
     copies: (...ends) => (conditions.isCalm ? 0 : duplicates(...ends)),
     ...options,

@@ -79,7 +79,7 @@ assert: noneLost`);
   test.each(['coverage: { at: 4 s, atLeast: 99% }', 'residue: { atMost: 0 }'])(
     'of a rumor that does not come has links on which it could have come: %s',
     async (assertion) => {
-      const text = `settings: { antiEntropy: 0, earlyStatus: 0 }\ntimeline: { at: 0, loss: 60% }\nend: 5 s\nassert: { ${assertion} }`;
+      const text = `settings: { antiEntropy: 0, earlyStatusDelay: 0 }\ntimeline: { at: 0, loss: 60% }\nend: 5 s\nassert: { ${assertion} }`;
       const { nodes, links, messages } = sizeOf(await smallestOf(text));
       expect([messages, nodes < 12, links >= nodes - 1]).toEqual([1, true, true]);
     },

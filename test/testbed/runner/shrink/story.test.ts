@@ -189,7 +189,7 @@ test('a text that follows a route rumor has the next id, whenever a correct node
     return { actions: [{ kind: 'send', data: encode(sent, 'course'), to: '10.0.0.2:5000' }], lines: [] };
   };
   const scenario = read(`${PROGRAM_BESIDE_OURS}
-settings: { extensions: 0, routeRumors: 1 s }
+settings: { extensions: 0, routeRumorInterval: 1 s }
 timeline: { at: 0, say: { from: n1, text: a } }
 end: 3 s
 `);

@@ -72,7 +72,7 @@ test.each([
 test('the column of a setting has its unit', () => {
   expect(parseParameter('ackTimeout=500,1 s').column).toBe('ackTimeout_ms');
   expect(parseParameter('ackTimeout=500,1000').column).toBe('ackTimeout_ms');
-  expect(parseParameter('bundleBytes=500,1000').column).toBe('bundleBytes_bytes');
+  expect(parseParameter('maxBundleBytes=500,1000').column).toBe('maxBundleBytes_bytes');
   expect(parseParameter('coin=0.2,0.5').column).toBe('coin');
 });
 

@@ -31,7 +31,7 @@ describe('a network file that is written from a scenario', () => {
     'links: [{delay: {normal: {mean: 50 ms, jitter: 5 ms}}, on: b*}, {bursts: {worsens: 1%, recovers: 0.2}, id: radio}]',
     'links: [{cut: all, on: {of: ann}}, {bandwidth: {bytesPerSecond: 1000, queueBytes: 64}}, {slow: {delay: 2 s}, on: {into: ann}}]',
     'links: [{loss: 0.123456789, on: {oneWay: [ann, bob]}}, {corruption: 1, on: {across: [ann, "*"]}}, {duplication: 7%, on: {outOf: [ann, bob]}}]',
-    'settings: {antiEntropy: 250 ms, statusAnswerEvery: 12.5}',
+    'settings: {antiEntropy: 250 ms, minStatusReplyInterval: 12.5}',
     'spreading: {rule: ./rule.ts, parameters: {fanOut: 3}}',
     'overrides: [{nodes: ann, settings: {antiEntropy: 1 s}}, {nodes: [b*], spreading: mongering}]',
     'programs: {interface: lines, node: node ./node.js, directory: mine, holds: ^HAVE (.*), limits: {build: 1 min, memory: 64 MiB}}',

@@ -2,8 +2,8 @@
 // what it sent and received. Datagrams have the mark of their run, so that those of an earlier one do nothing.
 import { createHash } from 'node:crypto';
 import { formatAddress } from '../../../../core/protocol/address.js';
-import { BOUNDS } from '../../../../core/protocol/bounds.js';
 import { PeersterError } from '../../../../core/protocol/errors.js';
+import { LIMITS } from '../../../../core/protocol/limits.js';
 import { Random } from '../../../../core/protocol/random.js';
 import { Waiter } from '../../../../node/control/change-notifier.js';
 import { canonicalHost } from '../../../../node/udp/addresses/address.js';
@@ -253,7 +253,7 @@ export class RunMark {
 }
 
 function hasRoom({ length }: Uint8Array): boolean {
-  return length + LENGTH <= BOUNDS.datagramBytes;
+  return length + LENGTH <= LIMITS.datagramBytes;
 }
 
 /** A datagram that a node has put on one of its links. */

@@ -1,7 +1,7 @@
 import {
-  CONSTANTS,
-  type Constant,
+  SETTING_DEFINITIONS,
   SETTING_NAMES,
+  type SettingDefinition,
   type SettingName,
   type Settings,
 } from '../../../../core/protocol/settings.js';
@@ -60,9 +60,9 @@ export const nodeSettings: Shape<Partial<Settings>> = record(
 ) as Shape<Partial<Settings>>;
 
 function fieldOf(name: SettingName): Field<number> {
-  const { unit, about, value, spreading }: Constant = CONSTANTS[name];
+  const { unit, description, default: value, spreading }: SettingDefinition = SETTING_DEFINITIONS[name];
   const more = spreading === undefined ? '' : `; with spreading: ${spreading}`;
-  return { shape: settingValue(name), about: `${about} (${unit}; default ${value}${more})` };
+  return { shape: settingValue(name), about: `${description} (${unit}; default ${value}${more})` };
 }
 
 const PROFILE_NAMES = Object.keys(YEARS) as `${CourseYear}`[];
@@ -82,6 +82,6 @@ export function writeSettings(settings: Partial<Settings>): object {
 }
 
 function writeSetting(name: SettingName, value: number): unknown {
-  const { unit }: Constant = CONSTANTS[name];
+  const { unit }: SettingDefinition = SETTING_DEFINITIONS[name];
   return unit === 'ms' && Number.isInteger(value) ? writeDuration(value) : value;
 }

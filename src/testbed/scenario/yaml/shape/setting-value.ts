@@ -1,12 +1,12 @@
 import { invalidSetting } from '../../../../core/protocol/errors.js';
-import { CONSTANTS, type Constant, type SettingName } from '../../../../core/protocol/settings.js';
+import { SETTING_DEFINITIONS, type SettingDefinition, type SettingName } from '../../../../core/protocol/settings.js';
 import { number, parseText, type ScalarShape, scalar } from './scalars.js';
 import type { JsonSchema } from './shape.js';
 import { bytes, duration, fraction } from './units.js';
 
 /** The value of a setting: a number, also with a unit where it has one. */
 export function settingValue(name: SettingName): ScalarShape<number> {
-  const { unit, min, max }: Constant = CONSTANTS[name];
+  const { unit, min, max }: SettingDefinition = SETTING_DEFINITIONS[name];
   if (unit === 'ms')
     return numberOr(duration, min, max, `a number of ms or a duration as 1.5 s, from ${min} to ${max} ms`);
   if (unit === 'bytes')

@@ -1,20 +1,20 @@
-import { BOUNDS } from './bounds.js';
+import { LIMITS } from './limits.js';
 
 /** The bounds of what a node keeps of rumors. They are lower where there is little memory. */
-export type MemoryBounds = Readonly<Record<'logEntries' | 'logBytes' | 'heldBytes' | 'origins', number>>;
+export type MemoryLimits = Readonly<Record<'logEntries' | 'logBytes' | 'bufferedRumorBytes' | 'origins', number>>;
 
-const FULL: MemoryBounds = BOUNDS;
+const FULL: MemoryLimits = LIMITS;
 
 /**
  * `memory`: bytes that the node may take; undefined where it need not care. The log may take a quarter of them, the origins an eighth: the rest
  * is for the datagrams in work, for the API's callers and for the program itself.
  */
-export function memoryBounds(memory: number | undefined): MemoryBounds {
+export function memoryLimits(memory: number | undefined): MemoryLimits {
   if (memory === undefined) return FULL;
   return {
     logEntries: Math.min(FULL.logEntries, Math.ceil(memory / 8 / ENTRY_BYTES)),
     logBytes: Math.min(FULL.logBytes, memory / 8),
-    heldBytes: Math.min(FULL.heldBytes, memory / 32),
+    bufferedRumorBytes: Math.min(FULL.bufferedRumorBytes, memory / 32),
     origins: Math.min(FULL.origins, Math.ceil(memory / 8 / ORIGIN_BYTES)),
   };
 }
