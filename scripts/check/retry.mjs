@@ -15,7 +15,7 @@ export function drawRunSeed() {
 
 /**
  * Runs tests, and runs the failed tests once more. A test that passes on the retry is marked as flaky and keeps the
- * error of its first attempt.
+ * error of its first attempt. A failure that only the retry reports, for example a crash of the runner, is added.
  *
  * @param {() => Promise<Outcome[]>} runAll
  * @param {(failed: Outcome[]) => Promise<Outcome[]>} runFailed Must use the same seeds as `runAll`.
@@ -31,7 +31,10 @@ export async function runWithRetry(runAll, runFailed = runAll) {
     const results = retried.filter((outcome) => outcome.name === name);
     return results.length > 0 && results.every(({ status }) => status === 'passed');
   };
-  return outcomes.map((outcome) =>
+  /** @type {Outcome[]} */
+  const merged = outcomes.map((outcome) =>
     outcome.status === 'failed' && passedOnRetry(outcome) ? { ...outcome, status: 'passed', isFlaky: true } : outcome,
   );
+  const names = new Set(outcomes.map(({ name }) => name));
+  return [...merged, ...retried.filter(({ name, status }) => status === 'failed' && !names.has(name))];
 }

@@ -64,9 +64,32 @@ async function runGoTest(cwd, args) {
   const events = readEvents(out);
   const text = events.map(({ Output }) => Output ?? '').join('');
   if (status !== 0) console.log(text || said);
-  const outcomes = outcomesOf(cwd, events);
+  const outcomes = [...outcomesOf(cwd, events), ...findPackageFailures(out, events)];
   console.log(`go: ${cwd}: ${countsOf(outcomes)}`);
   return withProgram(outcomes, { name: `go test ${cwd}`, status, said: said.replace(/^\{.*$/gm, '') || text });
+}
+
+/**
+ * Returns a failure for each package that did not run all of its tests, or that failed outside a test. These failures
+ * are not retried, because a retry of the failed tests would not cover the rest of the package.
+ *
+ * @returns {import('../check/outcomes.mjs').Outcome[]}
+ */
+function findPackageFailures(out, events) {
+  // Older Go versions report a build failure as plain text, and newer versions as an output event.
+  const text = out + events.map(({ Output }) => Output ?? '').join('');
+  const notes = new Map(
+    [...text.matchAll(/^FAIL\t(\S+) \[(\w+ failed)\]/gm)].map(([, name, reason]) => [name, reason]),
+  );
+  for (const { Package } of events.filter(({ Action, Test }) => Action === 'fail' && Test === undefined)) {
+    const own = events.filter((event) => event.Package === Package);
+    const count = (...actions) => own.filter(({ Action, Test }) => Test && actions.includes(Action)).length;
+    const panic = own.find(({ Output }) => Output?.startsWith('panic: '));
+    if (panic !== undefined) notes.set(Package, firstLine(panic.Output));
+    else if (count('run') > count(...Object.keys(STATUS))) notes.set(Package, 'exited during a test');
+    else if (count('fail') === 0 && !notes.has(Package)) notes.set(Package, 'failed outside a test');
+  }
+  return [...notes].map(([name, note]) => ({ name: `go package ${name}`, status: 'failed', note }));
 }
 
 function readEvents(out) {

@@ -84,7 +84,9 @@ async function runPytest(bin, options) {
   const outcomes = readJunit(report).map((one) =>
     one.status === 'skipped' ? { ...one, skipReasons: [explainSkip(one.note)] } : one,
   );
-  return withProgram(outcomes, { name: 'pytest', status, said });
+  const program = { name: 'pytest', status, said };
+  // Status 1 means that all tests ran and some failed. No failed test explains another status, such as an interruption.
+  return status === 1 ? withProgram(outcomes, program) : [...outcomes, ...withProgram([], program)];
 }
 
 /** The folder of programs of an environment with the package, its tests and its generator. */

@@ -134,6 +134,42 @@ test('a Go test is retried with the seed of its first attempt', requires('go'), 
   expect(lines.at(-1)).toBe('1 passed, 1 failed');
 });
 
+test('a flaky Go test does not hide a package that fails to build, panics or exits', requires('go'), () => {
+  const goFile = (body: string) => `package sample
+    import ("os"; "testing")
+    func isFirstAttempt(t *testing.T) bool { return os.Mkdir(t.Name(), 0o755) == nil }
+    ${body}`;
+  const flaky = 'func TestFlaky(t *testing.T) { if isFirstAttempt(t) { t.Fatal("too slow") } }';
+  writeFiles({
+    'go.mod': 'module sample\n',
+    'broken/a_test.go': goFile('func TestBroken(t *testing.T) { missing() }'),
+    'exits/a_test.go': goFile(`${flaky}\nfunc TestExit(t *testing.T) { os.Exit(1) }`),
+    'panics/a_test.go': goFile(`
+      func TestPanic(t *testing.T) { if isFirstAttempt(t) { panic("once") } }
+      func TestNeverReached(t *testing.T) { t.Fatal("broken") }`),
+  });
+  const script = `
+    import { conclude } from '${ROOT}scripts/check/outcomes.mjs';
+    import { testGoModule } from '${ROOT}scripts/clients/go.mjs';
+    process.exitCode = conclude(await testGoModule('.', ['-vet=off'])).status;`;
+  const { status, labeled } = runScript(script, process.env);
+  expect(labeled('FAIL ').toSorted()).toEqual([
+    'FAIL  go package sample/broken: build failed',
+    'FAIL  go package sample/exits: exited during a test',
+    expect.stringContaining('FAIL  go package sample/panics: panic: once'),
+  ]);
+  expect(status).toBe(1);
+});
+
+test('a runner that fails during the retry fails the run although the retried test passes', () => {
+  const script = `
+    import { conclude } from '${ROOT}scripts/check/outcomes.mjs';
+    import { runWithRetry } from '${ROOT}scripts/check/retry.mjs';
+    const retried = [{ name: 'sample', status: 'passed' }, { name: 'runner', status: 'failed' }];
+    conclude(await runWithRetry(async () => [{ name: 'sample', status: 'failed' }], async () => retried));`;
+  expect(runScript(script, {}).lines.at(-1)).toBe('1 passed, 1 failed');
+});
+
 test('no file that is retried uses fast-check, which would draw a new seed for the retry', () => {
   const { stdout } = spawnSync('grep', ['-rl', '--include=*.test.ts', "^import .* from 'fast-check'", 'test'], {
     cwd: ROOT,
