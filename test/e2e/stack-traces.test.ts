@@ -44,6 +44,16 @@ describe('stack traces of the built program', () => {
     expect(node.stderr).not.toMatch(/peerster[-\w]*\.cjs/);
   });
 
+  test.each([
+    ['its cause', `new Error('outer', { cause: new Error('inner') })`, /^peerster: Error: outer\n.*Error: inner\n/s],
+    ['a value that is not an Error', 'null', /^peerster: null\n$/],
+  ])('an uncaught exception is printed with %s', async (_, thrown, expected) => {
+    const env = preload(`require('node:dgram').Socket.prototype.send = () => { throw ${thrown}; };`);
+    const node = programs.start(NODE_ARGS, env);
+    expect(await node.exited).toBe(1);
+    expect(node.stderr).toMatch(expected);
+  });
+
   test('a copy of the program in another directory maps its frames', async () => {
     const node = programs.run(copyProgram(newFolder()), NODE_ARGS, preload(FAIL_UDP_SEND));
     expect(await node.exited).toBe(1);

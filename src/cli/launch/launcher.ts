@@ -1,6 +1,7 @@
 // Entry point of the built program, dist/peerster.cjs. See docs/decisions/start-up.md.
 import { writeSync } from 'node:fs';
 import { join } from 'node:path';
+import { inspect } from 'node:util';
 import { tryFastPath } from '../help.js';
 import { systemIo } from '../io.js';
 import { loadBundle } from './bundle.js';
@@ -13,8 +14,9 @@ const bundlePath = join(__dirname, PEERSTER_BUNDLE);
 installStackTraceMapping(__filename, bundlePath);
 
 // Node's default handler would print a long line of generated code above the stack trace.
-process.on('uncaughtException', (error) => {
-  writeSync(2, `peerster: ${error.stack ?? String(error)}\n`);
+process.on('uncaughtException', (error: unknown) => {
+  // Unlike `error.stack`, `inspect` includes the cause and the error code, and accepts any thrown value.
+  writeSync(2, `peerster: ${inspect(error)}\n`);
   process.exit(1);
 });
 
