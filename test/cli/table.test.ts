@@ -19,3 +19,8 @@ describe('terminal tables', () => {
     expect(formatColumns(rows)).toEqual(['規則   速い', 'e\u0301         1']);
   });
 });
+
+test('formatTable accepts one row per node of a large network', () => {
+  const rows = Array.from({ length: 200_000 }, () => ['a']);
+  expect(formatTable(['A'], rows)).toHaveLength(2 * 200_001);
+});

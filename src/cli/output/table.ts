@@ -10,16 +10,14 @@ export function formatTable(headings: readonly string[], rows: readonly (readonl
   const cells = [headings, ...rows].map((row) =>
     row.map((cell, column) => (headings[column] === 'TEXT' ? printable : shownName)(cell)),
   );
-  const widths = headings.map((_, column) => Math.max(...cells.map((row) => displayWidth(row[column] ?? ''))));
+  const widths = headings.map((_, column) => columnWidth(cells, column));
   const lines = cells.map((row) => row.map((cell, column) => alignLeft(cell, widths[column] ?? 0)).join('  '));
   return lines.map((line) => `${line.trimEnd()}\n`).join('');
 }
 
 /** Lines of a table of numbers: the first `names` columns begin at the left, the others end at the right. */
 export function formatColumns(rows: readonly (readonly string[])[], names = 1): string[] {
-  const widths = (rows[0] as readonly string[]).map((_, column) =>
-    Math.max(...rows.map((row) => displayWidth(row[column] as string))),
-  );
+  const widths = (rows[0] as readonly string[]).map((_, column) => columnWidth(rows, column));
   return rows.map((row) =>
     row
       .map(
@@ -30,4 +28,9 @@ export function formatColumns(rows: readonly (readonly string[])[], names = 1): 
       .join('')
       .trimEnd(),
   );
+}
+
+/** Does not spread the rows into `Math.max`, which overflows the stack at about 120,000 arguments. */
+function columnWidth(rows: readonly (readonly string[])[], column: number): number {
+  return rows.reduce((width, row) => Math.max(width, displayWidth(row[column] ?? '')), 0);
 }
