@@ -1,7 +1,10 @@
 // Enforces the dependency rules in ARCHITECTURE.md. Type-only and dynamic imports count as imports. The Go client is
 // not checked here because the Go compiler rejects import cycles.
+import { readFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { build } from 'esbuild';
 import { describe, expect, test } from 'vitest';
-import { type Edge, importsOf, pythonImportsIn, sourcesIn } from './sources.js';
+import { type Edge, importsOf, pythonImportsIn, ROOT, sourcesIn } from './sources.js';
 
 /**
  * Path prefixes, from the lowest layer to the highest. A module may import itself and the modules of lower layers.
@@ -47,7 +50,8 @@ const CORE_LAYERS: Layers = [
 /** The only packages that the core and the codec may import. These packages do no I/O and run in browsers. */
 const PURE_PACKAGES = ['@noble/hashes/'];
 
-const imports = [...sourcesIn('src'), ...sourcesIn('clients/typescript')].flatMap(importsOf);
+const sources = [...sourcesIn('src'), ...sourcesIn('clients/typescript')];
+const imports = sources.flatMap(importsOf);
 const isFile = (path: string): boolean => /^(src|clients|test|scripts|bench|studies|examples)\//.test(path);
 const fileImports = imports.filter(({ to }) => isFile(to));
 const packageImports = imports.filter(({ to }) => !isFile(to));
@@ -98,6 +102,39 @@ describe('layers', () => {
         'clients/typescript/src/connect.ts imports src/gen/peerster/v1/node.ts',
       ]),
     );
+  });
+
+  // The scan uses regular expressions, so it misses some valid syntax, for example a path in a template literal.
+  test('the scan finds every relative import that esbuild finds', async () => {
+    const { metafile } = await build({
+      absWorkingDir: ROOT,
+      entryPoints: sources.map(({ path }) => path),
+      bundle: true,
+      external: ['*'],
+      format: 'esm',
+      outdir: 'unused',
+      write: false,
+      metafile: true,
+      logLevel: 'silent',
+    });
+    const toKey = (from: string, to: string) => `${from} imports ${to.replace(/\.[jt]sx?$/, '')}`;
+    const scanned = new Set(imports.map(({ from, to }) => toKey(from, to)));
+    const parsed = Object.entries(metafile.inputs).flatMap(([from, input]) =>
+      input.imports.filter(({ path }) => path.startsWith('.')).map(({ path }) => toKey(from, join(from, '..', path))),
+    );
+    expect(parsed.length).toBeGreaterThan(1_000);
+    expect(parsed.filter((key) => !scanned.has(key))).toEqual([]);
+  });
+
+  // An import of this package by its name, or of a file in dist, would bypass the layers.
+  test('every import that is not a source file is a Node.js module or a dependency', () => {
+    const { dependencies, peerDependencies } = JSON.parse(readFileSync(join(ROOT, 'package.json'), 'utf8')) as Record<
+      string,
+      object
+    >;
+    const names = Object.keys({ ...dependencies, ...peerDependencies });
+    const isAllowed = (to: string) => to.startsWith('node:') || names.some((name) => `${to}/`.startsWith(`${name}/`));
+    expect(packageImports.filter(({ to }) => !isAllowed(to)).map(format)).toEqual([]);
   });
 
   test('top-level modules import only lower layers', () => {

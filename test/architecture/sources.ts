@@ -53,14 +53,19 @@ export function pythonImportsIn(directory: string): readonly Edge[] {
     .filter((name) => name.endsWith('.py'))
     .map((name) => join(directory, name));
   const findModule = (path: string) => modules.find((file) => file === `${path}.py` || file === `${path}/__init__.py`);
-  const statement = /^ *(?:from (\.?)([\w.]*) import (\w+)|import ([\w.]+))/gm;
+  const statement = /^ *(?:from (\.*)([\w.]*) import (\([^)]*\)|.+)|import ([\w.]+))/gm;
   return modules.flatMap((from) => {
     const code = readFileSync(join(ROOT, from), 'utf8').replace(/""".*?"""/gs, '');
-    return [...code.matchAll(statement)].flatMap(([, dot, source, name = '', whole = '']) => {
-      const path = join(dot ? dirname(from) : directory, ...(source ?? whole).split('.'));
+    return [...code.matchAll(statement)].flatMap(([, dots, source, names = '', whole = '']) => {
+      const path = join(dots ? join(from, '../'.repeat(dots.length)) : directory, ...(source ?? whole).split('.'));
       // `from package import name` imports a submodule if one has that name.
-      const to = findModule(join(path, name)) ?? findModule(path);
-      return to === undefined ? [] : [{ from, to }];
+      const targets = names
+        .replace(/#.*/g, '')
+        .split(',')
+        .flatMap((item) => /\w+/.exec(item)?.[0] ?? [])
+        .map((name) => findModule(join(path, name)) ?? findModule(path));
+      const imported = targets.length > 0 ? targets : [findModule(path)];
+      return [...new Set(imported)].flatMap((to) => (to === undefined ? [] : [{ from, to }]));
     });
   });
 }
