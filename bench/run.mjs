@@ -6,9 +6,12 @@ import { spawnSync } from 'node:child_process';
 import { readdirSync, rmSync } from 'node:fs';
 import { fileURLToPath } from 'node:url';
 import { build } from 'esbuild';
+import { requirePositiveInteger } from '../scripts/lib/arguments.mjs';
 
 const root = fileURLToPath(new URL('..', import.meta.url));
 const [program, args] = process.argv[2] === 'fuzz' ? ['fuzz', process.argv.slice(3)] : ['main', process.argv.slice(2)];
+// With an invalid count the fuzzer would send no datagrams and pass.
+if (program === 'fuzz' && args[0] !== undefined) requirePositiveInteger('DATAGRAMS', args[0]);
 const outdir = `${root}.cache/${program === 'fuzz' ? 'fuzz' : 'bench'}`;
 rmSync(outdir, { recursive: true, force: true });
 const workers = readdirSync(`${root}bench/workers`).map((file) => `bench/workers/${file}`);

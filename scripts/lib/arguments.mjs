@@ -9,3 +9,21 @@ export function requirePositiveInteger(flag, value) {
   console.error(`invalid ${flag} value "${value}": must be a positive integer`);
   return process.exit(2);
 }
+
+/**
+ * Prints a usage error and exits with status 2 unless every value selects one of `names`. Without this check, a
+ * misspelled value would select nothing, and the task would succeed.
+ *
+ * @param {string} label The flag or placeholder that the values belong to, such as `--only`.
+ * @param {readonly string[]} values
+ * @param {readonly string[]} names
+ * @param {{ matchSubstring?: boolean }} [options] If `matchSubstring` is set, a value may be a part of a name.
+ */
+export function requireKnownNames(label, values, names, { matchSubstring = false } = {}) {
+  const unknown = values.find(
+    (value) => !names.some((name) => (matchSubstring ? name.includes(value) : name === value)),
+  );
+  if (unknown === undefined) return;
+  console.error(`invalid ${label} value "${unknown}": must match one of\n  ${names.join('\n  ')}`);
+  process.exit(2);
+}

@@ -9,6 +9,7 @@ import { mkdirSync, readFileSync, rmSync } from 'node:fs';
 import { availableParallelism } from 'node:os';
 import { fileURLToPath } from 'node:url';
 import { parseArgs } from 'node:util';
+import { requireKnownNames, requirePositiveInteger } from '../lib/arguments.mjs';
 import { readGoNodeVariants } from './go-node-variants.mjs';
 
 const root = fileURLToPath(new URL('../..', import.meta.url));
@@ -32,6 +33,8 @@ const MUTANTS = Object.fromEntries(
   ),
 );
 const VARIANTS = ['plain', ...readGoNodeVariants()];
+for (const [flag, value] of Object.entries(values)) requirePositiveInteger(`--${flag}`, value);
+requireKnownNames('VARIANT', positionals, [...VARIANTS, ...Object.keys(MUTANTS)]);
 
 function build() {
   const argv = ['build', '-C', `${root}test/fixtures/go-node`, '-o', `${NODE}/`, '.', './client'];

@@ -9,6 +9,7 @@ import { cpus, loadavg, tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { parseArgs, promisify } from 'node:util';
+import { requireKnownNames, requirePositiveInteger } from '../lib/arguments.mjs';
 
 process.chdir(fileURLToPath(new URL('../..', import.meta.url)));
 const execute = promisify(execFile);
@@ -20,9 +21,10 @@ const { values } = parseArgs({
   },
 });
 
-const FILES = ['broadcast', 'cars', 'fire', 'partition', 'bursts', 'churn'].filter(
-  (name) => values.only === undefined || name === values.only,
-);
+const ALL_FILES = ['broadcast', 'cars', 'fire', 'partition', 'bursts', 'churn'];
+const FILES = values.only === undefined ? ALL_FILES : [values.only];
+requireKnownNames('--only', FILES, ALL_FILES);
+requirePositiveInteger('--runs', values.runs);
 const REAL = ['local', 'processes'];
 const ENGINES = ['emulated', ...REAL];
 const TOLERANCE = 0.1;

@@ -7,6 +7,7 @@ import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { availableParallelism } from 'node:os';
 import { join } from 'node:path';
 import { parseArgs, promisify } from 'node:util';
+import { requirePositiveInteger } from '../lib/arguments.mjs';
 
 const { values } = parseArgs({
   options: {
@@ -15,8 +16,12 @@ const { values } = parseArgs({
     beside: { type: 'string', default: '1' },
   },
 });
-const runs = Number(values.runs);
-const concurrency = Number(values.beside);
+const runs = Number(requirePositiveInteger('--runs', values.runs));
+const concurrency = Number(requirePositiveInteger('--beside', values.beside));
+if (!/^(100|\d\d?)(,(100|\d\d?))*$/.test(values.loads)) {
+  console.error(`invalid --loads value "${values.loads}": must be a comma-separated list of percentages from 0 to 100`);
+  process.exit(2);
+}
 const loads = values.loads.split(',').map(Number);
 
 /** The share of runs that may say nothing. */

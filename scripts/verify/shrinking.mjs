@@ -10,6 +10,7 @@ import { writeFileSync } from 'node:fs';
 import { loadNodeProof, loadWith, withNode } from '../../test/mutants/shrink/build.mjs';
 import { NODE_FAULTS } from '../../test/mutants/shrink/node-faults.mjs';
 import { PLANTED_FAULTS } from '../../test/mutants/shrink/planted-faults.mjs';
+import { requireKnownNames } from '../lib/arguments.mjs';
 
 const MOST_NODES = 5;
 const MOST_STEPS = 5;
@@ -44,6 +45,8 @@ function rowOf({ name }, proof) {
 }
 
 function select(faults, asked) {
+  const names = faults.map(({ name, file }) => `${name} ${file}`);
+  requireKnownNames('NAME_SUBSTRING', asked, names, { matchSubstring: true });
   return faults.filter(
     ({ name, file }) => asked.length === 0 || asked.some((text) => `${name} ${file}`.includes(text)),
   );
@@ -96,7 +99,7 @@ async function proveNodes(asked) {
   console.log(
     `\n${small} of ${shown}: three nodes, two steps and five datagrams at the most, within a minute; ${same} do the same each time`,
   );
-  process.exit(same === shown && small >= (LEAST_SMALL / WANTED) * shown ? 0 : 1);
+  process.exit(shown > 0 && same === shown && small >= (LEAST_SMALL / WANTED) * shown ? 0 : 1);
 }
 
 const asked = process.argv.slice(2);

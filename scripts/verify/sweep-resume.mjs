@@ -10,11 +10,13 @@ import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { parseArgs } from 'node:util';
 import { must, run } from '../check/run.mjs';
+import { requirePositiveInteger } from '../lib/arguments.mjs';
 
 process.chdir(fileURLToPath(new URL('../..', import.meta.url)));
 const { values } = parseArgs({
   options: { runs: { type: 'string', default: '10000' }, parts: { type: 'string', default: '20' } },
 });
+for (const [flag, value] of Object.entries(values)) requirePositiveInteger(`--${flag}`, value);
 const parts = Number(values.parts);
 const SWEEP = ['network', 'sweep', 'examples/networks/bursts.yaml', '--runs', values.runs];
 

@@ -5,6 +5,7 @@ import { spawnSync } from 'node:child_process';
 import { readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { fileURLToPath } from 'node:url';
 import { parseArgs } from 'node:util';
+import { requireKnownNames, requirePositiveInteger } from '../../scripts/lib/arguments.mjs';
 import { drawFigure } from './figure.mjs';
 import { formatPage } from './page.mjs';
 import { formatProtocolsPage, playProtocols } from './protocols.mjs';
@@ -15,6 +16,8 @@ const { values, positionals } = parseArgs({
   options: { runs: { type: 'string', default: '30' } },
   allowPositionals: true,
 });
+requirePositiveInteger('--runs', values.runs);
+requireKnownNames('STUDY', positionals, ['spreading', 'protocols']);
 const isChosen = (study) => positionals.length === 0 || positionals.includes(study);
 
 const NETWORK = { loss: ['0', '20%'], topology: ['torus:8', 'regular:4', 'preferential:2'] };

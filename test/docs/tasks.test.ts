@@ -48,3 +48,28 @@ describe.each(Object.entries(CATALOG))('make %s', (target, { variable, tasks }) 
     expect(unknown).toEqual([]);
   });
 });
+
+describe('task arguments', () => {
+  const tasks = { ...CATALOG.verify.tasks, ...CATALOG.figures.tasks };
+
+  test.each([
+    ['checker-accuracy', 'misspelled'],
+    ['checker-accuracy', '--concurrency=0'],
+    ['cluster', 'misspelled'],
+    ['engine-agreement', '--only=misspelled'],
+    ['exactly-once', '0'],
+    ['false-positives', '--beside=0'],
+    ['false-positives', '--loads=half'],
+    ['fuzz', '10M'],
+    ['grading', '--students=0'],
+    ['screenshots', 'misspelled'],
+    ['shrinking', 'misspelled'],
+    ['studies', 'misspelled'],
+    ['sweep-resume', '--parts=0'],
+  ])('%s rejects the argument %s instead of running nothing', (name, argument) => {
+    const args = [...(tasks[name]?.script.split(' ') ?? []), argument];
+    const { status, stderr } = spawnSync(process.execPath, args, { cwd: ROOT, encoding: 'utf8', timeout: 30_000 });
+    expect(stderr).toMatch(/^invalid \S+ value "/);
+    expect(status).toBe(2);
+  });
+});

@@ -6,12 +6,18 @@ import { once } from 'node:events';
 import { mkdirSync, writeFileSync } from 'node:fs';
 import { createInterface } from 'node:readline';
 import { fileURLToPath } from 'node:url';
+import { requireKnownNames } from '../../lib/arguments.mjs';
 import { launchBrowser } from '../../lib/browser.mjs';
 import { encodeAnimatedPng } from './png.mjs';
 import { VIEWS } from './views.mjs';
 
 process.chdir(fileURLToPath(new URL('../../..', import.meta.url)));
 const wanted = process.argv.slice(2);
+requireKnownNames(
+  'VIEW',
+  wanted,
+  VIEWS.map(({ name }) => name),
+);
 mkdirSync('docs/media', { recursive: true });
 const browser = await launchBrowser();
 try {

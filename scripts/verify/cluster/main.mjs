@@ -12,6 +12,7 @@ import { conclude } from '../../check/outcomes.mjs';
 import { runWithRetry } from '../../check/retry.mjs';
 import { must } from '../../check/run.mjs';
 import { showStatement } from '../../check/statement.mjs';
+import { requireKnownNames } from '../../lib/arguments.mjs';
 import { buildNodeImage, preparePodman } from '../containers/podman.mjs';
 import { validateManifests } from './kubernetes-schemas.mjs';
 import { withSlurm } from './slurm.mjs';
@@ -109,16 +110,14 @@ async function awaitPort(port) {
   throw new Error(`after two minutes no node answers at port ${port}`);
 }
 
+const words = process.argv.slice(2);
+process.once('exit', () => rmSync(folder, { recursive: true, force: true }));
+requireKnownNames('TEST_NAME_SUBSTRING', words, Object.keys(STATEMENTS), { matchSubstring: true });
 mkdirSync(programs);
 for (const [name, text] of Object.entries(PROGRAMS))
   writeFileSync(join(programs, name), `#!/bin/sh\n${text}\n`, { mode: 0o755 });
-try {
-  const words = process.argv.slice(2);
-  const outcomes = [];
-  for (const [name, show] of Object.entries(STATEMENTS))
-    if (words.length === 0 || words.some((word) => name.includes(word)))
-      outcomes.push(...(await runWithRetry(async () => [await showStatement(name, show)])));
-  process.exitCode = conclude(outcomes).status;
-} finally {
-  rmSync(folder, { recursive: true, force: true });
-}
+const outcomes = [];
+for (const [name, show] of Object.entries(STATEMENTS))
+  if (words.length === 0 || words.some((word) => name.includes(word)))
+    outcomes.push(...(await runWithRetry(async () => [await showStatement(name, show)])));
+process.exitCode = conclude(outcomes).status;

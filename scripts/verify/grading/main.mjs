@@ -10,6 +10,7 @@ import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { parseArgs } from 'node:util';
 import { zipSync } from 'fflate';
+import { requirePositiveInteger } from '../../lib/arguments.mjs';
 import { readGoNodeVariants } from '../go-node-variants.mjs';
 import { FORMS } from './submission-layouts.mjs';
 
@@ -23,6 +24,7 @@ const { values } = parseArgs({
     jobs: { type: 'string' },
   },
 });
+requirePositiveInteger('--students', values.students);
 
 /** What a network or `peerster conform` shows at every try, and the course has asked for. */
 const JUDGED = ['G1', 'G2', 'G3', 'G5', 'G10', 'G13', 'G14', 'A1', 'W5'];
