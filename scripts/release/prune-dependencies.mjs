@@ -5,9 +5,9 @@
 // leave the working tree modified.
 //
 //   node scripts/release/prune-dependencies.mjs   the postpack script
-import { mkdtempSync, readFileSync, realpathSync, rmSync, writeFileSync } from 'node:fs';
+import { existsSync, mkdtempSync, readFileSync, realpathSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
-import { join, resolve } from 'node:path';
+import { dirname, join, resolve } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { build } from 'esbuild';
 import { create, extract } from 'tar';
@@ -27,9 +27,13 @@ export async function pruneDependencies(tarball) {
     const paths = [];
     await extract({ file: tarball, cwd, onReadEntry: ({ path }) => void paths.push(path) });
     const builtFiles = paths.filter((path) => path.startsWith('package/dist/')).map((path) => join(cwd, path));
-    const needed = new Set([...REQUIRED_PACKAGES, ...(await findImportedPackages(builtFiles))]);
     const manifestPath = join(cwd, 'package/package.json');
     const manifest = JSON.parse(readFileSync(manifestPath, 'utf8'));
+    const typeEntries = Object.values(manifest.exports).flatMap(({ types }) =>
+      types ? join(cwd, 'package', types) : [],
+    );
+    const imports = [...(await findCodeImports(builtFiles)), ...findTypeImports(typeEntries)];
+    const needed = new Set([...REQUIRED_PACKAGES, ...imports.map(toPackageName)]);
     manifest.dependencies = Object.fromEntries(
       Object.entries(manifest.dependencies).filter(([name]) => needed.has(name)),
     );
@@ -43,11 +47,11 @@ export async function pruneDependencies(tarball) {
 }
 
 /**
- * Returns the names of the packages that JavaScript files and type declarations import.
+ * Returns the import specifiers in the JavaScript files among `files`.
  *
  * @param {string[]} files
  */
-async function findImportedPackages(files) {
+async function findCodeImports(files) {
   const { metafile } = await build({
     entryPoints: files.filter((file) => /\.[cm]?js$/.test(file)),
     bundle: true,
@@ -59,12 +63,32 @@ async function findImportedPackages(files) {
     metafile: true,
     logLevel: 'error',
   });
-  const codeImports = Object.values(metafile.inputs).flatMap(({ imports }) => imports.map(({ path }) => path));
-  // esbuild discards type imports, so the declarations are searched as text.
-  const typeImports = files
-    .filter((file) => file.endsWith('.d.ts'))
-    .flatMap((file) => readFileSync(file, 'utf8').match(/(?<=\b(?:from |import[ (])['"])[^'"]+/g) ?? []);
-  return [...codeImports, ...typeImports].map((path) => path.split('/', path.startsWith('@') ? 2 : 1).join('/'));
+  return Object.values(metafile.inputs).flatMap(({ imports }) => imports.map(({ path }) => path));
+}
+
+/**
+ * Returns the package import specifiers in the type declarations that are reachable from `entries`. The compiler also
+ * emits declarations for internal modules. No user loads those, so the packages that they import are not needed.
+ *
+ * @param {string[]} entries
+ */
+function findTypeImports(entries) {
+  const files = new Set(entries);
+  const specifiers = [];
+  for (const file of files) {
+    if (!existsSync(file)) continue; // The package was packed without types, or the match was in a comment.
+    // esbuild discards type imports, so the declarations are searched as text.
+    for (const specifier of readFileSync(file, 'utf8').match(/(?<=\b(?:from |import[ (])['"])[^'"]+/g) ?? []) {
+      if (specifier.startsWith('.')) files.add(join(dirname(file), specifier.replace(/\.js$/, '.d.ts')));
+      else specifiers.push(specifier);
+    }
+  }
+  return specifiers;
+}
+
+/** @param {string} specifier */
+function toPackageName(specifier) {
+  return specifier.split('/', specifier.startsWith('@') ? 2 : 1).join('/');
 }
 
 const isMain = realpathSync(process.argv[1] ?? '.') === fileURLToPath(import.meta.url);

@@ -16,14 +16,17 @@ describe('npm pack', () => {
       name: 'example',
       version: '1.0.0',
       files: ['dist'],
+      exports: { '.': { types: './dist/index.d.ts', default: './dist/index.js' }, './package.json': './package.json' },
       scripts: { postpack: scripts['postpack'] },
-      dependencies: Object.fromEntries([...kept, 'bundled'].map((name) => [name, '1.0.0'])),
+      dependencies: Object.fromEntries([...kept, 'bundled', 'internal-types'].map((name) => [name, '1.0.0'])),
     });
     const files = {
       'package.json': manifest,
       'dist/index.js': `export * from '@scope/static/sub'; import 'side-effect'; export const f = () => import('dynamic');`,
       'dist/program.cjs': `exports.f = () => require('required'); exports.text = "require('bundled')";`,
-      'dist/index.d.ts': `export type { T } from 'types-only';`,
+      'dist/index.d.ts': `export * from './public.js';`,
+      'dist/public.d.ts': `export type { T } from 'types-only';`,
+      'dist/internal.d.ts': `export type { T } from 'internal-types';`,
     };
     for (const [path, text] of Object.entries(files)) {
       mkdirSync(dirname(join(project, path)), { recursive: true });
