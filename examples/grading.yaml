@@ -19,7 +19,7 @@ networks:
       assert: [inOrder, noneLost]
 
 # Shared evenly by all requirements of these chapters of docs/guide that have no points below.
-conform: { points: 40, only: [datagrams, rumors, status, coin, anti-entropy] }
+conformance: { points: 40, only: [datagrams, rumors, status, coin, anti-entropy] }
 
 # Points of their own, wherever it shows that they are broken.
 requirements:
@@ -27,6 +27,6 @@ requirements:
   O8: 0 # the form of the line PEERS: not graded
 
 # What three or more fail with in the same words: a fault of this machine, which costs nobody points.
-sharedFailures: false
+penalizeSharedFailures: false
 
 rounding: 1

@@ -16,7 +16,7 @@ func TestEveryDeliveryComesOnceThoughTheServerIsKilled(t *testing.T) {
 	ctx, folder, address := soon(t), t.TempDir(), freeAddress(t)
 	server := serve(ctx, t, address, folder)
 	request := peerster.Topology("ring", 4)
-	request.Engine, request.Data = pb.NetworkEngine_NETWORK_ENGINE_LOCAL, true
+	request.Engine, request.Storage = pb.NetworkEngine_NETWORK_ENGINE_LOCAL, true
 	board := must(peerster.OpenNetwork(ctx, address, "board", request))(t)
 	defer board.Close()
 	inbox := must(board.Watch(ctx, peerster.FromBeginning()))(t)

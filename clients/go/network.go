@@ -337,11 +337,11 @@ func Lasting(duration time.Duration, fault *npb.Fault) *npb.Fault {
 func Partition(side ...string) *npb.Fault {
 	// A node is in the first group that names it, so the second one is the rest.
 	groups := []*npb.NodeSelection{Named(side...), {All: true}}
-	return &npb.Fault{Selection: &npb.LinkSelection{Groups: groups}, Kind: &npb.Fault_Cut{Cut: &npb.CutFault{}}}
+	return &npb.Fault{Selection: &npb.LinkSelection{Groups: groups}, Kind: &npb.Fault_LinkFailure{LinkFailure: &npb.LinkFailureFault{}}}
 }
 
 // Loss is the fault by which each datagram on any link is lost with a probability.
-func Loss(share float64) *npb.Fault { return &npb.Fault{Kind: &npb.Fault_Loss{Loss: share}} }
+func Loss(probability float64) *npb.Fault { return &npb.Fault{Kind: &npb.Fault_Loss{Loss: probability}} }
 
 // Delay is the fault by which datagrams on any link take longer.
 func Delay(by time.Duration) *npb.Fault {
@@ -349,8 +349,8 @@ func Delay(by time.Duration) *npb.Fault {
 }
 
 // Duplication is the fault by which a share of the datagrams arrives twice.
-func Duplication(share float64) *npb.Fault {
-	return &npb.Fault{Kind: &npb.Fault_Duplication{Duplication: share}}
+func Duplication(probability float64) *npb.Fault {
+	return &npb.Fault{Kind: &npb.Fault_Duplication{Duplication: probability}}
 }
 
 // Slow is the fault by which nodes take so much longer for each datagram.

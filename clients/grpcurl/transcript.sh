@@ -157,7 +157,7 @@ step_12_download() {
 }
 
 steps_13_and_14_partition() {
-  network AddFaults '{"faults": [{"id": "cut", "cut": {}, "selection": {"groups": [{"names": ["n1..n2"]}, {"all": true}]}}]}' >/dev/null
+  network AddFaults '{"faults": [{"id": "cut", "linkFailure": {}, "selection": {"groups": [{"names": ["n1..n2"]}, {"all": true}]}}]}' >/dev/null
   answer=$(network ListFaults)
   holds 13 "$answer" '"id":"cut"'
   is 13 "$(count '"id"' "$answer")" 1

@@ -4,4 +4,4 @@ nodes: 48
 topology: torus:8
 links: { delay: 40-60 ms }
 workload: { from: [n1, n25], every: 200 ms, messages: 10 }
-within: 60 s
+timeout: 60 s

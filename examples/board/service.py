@@ -19,7 +19,7 @@ def open_board(address: str) -> peerster.Network:
     """Made, or found again. Waits for a server that is not there."""
     while True:
         try:
-            return peerster.Network.open(address, "board", topology="ring", nodes=20, engine="local", data=True)
+            return peerster.Network.open(address, "board", topology="ring", nodes=20, engine="local", storage=True)
         except peerster.PeersterError as error:
             if not error.is_cut:
                 raise

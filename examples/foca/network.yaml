@@ -1,17 +1,17 @@
 name: Membership by SWIM
-about: Three members join nine others, and then three crash. Each member prints whom it knows to be up or down, so the report says when all know it.
+description: Three members join nine others, and then three crash. Each member prints whom it knows to be up or down, so the report says when all know it.
 nodes: 9
 topology: complete # a member talks with any other one
 links: { delay: 10-30 ms }
 programs:
   directory: .
-  shared: true # what cargo has built stays for the next run
+  inPlace: true # what cargo has built stays for the next run
   build:
     - command -v cargo || { echo "this example needs cargo of Rust 1.88 or newer, from https://rustup.rs"; exit 1; }
     - cargo build --release
   node: ./target/release/foca-node {gossip} {name} {seed} {peers}
   interface: lines
-  holds: ^Member(?:Up|Down).*
+  deliveryPattern: ^Member(?:Up|Down).*
   limits: { build: 5 min }
 warmUp: 3 s
 timeline:

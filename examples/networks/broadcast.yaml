@@ -1,6 +1,6 @@
 # A broadcast: each message reaches all nodes, though every node knows only its neighbors.
 name: broadcast
-about: Thirty messages from random nodes with four neighbors each. How soon do all nodes hold them, and at what cost?
+description: Thirty messages from random nodes with four neighbors each. How soon do all nodes hold them, and at what cost?
 
 nodes: 30
 topology: regular:4
@@ -12,10 +12,10 @@ workload:
   messages: 30
   size: 20-60
 
-within: 30 s
+timeout: 30 s
 assert:
   - inOrder
   - noneLost
-  - delivered: { share: 90%, within: 2 s }
+  - delivered: { fraction: 90%, within: 2 s }
   - delivered: { within: 6 s }
   - packetsPerDelivery: { atMost: 8 }

@@ -1,6 +1,6 @@
 # Cars that pass one another: the network is never connected, and a warning still reaches all cars, carried by those that meet.
 name: cars
-about: Cars that drive east are too far apart to hear one another. Those that come toward them carry the warning back.
+description: Cars that drive east are too far apart to hear one another. Those that come toward them carry the warning back.
 
 nodes: [east1, east2, east3, east4, west1, west2, west3]
 links: { delay: 20-30 ms }

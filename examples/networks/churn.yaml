@@ -1,6 +1,6 @@
 # Churn: nodes crash, restart and have lost their memory. Messages survive in the others.
 name: churn
-about: Now and then a node crashes and comes back empty. It is brought up to date by its neighbors.
+description: Now and then a node crashes and comes back empty. It is brought up to date by its neighbors.
 
 nodes: 30
 topology: regular:4
@@ -12,12 +12,12 @@ workload:
 
 churn:
   nodes: ["n1?", "n2?"] # n10 to n29: the publishing nodes stay up
-  crashes: { every: 400 ms, absence: { exponential: 1 s } }
+  crashes: { every: 400 ms, downtime: { exponential: 1 s } }
   from: 500 ms
   until: 6 s
   memory: lost
 
-within: 30 s
+timeout: 30 s
 assert:
   - inOrder
   - noneLost

@@ -1,6 +1,6 @@
 # A spreading rule of one's own: docs/rules.md.
 name: counter
-about: Mongering with feedback and a counter. Demers et al. have a residue of 3.7 % and 3.3 rumors per node (table 1, k = 2).
+description: Mongering with feedback and a counter. Demers et al. have a residue of 3.7 % and 3.3 rumors per node (table 1, k = 2).
 
 nodes: 1000
 topology: complete

@@ -1,6 +1,6 @@
 # Sensors that detect a fire: a grid in a wood. They report until the fire destroys them, and the ranger at the edge must be warned.
 name: fire
-about: Six by six sensors on lossy radio. The fire takes four of them, one after another, while all around it report.
+description: Six by six sensors on lossy radio. The fire takes four of them, one after another, while all around it report.
 
 nodes: { count: 36, prefix: s }
 topology: grid:6
@@ -18,9 +18,9 @@ timeline:
   - { at: 3 s, crash: s21 }
   - { at: 3.5 s, crash: s22 }
 
-within: 30 s
+timeout: 30 s
 assert:
   - inOrder
   - noneLost # also of the destroyed sensors
   - delivered: { to: s1, within: 4 s } # the ranger's
-  - delivered: { share: 99%, within: 4 s }
+  - delivered: { fraction: 99%, within: 4 s }

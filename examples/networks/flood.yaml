@@ -1,6 +1,6 @@
 # A spreading rule in place of mongering: docs/rules.md.
 name: flood
-about: Four lines that send each new rumor to every neighbor, once.
+description: Four lines that send each new rumor to every neighbor, once.
 
 nodes: 20
 topology: regular:4
@@ -16,4 +16,4 @@ assert:
   - inOrder
   - noneLost
   - delivered: { within: 300 ms }
-  - lastHop: { atMost: 10 }
+  - maxHops: { atMost: 10 }

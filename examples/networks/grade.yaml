@@ -1,6 +1,6 @@
 # The test of a course: ten nodes, links that lose a fifth of the datagrams, and a partition that heals.
 name: grade
-about: Does every message arrive at every node, in order, though links lose 20 % and the network is partitioned for a while?
+description: Does every message arrive at every node, in order, though links lose 20 % and the network is partitioned for a while?
 engine: processes
 profile: 2018
 
@@ -19,7 +19,7 @@ timeline:
   - at: 3 s
     heal: cut
 
-within: 60 s
+timeout: 60 s
 assert:
   - inOrder
   - noneLost

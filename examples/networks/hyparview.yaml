@@ -1,6 +1,6 @@
 # A spreading rule of one's own: docs/rules.md.
 name: hyparview
-about: When half of the nodes have crashed, the others find new neighbors in their passive views. Leitão et al. 2007 show that then texts still reach all of them.
+description: When half of the nodes have crashed, the others find new neighbors in their passive views. Leitão et al. 2007 show that then texts still reach all of them.
 
 nodes: 1000
 topology: star # n1 is the one by which all others join

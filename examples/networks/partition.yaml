@@ -1,6 +1,6 @@
 # Partition and heal: both sides continue without one another, and merge again.
 name: partition
-about: For five seconds two halves are cut off from one another. Both continue to publish. Then the partition heals.
+description: For five seconds two halves are cut off from one another. Both continue to publish. Then the partition heals.
 
 nodes: 24
 topology: small-world:4
@@ -17,7 +17,7 @@ timeline:
   - at: 5.5 s
     heal: cut
 
-within: 30 s
+timeout: 30 s
 assert:
   - inOrder
   - coverage: { at: 5 s, atMost: 70% } # only one side holds each message, except the first two

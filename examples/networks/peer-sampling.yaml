@@ -1,6 +1,6 @@
 # A spreading rule of one's own: docs/rules.md.
 name: peer sampling
-about: Each node is in about as many views as a view has entries, 30. Jelasity et al. 2007 show that by swapping these in-degrees differ less than in a random graph.
+description: Each node is in about as many views as a view has entries, 30. Jelasity et al. 2007 show that by swapping these in-degrees differ less than in a random graph.
 
 nodes: 1000
 topology: regular:4

@@ -1,6 +1,6 @@
 # A spreading rule of one's own: docs/rules.md.
 name: plumtree
-about: A tree that forms by itself. After the first texts hardly any comes twice, and losses mend the tree.
+description: A tree that forms by itself. After the first texts hardly any comes twice, and losses mend the tree.
 
 nodes: 100
 topology: regular:5

@@ -1,6 +1,6 @@
 # A spreading rule of one's own: docs/rules.md.
 name: pull
-about: Pull with feedback and a counter. Demers et al. have a residue of 3.1 % and 2.7 rumors per node (table 3, k = 1).
+description: Pull with feedback and a counter. Demers et al. have a residue of 3.1 % and 2.7 rumors per node (table 3, k = 1).
 
 nodes: 1000
 topology: complete

@@ -1,6 +1,6 @@
 # A spreading rule of one's own: docs/rules.md.
 name: push-pull
-about: In each round every node calls a random one. Karp et al. 2000 need log3 n + O(ln ln n) rounds, here about 9.
+description: In each round every node calls a random one. Karp et al. 2000 need log3 n + O(ln ln n) rounds, here about 9.
 
 nodes: 1000
 topology: complete

@@ -1,6 +1,6 @@
 # A spreading rule of one's own: docs/rules.md.
 name: push-sum
-about: The numbers 1 to 100 have the mean 50.5, which every node learns. By Kempe et al. 2003 the variance of the estimates halves in each round.
+description: The numbers 1 to 100 have the mean 50.5, which every node learns. By Kempe et al. 2003 the variance of the estimates halves in each round.
 
 nodes: 100
 topology: complete

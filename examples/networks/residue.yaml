@@ -1,6 +1,6 @@
 # Mongering alone: a rumor stops spreading before all nodes hold it. The share that lacks it was published in 1987.
 name: residue
-about: A complete graph, a coin with probability 1/2, no anti-entropy, no loss. Demers et al. have 20 % (table 2, k = 2).
+description: A complete graph, a coin with probability 1/2, no anti-entropy, no loss. Demers et al. have 20 % (table 2, k = 2).
 
 nodes: 1000
 topology: complete

@@ -170,16 +170,16 @@ export function networkFileReference() {
 
 ${table(Object.entries(properties).filter(([name]) => name !== 'settings'))}
 | \`settings\` | map | of all nodes, over the defaults of [settings.md](settings.md); those in ms may be written as durations |
-${section('Topology', 'A name with its parameter, as `ring`, `regular:4` or `grid:10` (`peerster network up --help` lists them); links, as `[[ann, bob], [bob, eve]]`, of which one with properties of its own is a map; or `{ file: graph.txt }`, a graph from a file, whose nodes are those of the network where `nodes` is not said: in GraphML or GML, a line for each link, as `ann bob` or `ann,bob`, or for each node with its neighbors, as `ann: bob, eve` or `ann: [bob, eve]`. A first line `source,target,delay_ms,bandwidth_mbps` says what else links have; a delay of `links` is added to theirs. Links count in both directions, also those of a directed graph.', of('topology'))}${section('Programs', 'External programs as nodes: processes with sockets, or programs that answer by [lines of JSON](lines.md) in virtual time. Nodes that no entry names are of this program, and later entries win. [external-nodes.md](external-nodes.md) has the placeholders of commands and an example.', of('programs'))}${section('Links', 'The faults of links from the start on. Several kinds add up. A list has different faults for different links.', of('links'))}${section('Which links', '`on` is `all`, the names of nodes (the links of these), or a map with one of:', selection, false)}${section('Disks', '`data: true` gives each node a disk for its log, which outlives crashes and ends with the run: a node that restarts with `memory: lost` goes on with what is there. A map gives emulated nodes disks that fail:', of('data'))}${section('Workload', 'Who publishes what, and how often: each entry has one of `once`, `every`, `poisson` and `burst`.', of('workload'))}${section('Timeline', 'Faults and commands. Each entry has a time and one action; `for`, `on` and `id` go with faults, `memory` with `restart`.', of('timeline'), false)}
+${section('Topology', 'A name with its parameter, as `ring`, `regular:4` or `grid:10` (`peerster network up --help` lists them); links, as `[[ann, bob], [bob, eve]]`, of which one with properties of its own is a map; or `{ file: graph.txt }`, a graph from a file, whose nodes are those of the network where `nodes` is not said: in GraphML or GML, a line for each link, as `ann bob` or `ann,bob`, or for each node with its neighbors, as `ann: bob, eve` or `ann: [bob, eve]`. A first line `source,target,delay_ms,bandwidth_mbps` says what else links have; a delay of `links` is added to theirs. Links count in both directions, also those of a directed graph.', of('topology'))}${section('Programs', 'External programs as nodes: processes with sockets, or programs that answer by [lines of JSON](lines.md) in virtual time. Nodes that no entry names are of this program, and later entries win. [external-nodes.md](external-nodes.md) has the placeholders of commands and an example.', of('programs'))}${section('Links', 'The faults of links from the start on. Several kinds add up. A list has different faults for different links.', of('links'))}${section('Which links', '`on` is `all`, the names of nodes (the links of these), or a map with one of:', selection, false)}${section('Disks', '`storage: true` gives each node a disk for its log, which outlives crashes and ends with the run: a node that restarts with `memory: lost` goes on with what is there. A map gives emulated nodes disks that fail:', of('storage'))}${section('Workload', 'Who publishes what, and how often: each entry has one of `once`, `every`, `poisson` and `burst`.', of('workload'))}${section('Timeline', 'Faults and commands. Each entry has a time and one action; `for`, `on` and `id` go with faults, `memory` with `restart`.', of('timeline'), false)}
 \`say\`:
 
-${table([...keysOf(of('timeline').get('say'))])}
+${table([...keysOf(of('timeline').get('publish'))])}
 
 \`add\`:
 
 ${table([...keysOf(of('timeline').get('add'))].filter(([name]) => name !== 'settings'))}
 ${section('Churn', 'Nodes that come and go by chance: each entry has one kind.', of('churn'))}
-A length is a duration, \`{ exponential: 20 s }\` or \`{ pareto: { least: 5 s, shape: 1.5 } }\`.
+A length is a duration, \`{ exponential: 20 s }\` or \`{ pareto: { min: 5 s, shape: 1.5 } }\`.
 ${section('Mobility', 'Nodes that move in a plane, and are linked while they are within range of one another.', of('mobility'), false)}
 \`move\` is a list of movements, each with one of:
 
@@ -194,7 +194,7 @@ All others have \`atLeast\`, \`atMost\`, or both.
 ## The end
 
 Without \`end\` a run is over once everything planned has happened and every node that is up holds every rumor that any of them holds; at
-\`within\` at the latest. With \`end\` it is over then, whatever has spread.
+\`timeout\` at the latest. With \`end\` it is over then, whatever has spread.
 
 A pair of a rumor and a node counts from the rumor's publication, or from when the node joined or came back, if that was later. Nodes that
 are not up at the end do not count. Residue is the share of these pairs that is missing.

@@ -145,7 +145,7 @@ async function grade(paths: readonly string[], flags: GradeFlags, io: Io): Promi
   const unasked = Object.keys(asked).flatMap((each) =>
     clients.some((client) => !client.has(each)) ? `{${each}}` : [],
   );
-  if (unasked.length > 0 && grading.conform !== undefined)
+  if (unasked.length > 0 && grading.conformance !== undefined)
     io.err(
       `warning: the command of a client has no ${unasked.join(', ')}: what needs that is not judged, and costs nothing\n`,
     );
@@ -360,10 +360,10 @@ async function gradeAll(
 function judgeTogether(
   submissions: readonly Submission[],
   results: ReadonlyMap<string, SubmissionResult>,
-  { sharesFailures }: Grading,
+  { penalizeSharedFailures }: Grading,
 ): readonly SubmissionResult[] {
   const resultOf = ({ name }: Submission) => results.get(name) ?? notYetGraded(name);
-  const common = sharesFailures
+  const common = penalizeSharedFailures
     ? []
     : findCommonFailures(submissions.filter(({ folder }) => folder !== undefined).map(resultOf));
   return submissions.map((submission) => ({
@@ -428,7 +428,7 @@ class ClassDisplay {
   showResult({ grading, grades }: ClassGrades, submission: string): void {
     const grade = grades.find(({ result }) => result.submission === submission) as Grade;
     const place = `${String(++this.done).padStart(String(this.all).length)}/${this.all}`;
-    const points = `${String(grade.total ?? '-').padStart(5)} of ${grading.maximum}`;
+    const points = `${String(grade.total ?? '-').padStart(5)} of ${grading.maxPoints}`;
     if (grade.result.failure === undefined) this.seconds.push(grade.result.seconds);
     this.progressLine.clear();
     this.io.out(

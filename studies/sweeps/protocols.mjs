@@ -9,8 +9,8 @@ const DEMERS = [
   { k: 3, residue: 4e-6, traffic: 6.09, mean: 10.08, last: 14 },
 ];
 
-/** Leitão et al. 2007, table 1: 10,000 nodes after 50 cycles. `distance`: the mean one of two nodes. `lastHop`: of a text, on average. */
-const HYPARVIEW = { distance: 6.39, lastHop: 9 };
+/** Leitão et al. 2007, table 1: 10,000 nodes after 50 cycles. `distance`: the mean one of two nodes. `maxHops`: of a text, on average. */
+const HYPARVIEW = { distance: 6.39, maxHops: 9 };
 
 /** Ends of names of so many tenths of the nodes; n1 stays. */
 const CRASHED = { '50 %': '02468', '80 %': '02345689' };
@@ -55,7 +55,7 @@ export function playProtocols(runs) {
 /** The network of the paper, which takes a minute or more. */
 function playLargeHyparview() {
   const [report] = play('hyparview.yaml', 1, 'nodes=10000', '.joining=100000', 'warmUp=110s', 'timeline=[]');
-  return { distance: report.meanDelay, lastHop: report.lastHop, inDegrees: report.measures.in_degree.values };
+  return { distance: report.meanDelay, maxHops: report.maxHops, inDegrees: report.measures.in_degree.values };
 }
 
 /** The reports of the runs of a file of examples/networks with changes; `.k=2` is one of its rule. */
@@ -115,7 +115,7 @@ function check({ pull, shortRounds, hyparview, crashes, pushSum, sampling }) {
     ),
     'rounds of 70 ms and of 1,000 ms agree within 2 %': near(shortRounds.traffic, pull[0].traffic, 0.02),
     'HyParView has the published distances':
-      near(hyparview.distance, HYPARVIEW.distance, 0.03) && near(hyparview.lastHop, HYPARVIEW.lastHop, 0.12),
+      near(hyparview.distance, HYPARVIEW.distance, 0.03) && near(hyparview.maxHops, HYPARVIEW.maxHops, 0.12),
     'nearly every node of HyParView is in five views':
       hyparview.inDegrees.filter((degree) => degree === 5).length > 0.9 * hyparview.inDegrees.length,
     'HyParView reaches all that are left after crashes': crashes.every(([, residue]) => residue < 0.001),
@@ -174,7 +174,7 @@ With cycles of 70 ms in place of 1,000 ms there are ${digits(shortRounds.traffic
 }
 
 function hyparviewSection({ hyparview, crashes }) {
-  const { distance, lastHop, inDegrees } = hyparview;
+  const { distance, maxHops, inDegrees } = hyparview;
   const shareOfFive = inDegrees.filter((degree) => degree === 5).length / inDegrees.length;
   const missing = crashes.map(
     ([share, residue]) =>
@@ -189,7 +189,7 @@ gossip-based broadcast". One run, 20 cycles after all had joined by one node (th
 | --- | --: | --: |
 | nodes that are in five active views | ${digits(100 * shareOfFive, 1)} % | nearly all (in words) |
 | mean distance to another node, in hops | ${digits(distance)} | ${HYPARVIEW.distance} (table 1) |
-| hops until the last node has a text | ${lastHop} | ${digits(HYPARVIEW.lastHop, 1)} (table 1) |
+| hops until the last node has a text | ${maxHops} | ${digits(HYPARVIEW.maxHops, 1)} (table 1) |
 ${missing.join('\n')}
 
 The distance is that from one node, whose text is flooded over links that all take 1 ms.

@@ -58,7 +58,7 @@ workload: { every: 100 ms, messages: 10 }
 timeline:
   - { at: 300 ms, crash: n6 }
   - { at: 300 ms, pause: n7 }
-  - { at: 300 ms, cut: all, on: n8 }
+  - { at: 300 ms, linkFailure: all, on: n8 }
   - { at: 300 ms, unlink: [n1, n2] }
 end: 2 s
 `;
@@ -166,7 +166,7 @@ const command =
 
 test.each<LinkFault>([
   ...FAULTS.map((fault) => ({ on: { links: 'all' }, fault }) as const),
-  ...SELECTIONS.map((on) => ({ on, fault: { kind: 'cut' } }) as const),
+  ...SELECTIONS.map((on) => ({ on, fault: { kind: 'linkFailure' } }) as const),
 ])('%j is the same from a network file, over the API and by the command line', async (linkFault) => {
   const fromFile = await play(
     withParts({ timeline: [...BASE.timeline, { at: AT, action: { do: 'fault', fault: linkFault } }] }),
@@ -274,10 +274,10 @@ test.each(Object.entries<{ readonly fields: KindFields }>(ASSERTION_KINDS))(
 /** Faults as files and commands have them, and as messages of the API with no more than they need. */
 const NOTATIONS: readonly (readonly [kind: FaultKind, text: string, message: unknown, numbers: object])[] = [
   [
-    'bursts',
-    '{ worsens: 100%, recovers: 0% }',
-    { worsens: 1, recovers: 0 },
-    { worsens: 1, recovers: 0, lossWhenGood: 0, lossWhenBad: 1 },
+    'burstLoss',
+    '{ goodToBad: 100%, badToGood: 0% }',
+    { goodToBad: 1, badToGood: 0 },
+    { goodToBad: 1, badToGood: 0, lossWhenGood: 0, lossWhenBad: 1 },
   ],
   ['slow', '{ packetsPerSecond: 5 }', { packetsPerSecond: 5 }, { delay: 0, packetsPerSecond: 5, queuePackets: 1_000 }],
   [
@@ -293,7 +293,7 @@ const NOTATIONS: readonly (readonly [kind: FaultKind, text: string, message: unk
     { distribution: { $case: 'constant', value: toDuration(0.4) } },
     { distribution: 'constant', ms: 0.4 },
   ],
-  ['cut', '', {}, {}],
+  ['linkFailure', '', {}, {}],
 ];
 
 test.each(NOTATIONS)('%s: %s is the same as the shortest message', (kind, text, value, numbers) => {

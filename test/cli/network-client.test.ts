@@ -73,7 +73,7 @@ describe('the verbs of a server of networks', () => {
       '3',
       '--engine',
       'local',
-      '--data',
+      '--storage',
     );
     expect([status, complained]).toEqual([
       0,
@@ -134,18 +134,18 @@ describe('the verbs of a server of networks', () => {
     await said('create', '--topology', 'ring', '--nodes', '6');
     expect(await said('fault', 'loss', '20%', '--id', 'lossy')).toBe('in force: lossy\n');
     await said('fault', 'delay', '20-80ms', '--on', 'n1,n2', '--for', '5s');
-    await said('fault', 'cut', '--into', 'n6');
+    await said('fault', 'linkFailure', '--into', 'n6');
     await said('fault', 'slow', '50ms', '--out-of', 'n5');
     await said('partition', 'n1..n3');
     expect((await said('get')).split('\n').slice(2, -1)).toEqual([
       'fault lossy: loss of 20% on all links',
       'fault delay-1: delay of 20-80 ms at n1, n2',
-      'fault cut-1: cut into n6',
+      'fault linkFailure-1: cut into n6',
       'fault slow-1: slowness of 50 ms out of n5',
-      'fault cut-2: cut between n1, n2, n3 and all others',
+      'fault linkFailure-2: cut between n1, n2, n3 and all others',
     ]);
     expect(await said('heal', 'lossy')).toBe('healed: lossy\n');
-    expect(await said('heal')).toBe('healed: delay-1, cut-1, slow-1, cut-2\n');
+    expect(await said('heal')).toBe('healed: delay-1, linkFailure-1, slow-1, linkFailure-2\n');
     expect(await said('heal')).toBe('nothing to heal\n');
   });
 
@@ -260,7 +260,11 @@ describe('the verbs of a server of networks', () => {
       ['fault', 'delay', `${'9'.repeat(30)} h`],
       /delay: "9+ h" must be a number of ms from 0/,
     ],
-    ['two selections', ['fault', 'cut', '--on', 'a', '--into', 'b'], /--on, --into and --out-of exclude one another/],
+    [
+      'two selections',
+      ['fault', 'linkFailure', '--on', 'a', '--into', 'b'],
+      /--on, --into and --out-of exclude one another/,
+    ],
     ['a time without a unit', ['advance', '2'], /the time is "2"; it must be a duration with a unit/],
     [
       'a condition that is none',

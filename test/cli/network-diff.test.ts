@@ -48,7 +48,7 @@ describe('peerster network diff', () => {
   });
 
   test('shows the node, the time and the datagram at which a cut makes two runs differ, and to whom that spread', async () => {
-    const cut = `${NETWORK}timeline: [{ at: 10 ms, cut: all, on: { between: [bob, cid] }, for: 1 s }]\n`;
+    const cut = `${NETWORK}timeline: [{ at: 10 ms, linkFailure: all, on: { between: [bob, cid] }, for: 1 s }]\n`;
     const json = join(folder, 'cut.json');
     const { status, out } = await diff(file('whole.yaml'), file('cut.yaml', cut), '--json', json);
     expect(status).toBe(1);

@@ -61,8 +61,8 @@ seed: 5
 nodes: [n2, n4]
 topology: [[n2, n4]]
 workload: {from: n4, once: 1 s, text: a}
-timeline: [{at: 0, cut: all}]
-within: 2 s
+timeline: [{at: 0, linkFailure: all}]
+timeout: 2 s
 assert: {delivered: {within: 1 s}}
 `;
     const { status, io } = await network(

@@ -14,7 +14,7 @@ beforeEach(() => {
   file = join(folder, 'lab.yaml');
   writeFileSync(
     file,
-    'nodes: 5\ntopology: ring\nlinks: { delay: 20 ms }\nworkload: { from: n1, once: 0 }\nwithin: 10 s\nassert: noneLost\n',
+    'nodes: 5\ntopology: ring\nlinks: { delay: 20 ms }\nworkload: { from: n1, once: 0 }\ntimeout: 10 s\nassert: noneLost\n',
   );
 });
 
@@ -235,7 +235,7 @@ test('--until plays as many runs as the precision takes, whatever the number of 
   const flags = [
     file,
     '--vary',
-    'delay=20 ms,{ exponential: { least: 1 ms, more: 60 ms } }',
+    'delay=20 ms,{ exponential: { min: 1 ms, scale: 60 ms } }',
     '--runs',
     '200',
     '--until',

@@ -32,7 +32,7 @@ describe('the options for external nodes', () => {
       node: NODE,
       directory: 'submission',
       build: 'go build',
-      readyLine: 'running',
+      readyPattern: 'running',
     });
     expect(choice).toMatchObject({
       nodes: ['*'],
@@ -41,8 +41,8 @@ describe('the options for external nodes', () => {
         node: NODE,
         directory: resolve('submission'),
         build: ['go build'],
-        ready: 'running',
-        isShared: false,
+        readyPattern: 'running',
+        isInPlace: false,
         isSandboxed: false,
         client: undefined,
       },
@@ -117,9 +117,9 @@ describe('the options for external nodes', () => {
   });
 
   test('a command that does the same again has them in quotes that any shell reads', () => {
-    const again = formatProgramFlags({ node: `${NODE} -msg='a b'`, directory: 'x', shared: true });
+    const again = formatProgramFlags({ node: `${NODE} -msg='a b'`, directory: 'x', inPlace: true });
     expect(again).toBe(
-      String.raw` --directory 'x' --node './Peerster -gossipAddr={gossip} -name={name} -peers={peers} -msg='\''a b'\''' --shared`,
+      String.raw` --directory 'x' --node './Peerster -gossipAddr={gossip} -name={name} -peers={peers} -msg='\''a b'\''' --in-place`,
     );
     expect(formatProgramFlags({})).toBe('');
   });

@@ -68,7 +68,7 @@ describe('a network of nodes that run already', () => {
     engine.observe({
       onPacket: (_at, from, _to, _kind, _bytes, delay) => delay === Number.POSITIVE_INFINITY && lost.add(from),
     });
-    const id = faults.add({ on: { links: 'outOf', groups: [['n0']] }, fault: { kind: 'cut' } });
+    const id = faults.add({ on: { links: 'outOf', groups: [['n0']] }, fault: { kind: 'linkFailure' } });
     await engine.publish(0, 'nobody hears me');
     await engine.publish(1, 'I am heard');
     expect(await engine.time.until(() => engine.nextId(0, 'n1') === 2 && lost.has(0), 10_000)).toBe(true);

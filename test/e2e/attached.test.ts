@@ -67,7 +67,7 @@ timeline:
   - { at: 350 ms, heal: cut }
   - { at: 400 ms, pause: n2 }
   - { at: 500 ms, resume: n2 }
-within: 20 s
+timeout: 20 s
 assert: [inOrder, noneLost, delivered]
 `;
 

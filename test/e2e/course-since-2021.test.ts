@@ -32,7 +32,7 @@ topology: line
 links: { loss: 20% }
 workload: { every: 100 ms, messages: 10 }
 timeline: { at: 200 ms, partition: [[n1, n2], "*"], for: 1 s }
-assert: [inOrder, noneLost, { lastHop: { atLeast: 3 } }]
+assert: [inOrder, noneLost, { maxHops: { atLeast: 3 } }]
 `;
 
 /** The answer to the first request is lost. */
@@ -40,17 +40,17 @@ const FILES = `
 nodes: 2
 topology: line
 workload: { once: 0, from: n1, files: true }
-timeline: { at: 3500 ms, cut: all, on: { outOf: n1 }, for: 6 s }
+timeline: { at: 3500 ms, linkFailure: all, on: { outOf: n1 }, for: 6 s }
 assert: noneLost
 `;
 
-const TEXT = 'nodes: 2\ntopology: line\nworkload: { once: 0, from: n1 }\nwithin: 10 min\n';
+const TEXT = 'nodes: 2\ntopology: line\nworkload: { once: 0, from: n1 }\ntimeout: 10 min\n';
 
 test.concurrent.each([
   ['bring every text everywhere once, over links that lose a fifth', '', GOSSIP, []],
-  ['bring files though an answer is lost', '', `${FILES}within: 60 s`, []],
+  ['bring files though an answer is lost', '', `${FILES}timeout: 60 s`, []],
   ['break the order if they process a rumor twice', 'counts-twice', GOSSIP, ['in order and once per origin']],
-  ['lack a file if they answer a repeated request only once', 'answers-once', `${FILES}within: 20 s`, ['none lost']],
+  ['lack a file if they answer a repeated request only once', 'answers-once', `${FILES}timeout: 20 s`, ['none lost']],
   [
     'are to blame for an answer that cannot be read',
     'lists-null',

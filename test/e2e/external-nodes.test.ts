@@ -53,7 +53,7 @@ function goExternal(folder: string): ExternalProgram {
 }
 
 /** A program that starts, and does nothing. It has no client. */
-const IDLE = shellProgram('echo ready; exec sleep 1000', { ready: 'ready' });
+const IDLE = shellProgram('echo ready; exec sleep 1000', { readyPattern: 'ready' });
 
 /** How nodes of this program cannot be started. */
 async function errorOf(program: ExternalProgram, nodes = 1): Promise<string> {
@@ -76,7 +76,7 @@ describe('external nodes, as networks on real sockets', () => {
   });
 
   test('nodes whose lines say what they hold need no datagrams that anybody here can read', async () => {
-    const program = { ...EXTERNAL, node: `${EXTERNAL.node} -v`, holds: '(?:CLIENT MESSAGE|contents) (.*)' };
+    const program = { ...EXTERNAL, node: `${EXTERNAL.node} -v`, deliveryPattern: '(?:CLIENT MESSAGE|contents) (.*)' };
     const engine_ = await engineStage(open(program), { nodes: 3, topology: 'line' });
     const kinds = new Set<string>();
     engine_.observe({ onPacket: (_at, _from, _to, kind) => void kinds.add(kind) });
@@ -109,7 +109,7 @@ describe('a network of external nodes, through NetworkService and NodeService', 
     expect((await networks.explain({})).text).toBe('every node holds every rumor');
 
     const selection = { senders: { names: ['n1'] }, receivers: { names: ['n2', 'n3'] } };
-    await networks.addFaults({ faults: [{ id: 'cut', selection, kind: { $case: 'cut', value: {} } }] });
+    await networks.addFaults({ faults: [{ id: 'cut', selection, kind: { $case: 'linkFailure', value: {} } }] });
     await networks.crashNodes({ nodes: { names: ['n3'] } });
     await node('n1').sendMessage({ text: 'left' });
     const why = await callRefusal(networks.awaitConverged({ timeout: seconds(1) }));
@@ -123,12 +123,12 @@ describe('a network of external nodes, through NetworkService and NodeService', 
 
   test('some nodes are ours and some are not', async () => {
     const { networks, node } = await startTestServer({ programs: { allowsPrograms: true } });
-    const { isShared: shared } = EXTERNAL;
+    const { isInPlace: inPlace } = EXTERNAL;
     const program = {
       node: `${EXTERNAL.node} -v`,
       client: EXTERNAL.client ?? '',
-      shared,
-      ready: 'Gossiper running',
+      inPlace,
+      readyPattern: 'Gossiper running',
     };
     await networks.createNetwork(
       networkRequest('line', 2, { engine, nodes: [NewNode.fromPartial({ name: 'n2', program })] }),
@@ -242,7 +242,7 @@ describe('external programs that fail', () => {
     const program = shellProgram('cat built.txt; exec sleep 1000', {
       directory: folder,
       build: [`pwd >> ${log}; echo done > built.txt`],
-      ready: 'done',
+      readyPattern: 'done',
     });
     const scenario = parseNetworkFile('nodes: 2\ntopology: line\nend: 50 ms\n', 'file');
     const before = descendantsOf(process.pid);
@@ -288,7 +288,7 @@ describe('external programs that fail', () => {
     expect(await errorOf(never)).toMatch(
       /^n0 is not ready after 3 s: it has not opened \d+; it wrote last:\n {2}almost$/,
     );
-    expect(await errorOf({ ...never, ready: 'running' })).toMatch(
+    expect(await errorOf({ ...never, readyPattern: 'running' })).toMatch(
       /^n0 is not ready after 3 s: no line of it fits running/,
     );
   });
@@ -310,7 +310,7 @@ describe('external programs that fail', () => {
     const program = shellProgram(
       'echo ready; sleep 0.3; test $2 = n2 && sleep 0.5; echo panic: index out of range >&2; exit 2',
       {
-        ready: 'ready',
+        readyPattern: 'ready',
       },
     );
     const scenario = parseNetworkFile('nodes: 3\ntopology: line\ntimeline: [{ at: 1 s, crash: n3 }]\n', 'file');
@@ -328,7 +328,7 @@ describe('external programs that fail', () => {
   test('a harness hears of one that ended by itself in the result, and not of one that it has crashed', async () => {
     const { networks } = await startTestServer({ programs: { allowsPrograms: true } });
     const { node } = shellProgram('echo ready; test $2 = n1 && sleep 0.5 && exit 3; exec sleep 1000');
-    const program = { node, ready: 'ready' };
+    const program = { node, readyPattern: 'ready' };
     await networks.createNetwork(networkRequest('line', 2, { engine, program } as never));
     await networks.crashNodes({ nodes: { names: ['n2'] } });
     const reasons = async () => (await networks.getReport({})).result?.reasons;
@@ -383,7 +383,7 @@ describe('external programs that fail', () => {
     const program = shellProgram('pwd; ls; exec sleep 1000', {
       directory: folder,
       build: ['echo done > built.txt'],
-      ready: 'source.txt',
+      readyPattern: 'source.txt',
     });
     const built = await engineStage(open(program), { nodes: 3, topology: 'line' });
     const folders = [0, 1, 2].map((node) => built.externalNode?.(node)?.folder ?? '');
@@ -398,12 +398,12 @@ describe('external programs that fail', () => {
   });
 
   test('nodes that share the directory run in it, and open no more files than they may', async () => {
-    const files = { ...DEFAULT_PROGRAM_LIMITS, files: 64 };
+    const files = { ...DEFAULT_PROGRAM_LIMITS, openFiles: 64 };
     const program = shellProgram('ulimit -n; exec sleep 1000', {
       directory: folder,
-      isShared: true,
+      isInPlace: true,
       limits: files,
-      ready: '^64$',
+      readyPattern: '^64$',
     });
     const shared = await engineStage(open(program), { nodes: 2, topology: 'line' });
     expect([0, 1].map((node) => shared.externalNode?.(node)?.folder)).toEqual([folder, folder]);
@@ -418,7 +418,7 @@ describe('external programs that fail', () => {
     const { address } = JSON.parse(server.lines[0] as string) as { address: string };
     const channel = createChannel(address);
     const { node, client = '' } = shellProgram('pwd; exec sleep 1000');
-    const program = { node, client, directory: folder, ready: '/', build: [], shared: false };
+    const program = { node, client, directory: folder, readyPattern: '/', build: [], inPlace: false };
     await createClient(NetworkServiceDefinition, channel).createNetwork(
       networkRequest('line', 3, { engine, program } as never),
     );
@@ -433,7 +433,7 @@ describe('external programs that fail', () => {
   });
 
   test('one that breaks a requirement is accused with what it has printed', async () => {
-    const silent = shellProgram('echo I, $2, keep silent; exec sleep 1000', { ready: 'silent' });
+    const silent = shellProgram('echo I, $2, keep silent; exec sleep 1000', { readyPattern: 'silent' });
     const scenario = parseNetworkFile('nodes: 2\ntopology: line\nsettings: { antiEntropy: 50 ms }\nend: 1 s\n', 'file');
     const { result } = await playOnce({
       ...scenario,

@@ -27,8 +27,8 @@ const GRADING = `
 networks:
   - name: line
     points: 8
-    network: { nodes: 3, topology: line, workload: { every: 200 ms, messages: 3 }, within: 8 s, assert: [inOrder, noneLost] }
-conform: { points: 8, only: [G2, W5] }
+    network: { nodes: 3, topology: line, workload: { every: 200 ms, messages: 3 }, timeout: 8 s, assert: [inOrder, noneLost] }
+conformance: { points: 8, only: [G2, W5] }
 `;
 const ALL = 16;
 
@@ -191,7 +191,7 @@ async function gradeProgram(
   changes: Partial<ExternalProgram>,
   outage = { fault: '', until: 0 },
   handIn: HandIn = () => {},
-  grading = 'conform: 1',
+  grading = 'conformance: 1',
 ) {
   const folder = newFolder();
   handIn(folder);

@@ -20,7 +20,7 @@ const zip = (files: Readonly<Record<string, string>>) =>
 
 /** Two nodes that publish texts, which must reach each other. */
 const TALK =
-  'nodes: 2\ntopology: line\nworkload: { from: [n1, n2], every: 100 ms, messages: 2 }\nwithin: 30 s\nassert: [noneLost]\n';
+  'nodes: 2\ntopology: line\nworkload: { from: [n1, n2], every: 100 ms, messages: 2 }\ntimeout: 30 s\nassert: [noneLost]\n';
 
 /** A node that only has to start. */
 const START = 'nodes: 1\ntopology: line\nend: 50 ms\n';

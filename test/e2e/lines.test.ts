@@ -80,7 +80,7 @@ describe('programs that answer by lines of JSON', () => {
   });
 
   test('begin anew in a network whose other nodes have disks', async () => {
-    const { result } = await playOnce(withPrograms(`${HARD}data: true\n`, NODE));
+    const { result } = await playOnce(withPrograms(`${HARD}storage: true\n`, NODE));
     expect(result.reasons).toEqual([]);
   });
 
@@ -124,7 +124,7 @@ describe('programs that answer by lines of JSON', () => {
     );
     const { smallest, story } = (await shrinkOnce(scenario)) as ShrinkResult;
     expect(smallest.scenario.nodes.length).toBeLessThanOrEqual(3);
-    expect(smallest.scenario.assertions).toEqual([{ kind: 'keeps', requirement: 'G5' }]);
+    expect(smallest.scenario.assertions).toEqual([{ kind: 'conforms', requirement: 'G5' }]);
     const [rumor, wrong, correct] = (story as Story).steps.slice(-3) as [StoryStep, StoryStep, StoryStep];
     expect([rumor.kind, rumor.text]).toEqual(['given', expect.stringMatching(/^rumor n\d 1 “a”$/)]);
     expect(wrong).toMatchObject({ kind: 'wrong', from: rumor.to, text: 'sends no status' });
@@ -148,7 +148,8 @@ describe('programs that answer by lines of JSON', () => {
   });
 
   test('are not accused where the network is to blame', async () => {
-    const cut = 'nodes: 4\ntopology: ring\nworkload: { from: n1, once: 0 }\ntimeline: [{ at: 0, cut: all, for: 3 s }]';
+    const cut =
+      'nodes: 4\ntopology: ring\nworkload: { from: n1, once: 0 }\ntimeline: [{ at: 0, linkFailure: all, for: 3 s }]';
     const scenario = parseNetworkFile(
       withPrograms(`${cut}\nassert: { delivered: { within: 2 s } }`, `${NODE} --reusable`),
       'file',
@@ -160,7 +161,7 @@ describe('programs that answer by lines of JSON', () => {
 
   test('are not compared with a node that spreads rumors when they are in simple mode', async () => {
     const network =
-      'nodes: 2\ntopology: line\nspreading: simple\ntimeline: { at: 0, say: { from: n1, text: a } }\nwithin: 1 s';
+      'nodes: 2\ntopology: line\nspreading: simple\ntimeline: { at: 0, publish: { from: n1, text: a } }\ntimeout: 1 s';
     const scenario = parseNetworkFile(withPrograms(network, `${NODE} --fault ids-start-at-0`), 'file');
     const story = withProgramPool([scenario], (programStarter) =>
       tellStory(scenario, { seed: 1, invariants: false, programStarter: programStarter as ProgramStarter }),
@@ -185,7 +186,7 @@ describe('programs that answer by lines of JSON', () => {
   ])('fail their run when they %s', async (text, reason) => {
     const file = parseNetworkFile(
       withPrograms(
-        `nodes: 2\ntopology: line\ntimeline: [{ at: 100 ms, say: { from: n1, text: ${text} } }]\nwithin: 2 s`,
+        `nodes: 2\ntopology: line\ntimeline: [{ at: 100 ms, publish: { from: n1, text: ${text} } }]\ntimeout: 2 s`,
         NODE,
       ),
       'file',
@@ -249,21 +250,24 @@ describe('the complete node', requires('python'), () => {
   });
 
   test('of docs/any-protocol.md is known by its lines: what it holds, who brought it, and what a cut has kept from it', async () => {
-    const network = `${FAIR}links: { delay: 10 ms }\ntimeline: { at: 300 ms, partition: [n4, '*'], for: 200 ms }\nwithin: 3 s`;
+    const network = `${FAIR}links: { delay: 10 ms }\ntimeline: { at: 300 ms, partition: [n4, '*'], for: 200 ms }\ntimeout: 3 s`;
     const { result, report } = await playOnce(
-      withPrograms(network, nodeOf('any-protocol.md'), ", holds: '^HAVE (.*)'"),
+      withPrograms(network, nodeOf('any-protocol.md'), ", deliveryPattern: '^HAVE (.*)'"),
     );
     expect(result).toMatchObject({ outcome: 'FAIL', remark: 'by a protocol of its own', violations: [] });
     expect(result.reasons).toEqual([
       'none lost: 91.66 %, 2 of 24 deliveries missing: message 2 of n1 never reached n4; message 2 of n2 never reached n4',
     ]);
-    expect(report).toMatchObject({ rumors: 6, lastHop: 2 });
+    expect(report).toMatchObject({ rumors: 6, maxHops: 2 });
   });
 
   test('of docs/any-protocol.md is not compared with one of another protocol when its network is shrunk', async () => {
     const cut =
-      'nodes: 2\ntopology: line\nworkload: { from: n1, once: 0 }\ntimeline: { at: 0, cut: all }\nwithin: 1 s\nassert: noneLost';
-    const scenario = parseNetworkFile(withPrograms(cut, nodeOf('any-protocol.md'), ", holds: '^HAVE (.*)'"), 'file');
+      'nodes: 2\ntopology: line\nworkload: { from: n1, once: 0 }\ntimeline: { at: 0, linkFailure: all }\ntimeout: 1 s\nassert: noneLost';
+    const scenario = parseNetworkFile(
+      withPrograms(cut, nodeOf('any-protocol.md'), ", deliveryPattern: '^HAVE (.*)'"),
+      'file',
+    );
     const { story, moment } = (await shrinkOnce(scenario)) as ShrinkResult;
     expect([story, moment?.reason]).toEqual([undefined, expect.stringContaining('the cut began')]);
   });

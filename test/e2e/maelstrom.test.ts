@@ -30,7 +30,7 @@ describe.concurrent('nodes by Maelstrom’s protocol', requires('python'), () =>
   test('pass where messages are lost, if they repeat what is not acknowledged', async () => {
     const { stdout, status } = await play(
       'retries',
-      `${NETWORK}programs: { interface: maelstrom, node: ${NODE} }\nwithin: 60 s\n`,
+      `${NETWORK}programs: { interface: maelstrom, node: ${NODE} }\ntimeout: 60 s\n`,
     );
     expect(stdout).toContain('kept    none lost');
     expect(stdout).toContain("outcome  PASS, in real time, by Maelstrom's protocol\n");
@@ -45,7 +45,7 @@ describe.concurrent('nodes by Maelstrom’s protocol', requires('python'), () =>
     test('fail if they do not, and it is reported what was lost where', async () => {
       const { stdout, status } = await play(
         'once',
-        `${NETWORK}within: 4 s\n`,
+        `${NETWORK}timeout: 4 s\n`,
         '--interface',
         'maelstrom',
         '--node',
@@ -60,7 +60,7 @@ describe.concurrent('nodes by Maelstrom’s protocol', requires('python'), () =>
   );
 
   test('are ended by a wrong line, which is reported', async () => {
-    const chatty = `${NETWORK}within: 60 s\n`;
+    const chatty = `${NETWORK}timeout: 60 s\n`;
     const { stderr, status } = await play(
       'chatty',
       chatty,

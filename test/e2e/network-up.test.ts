@@ -84,7 +84,7 @@ describe.concurrent('peerster network up', () => {
     const [, network = ''] = /http:\/\/(\S+)/.exec(run.stdout) ?? [];
     expect(await runCommand('network', 'heal', '--address', network)).toEqual({
       status: 0,
-      lines: ['healed: cut-1'],
+      lines: ['healed: linkFailure-1'],
       complaints: [],
     });
     await shows(run, 'UIPorts: ');

@@ -48,14 +48,14 @@ export const SCENARIO = [
   [
     'node-is-down-after-the-end-of-its-sessions',
     'churn/churn.ts',
-    'time = Math.min(churn.until, time + drawDuration(churn.absence, nodeRandom));',
-    'time += drawDuration(churn.absence, nodeRandom);',
+    'time = Math.min(churn.until, time + drawDuration(churn.downtime, nodeRandom));',
+    'time += drawDuration(churn.downtime, nodeRandom);',
   ],
   [
     'node-is-down-after-the-end-of-crashes',
     'churn/churn.ts',
-    'Math.min(churn.until, at + drawDuration(churn.absence, crashRandom))',
-    'at + drawDuration(churn.absence, crashRandom)',
+    'Math.min(churn.until, at + drawDuration(churn.downtime, crashRandom))',
+    'at + drawDuration(churn.downtime, crashRandom)',
   ],
   ['moving-nodes-lose-their-fixed-links', 'plan-scenario.ts', '[...topology, ...moved.links]', 'moved.links'],
   [

@@ -250,7 +250,7 @@ export const TESTBED = [
     'repeated-request-is-replayed-twice',
     'server/served-network.ts',
     'return service.sendMessage(request, call)',
-    "history.add({ $case: 'say', value: { node, text: request.text } });\n    return service.sendMessage(request, call)",
+    "history.add({ $case: 'publish', value: { node, text: request.text } });\n    return service.sendMessage(request, call)",
   ],
   [
     'metric-falls-after-a-warm-up',

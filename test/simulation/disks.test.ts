@@ -4,7 +4,7 @@ import { replay, seeds } from '../support/seeds.js';
 import { storm } from '../testbed/engines/emulated/storm.js';
 
 /** Machines lose power, syncs fail, and disks are full at times. */
-const HONEST = { sync: { min: 1, max: 20 }, powerLoss: 0.5, bitFlips: 0, syncErrors: 0.01, space: 2_000 };
+const HONEST = { syncLatency: { min: 1, max: 20 }, powerLoss: 0.5, bitFlips: 0, syncErrors: 0.01, capacity: 2_000 };
 const FLIPPING = { ...HONEST, bitFlips: 0.5 };
 
 async function stormWithDisks(seed: number): ReturnType<typeof storm> {

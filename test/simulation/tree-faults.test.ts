@@ -60,7 +60,7 @@ class FaultyNetwork {
   /** Cuts half of the nodes off. */
   async partition(ms: number): Promise<void> {
     const half = this.network.names.filter(() => this.random.chance(0.5));
-    this.faults.add({ on: { links: 'across', groups: [half, ['*']] }, fault: { kind: 'cut' } });
+    this.faults.add({ on: { links: 'across', groups: [half, ['*']] }, fault: { kind: 'linkFailure' } });
     this.isCut = true;
     await this.run(ms);
     this.isCut = false;

@@ -40,7 +40,7 @@ export function knownNetwork({ links, states = {}, faults = [] }: Network): Netw
   return model;
 }
 
-export const CUT = { case: 'cut', value: {} } as const;
+export const CUT = { case: 'linkFailure', value: {} } as const;
 
 /** A cut between two nodes. */
 export function cutBetween(a: string, b: string): MessageInitShape<typeof FaultSchema> {

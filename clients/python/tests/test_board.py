@@ -42,7 +42,7 @@ def server(tmp_path: Path) -> Iterator[Server]:
 
 def test_every_delivery_comes_once_though_server_and_reader_are_killed(server: Server) -> None:
     def open_board() -> Network:
-        return Network.open(server.address, "board", topology="ring", nodes=4, engine="local", data=True)
+        return Network.open(server.address, "board", topology="ring", nodes=4, engine="local", storage=True)
 
     with open_board() as board, board.watch("beginning") as inbox:
         assert not board.existed

@@ -65,7 +65,7 @@ def test_faults_of_every_kind_are_taken(create_network: StartNetwork) -> None:
     network = create_network("ring", nodes=4)
     kinds = [
         faults.loss(0.1),
-        faults.bursts(0.01, 0.2),
+        faults.burst_loss(0.01, 0.2),
         faults.delay(0.01, 0.02, at="n1"),
         faults.duplication(0.1),
         faults.corruption(0.01),

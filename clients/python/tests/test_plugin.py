@@ -42,7 +42,7 @@ def test_a_failing_test_reports_of_its_network_lines_what_is_missing_and_how_to_
         "*last lines of n2*",
         "RUMOR origin n1 from n1 ID 1 contents hello",
         "*what is missing*",
-        "n3 lacks rumor 1 of n1: nothing gets from n2 to n3 (fault cut-1)",
+        "n3 lacks rumor 1 of n1: nothing gets from n2 to n3 (fault linkFailure-1)",
         "pytest '*::test_that_fails' --peerster-engine local --peerster-seed 7",
     ])
     result.stdout.no_fnmatch_line("STATUS from *")  # what nodes print while nothing happens

@@ -17,12 +17,12 @@ export function lasting(ms: number, fault: Fault): Fault {
 export function partition(...side: readonly string[]): Fault {
   // A node is in the first group that names it, so the second one is the rest.
   const groups = [named(side), { all: true }];
-  return Fault.fromPartial({ selection: { groups }, kind: { $case: 'cut', value: {} } });
+  return Fault.fromPartial({ selection: { groups }, kind: { $case: 'linkFailure', value: {} } });
 }
 
 /** A share of the datagrams on any link is lost, from 0 to 1. */
-export function loss(share: number): Fault {
-  return Fault.fromPartial({ kind: { $case: 'loss', value: share } });
+export function loss(probability: number): Fault {
+  return Fault.fromPartial({ kind: { $case: 'loss', value: probability } });
 }
 
 /** Datagrams on any link take so many ms longer. */
@@ -32,8 +32,8 @@ export function delay(ms: number): Fault {
 }
 
 /** A share of the datagrams on any link arrives twice. */
-export function duplication(share: number): Fault {
-  return Fault.fromPartial({ kind: { $case: 'duplication', value: share } });
+export function duplication(probability: number): Fault {
+  return Fault.fromPartial({ kind: { $case: 'duplication', value: probability } });
 }
 
 /** Nodes take so many ms longer for each datagram. */

@@ -18,7 +18,10 @@ export const VIEWS = [
       const topology = { name: 'clusters:2', nodes: 24 };
       await api('NetworkService/CreateNetwork', { name: network, seed: 4, topology, links, spreading: 'mongering' });
       const groups = [{ names: ['n1..n12'] }, { names: ['n13..n24'] }];
-      await api('NetworkService/AddFaults', { network, faults: [{ id: 'cut', cut: {}, selection: { groups } }] });
+      await api('NetworkService/AddFaults', {
+        network,
+        faults: [{ id: 'cut', linkFailure: {}, selection: { groups } }],
+      });
       await api('NetworkService/SetSpeed', { network, speed: 0.3 });
       await page.goto(`${url}#/${network}`);
       await page.getByText('Press a node').waitFor();

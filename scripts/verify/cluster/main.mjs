@@ -22,7 +22,7 @@ const TEN_NODES = 'scripts/verify/cluster/ten-nodes.yaml';
 const MIXED_NODES = `
 nodes: [n1, n2, n3, n4, Ann, "Bob $1", ann]
 topology: ring
-data: true
+storage: true
 overrides: { nodes: n2, settings: { antiEntropy: 2 s } }
 `;
 

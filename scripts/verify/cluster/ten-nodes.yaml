@@ -13,7 +13,7 @@ workload:
 timeline:
   - { at: 1 s, partition: [[n1, n2, n3, n4, n5], "*"], for: 3 s }
 
-within: 30 s
+timeout: 30 s
 assert:
   - inOrder
   - noneLost

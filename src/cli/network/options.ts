@@ -82,8 +82,8 @@ export interface ProgramFlags {
   readonly client?: string | undefined;
   readonly build?: string | undefined;
   readonly directory?: string | undefined;
-  readonly shared?: boolean;
-  readonly readyLine?: string;
+  readonly inPlace?: boolean;
+  readonly readyPattern?: string;
   readonly interface?: ProgramInterface | undefined;
 }
 
@@ -100,9 +100,9 @@ export function withProgramFlags(parser: Parser): Parser {
       '--directory <folder>',
       'folder of the program; each node runs in a copy of it. Alone it is enough for what students hand in: docs/external-nodes.md',
     )
-    .option('--shared', 'run all nodes in the folder itself, not in copies')
+    .option('--in-place', 'run all nodes in the folder itself, not in copies')
     .option(
-      '--ready-line <pattern>',
+      '--ready-pattern <pattern>',
       'regular expression for the line that a ready node prints (default: a node is ready once its ports are open)',
     )
     .addOption(
@@ -152,7 +152,7 @@ export function programChoicesFromFlags(
 }
 
 function applyFlags(program: ExternalProgram, flags: ProgramFlags): ExternalProgram {
-  const { directory, build, node = program.node, client, shared, readyLine, interface: connection } = flags;
+  const { directory, build, node = program.node, client, inPlace, readyPattern, interface: connection } = flags;
   const commands = withCourseCommands({
     directory: directory === undefined ? program.directory : resolve(directory),
     build: build === undefined ? program.build : [build],
@@ -163,8 +163,8 @@ function applyFlags(program: ExternalProgram, flags: ProgramFlags): ExternalProg
     ...program,
     ...commands,
     interface: connection ?? program.interface,
-    isShared: shared ?? program.isShared,
-    ready: readyLine ?? program.ready,
+    isInPlace: inPlace ?? program.isInPlace,
+    readyPattern: readyPattern ?? program.readyPattern,
   };
 }
 
@@ -174,20 +174,20 @@ export function formatProgramFlags({
   client,
   build,
   directory,
-  shared,
-  readyLine,
+  inPlace,
+  readyPattern,
   interface: connection,
 }: ProgramFlags): string {
-  const commands = formatOptions({ directory, build, node, client, 'ready-line': readyLine }, quoteShellWord);
-  return commands + formatOptions({ shared, interface: connection });
+  const commands = formatOptions({ directory, build, node, client, 'ready-pattern': readyPattern }, quoteShellWord);
+  return commands + formatOptions({ 'in-place': inPlace, interface: connection });
 }
 
-function refuseStrayFlags({ client, build, shared, readyLine, interface: connection }: ProgramFlags): undefined {
+function refuseStrayFlags({ client, build, inPlace, readyPattern, interface: connection }: ProgramFlags): undefined {
   const given = {
     '--client': client,
     '--build': build,
-    '--shared': shared,
-    '--ready-line': readyLine,
+    '--in-place': inPlace,
+    '--ready-pattern': readyPattern,
     '--interface': connection,
   };
   const [flag] = Object.entries(given).find(([, value]) => value !== undefined) ?? [];

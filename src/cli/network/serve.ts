@@ -111,7 +111,7 @@ function formatStart(server: NetworkServer, { ready = false, output, data }: Ser
 
 function formatWelcome({ address, pageUrl, access }: NetworkServer, areKept: boolean): string {
   const whatEnds = areKept ? 'emulated ones; those on real sockets come back with the server' : 'them all';
-  const kept = areKept ? ' --engine local --data' : '';
+  const kept = areKept ? ' --engine local --storage' : '';
   const program = programName(process.argv[1]);
   const server = `--address ${address}${formatCredentials(access)}`;
   return [

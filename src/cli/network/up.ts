@@ -316,7 +316,7 @@ function cut(
   halves: readonly (readonly number[])[],
 ): () => void {
   const groups = halves.map((half) => half.map((node) => board.names[node] as string));
-  const id = faults.add({ on: { links: 'across', groups }, fault: { kind: 'cut' } });
+  const id = faults.add({ on: { links: 'across', groups }, fault: { kind: 'linkFailure' } });
   const stopListening = faults.onChange((changed) => {
     if (changed !== id) return;
     stopListening();

@@ -87,7 +87,7 @@ function scoreParts(
   return [
     ...grading.networks.map((network) => scoreNetwork(network, result)),
     ...(own.size === 0 ? [] : [scoreRequirements('requirements', own, requirements)]),
-    ...((grading.conform?.points ?? 0) === 0 ? [] : [scoreRequirements('conform', shared, requirements)]),
+    ...((grading.conformance?.points ?? 0) === 0 ? [] : [scoreRequirements('conform', shared, requirements)]),
   ];
 }
 
@@ -116,11 +116,11 @@ function scoreRequirements(
 }
 
 /** Half a step is rounded upward. */
-function totalOf(parts: readonly GradedPart[], { rounding, maximum }: Grading): number {
+function totalOf(parts: readonly GradedPart[], { rounding, maxPoints }: Grading): number {
   const earnedInAll = parts.reduce((sum, { earned }) => sum + earned, 0);
-  const exact = Math.min(maximum, earnedInAll);
+  const exact = Math.min(maxPoints, earnedInAll);
   const rounded = Math.floor(exact / rounding + 0.5 + 1e-9) * rounding;
-  return Number(Math.min(maximum, rounded).toFixed(3));
+  return Number(Math.min(maxPoints, rounded).toFixed(3));
 }
 
 function doubtsOf(
@@ -192,7 +192,7 @@ export function findClassBreaches({ grading, grades }: ClassGrades): readonly Cl
     const outcomes = all.filter((each) => each.requirement === requirement).map(({ outcome }) => outcome);
     const breakers = outcomes.filter((outcome) => outcome === 'broken').length;
     const judged = breakers + outcomes.filter((outcome) => outcome === 'kept').length;
-    const isAnswered = grading.asked.has(requirement) || requirement in grading.requirements;
+    const isAnswered = grading.required.has(requirement) || requirement in grading.requirements;
     return {
       requirement,
       statement,
@@ -210,7 +210,7 @@ export function askTeacher(breaches: readonly ClassBreach[]): string | undefined
   if (names.length === 0) return undefined;
   return (
     `Most of this class break ${names.join(', ')}, which costs nothing until you say that it was asked for: write ` +
-    `"asked: [${names.join(', ')}]" into the grading file, or "requirements: { ${names.map((name) => `${name}: 0`).join(', ')} }" if it was not.`
+    `"required: [${names.join(', ')}]" into the grading file, or "requirements: { ${names.map((name) => `${name}: 0`).join(', ')} }" if it was not.`
   );
 }
 
@@ -543,10 +543,10 @@ interface SeenViolation {
   readonly violation: Violation;
 }
 
-/** What requirements are worth: points of their own, or their share of what `conform` has. Those are left out that are not graded, or that the client's command cannot ask for. */
+/** What requirements are worth: points of their own, or their share of what `conformance` has. Those are left out that are not graded, or that the client's command cannot ask for. */
 function requirementWorths(grading: Grading, result: SubmissionResult) {
   const own = pointsByRequirement(grading);
-  const { conform, networks, year } = grading;
+  const { conformance: conform, networks, year } = grading;
   const wanted = checkedBy(conform);
   const decides = (requirement: Requirement) =>
     requirement in UNCHECKED_REQUIREMENTS
@@ -574,7 +574,8 @@ function gradeRequirements(
 ): readonly RequirementGrade[] {
   const { own, shared } = requirementWorths(grading, result);
   const seen = seenViolations(grading, result);
-  const isPending = grading.conform !== undefined && result.conformance === undefined && result.failure === undefined;
+  const isPending =
+    grading.conformance !== undefined && result.conformance === undefined && result.failure === undefined;
   const judged = REQUIREMENTS.flatMap((requirement) => {
     const check = result.conformance?.requirements.find((each) => each.requirement === requirement);
     const violations = seen.filter(({ violation }) => violation.requirement === requirement);

@@ -130,7 +130,7 @@ function tableOf({ grading, grades }: ClassGrades): (string | number)[][] {
     'to check',
     'seconds',
   ];
-  return [head, ...grades.map((grade) => rowOf(grade, grading.maximum))];
+  return [head, ...grades.map((grade) => rowOf(grade, grading.maxPoints))];
 }
 
 function rowOf(grade: Grade, maximum: number): (string | number)[] {

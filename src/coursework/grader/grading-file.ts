@@ -22,17 +22,17 @@ export interface Grading {
   readonly year: CourseYear | undefined;
   readonly networks: readonly GradedNetwork[];
   /** Undefined: `peerster conform` is not run. */
-  readonly conform: GradedConformance | undefined;
-  /** Points of their own for requirements (`G5`) and sections (`G`), whatever shows that they are broken: a network or `conform`. */
+  readonly conformance: GradedConformance | undefined;
+  /** Points of their own for requirements (`G5`) and sections (`G`), whatever shows that they are broken: a network or `conformance`. */
   readonly requirements: Readonly<Partial<Record<string, number>>>;
   /** Requirements that count even where most of a class break them. */
-  readonly asked: ReadonlySet<Requirement>;
+  readonly required: ReadonlySet<Requirement>;
   /** A failure that many have in the same words costs them their points. */
-  readonly sharesFailures: boolean;
+  readonly penalizeSharedFailures: boolean;
   /** Totals are rounded to a multiple of this, a half upward. */
   readonly rounding: number;
   /** What no total exceeds; all points together unless the file says less. */
-  readonly maximum: number;
+  readonly maxPoints: number;
   /** Of every submission, where the teacher has given them. */
   readonly commands?: GivenCommands;
   /** Of single students. */
@@ -85,10 +85,10 @@ interface GradedConformance {
 }
 
 /** The points that can be earned at most. */
-function allPoints(grading: Omit<Grading, 'maximum'>): number {
+function allPoints(grading: Omit<Grading, 'maxPoints'>): number {
   const all = [
     ...grading.networks.map(({ points }) => points),
-    grading.conform?.points ?? 0,
+    grading.conformance?.points ?? 0,
     ...pointsByRequirement(grading).values(),
   ];
   return Math.round(all.reduce((sum, each) => sum + each, 0) * 1e6) / 1e6; // shared points are fractions
@@ -104,7 +104,7 @@ export function defaultGradingFile(year: CourseYear = 2018, homework = 3): strin
       profile: ${year}
       nodes: 10
       workload: [{ every: 200 ms, messages: 18 }, { once: 1 s, size: 900 }, { once: 2 s, text: Grüße aus Zürich }]
-      within: ${times.ackTimeout > 1_000 ? 5 : 1} min
+      timeout: ${times.ackTimeout > 1_000 ? 5 : 1} min
       assert: [inOrder, noneLost]`;
   return `name: Peerster
 profile: ${year}
@@ -123,7 +123,7 @@ networks:
     network:${common}
       topology: regular:3
       timeline: { at: 1 s, partition: [[n1, n2, n3, n4, n5], "*"], for: 3 s }
-${isOurs ? 'conform: 50' : homework > 1 ? DOWNLOADS : ''}
+${isOurs ? 'conformance: 50' : homework > 1 ? DOWNLOADS : ''}
 `;
 }
 
@@ -133,18 +133,18 @@ const FILES = `
       nodes: 3
       topology: complete
       workload: { once: 0, from: n1, files: true }
-      within: 50 s
+      timeout: 50 s
       assert: noneLost`;
 
 /**
- * In the place of `conform`, which knows the other years, from the second homework on. The second network loses the answer to the first request for a file, and the
+ * In the place of `conformance`, which knows the other years, from the second homework on. The second network loses the answer to the first request for a file, and the
  * request is repeated. Many nodes answer each request only once, so that it has few points.
  */
 const DOWNLOADS = `  - name: files
     points: 40${FILES}
   - name: answer-lost-and-asked-again
     points: 10${FILES}
-      timeline: { at: 3500 ms, cut: all, on: { outOf: n1 }, for: 6 s }`;
+      timeline: { at: 3500 ms, linkFailure: all, on: { outOf: n1 }, for: 6 s }`;
 
 const points = number(0, 1_000_000);
 
@@ -172,27 +172,31 @@ const requirementPoints = record(
 
 /** The points of each requirement. Those of a section are shared by its requirements that are asked for and have none of their own. */
 export function pointsByRequirement(
-  grading: Pick<Grading, 'requirements' | 'year' | 'conform'>,
+  grading: Pick<Grading, 'requirements' | 'year' | 'conformance'>,
 ): ReadonlyMap<Requirement, number> {
-  const { requirements: written, year, conform } = grading;
+  const { requirements: written, year, conformance } = grading;
   const resolved = new Map<Requirement, number>();
   for (const [name, amount = 0] of Object.entries(written)) {
     const sharing =
       name.length > 1
         ? [name as Requirement]
-        : askedIn(name, year, conform).filter((requirement) => !(requirement in written));
+        : askedIn(name, year, conformance).filter((requirement) => !(requirement in written));
     for (const requirement of sharing) resolved.set(requirement, amount / sharing.length);
   }
   return resolved;
 }
 
 /** Without `only` all of them, also where `peerster conform` is not run. */
-export function checkedBy(conform: Grading['conform']): ReadonlySet<Requirement> {
-  return new Set(conform?.only?.flatMap(requirementsNamed) ?? REQUIREMENTS);
+export function checkedBy(conformance: Grading['conformance']): ReadonlySet<Requirement> {
+  return new Set(conformance?.only?.flatMap(requirementsNamed) ?? REQUIREMENTS);
 }
 
-function askedIn(section: string, year: CourseYear | undefined, conform?: Grading['conform']): readonly Requirement[] {
-  const checked = checkedBy(conform);
+function askedIn(
+  section: string,
+  year: CourseYear | undefined,
+  conformance?: Grading['conformance'],
+): readonly Requirement[] {
+  const checked = checkedBy(conformance);
   return requirementsNamed(section).filter(
     (requirement) => YEARS[year ?? 2018].asked.has(requirement) && checked.has(requirement),
   );
@@ -324,7 +328,7 @@ const nameOfRequirements = scalar(
   (value) => names.find((name) => name === value),
 );
 
-const conform: Shape<GradedConformance> = shortOr(
+const conformance: Shape<GradedConformance> = shortOr(
   transform(points, (amount): GradedConformance => ({ points: amount, only: undefined })),
   record('the points of peerster conform', {
     points: {
@@ -347,7 +351,7 @@ const program = record('the commands of a student', {
 
 const fields = record('a grading file', {
   name: { shape: text, about: 'what reports are called, as the name of the course or the homework' },
-  about: { shape: text, about: 'for whom reads the file' },
+  description: { shape: text, about: 'for whom reads the file' },
   profile: {
     shape: profile,
     about: 'the year of the course, for the timeouts of peerster conform; networks have a profile of their own',
@@ -357,26 +361,26 @@ const fields = record('a grading file', {
     about: 'of the course: what later ones ask for is not checked; 3 unless told otherwise',
   },
   networks: { shape: networks, about: 'the networks in which every submission is played' },
-  conform: {
-    shape: conform,
+  conformance: {
+    shape: conformance,
     about: 'points for the requirements that peerster conform checks; without it, it is not run',
   },
   requirements: {
     shape: requirementPoints,
     about: 'requirements or sections with points of their own, as { G5: 5, F: 10 }; 0: it is not graded',
   },
-  asked: { shape: listOf(nameOfRequirements), about: 'what counts although most of the class break it' },
+  required: { shape: listOf(nameOfRequirements), about: 'what counts although most of the class break it' },
   programs: {
     shape: listOf(program),
     about: 'submissions that are built or called otherwise than the others; what is left out is found',
   },
-  sharedFailures: {
+  penalizeSharedFailures: {
     shape: bool,
     about:
       "whether what three or more submissions fail with, in the same words, is their own mistake; this machine's unless told otherwise",
   },
   rounding: { shape: number(0.001, 1_000), about: 'what totals are multiples of; 0.5 unless told otherwise' },
-  maximum: { shape: points, about: 'what no total exceeds, where more points can be earned than needed' },
+  maxPoints: { shape: points, about: 'what no total exceeds, where more points can be earned than needed' },
 });
 
 /** A whole grading file; docs/grading.schema.json is its schema. */
@@ -384,32 +388,36 @@ export const grading: Shape<Grading> = transform(fields, toGrading);
 
 function toGrading(parsed: NonNullable<ReturnType<typeof fields.read>>): Grading {
   const year = parsed.profile === undefined ? undefined : (Number(parsed.profile) as CourseYear);
-  const { networks: written, conform, requirements = {} } = parsed;
+  const { networks: written, conformance, requirements = {} } = parsed;
   const isDefault =
-    written === undefined && conform === undefined && Object.values(requirements).every((amount) => amount === 0);
+    written === undefined && conformance === undefined && Object.values(requirements).every((amount) => amount === 0);
   const chosen = isDefault
     ? parseGradingFile(defaultGradingFile(year, parsed.homework), 'the default grading', () => '')
-    : { networks: written ?? [], conform };
+    : { networks: written ?? [], conformance };
   const graded = {
     networks: chosen.networks,
-    conform: withoutLater(chosen.conform, requirements, parsed.homework),
-    asked: new Set(parsed.asked?.flatMap(requirementsNamed)),
+    conformance: withoutLater(chosen.conformance, requirements, parsed.homework),
+    required: new Set(parsed.required?.flatMap(requirementsNamed)),
     name: parsed.name ?? 'Grades',
     year: year ?? (isDefault ? 2018 : undefined),
     requirements,
     programs: parsed.programs ?? [],
-    sharesFailures: parsed.sharedFailures ?? false,
+    penalizeSharedFailures: parsed.penalizeSharedFailures ?? false,
     rounding: parsed.rounding ?? 0.5,
   };
-  return { ...graded, maximum: parsed.maximum ?? allPoints(graded) };
+  return { ...graded, maxPoints: parsed.maxPoints ?? allPoints(graded) };
 }
 
 /** Without what later homeworks ask for, unless the file says what is checked, or gives it points. */
-function withoutLater(conform: Grading['conform'], written: Grading['requirements'], homework = 3): Grading['conform'] {
+function withoutLater(
+  conformance: Grading['conformance'],
+  written: Grading['requirements'],
+  homework = 3,
+): Grading['conformance'] {
   const later = CHAPTERS.filter((chapter) => chapter.homework > homework).flatMap((chapter) => chapter.requirements);
-  if (conform === undefined || conform.only !== undefined || later.length === 0) return conform;
+  if (conformance === undefined || conformance.only !== undefined || later.length === 0) return conformance;
   return {
-    ...conform,
+    ...conformance,
     only: REQUIREMENTS.filter((requirement) => !later.includes(requirement) || requirement in written),
   };
 }
@@ -425,7 +433,7 @@ export function parseGradingFile(content: string, file: string, load: (path: str
 // oxlint-disable-next-line require-yield -- it is as quick as its networks, which read themselves at once
 function* readGrading(contents: unknown, context: ParseContext): Incremental<Grading | undefined> {
   if (!isMap(contents)) {
-    context.addProblemAt(0, 'a grading file is a map with networks, conform or both; see docs/grading-file.md');
+    context.addProblemAt(0, 'a grading file is a map with networks, conformance or both; see docs/grading-file.md');
     return undefined;
   }
   const read = grading.read(contents, context);
@@ -435,26 +443,29 @@ function* readGrading(contents: unknown, context: ParseContext): Incremental<Gra
 }
 
 function* findProblems(grading: Grading): Generator<ScenarioProblem> {
-  const { maximum, rounding, conform, year } = grading;
+  const { maxPoints, rounding, conformance, year } = grading;
   const all = allPoints(grading);
   if (all === 0)
-    yield { where: grading, message: 'nothing here has points: give some to networks, to conform or to requirements' };
-  else if (maximum > all)
-    yield { where: grading, message: `the maximum is ${maximum}, and all points together are only ${all}` };
-  else if (maximum === 0) yield { where: grading, message: 'the maximum is 0: nobody could earn anything' };
-  else if (rounding > maximum)
     yield {
       where: grading,
-      message: `totals are multiples of ${rounding}, and the maximum is ${maximum}: write a smaller "rounding"`,
+      message: 'nothing here has points: give some to networks, to conformance or to requirements',
     };
-  if (conform !== undefined && !YEARS[year ?? 2018].isOurs)
+  else if (maxPoints > all)
+    yield { where: grading, message: `maxPoints is ${maxPoints}, and all points together are only ${all}` };
+  else if (maxPoints === 0) yield { where: grading, message: 'maxPoints is 0: nobody could earn anything' };
+  else if (rounding > maxPoints)
     yield {
-      where: conform,
+      where: grading,
+      message: `totals are multiples of ${rounding}, and maxPoints is ${maxPoints}: write a smaller "rounding"`,
+    };
+  if (conformance !== undefined && !YEARS[year ?? 2018].isOurs)
+    yield {
+      where: conformance,
       message: `peerster conform checks nodes of 2018 and 2019, not those of ${year}: leave it out`,
     };
-  else if (conform?.only?.length === 0)
+  else if (conformance?.only?.length === 0)
     yield {
-      where: conform,
+      where: conformance,
       message: '"only" names nothing, so that nothing is checked: name requirements, or leave it out',
     };
   yield* findNetworkProblems(grading);
@@ -487,19 +498,19 @@ function* findNetworkProblems({ networks, year }: Grading): Generator<ScenarioPr
 
 /** Requirements with points that nothing would judge. */
 function* findUnseen(grading: Grading): Generator<ScenarioProblem> {
-  const { requirements, conform, networks } = grading;
+  const { requirements, conformance, networks } = grading;
   const worths = pointsByRequirement(grading);
   const names = [...worths.keys()].join(' ');
   const unasked = Object.keys(requirements).find((name) => requirements[name] !== 0 && !names.includes(name));
   if (unasked !== undefined)
     yield { where: requirements, message: `nothing of ${unasked} is asked for: "only" or "homework" leaves it out` };
-  const checked = conform === undefined ? new Set<Requirement>() : checkedBy(conform);
+  const checked = conformance === undefined ? new Set<Requirement>() : checkedBy(conformance);
   const unseen = [...worths].flatMap(([requirement, worth]) =>
     worth > 0 && !(networks.length > 0 && requirement in TRAFFIC_REQUIREMENTS) && !checked.has(requirement)
       ? requirement
       : [],
   );
-  const how = conform === undefined ? 'add "conform: 0", so that it is run' : 'add them to its "only"';
+  const how = conformance === undefined ? 'add "conformance: 0", so that it is run' : 'add them to its "only"';
   if (unseen.length > 0)
     yield { where: requirements, message: `only peerster conform can judge ${unseen.join(', ')}: ${how}` };
 }

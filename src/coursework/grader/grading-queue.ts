@@ -167,7 +167,7 @@ export function findCommonFailures(results: readonly SubmissionResult[]): readon
     return {
       ...result,
       isOwnFailure: true,
-      failure: `${length} submissions fail in the same words ("sharedFailures: true" in the grading file makes it theirs): ${result.failure}`,
+      failure: `${length} submissions fail in the same words ("penalizeSharedFailures: true" in the grading file makes it theirs): ${result.failure}`,
     };
   });
 }
@@ -179,7 +179,7 @@ export function notYetGraded(submission: string): SubmissionResult {
 
 /** What is to be played with a built submission. `before`: a result of which only the undecided parts are played again. */
 export function toJob(
-  { networks, conform, year }: Grading,
+  { networks, conformance: conform, year }: Grading,
   program: ExternalProgram,
   before: SubmissionResult | undefined,
 ): GradingJob {
@@ -216,7 +216,7 @@ export interface GradingJob {
   /** With the built submission as their program. */
   readonly networks: readonly Pick<GradedNetwork, 'name' | 'scenario' | 'seed' | 'runs'>[];
   /** Undefined: its requirements are not checked. */
-  readonly conform: Pick<NonNullable<Grading['conform']>, 'only'> | undefined;
+  readonly conform: Pick<NonNullable<Grading['conformance']>, 'only'> | undefined;
   readonly year: Grading['year'];
   /** The built submission. */
   readonly program: ExternalProgram;
@@ -319,7 +319,7 @@ async function observe(
   try {
     ({ program, steps } = prepare(given));
     if (grading.networks.length > 0 && isWithoutClient(program)) checkClient(given);
-    if (grading.conform !== undefined && !courseOf(program).isOurs)
+    if (grading.conformance !== undefined && !courseOf(program).isOurs)
       throw new Error(`${OTHER_COURSE}: --profile 2021 grades it`);
     if ((program.fetch ?? []).length > 0 && performance.now() < outage.until) throw new Error(outage.fault);
     const [first] = await builder.buildAll([{ nodes: ['*'], program }]);
@@ -369,7 +369,7 @@ function prepare(given: ExternalProgram): ReturnType<typeof applyRecipe> {
 /** The teacher's build, before which a recipe fetches the dependencies. Where files would have to be changed for that, the build is on its own. */
 function withDependencies(given: ExternalProgram): ExternalProgram {
   if (!given.isSandboxed) return given; // it has a network
-  const { program } = applyRecipe({ ...given, node: '', client: '', isShared: true }, ''); // for its sources alone: no script starts them
+  const { program } = applyRecipe({ ...given, node: '', client: '', isInPlace: true }, ''); // for its sources alone: no script starts them
   const { directory = '', files = {}, fetch = [], bin } = program;
   if (Object.keys(files).length > 0) return given;
   const folder = relative(given.directory ?? '', directory);

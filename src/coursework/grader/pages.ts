@@ -30,7 +30,7 @@ function classLead({ grading, grades }: ClassGrades, breaches: readonly ClassBre
   const median = distribution(grades.flatMap(({ total }) => total ?? []))?.median ?? 0;
   const unbuilt = grades.filter(({ result, total }) => result.failure !== undefined && total !== undefined).length;
   const doubtful = grades.filter(({ doubts }) => doubts.length > 0).length;
-  const facts = `${formatCount(grades.length, 'submission')}; half of them have ${median} of ${grading.maximum} points or less.`;
+  const facts = `${formatCount(grades.length, 'submission')}; half of them have ${median} of ${grading.maxPoints} points or less.`;
   const question = askTeacher(breaches);
   const warnings = [
     ...(question === undefined ? [] : [question]),
@@ -46,7 +46,7 @@ function gradesSection({ grading, grades }: ClassGrades, pageOf: (submission: st
   const parts = grades[0]?.parts ?? [];
   const columns = [
     { name: 'student', isText: true },
-    { name: `total (${grading.maximum})` },
+    { name: `total (${grading.maxPoints})` },
     { name: 'first reason', isText: true },
     ...parts.map(({ name, points }) => ({ name: `${name} (${formatPoints(points)})` })),
     { name: 'time' },
@@ -109,14 +109,14 @@ export function studentPage(grading: Grading, grade: Grade): string {
 const HELP =
   'Your teacher is asked what stands below. Help with that: send the commands by which you build and start your node, and call its client.';
 
-function studentLead({ maximum }: Grading, { result, total, flaws, doubts }: Grade): string {
+function studentLead({ maxPoints }: Grading, { result, total, flaws, doubts }: Grade): string {
   const { length } = flaws.filter(({ cost }) => cost !== 0);
   const several = `${length} flaws were found. Mend the first one first: it may cause others.`;
   const none = `No flaw was found${flaws.length > 0 ? ' that costs points' : ''}.`;
   const summary = [none, 'One flaw was found.'][length] ?? several;
   const help = result.isUnclear === true ? ` ${HELP}` : '';
   const open = doubts.map((doubt) => `<p class="warning">${escapeMarkup(doubt)}</p>`).join('');
-  return `<p class="total">${total ?? 'no grade yet,'} <span class="quiet">of ${maximum} points</span></p><p>${summary}${help}</p>${open}`;
+  return `<p class="total">${total ?? 'no grade yet,'} <span class="quiet">of ${maxPoints} points</span></p><p>${summary}${help}</p>${open}`;
 }
 
 function flawsSection({ flaws }: Grade): Section | undefined {

@@ -55,7 +55,7 @@ export async function fingerprintOf(
 ): Promise<string> {
   const { grading, ...others } = conditions;
   const networks = grading.networks.map(({ name, files, seed, runs }) => ({ name, files, seed, runs }));
-  const conform = grading.conform && { year: grading.year, only: grading.conform.only };
+  const conform = grading.conformance && { year: grading.year, only: grading.conformance.only };
   const played = { networks, conform, commands: commandsOf(grading, student) };
   const content = folder === undefined ? problem : await hashFolder(folder);
   const all = JSON.stringify([content, played, others]);

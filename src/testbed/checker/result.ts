@@ -199,7 +199,7 @@ type Measurement = Omit<AssertionResult, 'assertion'>;
 
 function measure(assertion: Assertion, run: RecordedRun): Measurement {
   if (isBounded(assertion)) return measureNumber(assertion, run);
-  if (assertion.kind === 'keeps') {
+  if (assertion.kind === 'conforms') {
     const broken = run.violations.find(({ requirement }) => requirement === assertion.requirement);
     return {
       isKept: broken === undefined,
@@ -221,7 +221,7 @@ function measure(assertion: Assertion, run: RecordedRun): Measurement {
   return { isKept: false, measured, isCertain: true };
 }
 
-function measureDelivered({ to, share, within, by }: Deadline, run: RecordedRun): Measurement {
+function measureDelivered({ to, fraction, within, by }: Deadline, run: RecordedRun): Measurement {
   const pairs = [...pairsOf(run, to)];
   const { published } = run.recorder.deliveryTable;
   if (pairs.length === 0)
@@ -240,7 +240,7 @@ function measureDelivered({ to, share, within, by }: Deadline, run: RecordedRun)
     missing.length === 0
       ? `the last ${within === undefined ? 'at' : 'after'} ${formatMs(last)}`
       : `${missing.length} of ${pairs.length} deliveries missing: ${formatMissing(missing, run.names)}`;
-  return { isKept: deliveredShare >= share, measured: `${formatPercent(deliveredShare)}, ${late}` };
+  return { isKept: deliveredShare >= fraction, measured: `${formatPercent(deliveredShare)}, ${late}` };
 }
 
 /** As `message 7 of n1 never reached n3, n5; message 8 of n1 never reached n3; and 2 more messages`. */
@@ -276,7 +276,12 @@ function numberOf(assertion: BoundedAssertion, run: RecordedRun): number {
     return pairs.length === 0 ? 0 : delivered.length / pairs.length;
   }
   const { perDelivery, ...numbers } = run.report();
-  return { ...numbers, packetsPerDelivery: perDelivery.packets, bytesPerDelivery: perDelivery.bytes }[assertion.kind];
+  return {
+    ...numbers,
+    packetsLost: numbers.lost,
+    packetsPerDelivery: perDelivery.packets,
+    bytesPerDelivery: perDelivery.bytes,
+  }[assertion.kind];
 }
 
 /** All pairs of a published rumor and a living node that `to` names. */

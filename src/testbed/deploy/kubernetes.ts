@@ -30,7 +30,7 @@ export function renderKubernetes(scenario: Scenario, options: Pick<NodeSet, 'ima
     service: network,
     labels,
     secret: `${network}-tls`,
-    hasDisk: scenario.data !== undefined,
+    hasDisk: scenario.storage !== undefined,
   });
   const { access } = options;
   const script = access.kind === 'forwarded' && {

@@ -59,14 +59,14 @@ function checkRenderable(scenario: Scenario): void {
 }
 
 function findProblem(scenario: Scenario): string | undefined {
-  const { data, churn, pcap } = scenario;
+  const { storage, churn, pcap } = scenario;
   if (hasExternalNodes(scenario))
     return 'programs: the image has no program but Peerster\'s own; take the engine "processes" for external ones';
   const rule = rulesOf(scenario).find((each) => !isRuleName(each));
   if (rule !== undefined)
     return `spreading: the image has no compiler for the rule ${rule}; take mongering, tree or simple`;
-  if (data !== undefined && data !== RELIABLE_DISK)
-    return 'data: disks of real nodes do not fail when they are told to; write "data: true", or take the engine "emulated"';
+  if (storage !== undefined && storage !== RELIABLE_DISK)
+    return 'storage: disks of real nodes do not fail when they are told to; write "storage: true", or take the engine "emulated"';
   if (churn.some(({ kind }) => kind === 'joins'))
     return 'churn: nobody starts new containers while the network runs; write each node that joins into the timeline ("add"), or take the engine "emulated"';
   if (pcap !== undefined) return 'pcap: datagrams go from node to node, where nobody captures them; leave it out';
@@ -226,9 +226,9 @@ interface PublishedOptions {
 /** The folder for the copy of a client's certificates, beside the list of nodes. */
 const CLIENT_FOLDER = 'certificates';
 
-function publishedEnvironment({ data }: Scenario, { isInsecure }: PublishedOptions): Environment {
+function publishedEnvironment({ storage }: Scenario, { isInsecure }: PublishedOptions): Environment {
   return {
-    ...logEnvironment(data !== undefined),
+    ...logEnvironment(storage !== undefined),
     ...(isInsecure && { PEERSTER_INSECURE: 'true', PEERSTER_NODE_TLS: '', PEERSTER_TLS: '' }),
   };
 }

@@ -62,7 +62,7 @@ export interface EngineOptions {
   /** Whether the APIs of the nodes answer this process alone: for a server that asks who calls. External programs answer everybody. */
   readonly hasPrivateNodes?: boolean | undefined;
   /** The disks on which nodes have their logs: a restarted one goes on with it. Unset: none. Real disks are as they are. */
-  readonly data?: DiskBehavior | undefined;
+  readonly storage?: DiskBehavior | undefined;
   /** Where nodes with real sockets have their data and their keys, to come back with them in another process. Unset: a folder that ends with the network. */
   readonly dataFolder?: string | undefined;
   /** Slices and cancellation of the set-up. If it is canceled, nothing is left of the network. */

@@ -76,24 +76,24 @@ async function launchOnce(
   const instance = isHttp
     ? new HttpInstance(init, facts, `${HOST}:${ui}`)
     : new ExternalInstance(init, facts, program, supervisor, ui);
-  const reports = program.holds === undefined ? 'known' : 'all';
+  const reports = program.deliveryPattern === undefined ? 'known' : 'all';
   const process = supervisor.launch(
     {
       argv: argvOf(init, program, gossip, ui),
       ...surroundingsOf(program, facts.folder),
-      readyPattern: program.ready,
+      readyPattern: program.readyPattern,
       ...(!isHttp && { reportsLines: reports }),
     },
     (lines) => instance.addLines(lines),
   );
   const ports = isHttp || instance.supports('ui') ? [gossip, ui] : [gossip];
-  const { ready, limits } = program;
+  const { readyPattern, limits } = program;
   const wait = async (signal: AbortSignal): Promise<void> => {
-    await (ready === undefined ? waitForPorts(init.name, ports, signal) : process.ready);
+    await (readyPattern === undefined ? waitForPorts(init.name, ports, signal) : process.ready);
     if (instance instanceof HttpInstance) await instance.begin();
   };
   return instance.start(process, limits.start, wait, () =>
-    ready === undefined ? `it has not opened ${ports.join(' and ')}` : `no line of it fits ${ready}`,
+    readyPattern === undefined ? `it has not opened ${ports.join(' and ')}` : `no line of it fits ${readyPattern}`,
   );
 }
 
@@ -151,7 +151,7 @@ class ExternalInstance extends SupervisedInstance {
     private readonly supervisor: SupervisorClient,
     private readonly uiPort: number,
   ) {
-    super(init, { ...facts, inferredState: init.traffic.inferState(init.node, facts.record, program.holds) });
+    super(init, { ...facts, inferredState: init.traffic.inferState(init.node, facts.record, program.deliveryPattern) });
     this.template = program.client === undefined ? undefined : parseClientCommand(program.client);
   }
 

@@ -45,7 +45,7 @@ export interface NetworkReport {
   /** Arrived datagrams with rumors but without a new one, divided by the deliveries. */
   readonly redundancy: number;
   /** Links on the longest path of a rumor; NaN: not known. */
-  readonly lastHop: number;
+  readonly maxHops: number;
   /** Sent per node: datagrams, and bytes with headers. */
   readonly load: { readonly packets: Distribution | undefined; readonly bytes: Distribution | undefined };
   readonly lowerBounds: LowerBounds;
@@ -119,7 +119,7 @@ export function reportOf(recorder: Recorder, context: ReportContext): NetworkRep
     lost: load.lost,
     perDelivery: perDelivery(load, deliveries),
     redundancy: overDeliveries(Math.max(0, load.payloadsArrived - recorder.usefulDatagrams), deliveries),
-    lastHop: rumors.reduce((most, rumor) => Math.max(most, lastHop(rumor)), 0),
+    maxHops: rumors.reduce((most, rumor) => Math.max(most, maxHops(rumor)), 0),
     load: {
       packets: distribution(upNodes.map((node) => load.of(node).packets)),
       bytes: distribution(upNodes.map((node) => load.of(node).bytes)),
@@ -221,7 +221,7 @@ function overDeliveries(amount: number, deliveries: number): number {
   return deliveries === 0 ? Number.POSITIVE_INFINITY : amount / deliveries;
 }
 
-function lastHop(rumor: RumorRecord): number {
+function maxHops(rumor: RumorRecord): number {
   return rumor.hops().reduce((most, hops) => Math.max(most, hops), 0);
 }
 

@@ -309,11 +309,11 @@ function describeEndedNodes(engine: Engine, down: Iterable<number>): readonly st
 }
 
 /** Whether an action failed because a disk does what the scenario asks: it is full, or has stopped its node. The others go on. */
-function isOfEmulatedDisk(failure: Error, { kind }: Engine, { data }: Scenario): boolean {
+function isOfEmulatedDisk(failure: Error, { kind }: Engine, { storage }: Scenario): boolean {
   const cause = failure.cause ?? failure;
-  if (kind !== 'emulated' || data === undefined || !(cause instanceof PeersterError)) return false;
+  if (kind !== 'emulated' || storage === undefined || !(cause instanceof PeersterError)) return false;
   const isDown = cause.code === 'CLOSED' || (cause.code === 'WRONG_STATE' && cause.facts['state'] === 'down');
-  return (isDown && data.syncErrors > 0) || cause.code === 'DISK_FAILED' || cause.code === 'SAVE_FAILED';
+  return (isDown && storage.syncErrors > 0) || cause.code === 'DISK_FAILED' || cause.code === 'SAVE_FAILED';
 }
 
 /**

@@ -54,10 +54,10 @@ export async function openEngine(kind: EngineKind, options: EngineOptions): Prom
       `what happens outside virtual time cannot be looked at turn by turn; ${advice}`,
     );
   }
-  if (options.data !== undefined && options.data !== RELIABLE_DISK && kind !== 'emulated')
+  if (options.storage !== undefined && options.storage !== RELIABLE_DISK && kind !== 'emulated')
     throw new PeersterError(
       'UNSUPPORTED',
-      'disks of real nodes do not fail when they are told to: write "data: true", or take the engine "emulated"',
+      'disks of real nodes do not fail when they are told to: write "storage: true", or take the engine "emulated"',
     );
   const { nodes, programs = [] } = options;
   for (const { program } of programs) checkEngine(program, kind);

@@ -93,7 +93,7 @@ export async function openNetwork(
     ...linkOptions(scenario, faults),
     rule,
     rules,
-    data: scenario.data,
+    storage: scenario.storage,
   });
   engine.observe({
     onNodeChange: (_at, node, change) => change === 'added' && faults.addNode(engine.names[node] as string),
@@ -225,7 +225,7 @@ async function createObservers(
     mongers: areOfCourse,
     repairs: areOfCourse || (!isTree && antiEntropy > 0), // a tree brings by itself what a Status shows to be missing
     isVirtual: scenario.engine === 'emulated',
-    strict: new Set(scenario.assertions.flatMap((each) => (each.kind === 'keeps' ? [each.requirement] : []))),
+    strict: new Set(scenario.assertions.flatMap((each) => (each.kind === 'conforms' ? [each.requirement] : []))),
   };
   return new Monitor({ ...checks, ackTimeout, links }, factories);
 }

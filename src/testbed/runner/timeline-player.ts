@@ -190,7 +190,7 @@ export class TimelinePlayer {
       case 'link':
       case 'unlink':
         return engine[action.do](this.find(action.ends[0]), this.find(action.ends[1]));
-      case 'say':
+      case 'publish':
         this.given++;
         return engine.publish(this.find(action.from), action.text, true);
     }

@@ -10,7 +10,7 @@ import type { NodePatterns } from './node-patterns.js';
 /** Rumors are to be at these nodes: such a share of all pairs of a rumor and a living node, so long after its publication, and at that time. */
 export interface Deadline {
   readonly to: NodePatterns;
-  readonly share: number;
+  readonly fraction: number;
   readonly within?: number | undefined;
   readonly by?: number | undefined;
 }
@@ -39,26 +39,26 @@ function bounded<const U extends 'share' | 'amount'>(unit: U, name: string, abou
 }
 
 const TO = { unit: 'nodes', about: 'which of the nodes that live at the end', default: ['*'] } as const;
-export const EVERYTHING: Deadline = { to: ['*'], share: 1 };
+export const EVERYTHING: Deadline = { to: ['*'], fraction: 1 };
 
 /** Every kind, by its name in files. */
 export const ASSERTION_KINDS = {
   delivered: define({
     fields: {
       to: TO,
-      share: { unit: 'share', about: 'of all pairs of a rumor and a node', default: 1 },
+      fraction: { unit: 'share', about: 'of all pairs of a rumor and a node', default: 1 },
       within: { unit: 'duration', about: 'so long after its publication', isOptional: true },
       by: { unit: 'time', about: 'at this time', isOptional: true },
     },
     about: 'rumors reach these nodes',
     mayStandAlone: true,
     deadline: (value) => value,
-    inWords: ({ to, share, within, by }) => {
+    inWords: ({ to, fraction, within, by }) => {
       const when = [
         within === undefined ? '' : ` within ${formatMs(within)}`,
         by === undefined ? '' : ` by ${formatMs(by)}`,
       ].join('');
-      return `${share === 1 ? '' : `${formatPercent(share)} `}delivered to ${nodesInWords(to)}${when}`;
+      return `${fraction === 1 ? '' : `${formatPercent(fraction)} `}delivered to ${nodesInWords(to)}${when}`;
     },
   }),
   coverage: define({
@@ -69,7 +69,7 @@ export const ASSERTION_KINDS = {
       atMost: { unit: 'share', about: 'the share beyond which it is broken: what a cut keeps away', isOptional: true },
     },
     about: 'how far rumors are at a time',
-    deadline: ({ to, at }) => ({ to, share: 1, by: at }),
+    deadline: ({ to, at }) => ({ to, fraction: 1, by: at }),
     inWords: ({ to, at, ...bounds }) =>
       `coverage of ${nodesInWords(to)} at ${formatMs(at)} ${boundsInWords(bounds, formatPercent)}`,
   }),
@@ -90,7 +90,7 @@ export const ASSERTION_KINDS = {
     deadline: () => EVERYTHING,
     inWords: () => 'none lost',
   }),
-  keeps: define({
+  conforms: define({
     fields: { requirement: { unit: 'name', about: 'one of docs/protocol.md that traffic shows, as G5' } },
     about:
       'external nodes keep a requirement each time; without this they break most of them only by doing so again and again',
@@ -107,8 +107,8 @@ export const ASSERTION_KINDS = {
     'redundant payloads per delivery',
     'arrived datagrams with rumors that brought nothing new, over the deliveries',
   ),
-  lastHop: bounded('amount', 'last delivery hop', 'links that the longest way of a rumor has'),
-  lost: bounded('amount', 'lost datagrams', 'datagrams that links lost'),
+  maxHops: bounded('amount', 'last delivery hop', 'links that the longest way of a rumor has'),
+  packetsLost: bounded('amount', 'lost datagrams', 'datagrams that links lost'),
 } as const;
 
 type Definitions = typeof ASSERTION_KINDS;

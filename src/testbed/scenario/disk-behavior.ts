@@ -1,7 +1,7 @@
 import { defaultsOf, type KindFields, type KindValues } from './kinds.js';
 
 export const DISK_FIELDS = {
-  sync: { unit: 'durations', about: 'how long a sync takes', default: { min: 1, max: 1 } },
+  syncLatency: { unit: 'durations', about: 'how long a sync takes', default: { min: 1, max: 1 } },
   powerLoss: {
     unit: 'share',
     about: 'the probability that a crash is one of the machine, which loses what was not synced, or a part of it',
@@ -9,7 +9,7 @@ export const DISK_FIELDS = {
   },
   bitFlips: { unit: 'share', about: 'that such a crash flips a bit of what was written last', default: 0 },
   syncErrors: { unit: 'share', about: 'that a sync fails, and the node stops', default: 0 },
-  space: {
+  capacity: {
     unit: 'size',
     about:
       'until a disk is full, and the node publishes nothing; after 10 s, or a restart, there is as much room again',

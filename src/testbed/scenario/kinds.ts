@@ -15,8 +15,8 @@ interface Range {
 export type DurationDistribution =
   | { readonly distribution: 'constant'; readonly ms: number }
   | { readonly distribution: 'exponential'; readonly mean: number }
-  /** At least `least`, longer than x with probability (least / x)^shape: few last very long. Of finite mean with a shape above 1. */
-  | { readonly distribution: 'pareto'; readonly least: number; readonly shape: number };
+  /** At least `min`, longer than x with probability (min / x)^shape: few last very long. Of finite mean with a shape above 1. */
+  | { readonly distribution: 'pareto'; readonly min: number; readonly shape: number };
 
 /** What a field holds, by its unit. */
 export interface UnitValues {

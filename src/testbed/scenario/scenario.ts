@@ -28,7 +28,7 @@ export type EndCondition =
   /** At this time. */
   | { readonly kind: 'at'; readonly ms: number }
   /** Once everything planned has happened and every living node holds everything published; at this time at the latest. */
-  | { readonly kind: 'converged'; readonly within: number };
+  | { readonly kind: 'converged'; readonly timeout: number };
 
 /**
  * A network and what happens to it, as plain data. Times are ms since the end of the
@@ -65,7 +65,7 @@ export interface Scenario {
   /** How nodes spread rumors: the name of a rule, or the absolute path of a user's module; undefined: see `spreadingOf`. */
   readonly spreading: string | undefined;
   /** The disks on which nodes have their logs, so that a restarted one goes on with it; undefined: none. */
-  readonly data: DiskBehavior | undefined;
+  readonly storage: DiskBehavior | undefined;
   /** Where the nodes are that run already, for the engine `attached`. */
   readonly attached: readonly AttachedNode[];
   /** A folder for captures of every link. */
@@ -76,7 +76,7 @@ export interface Scenario {
 
 /** When a run is over at the latest. */
 export function latestEnd({ end }: Scenario): number {
-  return end.kind === 'at' ? end.ms : end.within;
+  return end.kind === 'at' ? end.ms : end.timeout;
 }
 
 /** Nodes that the timeline adds. */
@@ -114,7 +114,7 @@ export const EMPTY_SCENARIO: Scenario = {
   mobility: undefined,
   assertions: [],
   spreading: undefined,
-  data: undefined,
+  storage: undefined,
   attached: [],
   pcap: undefined,
   notes: [],

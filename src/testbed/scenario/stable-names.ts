@@ -1,8 +1,29 @@
 import { fingerprint } from '../../core/hashing/fingerprint.js';
 
+/**
+ * Frozen spellings of fault kinds and field names in random seeds. Faults and churn derive their seeds from their own
+ * data, so a renamed kind or field needs an entry here. Otherwise the same seed no longer reproduces the same run.
+ */
+const SEED_WORDS: Readonly<Record<string, string>> = {
+  linkFailure: 'cut',
+  burstLoss: 'bursts',
+  goodToBad: 'worsens',
+  badToGood: 'recovers',
+  uptime: 'session',
+  downtime: 'absence',
+  'exponential.min': 'least',
+  'exponential.scale': 'more',
+  'pareto.min': 'least',
+};
+
+/** Returns the spelling of a fault kind or field name in random seeds. */
+export function seedWord(name: string): string {
+  return SEED_WORDS[name] ?? name;
+}
+
 /** A name made of what plain data says: the same for equal data, wherever it stands. Fields may be in any order. */
 export function stableName(data: unknown): string {
-  return fingerprint(toSortedJson(data)).toString(36);
+  return fingerprint(JSON.stringify(data, withSeedWords)).toString(36);
 }
 
 /** The same text for equal data: fields may be in any order. */
@@ -19,6 +40,14 @@ export function stableNames(parts: readonly unknown[]): string[] {
     counts.set(name, count);
     return count === 1 ? name : `${name}-${count}`;
   });
+}
+
+function withSeedWords(name: string, value: unknown): unknown {
+  if (name === 'kind' && typeof value === 'string') return seedWord(value);
+  if (typeof value !== 'object' || value === null || Array.isArray(value)) return value;
+  const prefix = 'distribution' in value ? `${String(value.distribution)}.` : '';
+  const fields = Object.entries(value).map(([key, each]) => [SEED_WORDS[prefix + key] ?? key, each] as const);
+  return withSortedFields(name, Object.fromEntries(fields));
 }
 
 function withSortedFields(_name: string, value: unknown): unknown {

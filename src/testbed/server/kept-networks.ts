@@ -112,7 +112,7 @@ export function returningFaults(scenario: Scenario, { nodes, faults }: SavedNetw
     const groups = on.links === 'all' ? [] : on.groups.filter((group) => group.length > 0); // the others are added later
     return { on: on.links === 'all' ? on : { ...on, groups }, fault: readFaultKind(kind) };
   });
-  const isolated = { on: { links: 'of', groups: [resting] }, fault: { kind: 'cut' } } as const;
+  const isolated = { on: { links: 'of', groups: [resting] }, fault: { kind: 'linkFailure' } } as const;
   return [...inForce, ...(resting.length === 0 ? [] : [isolated])].map((each, at) => ({
     id: `${RETURNING}${at}`,
     ...each,
@@ -124,7 +124,7 @@ const RETURNING = `returning ${randomUUID()} `;
 
 /** Changes a network that was made again as it began into what it was when it was saved. What its file had planned is over. */
 export async function restoreNetwork(
-  { name: network, engine, numberings, hasData, formerNames, network: { faults: inForce } }: ServedNetwork,
+  { name: network, engine, numberings, hasStorage, formerNames, network: { faults: inForce } }: ServedNetwork,
   {
     added,
     nodes,
@@ -137,7 +137,7 @@ export async function restoreNetwork(
   service: Handlers<typeof api.NetworkServiceDefinition>,
   call: CallContext,
 ): Promise<void> {
-  numberings.first = hasData ? numbering : Math.max(numberings.first, numbering + 1);
+  numberings.first = hasStorage ? numbering : Math.max(numberings.first, numbering + 1);
   inForce.noteEnded(endedFaults);
   const asAdded = new Map(added.map((node) => api.NewNode.fromJSON(node)).map((node) => [node.name, node]));
   const missing = nodes.filter(({ name }) => engine.find(name) === undefined);

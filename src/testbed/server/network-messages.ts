@@ -173,8 +173,8 @@ export function toCommand(action: TimelineAction): TimelineCommand {
     case 'link':
     case 'unlink':
       return { $case: action.do, value: { a: action.ends[0], b: action.ends[1] } };
-    case 'say':
-      return { $case: 'say', value: { node: action.from, text: action.text } };
+    case 'publish':
+      return { $case: 'publish', value: { node: action.from, text: action.text } };
     case 'crash':
     case 'pause':
     case 'resume':
@@ -210,7 +210,7 @@ function checkNewNode({ name, program }: api.NewNode): void {
 const READERS: Partial<Record<KindField['unit'], (value: never) => unknown>> = {
   nodes: readUnresolvedPatterns,
   ends: ({ a, b }: api.NetworkLink) => [a, b],
-  ids: ({ ids }: api.TimedHeal) => ids,
+  ids: ({ ids }: api.HealAction) => ids,
   memory: readMemory,
   spreading: (value: string) => readSpreading(value),
 };

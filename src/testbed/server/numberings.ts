@@ -46,10 +46,10 @@ export class Numberings {
    */
   readonly isolated = new Map<string, number>();
 
-  /** `hasData`: whether nodes keep their logs. */
+  /** `hasStorage`: whether nodes keep their logs. */
   constructor(
     private readonly engine: Engine,
-    private readonly hasData: boolean,
+    private readonly hasStorage: boolean,
   ) {
     this.first = engine.time.isVirtual ? 1 : (highest = Math.max(Math.floor(Date.now() / 1_000), highest + 1));
     engine.observe({
@@ -76,7 +76,7 @@ export class Numberings {
   private note(at: number, name: string, id: number): void {
     const origin = this.originOf(name);
     const isLater =
-      this.hasData || !this.engine.time.isVirtual ? at > origin.latestAt + TOLERANCE : at >= origin.latestAt;
+      this.hasStorage || !this.engine.time.isVirtual ? at > origin.latestAt + TOLERANCE : at >= origin.latestAt;
     if (id <= origin.last && !isLater) return;
     if (id <= origin.last) this.later = Math.max(this.later, origin.starts.push(id) - 1);
     if (!this.engine.time.isVirtual) highest = Math.max(highest, this.last);

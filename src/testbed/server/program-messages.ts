@@ -50,7 +50,17 @@ export function readProgram(
 ): ExternalProgram | undefined {
   if (message === undefined) return undefined;
   checkProgramsAllowed(policy);
-  const { node, client, build, directory, shared: isShared, sandboxed: isSandboxed, ready, holds, limits } = message;
+  const {
+    node,
+    client,
+    build,
+    directory,
+    inPlace: isInPlace,
+    sandboxed: isSandboxed,
+    readyPattern,
+    deliveryPattern,
+    limits,
+  } = message;
   const commands = withCourseCommands({
     directory: directory || undefined,
     build,
@@ -61,10 +71,10 @@ export function readProgram(
     ...DEFAULT_PROGRAM,
     ...commands,
     interface: readInterface(message.programInterface),
-    isShared,
+    isInPlace,
     isSandboxed,
-    ready: ready || undefined,
-    holds: holds || undefined,
+    readyPattern: readyPattern || undefined,
+    deliveryPattern: deliveryPattern || undefined,
     limits: readLimits(limits),
   };
   checkProgram(program);
@@ -100,10 +110,10 @@ export async function checkWalls(programs: readonly (ExternalProgram | undefined
 
 /** Throws INVALID_REQUEST, and UNSUPPORTED for nodes on sockets: they reach this server, and so whatever it reaches. */
 function checkSandbox(program: ExternalProgram): void {
-  const { isShared, directory } = program;
+  const { isInPlace, directory } = program;
   if (directory === undefined)
     throw invalidRequest('a sandbox shows a program only its own folder: name that as "directory"');
-  if (isShared) throw invalidRequest('in a sandbox each node has a copy of the directory: leave out "shared"');
+  if (isInPlace) throw invalidRequest('in a sandbox each node has a copy of the directory: leave out "in_place"');
   if (!hasSockets(program)) return;
   const advice = 'take the interface LINES, or play a network file with peerster network run --sandbox';
   throw new PeersterError(
@@ -123,14 +133,14 @@ function readLimits(message: api.ProgramLimits | undefined): ProgramLimits {
   if (message === undefined) return DEFAULT_PROGRAM_LIMITS;
   const readMs = (limit: Duration | undefined, name: string, fallback: number): number =>
     limit === undefined ? fallback : Math.min(toMilliseconds(limit, `limits.${name}`), LONGEST_TIMER / 2); // two may be waited for at once
-  const { build, start, client, memory, output, files, processes, disk } = DEFAULT_PROGRAM_LIMITS;
+  const { build, start, client, memory, output, openFiles, processes, disk } = DEFAULT_PROGRAM_LIMITS;
   return {
     build: readMs(message.build, 'build', build),
     start: readMs(message.start, 'start', start),
     client: readMs(message.client, 'client', client),
     memory: Number(message.memoryBytes) || memory,
     output: Number(message.outputBytes) || output,
-    files: message.openFiles || files,
+    openFiles: message.openFiles || openFiles,
     processes: message.processes || processes,
     disk: Number(message.diskBytes) || disk,
   };

@@ -103,7 +103,7 @@ export class ServedNetwork {
     this.commands = new CommandHistory(engine.time);
     this.faults = new TimedFaults(engine, faults, (id) => this.commands.add({ $case: 'heal', value: { ids: [id] } }));
     faults.onChange((id, isInForce) => this.history.fault(engine.time.now, id, isInForce));
-    this.numberings = new Numberings(engine, this.hasData);
+    this.numberings = new Numberings(engine, this.hasStorage);
     this.nodeRoutes = new NodeRoutes(engine, this.commands, this.numberings);
     this.lines = new KeptLines(engine, request?.keepLines ?? 0);
     this.random = new Random(engine.seed).fork('requests');
@@ -116,8 +116,8 @@ export class ServedNetwork {
   }
 
   /** Whether its nodes keep their logs. */
-  get hasData(): boolean {
-    return this.network.scenario.data !== undefined;
+  get hasStorage(): boolean {
+    return this.network.scenario.storage !== undefined;
   }
 
   /** The settings of nodes that have none of their own. */
@@ -421,7 +421,7 @@ function recordCommands(
 ): NodeService {
   const service = createService(({ text, destination, copies }) => {
     if (destination !== '') history.omit(`a private message from ${node}`);
-    else if (copies <= 1) history.add({ $case: 'say', value: { node, text } });
+    else if (copies <= 1) history.add({ $case: 'publish', value: { node, text } });
   });
   const sendMessage = (request: SendMessageRequest, call: CallContext): Promise<SendMessageResponse> => {
     if (request.copies > 1) history.omit(`a text with copies from ${node}`); // nodes ask one another for these, also before it is published

@@ -98,11 +98,11 @@ function withoutPrivileges(uid: number): readonly string[] {
 /** The limit of processes is the one at which a program is killed: the two processes that hold the walls are counted, too, so that it is exceeded. */
 function withLimits(
   argv: readonly string[],
-  { files = DEFAULT_FILES, disk, processes }: Partial<ProgramLimits>,
+  { openFiles = DEFAULT_FILES, disk, processes }: Partial<ProgramLimits>,
 ): readonly string[] {
   const blocks = disk === undefined ? 'unlimited' : Math.ceil(disk / 512);
   const most = processes === undefined || !isCountedHere() ? 'unlimited' : processes;
-  return ['/bin/sh', '-c', WITH_LIMITS, 'sh', `${files}`, `${blocks}`, `${most}`, ...argv];
+  return ['/bin/sh', '-c', WITH_LIMITS, 'sh', `${openFiles}`, `${blocks}`, `${most}`, ...argv];
 }
 
 /** Whether the system counts only the processes inside the walls for their limit. */

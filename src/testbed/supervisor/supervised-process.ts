@@ -243,7 +243,11 @@ function toSpawn({
   const unbuffered = pipes === undefined ? { PYTHONUNBUFFERED: '1' } : {};
   // Where no language is set, programs in Java lose the letters of their arguments that are not in ASCII.
   if (walls === undefined)
-    return { argv: withFileLimit(argv, limits.files), env: { LANG: 'C.UTF-8', ...env, ...unbuffered }, cwd: folder };
+    return {
+      argv: withFileLimit(argv, limits.openFiles),
+      env: { LANG: 'C.UTF-8', ...env, ...unbuffered },
+      cwd: folder,
+    };
   return {
     argv: commandInWalls(argv, folder as string, walls, limits),
     env: { ...environmentInWalls(walls), ...unbuffered },

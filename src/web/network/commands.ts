@@ -204,7 +204,7 @@ export function setQuality(session: NetworkSession, between: Between, quality: L
 
 /** Lets nothing through between two nodes, which stay neighbors. */
 export function cutLink(session: NetworkSession, [a, b]: readonly [string, string]): Promise<void> {
-  const fault = { kind: { case: 'cut' as const, value: {} }, selection: toSelection([a, b]) };
+  const fault = { kind: { case: 'linkFailure' as const, value: {} }, selection: toSelection([a, b]) };
   const cut = (): Promise<unknown> => session.api.networks.addFaults({ network: session.name, faults: [fault] });
   return giveCommand(session, cut, afterParting(a, b, `${a} and ${b} do not hear one another any more.`));
 }
@@ -269,7 +269,7 @@ export function findHalves({ changes: { states, links } }: KnownNetwork): Sides 
 export function partition(session: NetworkSession, sides: Sides): Promise<void> {
   const names = sides.map((side) => session.model.nodes.namesOf(side));
   const fault = {
-    kind: { case: 'cut' as const, value: {} },
+    kind: { case: 'linkFailure' as const, value: {} },
     selection: { groups: names.map((group) => ({ names: group })) },
   };
   return giveCommand(

@@ -125,5 +125,5 @@ function cutLinks({ nodes, changes, faultsById }: KnownNetwork): ReadonlySet<str
 
 /** Whether a fault lets nothing through. */
 export function isCut(fault: Pick<Fault, 'kind'> | undefined): boolean {
-  return fault?.kind.case === 'cut' || (fault?.kind.case === 'loss' && fault.kind.value >= 1);
+  return fault?.kind.case === 'linkFailure' || (fault?.kind.case === 'loss' && fault.kind.value >= 1);
 }

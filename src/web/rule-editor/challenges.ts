@@ -16,7 +16,7 @@ topology: regular:4
 links: { delay: 100 ms, loss: ${loss} }
 settings: { antiEntropy: 0 }
 workload: { from: [n1, n9, n17], every: 1 s, messages: 20 }
-within: 25 s
+timeout: 25 s
 `;
 
 export const CHALLENGES: readonly [Challenge, ...Challenge[]] = [

@@ -23,7 +23,7 @@ test('every delivery comes once though the server is killed', async () => {
     await server.ready();
     return server;
   };
-  const request = { shape: topology('ring', 4), engine: NetworkEngine.NETWORK_ENGINE_LOCAL, data: true };
+  const request = { shape: topology('ring', 4), engine: NetworkEngine.NETWORK_ENGINE_LOCAL, storage: true };
   const open = (): Promise<Network> => Network.open(`127.0.0.1:${port}`, 'board', request);
   const first = await serve();
   await using board = await open();

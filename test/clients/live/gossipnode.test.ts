@@ -15,7 +15,7 @@ topology: ring
 links: { delay: 1-10 ms, loss: 10% }
 workload: { from: [n1, n2], every: 50 ms, messages: 4 }
 timeline: [{ at: 6 s, crash: n3 }, { at: 6100 ms, restart: n3, memory: lost }]
-within: 30 s
+timeout: 30 s
 assert: [inOrder, noneLost]
 `;
 

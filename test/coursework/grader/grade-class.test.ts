@@ -100,7 +100,7 @@ describe('the points of a network', () => {
 });
 
 describe('the points of requirements', () => {
-  const BOTH = `${RING}conform: { points: 20, only: [G5, G1] }\n`;
+  const BOTH = `${RING}conformance: { points: 20, only: [G5, G1] }\n`;
 
   test('are lost once, however many networks and runs show that one is broken', () => {
     const broken = run({ result: { outcome: 'FAIL', violations: [violation('G5'), violation('G5', 'n3')] } });
@@ -116,12 +116,12 @@ describe('the points of requirements', () => {
   });
 
   test('are those of the requirement where it has some, also if the course only advises it', () => {
-    const text = 'conform: 0\nrequirements: { F15: 4, G5: 6 }';
+    const text = 'conformance: 0\nrequirements: { F15: 4, G5: 6 }';
     expect(gradeOf(text, { conformance: conformance({ F15: 'advice', G5: 'kept' }) }).total).toBe(6);
   });
 
   test('are shared within a section', () => {
-    const { parts } = gradeOf('conform: 0\nrequirements: { A: 9 }', {
+    const { parts } = gradeOf('conformance: 0\nrequirements: { A: 9 }', {
       conformance: conformance({ A1: 'kept', A2: 'kept', A3: 'broken' }),
     });
     expect(parts).toMatchObject([
@@ -134,7 +134,7 @@ describe('the points of requirements', () => {
       G1: { note: 'G5 was broken before it could be seen' },
       G5: { note: 'busy', reason: { kind: 'machine-busy' } },
     } as const;
-    const { total, doubts, parts } = gradeOf('conform: { points: 20, only: [G5, G1] }', {
+    const { total, doubts, parts } = gradeOf('conformance: { points: 20, only: [G5, G1] }', {
       conformance: conformance(notes),
     });
     expect([total, parts[0]?.why]).toEqual([10, '1 of 2 requirements kept; not shown: G1']);
@@ -143,7 +143,7 @@ describe('the points of requirements', () => {
 
   test('that one reason costs are one flaw', () => {
     const silent = { note: 'the node prints none of the lines' };
-    const { flaws } = gradeOf('conform: { points: 20, only: [G5, O6, O8, O9] }', {
+    const { flaws } = gradeOf('conformance: { points: 20, only: [G5, O6, O8, O9] }', {
       conformance: conformance({ G5: 'kept', O6: silent, O8: silent, O9: silent }),
     });
     expect(flaws).toMatchObject([{ title: 'the node prints none of the lines; not shown: O6 O8 O9', cost: 15 }]);
@@ -166,21 +166,22 @@ describe('the points of requirements', () => {
     const unasked = { note: 'the command of the client has no {dest}', reason: { kind: 'no-placeholder' } } as const;
     const gradedBy = (text: string, state: 'kept' | 'broken') =>
       gradeOf(text, { conformance: conformance({ G5: state, G1: 'kept', M1: unasked, M2: unasked }) });
-    const text = 'conform: { points: 20, only: [G5, G1, M1, M2] }';
+    const text = 'conformance: { points: 20, only: [G5, G1, M1, M2] }';
     expect(gradedBy(text, 'kept')).toMatchObject({
       total: 20,
       doubts: [],
       parts: [{ why: '2 of 2 requirements kept' }],
     });
     expect(gradedBy(text, 'broken').total).toBe(10);
-    expect(gradedBy('conform: { points: 20, only: M1 }', 'broken').total).toBe(20);
+    expect(gradedBy('conformance: { points: 20, only: M1 }', 'broken').total).toBe(20);
   });
 
   test('do not depend on what a client prints', () => {
     const earned = ['cannot send', 'cannot send (X9)', 'the machine was too busy'].map(
       (note) =>
-        gradeOf('conform: { points: 100, only: [C2, C4] }', { conformance: conformance({ C2: 'kept', C4: { note } }) })
-          .total,
+        gradeOf('conformance: { points: 100, only: [C2, C4] }', {
+          conformance: conformance({ C2: 'kept', C4: { note } }),
+        }).total,
     );
     expect(earned).toEqual([50, 50, 50]);
   });
@@ -196,22 +197,25 @@ describe('the points of requirements', () => {
 
 test('what was not asked for costs nothing, and comes last', () => {
   const observed = { conformance: conformance({ G5: 'broken', G12: 'broken', F1: 'broken' }) };
-  const { parts, flaws } = gradeOf('conform: { points: 20, only: [G5, G12, F1] }\nrequirements: { G12: 0 }', observed);
+  const { parts, flaws } = gradeOf(
+    'conformance: { points: 20, only: [G5, G12, F1] }\nrequirements: { G12: 0 }',
+    observed,
+  );
   expect(parts).toMatchObject([{ name: 'conform', why: '0 of 2 requirements kept; broken: G5 F1' }]);
   expect(flaws.map(({ title, cost }) => [title.slice(0, 3).trim(), cost])).toEqual([
     ['G5', 10],
     ['F1', 10],
     ['G12', 0],
   ]);
-  const only = 'conform: { points: 20, only: [G5, G12] }\nrequirements: { G12: 0 }';
+  const only = 'conformance: { points: 20, only: [G5, G12] }\nrequirements: { G12: 0 }';
   const free = gradeOf(only, { conformance: conformance({ G5: 'kept', G12: 'broken' }) });
   expect(firstReason(free)).toBe('');
-  expect(studentPage(grading('conform: 20'), free)).toMatch(/No flaw was found that costs points.*costs nothing/s);
+  expect(studentPage(grading('conformance: 20'), free)).toMatch(/No flaw was found that costs points.*costs nothing/s);
 });
 
 test('a submission that does not build has no points, and its reason', () => {
   const failure = 'go build -o Peerster .: it ended with status 1; it wrote last:\n  main.go:3: undefined: x';
-  expect(gradeOf(`${RING}conform: 10`, { failure })).toMatchObject({
+  expect(gradeOf(`${RING}conformance: 10`, { failure })).toMatchObject({
     total: 0,
     doubts: [],
     flaws: [{ title: 'go build -o Peerster .: it ended with status 1', details: ['  main.go:3: undefined: x'] }],
@@ -225,7 +229,7 @@ test('a submission that does not build has no points, and its reason', () => {
 test.each([
   ['a half is rounded upward', 'rounding: 1', 5],
   ['a quarter is kept', 'rounding: 0.25', 4.5],
-  ['no total exceeds the maximum', 'rounding: 1\nmaximum: 4', 4],
+  ['no total exceeds the maximum', 'rounding: 1\nmaxPoints: 4', 4],
 ])('%s', (_, options, total) => {
   const text = `networks: { name: ring, points: 9, ${NETWORK} }\n${options}`;
   expect(gradeOf(text, played(run({ assertionResults: LOST, arrivedShare: 0.5, deliveries: 1 }))).total).toBe(total);
@@ -237,14 +241,14 @@ test('a requirement that most of a class breaks costs nothing until the teacher 
       submission(`s${at}`, { conformance: conformance({ G5: at < count ? 'broken' : 'kept' }) }),
     );
   const breachesOf = (results: readonly SubmissionResult[]) =>
-    findClassBreaches(gradeClass(grading('conform: 10'), results));
+    findClassBreaches(gradeClass(grading('conformance: 10'), results));
   expect(breachesOf([...breaking(4), submission('none', { failure: 'no program' })])).toMatchObject([
     { requirement: 'G5', breakers: 4, judged: 6, isSuspicious: true },
   ]);
   expect(breachesOf(breaking(3))).toMatchObject([{ breakers: 3, isSuspicious: false }]);
   const totalsBy = (text: string, results: readonly SubmissionResult[]) =>
     gradeClass(grading(text), results).grades.map(({ total }) => total);
-  const only = 'conform: { points: 10, only: G5 }\n';
+  const only = 'conformance: { points: 10, only: G5 }\n';
   expect(totalsBy(only, breaking(4))).toEqual([10, 10, 10, 10, 10, 10]);
-  expect(totalsBy(`${only}asked: G5`, breaking(4))).toEqual([0, 0, 0, 0, 10, 10]);
+  expect(totalsBy(`${only}required: G5`, breaking(4))).toEqual([0, 0, 0, 0, 10, 10]);
 });

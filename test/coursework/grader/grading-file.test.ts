@@ -32,7 +32,7 @@ describe('a grading file', () => {
   test('has networks of its own and from files, with the texts that repeat them', () => {
     const text = `networks:\n  - { name: own, points: 10, runs: 2, seed: 7, ${NETWORK} }\n  - { file: nets/lost.yaml, points: 5 }\n`;
     const graph = 'n1 n2\nn2 n3\n';
-    const { networks, maximum } = grading(text, {
+    const { networks, maxPoints } = grading(text, {
       'nets/lost.yaml': LOST,
       'nets/graph.txt': graph,
     });
@@ -42,7 +42,7 @@ describe('a grading file', () => {
     ]);
     const [own] = networks;
     expect({ ...parseNetworkFile(own?.files[0].text ?? '', 'own.yaml'), notes: [] }).toEqual(own?.scenario);
-    expect(maximum).toBe(15);
+    expect(maxPoints).toBe(15);
   });
 
   test.each([
@@ -60,7 +60,11 @@ describe('a grading file', () => {
   });
 
   test.each([
-    ['a key that is not there', `${GRADED}maximun: 5`, [`2: a grading file has no "maximun"; did you mean maximum?`]],
+    [
+      'a key that is not there',
+      `${GRADED}maxPoint: 5`,
+      [`2: a grading file has no "maxPoint"; did you mean maxPoints?`],
+    ],
     [
       'a requirement that does not exist',
       `${GRADED}requirements: { G55: 3 }`,
@@ -88,33 +92,33 @@ describe('a grading file', () => {
     ],
     [
       'no points at all',
-      'conform: 0',
+      'conformance: 0',
       ['1: nothing here has points: give some to networks, to conform or to requirements'],
     ],
     [
       'a rounding to nothing',
       `${GRADED}rounding: 100`,
-      ['1: totals are multiples of 100, and the maximum is 10: write a smaller "rounding"'],
+      ['1: totals are multiples of 100, and maxPoints is 10: write a smaller "rounding"'],
     ],
-    ['checks of nothing', 'conform: { points: 4, only: [] }', [expect.stringContaining('1: "only" names nothing')]],
+    ['checks of nothing', 'conformance: { points: 4, only: [] }', [expect.stringContaining('1: "only" names nothing')]],
     [
       'a maximum that nobody reaches',
-      `${GRADED}maximum: 20`,
-      ['1: the maximum is 20, and all points together are only 10'],
+      `${GRADED}maxPoints: 20`,
+      ['1: maxPoints is 20, and all points together are only 10'],
     ],
     [
       'what only conform can judge, without it',
       `${GRADED}requirements: { G5: 1, O8: 1 }`,
-      ['2: only peerster conform can judge O8: add "conform: 0", so that it is run'],
+      ['2: only peerster conform can judge O8: add "conformance: 0", so that it is run'],
     ],
     [
       'a requirement where nothing is played',
       'requirements: { G5: 5 }',
-      [expect.stringContaining('can judge G5: add "conform: 0"')],
+      [expect.stringContaining('can judge G5: add "conformance: 0"')],
     ],
     [
       'what conform is not asked for',
-      `conform: { points: 1, only: rumors }\nrequirements: { F2: 1 }`,
+      `conformance: { points: 1, only: rumors }\nrequirements: { F2: 1 }`,
       ['2: only peerster conform can judge F2: add them to its "only"'],
     ],
     [
@@ -164,8 +168,8 @@ describe('the schema of grading files', () => {
   });
 
   test.each([
-    `${GRADED}maximun: 5`,
-    `${GRADED}conform: many`,
+    `${GRADED}maxPoint: 5`,
+    `${GRADED}conformance: many`,
     'networks: { name: a, points: 5, network: { nods: 3 } }',
   ])('refuses %s', (text) => {
     expect(accepts(parse(text))).toBe(false);
@@ -175,23 +179,23 @@ describe('the schema of grading files', () => {
 test('the example can be read, and its points are 100', () => {
   const load = (path: string) => readFileSync(join(ROOT, 'examples', path), 'utf8');
   expect(parseGradingFile(EXAMPLE, 'grading.yaml', load)).toMatchObject({
-    maximum: 100,
+    maxPoints: 100,
     networks: [{ name: 'grade' }, { name: 'crash' }],
   });
 });
 
 test.each([2018, 2019] as const)('without a file nodes of %i have 100 points to earn', (year) => {
-  expect(grading(defaultGradingFile(year))).toMatchObject({ maximum: 100, year, conform: { points: 50 } });
+  expect(grading(defaultGradingFile(year))).toMatchObject({ maxPoints: 100, year, conformance: { points: 50 } });
 });
 
 test('a file that gives no points changes the default, as by the commands of one student', () => {
   const changed = grading('programs: { student: Ann Lee, client: ./send }');
-  expect(changed).toMatchObject({ maximum: 100, year: 2018, conform: { points: 50 } });
-  expect(grading(defaultGradingFile().replace('conform: 50', 'conform: 30\nrequirements: { G5: 20 }')).maximum).toBe(
-    100,
-  ); // as docs/grading.md has it
+  expect(changed).toMatchObject({ maxPoints: 100, year: 2018, conformance: { points: 50 } });
+  expect(
+    grading(defaultGradingFile().replace('conformance: 50', 'conformance: 30\nrequirements: { G5: 20 }')).maxPoints,
+  ).toBe(100); // as docs/grading.md has it
   expect(grading('requirements: { G12: 0 }')).toMatchObject({
-    maximum: 100,
+    maxPoints: 100,
     networks: changed.networks,
     requirements: { G12: 0 },
   });
@@ -208,16 +212,16 @@ test('a file that gives no points changes the default, as by the commands of one
 
 test('a homework leaves out what later ones ask for', () => {
   const checkedIn = (text: string) =>
-    ['G5', 'W5', 'F1', 'Q1'].filter((requirement) => grading(text).conform?.only?.includes(requirement));
+    ['G5', 'W5', 'F1', 'Q1'].filter((requirement) => grading(text).conformance?.only?.includes(requirement));
   expect([checkedIn('homework: 1'), checkedIn('homework: 2')]).toEqual([
     ['G5', 'W5'],
     ['G5', 'W5', 'F1'],
   ]);
-  expect(grading('homework: 1\nconform: { points: 1, only: [files] }').conform?.only).toEqual(['files']);
+  expect(grading('homework: 1\nconform: { points: 1, only: [files] }').conformance?.only).toEqual(['files']);
   const own = grading('homework: 1\nconform: 30\nrequirements: { O: 8, F1: 2, Q: 0 }');
   const worths = [...pointsByRequirement(own)].filter(([, worth]) => worth > 0);
   expect(worths.map(([requirement]) => requirement)).toEqual(['O3', 'O5', 'O6', 'O7', 'O8', 'O9', 'O10', 'O11', 'F1']);
-  expect([own.maximum, own.conform?.only?.includes('F1')]).toEqual([40, true]);
+  expect([own.maxPoints, own.conformance?.only?.includes('F1')]).toEqual([40, true]);
 });
 
 test('nodes since 2021 are asked for files from the second homework on, and for little where an answer is lost', () => {

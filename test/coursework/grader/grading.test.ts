@@ -156,7 +156,7 @@ test('a fingerprint changes with the files, the networks, the commands and the p
   ];
   const fingerprint = await fingerprintOf(submissionIn(folder), conditions);
   const otherPoints = gradingOf(
-    defaultGradingFile().replace('points: 10', 'points: 12').replace('conform: 50', 'conform: 48'),
+    defaultGradingFile().replace('points: 10', 'points: 12').replace('conformance: 50', 'conformance: 48'),
   );
   expect(await fingerprintOf(submissionIn(copy), { ...conditions, grading: otherPoints })).toBe(fingerprint);
   const otherNetworks = gradingOf(defaultGradingFile().replace('loss: 20%', 'loss: 21%'));

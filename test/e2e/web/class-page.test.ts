@@ -5,7 +5,7 @@ import { conformance, grading, submission } from '../../coursework/grader/submis
 import { test } from './browser.js';
 
 /** Shares of points with several decimals: 7 requirements share 10 points. */
-const GRADING = grading('conform: { points: 10, only: [G1, G2, G3, G4, G5, G6, G7] }');
+const GRADING = grading('conformance: { points: 10, only: [G1, G2, G3, G4, G5, G6, G7] }');
 const KEPT = { G1: 'kept', G2: 'kept', G3: 'kept', G4: 'kept', G5: 'kept', G6: 'kept', G7: 'kept' } as const;
 const GRADED = gradeClass(GRADING, [
   submission('Ann', { conformance: conformance(KEPT), seconds: 100.25 }),

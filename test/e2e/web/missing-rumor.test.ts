@@ -14,7 +14,10 @@ async function createCutNetwork(url: string): Promise<void> {
   const shape = { case: 'topology', value: { name: 'complete', nodes: 6 } } as const;
   await networks.createNetwork({ name: NETWORK, seed: 1n, shape, names: ['A', 'B', 'C'] });
   const groups = [{ names: ['A', 'B'] }, { names: ['C', 'n4..n6'] }];
-  await networks.addFaults({ network: NETWORK, faults: [{ selection: { groups }, kind: { case: 'cut', value: {} } }] });
+  await networks.addFaults({
+    network: NETWORK,
+    faults: [{ selection: { groups }, kind: { case: 'linkFailure', value: {} } }],
+  });
   for (let id = 1; id <= 7; id++) await a?.sendMessage({ text: `number ${id}` });
   await b?.sendMessage({ text: 'I am here' });
   await networks.advance({ network: NETWORK, duration: toDuration(5_000) });

@@ -44,7 +44,7 @@ export function randomNetwork(seed: number): Scenario {
         text: undefined,
       },
     ],
-    end: { kind: 'converged', within: 40_000 },
+    end: { kind: 'converged', timeout: 40_000 },
     assertions: [{ kind: 'inOrder' }, { kind: 'noneLost' }],
   };
   const draw = new StepGenerator(random, topology);
@@ -96,8 +96,8 @@ class StepGenerator {
   private drawFault(a: string, b: string): { readonly on: LinkSelector; readonly fault: Fault } {
     const { random } = this;
     const faults: readonly Fault[] = [
-      { kind: 'cut' },
-      { kind: 'cut' },
+      { kind: 'linkFailure' },
+      { kind: 'linkFailure' },
       { kind: 'loss', probability: (1 + random.below(9)) / 10 },
       { kind: 'duplication', probability: 0.5 },
       { kind: 'delay', distribution: 'uniform', min: 0, max: 50 + random.below(300) },

@@ -22,7 +22,7 @@ describe('the assertion that everything is delivered', () => {
   const delivered = (within: number | undefined): Assertion => ({
     kind: 'delivered',
     to: ['*'],
-    share: 1,
+    fraction: 1,
     within,
     by: undefined,
   });
@@ -103,7 +103,7 @@ describe('what stands between a node and a rumor', () => {
   };
 
   test('is a cut in the direction in which the rumor would come, also far away', () => {
-    expect(obstaclesOf(2, { kind: 'cut' })).toEqual([{ kind: 'cut', from: 0, to: 1, faults: ['wall'] }]);
+    expect(obstaclesOf(2, { kind: 'linkFailure' })).toEqual([{ kind: 'cut', from: 0, to: 1, faults: ['wall'] }]);
   });
 
   test('is a link that loses some datagrams', () => {
@@ -114,7 +114,7 @@ describe('what stands between a node and a rumor', () => {
   });
 
   test('is no link to a node that cannot get it either', () => {
-    expect(obstaclesOf(1, { kind: 'cut' }, [['b'], ['c']])).toEqual([
+    expect(obstaclesOf(1, { kind: 'linkFailure' }, [['b'], ['c']])).toEqual([
       { kind: 'waiting', from: 0, to: 1, due: undefined },
     ]);
   });

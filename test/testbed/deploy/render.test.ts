@@ -138,9 +138,9 @@ describe('every platform', () => {
       const refused = {
         programs: 'programs: { node: "gossiper {gossip} {name} {peers}" }',
         spreading: 'spreading: ./my-rule.ts',
-        data: 'data: { powerLoss: 50% }',
+        storage: 'storage: { powerLoss: 50% }',
         pcap: 'pcap: captures',
-        churn: 'churn: { joins: { every: 1 s, session: 2 s }, until: 3 s }',
+        churn: 'churn: { joins: { every: 1 s, uptime: 2 s }, until: 3 s }',
       };
       for (const [key, line] of Object.entries(refused))
         expect(() => render(`nodes: 4\ntopology: ring\n${line}\n`), key).toThrow(new RegExp(`^${key}: `));

@@ -197,7 +197,7 @@ export function nodeStatements(open: OpenEngine, { remembers: keepsMemory = true
   });
 
   test('a node whose log is on a disk has it again after a crash, also while nobody else is there', async () => {
-    const engine = await openTestEngine(open, { nodes: 2, topology: 'line', data: RELIABLE_DISK });
+    const engine = await openTestEngine(open, { nodes: 2, topology: 'line', storage: RELIABLE_DISK });
     await engine.publish(0, 'yours');
     await engine.publish(1, 'mine');
     expect(await eventuallyConverges(engine)).toBe(true);

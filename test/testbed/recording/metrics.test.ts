@@ -63,7 +63,7 @@ describe('what a recorder tells of a run', () => {
   });
 
   test('the last delivery hop is the length of the longest way', () => {
-    expect(reportOf(line(), setting([0, 1, 2, 3])).lastHop).toBe(2);
+    expect(reportOf(line(), setting([0, 1, 2, 3])).maxHops).toBe(2);
   });
 
   test('the curve begins low and ends at what was reached', () => {
@@ -217,7 +217,7 @@ describe('the table of who holds what', () => {
     const recorder = line();
     recorder.onAccepted(150, 3, 'a', 1, 4);
     expect(recorder.deliveryTable.get('a', 1).hops()[3]).toBeNaN();
-    expect(reportOf(recorder, setting([0, 1, 2, 3])).lastHop).toBeNaN();
+    expect(reportOf(recorder, setting([0, 1, 2, 3])).maxHops).toBeNaN();
     const restarted = line();
     restarted.onNodeChange(500, 2, 'reborn');
     restarted.onAccepted(600, 3, 'a', 1, 2);

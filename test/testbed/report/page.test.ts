@@ -37,7 +37,7 @@ const SCENARIO: Scenario = {
   warmUp: 1_000,
   workload: [messagesOf(1, '<fire> & smoke')],
   notes: ['left out: <nothing>'],
-  end: { kind: 'converged', within: 60_000 },
+  end: { kind: 'converged', timeout: 60_000 },
   assertions: [{ kind: 'noneLost' }],
 };
 const COMPARED: Scenario = {
@@ -49,7 +49,7 @@ const COMPARED: Scenario = {
 };
 /** Nothing arrives. */
 const SILENT: Partial<Scenario> = {
-  links: [{ on: { links: 'all' }, fault: { kind: 'cut' } }],
+  links: [{ on: { links: 'all' }, fault: { kind: 'linkFailure' } }],
   end: { kind: 'at', ms: 3_000 },
 };
 

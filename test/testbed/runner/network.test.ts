@@ -39,7 +39,7 @@ describe('a run of a network', () => {
   });
 
   test('is over as soon as everything planned has happened and everything is everywhere', async () => {
-    const { report } = await run(`${RING}timeline: [{at: 4 s, say: {from: n2, text: last}}]`);
+    const { report } = await run(`${RING}timeline: [{at: 4 s, publish: {from: n2, text: last}}]`);
     expect(report.rumors).toBe(3);
     expect(report.ms).toBeGreaterThanOrEqual(4_060);
     expect(report.ms).toBeLessThan(8_000);
@@ -49,7 +49,7 @@ describe('a run of a network', () => {
     const { report } = await run(`${RING}end: 6 s
 timeline:
   - {at: 1 s, partition: [[n1, n2, n3], "*"], id: wall}
-  - {at: 1.5 s, say: {from: n1, text: nobody over there hears this}}
+  - {at: 1.5 s, publish: {from: n1, text: nobody over there hears this}}
   - {at: 2 s, crash: n5}
   - {at: 3 s, restart: n5, memory: lost}
   - {at: 3 s, add: {name: late, neighbors: [n1]}}
@@ -84,7 +84,7 @@ timeline:
     const scenario = read(`
 nodes: 3
 topology: line
-programs: { node: cat, interface: lines, holds: ^HAVE (.*) }
+programs: { node: cat, interface: lines, deliveryPattern: ^HAVE (.*) }
 workload: { from: n1, every: 100 ms, messages: 4 }
 timeline: { at: 0, crash: n3 }
 end: 3 s`);
@@ -104,9 +104,9 @@ end: 3 s`);
     const { report, result } = await run(`
 nodes: 3
 topology: line
-data: {space: 4 KiB}
+storage: {capacity: 4 KiB}
 workload: {every: 50 ms, messages: 200, size: 100}
-timeline: [{at: 5 s, say: {from: n1, text: also this one}}]
+timeline: [{at: 5 s, publish: {from: n1, text: also this one}}]
 assert: [noneLost]`);
     expect(result).toMatchObject({ outcome: 'PASS', reasons: [] });
     expect(report.rumors).toBeGreaterThan(10);
@@ -119,10 +119,10 @@ assert: [noneLost]`);
       const scenario = read(`
 nodes: 4
 topology: complete
-data: {syncErrors: 20%}
+storage: {syncErrors: 20%}
 warmUp: 1 s
 workload: {every: 100 ms, messages: 20}
-timeline: [{at: 1 s, crash: [n1, n2]}, {at: 1 s, say: {from: n3, text: here}}, {at: 2 s, restart: [n1, n2]}]
+timeline: [{at: 1 s, crash: [n1, n2]}, {at: 1 s, publish: {from: n3, text: here}}, {at: 2 s, restart: [n1, n2]}]
 assert: [inOrder]`);
       const { report, result } = await playOnce(scenario, { seed });
       expect(result).toMatchObject({ outcome: 'PASS', reasons: [] });
@@ -134,9 +134,9 @@ assert: [inOrder]`);
     const scenario = read(`
 nodes: 4
 topology: complete
-data: {syncErrors: 20%}
+storage: {syncErrors: 20%}
 warmUp: 1 s
-timeline: [{at: 1 s, say: {from: n3, text: here}}]
+timeline: [{at: 1 s, publish: {from: n3, text: here}}]
 assert: [inOrder]`);
     const { result } = await playOnce(scenario, { seed });
     expect(result.failures).toEqual([]);
@@ -211,15 +211,15 @@ links:
   - { loss: 10%, duplication: 5%, corruption: 2% }
   - { delay: 5-80 ms }
 churn:
-  - { crashes: { every: 1 s, absence: 200 ms }, nodes: [a3], until: 5 s }
-  - { sessions: { session: { exponential: 2 s }, absence: 300 ms }, nodes: [b4], until: 5 s }
+  - { crashes: { every: 1 s, downtime: 200 ms }, nodes: [a3], until: 5 s }
+  - { sessions: { uptime: { exponential: 2 s }, downtime: 300 ms }, nodes: [b4], until: 5 s }
 workload:
   - { from: [a1], poisson: 300 ms }
   - { from: ["b*"], poisson: 400 ms, size: 10-900 }
 timeline:
   - { at: 1 s, loss: 50%, for: 1 s, on: [a1] }
   - { at: 1.5 s, loss: 50%, for: 1 s, on: [b1] }
-  - { at: 2 s, say: { from: a2, text: hello } }
+  - { at: 2 s, publish: { from: a2, text: hello } }
 end: 6 s
 `;
 
@@ -243,9 +243,9 @@ describe('the random draws of a run', async () => {
   test.each<[string, string | RegExp, string]>([
     ['a fault', '  - { loss: 30%, on: [a2] }\n', ''],
     ['a fault of the timeline', '  - { at: 1 s, loss: 50%, for: 1 s, on: [a1] }\n', ''],
-    ['a message', '  - { at: 2 s, say: { from: a2, text: hello } }\n', ''],
+    ['a message', '  - { at: 2 s, publish: { from: a2, text: hello } }\n', ''],
     ['a workload', '  - { from: [a1], poisson: 300 ms }\n', ''],
-    ['churn', '  - { crashes: { every: 1 s, absence: 200 ms }, nodes: [a3], until: 5 s }\n', ''],
+    ['churn', '  - { crashes: { every: 1 s, downtime: 200 ms }, nodes: [a3], until: 5 s }\n', ''],
     ['a link', '[a2, a3], ', ''],
   ])('stay the same for all others when %s is taken away', async (_name, part, instead) => {
     expect(FILE).toContain(part);

@@ -102,7 +102,7 @@ describe('delays that are not uniform', () => {
 
   it('exponential delays have their least and their mean', () => {
     const delays = sample(
-      ruleOf({ kind: 'delay', distribution: 'exponential', least: 20, more: 50 }, new Random(4)),
+      ruleOf({ kind: 'delay', distribution: 'exponential', min: 20, scale: 50 }, new Random(4)),
       100_000,
     );
     expect(delays.reduce((a, b) => Math.min(a, b))).toBe(20);

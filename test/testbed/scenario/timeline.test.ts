@@ -40,7 +40,7 @@ const restart = (at: number, ...nodes: string[]) => entry(at, { do: 'restart', n
 const add = (at: number, name: string, ...neighbors: string[]) => entry(at, { do: 'add', name, neighbors });
 const link = (at: number, a: string, b: string) => entry(at, { do: 'link', ends: [a, b] });
 const unlink = (at: number, a: string, b: string) => entry(at, { do: 'unlink', ends: [a, b] });
-const send = (at: number, node: string, text = 'hello') => entry(at, { do: 'say', from: node, text });
+const send = (at: number, node: string, text = 'hello') => entry(at, { do: 'publish', from: node, text });
 
 describe('the plan of a timeline', () => {
   test('is in the order of time, and equal times in the order given', () => {
@@ -48,7 +48,7 @@ describe('the plan of a timeline', () => {
     expect(planned.map(({ at, action }) => [at, action.do])).toEqual([
       [2, 'crash'],
       [2, 'restart'],
-      [5, 'say'],
+      [5, 'publish'],
     ]);
   });
 
@@ -63,7 +63,10 @@ describe('the plan of a timeline', () => {
     const planned = (seed: number) => {
       const random = new Random(seed);
       const start = { ...START, random, names: () => names, state: () => 'up' as const, faults: [] };
-      const cut: LinkFault = { on: { links: 'across', groups: [['n3', '25%'], ['*']] }, fault: { kind: 'cut' } };
+      const cut: LinkFault = {
+        on: { links: 'across', groups: [['n3', '25%'], ['*']] },
+        fault: { kind: 'linkFailure' },
+      };
       const entries = [
         on(1, 'crash', '30 %'),
         on(2, 'crash', '50%'),
@@ -171,7 +174,12 @@ describe('the plan of a timeline', () => {
     ['a negative duration', [fault(1, 'storm', -5)], /the duration is -5 ms/],
     [
       'a partition that names nobody',
-      [entry(1, { do: 'fault', fault: { on: { links: 'across', groups: [['x'], ['*']] }, fault: { kind: 'cut' } } })],
+      [
+        entry(1, {
+          do: 'fault',
+          fault: { on: { links: 'across', groups: [['x'], ['*']] }, fault: { kind: 'linkFailure' } },
+        }),
+      ],
       /no node is called "x"/,
     ],
     ['a link that is there', [link(1, 'n2', 'n1')], /link n2 and n1: they are linked already; unlink them before/],

@@ -95,7 +95,11 @@ test.each([
     lineOf({ node: 'node -', programInterface: lines, sandboxed: true }),
     /name that as "directory"/,
   ],
-  ['a sandbox around a shared folder', lineOf({ ...LINES_NODE, sandboxed: true, shared: true }), /leave out "shared"/],
+  [
+    'a sandbox around a shared folder',
+    lineOf({ ...LINES_NODE, sandboxed: true, inPlace: true }),
+    /leave out "in_place"/,
+  ],
   [
     "Maelstrom's protocol beside the course's",
     networkRequest('line', 2, {

@@ -73,7 +73,7 @@ test.each<[string, Partial<CreateNetworkRequest>, string]>([
 });
 
 test.each<[string, Partial<Fault>, string, string]>([
-  ['no kind', {}, 'INVALID_REQUEST', 'a fault does nothing; give cut, loss, bursts, '],
+  ['no kind', {}, 'INVALID_REQUEST', 'a fault does nothing; give linkFailure, loss, burstLoss, '],
   ['a share above 1', { kind: { $case: 'loss', value: 2 } }, 'INVALID_SETTING', 'it must be a share from 0 to 1'],
   [
     'a negative delay',

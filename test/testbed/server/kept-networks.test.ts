@@ -23,7 +23,7 @@ import {
   type TestServer,
 } from './test-server.js';
 
-const LOCAL = { engine: NetworkEngine.NETWORK_ENGINE_LOCAL, data: true };
+const LOCAL = { engine: NetworkEngine.NETWORK_ENGINE_LOCAL, storage: true };
 
 /** The next messages of all nodes. */
 async function read(all: NodeClient, count: number, request: Partial<WatchRumorsRequest>): Promise<NodeMessage[]> {
@@ -341,7 +341,7 @@ test('what has changed by itself is kept, too: faults that ended, nodes that a t
     faults: [
       { id: 'short', duration: toDuration(100), kind: { $case: 'loss', value: 1 } },
       { id: 'long', duration: toDuration(60_000), kind: { $case: 'loss', value: 0.1 } },
-      { id: 'cut', selection: { groups: [n2, { names: [], all: true }] }, kind: { $case: 'cut', value: {} } },
+      { id: 'cut', selection: { groups: [n2, { names: [], all: true }] }, kind: { $case: 'linkFailure', value: {} } },
       { id: 'of the removed', selection: { senders: { names: ['n2*'] } }, kind: { $case: 'loss', value: 0.5 } },
     ],
   });
@@ -420,10 +420,12 @@ test('whoever opens a network to find it again learns what of it ends with its s
   const { networks } = await startTestServer({ dataFolder: newFolder() });
   const open = async (name: string, facts: object) =>
     (await networks.createNetwork({ name, openExisting: true, ...networkRequest('ring', 4, facts) })).notes;
-  expect(await open('emulated', { data: true })).toEqual([
+  expect(await open('emulated', { storage: true })).toEqual([
     expect.stringContaining('this network ends with its server'),
   ]);
-  expect(await open('forgetful', { ...LOCAL, data: false })).toEqual([expect.stringContaining('its messages do not')]);
+  expect(await open('forgetful', { ...LOCAL, storage: false })).toEqual([
+    expect.stringContaining('its messages do not'),
+  ]);
   expect([await open('kept', LOCAL), await open('short', {})]).toEqual([[], []]);
   const slip = async () => (await networks.createNetwork({ name: 'bord', openExisting: true })).notes;
   expect([await slip(), await slip()]).toEqual([[expect.stringMatching('there was no network "bord"')], []]);

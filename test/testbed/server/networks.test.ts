@@ -69,7 +69,7 @@ test('a network file plays while time passes', async () => {
     'warmUp: 1 s',
     'timeline:',
     '  - at: 2 s',
-    '    say: { from: n2, text: planned }',
+    '    publish: { from: n2, text: planned }',
     '',
   ].join('\n');
   const { network: made } = await networks.createNetwork({
@@ -197,7 +197,7 @@ test('RunUntil runs to a vector, to an event, to convergence, or to its limit', 
 test('RunUntil looks again at a node that held a vector and has lost its memory since', async () => {
   const { networks } = await startTestServer();
   const steps = [
-    '{ at: 0 s, say: { from: n1, text: x } }',
+    '{ at: 0 s, publish: { from: n1, text: x } }',
     '{ at: 500 ms, crash: n1 }',
     '{ at: 600 ms, restart: n1, memory: lost }',
   ];

@@ -38,7 +38,7 @@ function command({ networks, node }: TestServer, random: Random): Promise<unknow
   const [a, b] = [pick('n1', 'n2', 'n3', 'late'), pick('n4', 'n5', 'n6')];
   const nodes = pick({ names: [a] }, { names: ['n1..n4'] }, { names: ['l*'] }, { all: true, count: 2 });
   const time = () => toDuration(pick(0, 100, 100, 200));
-  const kind = pick<Fault['kind']>({ $case: 'cut', value: {} }, { $case: 'loss', value: 0.5 });
+  const kind = pick<Fault['kind']>({ $case: 'linkFailure', value: {} }, { $case: 'loss', value: 0.5 });
   const fault = {
     id: pick('', '', 'named'),
     selection: { senders: nodes },
@@ -71,7 +71,7 @@ function command({ networks, node }: TestServer, random: Random): Promise<unknow
     () => networks.addNodes({ nodes: [added] }),
     () => networks.removeNodes({ nodes: { names: ['late'] } }),
     () => networks[pick('addLinks', 'removeLinks')]({ links: [{ a, b }] }),
-    plan(['fault', fault], pick(['fault', fault], ['heal', {}], ['say', { node: b, text: 'planned' }])),
+    plan(['fault', fault], pick(['fault', fault], ['heal', {}], ['publish', { node: b, text: 'planned' }])),
     plan(pick(['crash', nodes], ['restart', restart], ['add', added])),
   )().catch((error: ClientError) => {
     if ([Status.INTERNAL, Status.UNKNOWN, undefined].includes(error.code)) throw error;
@@ -95,7 +95,7 @@ async function playAgain(networks: TestServer['networks'], failure = ''): Promis
 test.each(seeds(12))('the replay of random commands is the same run: seed %i', async (seed) => {
   onTestFailed(() => console.error(howToRepeat(seed)));
   const [server, random] = [await startTestServer(), new Random(seed)];
-  const file = FILE.replace('10-40 ms', DELAYS[seed % 3] as string) + (seed % 4 === 0 ? 'data: {}' : '');
+  const file = FILE.replace('10-40 ms', DELAYS[seed % 3] as string) + (seed % 4 === 0 ? 'storage: {}' : '');
   await server.networks.createNetwork({ shape: { $case: 'file', value: file }, seed: BigInt(seed), digest: true });
   for (let count = 0; count < 50; count++) await command(server, random);
   expect((await server.networks.getReplay({})).replay?.commands.length).toBeGreaterThan(2);
@@ -191,7 +191,7 @@ test('no time passes for a planned text that waits for its node', async () => {
 test('a replay has a fault that was planned for now before a message that was sent after it', async () => {
   const { networks, node } = await startTestNetwork('regular:4', 8, { digest: true });
   await networks.playTimeline({
-    entries: [{ command: { $case: 'fault', value: { kind: { $case: 'cut', value: {} } } } }],
+    entries: [{ command: { $case: 'fault', value: { kind: { $case: 'linkFailure', value: {} } } } }],
   });
   await node('n1').sendMessage({ text: 'too late' });
   await networks.advance({ duration: toDuration(1_000) });
@@ -227,7 +227,7 @@ test.each<[string, number, Partial<CreateNetworkRequest>]>([
 
 test('a replay has a command after what a planned message of the same ms has caused', async () => {
   const { networks } = await startTestServer();
-  const file = 'topology: regular:4\nnodes: 20\ntimeline: [{ at: 1 s, say: { from: n2, text: hi } }]';
+  const file = 'topology: regular:4\nnodes: 20\ntimeline: [{ at: 1 s, publish: { from: n2, text: hi } }]';
   await networks.createNetwork({ shape: { $case: 'file', value: file }, digest: true });
   await networks.runUntil({ condition: { $case: 'vector', value: { origins: [{ origin: 'n2', lastId: 1 }] } } });
   await networks.crashNodes({ nodes: { names: ['n2'] } });
@@ -235,7 +235,7 @@ test('a replay has a command after what a planned message of the same ms has cau
 });
 
 test.each<[string, Partial<CreateNetworkRequest>]>([
-  ['nodes that save it first', networkRequest('regular:4', 8, { data: true })],
+  ['nodes that save it first', networkRequest('regular:4', 8, { storage: true })],
   ['external programs', lineOf(LINES_NODE)],
 ])('a replay has a message at the time at which it was published at %s', async (_name, request) => {
   const { networks, node } = await startTestServer({ programs: { allowsPrograms: true } });
@@ -246,7 +246,7 @@ test.each<[string, Partial<CreateNetworkRequest>]>([
   await networks.advance({ duration: toDuration(1_000) });
   const { replay } = await networks.getReplay({});
   expect(replay?.commands).toEqual([
-    { at: toDuration(100), command: { $case: 'say', value: { node: 'n1', text: 'a' } } },
+    { at: toDuration(100), command: { $case: 'publish', value: { node: 'n1', text: 'a' } } },
   ]);
   await playAgain(networks);
 });

@@ -47,7 +47,7 @@ topology: ring
 settings: {antiEntropy: 0}
 links: {delay: 20 ms}
 workload: {from: n1, once: 0}
-within: 5 s
+timeout: 5 s
 `);
   return playOnce({ ...scenario, spreading, ...changes }, { seed: 1 });
 }
@@ -56,7 +56,7 @@ describe("a rule of the user's own", () => {
   test('spreads in place of mongering: the flood of four lines takes the shortest ways and 2 (links) − (nodes − 1) payloads', async () => {
     const { report } = await run(FLOOD);
     expect(report.coverage.at(-1)).toEqual({ share: 1, ms: 6 * 20 });
-    expect(report.lastHop).toBe(6);
+    expect(report.maxHops).toBe(6);
     expect(report.traffic.find(({ kind }) => kind === 'rumor')?.packets).toBeLessThanOrEqual(2 * 12 - 11);
   });
 

@@ -92,7 +92,7 @@ test('a rumor reaches everybody, also beside a cut link', async () => {
   expect(player.story.words).toContain('Press a node to start a rumor');
   await player.story.speak('n2');
   await player.until('Press a link to cut it');
-  await api.networks.addFaults({ network, faults: [{ selection, kind: { case: 'cut', value: {} } }] });
+  await api.networks.addFaults({ network, faults: [{ selection, kind: { case: 'linkFailure', value: {} } }] });
   await player.until('Press a node: does everybody hear its rumor now?');
   await player.story.speak('n1');
   await player.until('Press the red link to heal it');

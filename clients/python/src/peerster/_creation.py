@@ -71,13 +71,13 @@ def creation(
     keep_lines: int,
     external: ExternalProgramOrFolder | None,
     interface: ProgramInterface | None,
-    data: bool,
+    storage: bool,
 ) -> pb.CreateNetworkRequest:
     """Raises ValueError for an engine or an interface that does not exist, and OSError for a file that cannot be read."""
     if engine not in ENGINES:
         raise ValueError(f'engine is "{engine}"; it must be one of {", ".join(filter(None, ENGINES))}')
     program = _program(external, interface)
-    request = pb.CreateNetworkRequest(engine=ENGINES[engine], seed=seed, keep_lines=keep_lines, program=program, spreading=spreading or "", data=data)
+    request = pb.CreateNetworkRequest(engine=ENGINES[engine], seed=seed, keep_lines=keep_lines, program=program, spreading=spreading or "", storage=storage)
     if file is not None:
         request.file = Path(file).read_text(encoding="utf-8")
         for path in files:
@@ -99,12 +99,12 @@ def ExternalProgram(
     client: str = "",
     build: Sequence[str] = (),
     directory: str | os.PathLike[str] = "",
-    shared: bool = False,
-    ready: str = "",
+    in_place: bool = False,
+    ready_pattern: str = "",
     limits: pb.ProgramLimits | None = None,
     interface: ProgramInterface | pb.ProgramInterface.ValueType = pb.PROGRAM_INTERFACE_UNSPECIFIED,
     sandboxed: bool = False,
-    holds: str = "",
+    delivery_pattern: str = "",
 ) -> pb.ExternalProgram:
     """An external program; docs/api.md explains the fields. Raises ValueError for an interface that does not exist."""
     return pb.ExternalProgram(
@@ -112,12 +112,12 @@ def ExternalProgram(
         client=client,
         build=build,
         directory=os.fspath(directory),
-        shared=shared,
-        ready=ready,
+        in_place=in_place,
+        ready_pattern=ready_pattern,
         limits=limits,
         program_interface=_interface(interface) if isinstance(interface, str) else interface,
         sandboxed=sandboxed,
-        holds=holds,
+        delivery_pattern=delivery_pattern,
     )
 
 

@@ -22,36 +22,36 @@ def lasting(time: Seconds, fault: pb.Fault) -> pb.Fault:
     return timed
 
 
-def loss(share: float, *, at: Names | None = None) -> pb.Fault:
+def loss(probability: float, *, at: Names | None = None) -> pb.Fault:
     """Each datagram is lost with this probability."""
-    return pb.Fault(loss=share, selection=to.touching(at))
+    return pb.Fault(loss=probability, selection=to.touching(at))
 
 
-def bursts(
-    worsens: float, recovers: float, *, loss_when_good: float = 0.0, loss_when_bad: float | None = None, at: Names | None = None
+def burst_loss(
+    good_to_bad: float, bad_to_good: float, *, loss_when_good: float = 0.0, loss_when_bad: float | None = None, at: Names | None = None
 ) -> pb.Fault:
     """Losses in bursts (Gilbert and Elliott); a bad link loses all unless told otherwise."""
-    kind = pb.BurstsFault(worsens=worsens, recovers=recovers, loss_when_good=loss_when_good, loss_when_bad=loss_when_bad)
-    return pb.Fault(bursts=kind, selection=to.touching(at))
+    kind = pb.BurstLossFault(good_to_bad=good_to_bad, bad_to_good=bad_to_good, loss_when_good=loss_when_good, loss_when_bad=loss_when_bad)
+    return pb.Fault(burst_loss=kind, selection=to.touching(at))
 
 
-def delay(least: Seconds, most: Seconds | None = None, *, at: Names | None = None) -> pb.Fault:
+def delay(min_delay: Seconds, max_delay: Seconds | None = None, *, at: Names | None = None) -> pb.Fault:
     """Datagrams take this long, or anything between two bounds."""
-    if most is None:
-        kind = pb.DelayFault(constant=to.duration(least))
+    if max_delay is None:
+        kind = pb.DelayFault(constant=to.duration(min_delay))
     else:
-        kind = pb.DelayFault(uniform=pb.UniformDelay(min=to.duration(least), max=to.duration(most)))
+        kind = pb.DelayFault(uniform=pb.UniformDelay(min=to.duration(min_delay), max=to.duration(max_delay)))
     return pb.Fault(delay=kind, selection=to.touching(at))
 
 
-def duplication(share: float, *, at: Names | None = None) -> pb.Fault:
+def duplication(probability: float, *, at: Names | None = None) -> pb.Fault:
     """A share of the datagrams arrives twice."""
-    return pb.Fault(duplication=share, selection=to.touching(at))
+    return pb.Fault(duplication=probability, selection=to.touching(at))
 
 
-def corruption(share: float, *, at: Names | None = None) -> pb.Fault:
+def corruption(probability: float, *, at: Names | None = None) -> pb.Fault:
     """A share of the datagrams arrives with a flipped bit."""
-    return pb.Fault(corruption=share, selection=to.touching(at))
+    return pb.Fault(corruption=probability, selection=to.touching(at))
 
 
 def bandwidth(bytes_per_second: int, *, queue_bytes: int | None = None, at: Names | None = None) -> pb.Fault:
@@ -62,7 +62,7 @@ def bandwidth(bytes_per_second: int, *, queue_bytes: int | None = None, at: Name
 
 def partition(side: Names, other: Names | None = None, *, one_way: bool = False) -> pb.Fault:
     """Nothing crosses from one side to the other; the other side is the rest unless it is named."""
-    return pb.Fault(cut=pb.CutFault(), selection=to.between(side, other, one_way))
+    return pb.Fault(link_failure=pb.LinkFailureFault(), selection=to.between(side, other, one_way))
 
 
 def slow(nodes: Names, by: Seconds) -> pb.Fault:

@@ -98,7 +98,7 @@ interface CreateFlags {
   readonly topology?: string;
   readonly nodes?: number;
   readonly engine?: EngineKind;
-  readonly data?: boolean;
+  readonly storage?: boolean;
   readonly attach?: string;
   readonly seed?: number;
   readonly spreading?: string;
@@ -114,14 +114,14 @@ export async function create(
     throw new UsageError('give a network file, or --topology and --nodes');
   if (file !== undefined && nodes !== undefined)
     throw new UsageError(`${file} says how many nodes there are; leave out --nodes`);
-  if (file !== undefined && flags.data)
-    throw new UsageError(`${file} says whether nodes keep their data ("data: true"); leave out --data`);
+  if (file !== undefined && flags.storage)
+    throw new UsageError(`${file} says whether nodes keep their data ("storage: true"); leave out --storage`);
   const answer = await networks.createNetwork({
     name: network,
     engine: toEnum(api.NetworkEngine, engine),
     ...(seed !== undefined && { seed: BigInt(seed) }),
     spreading,
-    data: flags.data ?? false,
+    storage: flags.storage ?? false,
     attached: readAttachedNodes(flags).map(toAttachedMessage),
     ...(file === undefined
       ? { shape: { $case: 'topology', value: { name: topology as string, nodes: nodes ?? 10 } } }
@@ -252,7 +252,7 @@ export function partition(
 ): Promise<Answer> {
   const groups = [...words.map(readNodes), ...(words.length === 1 ? [{ all: true }] : [])];
   return addFault(context, {
-    kind: { $case: 'cut', value: {} },
+    kind: { $case: 'linkFailure', value: {} },
     selection: { groups, oneWay: context.flags.oneWay === true },
   });
 }

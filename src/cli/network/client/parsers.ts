@@ -36,7 +36,7 @@ const COMMANDS: readonly CommandDefinition[] = [
       new Option('--nodes <number>', 'number of nodes (default: 10)').argParser(integerParser(1, 10_000_000)),
       new Option('--engine <name>', 'what runs the nodes').choices(ENGINE_KINDS),
       new Option(
-        '--data',
+        '--storage',
         'the nodes keep their messages when they restart, and when their server does if it has --data',
       ),
       attachOption(', as the server reaches them'),
@@ -122,7 +122,7 @@ const COMMANDS: readonly CommandDefinition[] = [
     about: 'add a fault',
     args: [
       ['<fault>', `${FAULT_NAMES.slice(0, -1).join(', ')} or ${FAULT_NAMES.at(-1)}`],
-      ['[value]', 'as in a network file (docs/network-file.md): 20%, 20-80ms, "{ worsens: 3%, recovers: 20% }"'],
+      ['[value]', 'as in a network file (docs/network-file.md): 20%, 20-80ms, "{ goodToBad: 3%, badToGood: 20% }"'],
     ],
     options: [
       new Option(
@@ -136,8 +136,8 @@ const COMMANDS: readonly CommandDefinition[] = [
     examples: [
       'fault loss 20%',
       'fault delay 20-80ms --on n1,n2 --for 5s',
-      'fault bursts "{ worsens: 3%, recovers: 20% }"',
-      'fault cut --into n7 --id deaf',
+      'fault burstLoss "{ goodToBad: 3%, badToGood: 20% }"',
+      'fault linkFailure --into n7 --id deaf',
     ],
     loadHandler: async () => (await loadCommands()).fault,
   },

@@ -135,7 +135,7 @@ function formatNumbers(rule: ScenarioRuns): string[] {
     ['time to 100 %', 'timeTo100', formatMs, 'lowerBoundMs'],
     ['mean delay', 'meanDelay', formatMs, undefined],
     ['last delivery after', 'lastDelivery', formatMs, undefined],
-    ['last delivery hop', 'lastHop', formatDecimal, 'lowerBoundHops'],
+    ['last delivery hop', 'maxHops', formatDecimal, 'lowerBoundHops'],
     ['residue', 'residue', formatPercent, undefined],
     ['rumors per delivery', 'rumorsPerDelivery', formatDecimal, 1],
     ['redundancy', 'redundancy', formatDecimal, undefined],

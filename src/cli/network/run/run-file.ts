@@ -294,8 +294,10 @@ function withWalls(scenario: Scenario, { sandbox, directory, node }: RunFlags, i
     throw new UsageError('--sandbox is for external programs: name one with --directory');
   if (node !== undefined && directory === undefined)
     throw new UsageError('--sandbox shows a program only its own folder: name that with --directory');
-  if (scenario.programs.some(({ program }) => program.isShared))
-    throw new UsageError('--sandbox gives each node a copy of the folder: leave out --shared, or shared in the file');
+  if (scenario.programs.some(({ program }) => program.isInPlace))
+    throw new UsageError(
+      '--sandbox gives each node a copy of the folder: leave out --in-place, or inPlace in the file',
+    );
   checkWalls();
   return {
     ...scenario,

@@ -23,7 +23,7 @@ export class SocketNodes {
   readonly program: ExternalProgram;
 
   constructor(readonly options: HarnessOptions) {
-    this.program = { ...options.program, interface: 'sockets', isShared: false };
+    this.program = { ...options.program, interface: 'sockets', isInPlace: false };
   }
 
   /** `seed`: of the random choices of the node. Throws PROGRAM_FAILED, INVALID_REQUEST. */

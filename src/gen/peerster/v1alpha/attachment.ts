@@ -26,7 +26,7 @@ export const protobufFileName = "peerster/v1alpha/attachment.proto";
 
 /**
  * Takes a node that runs already into a run of a network, and gives it back as it was: the API behind the engine `attached` (docs/attached.md).
- * A node has it if it was started with `-faults`. Without that flag every method is answered with UNIMPLEMENTED, and the flag to type.
+ * A node has it if it was started with `-allow-attach`. Without that flag every method is answered with UNIMPLEMENTED, and the flag to type.
  *
  * During a run the node plays its part from a clean start: without messages and peers, with the settings and the spreading rule of the run. It
  * exchanges datagrams with its neighbors only, and does to them what the faults say. When the run ends, or has not been heard of for
@@ -36,7 +36,7 @@ export const protobufFileName = "peerster/v1alpha/attachment.proto";
  *
  * - INVALID_ARGUMENT: INVALID_REQUEST, INVALID_SETTING, INVALID_ADDRESS
  * - FAILED_PRECONDITION: WRONG_STATE (metadata: seconds, after which another run lets the node go unless it renews its lease)
- * - UNIMPLEMENTED: UNSUPPORTED, the node was started without `-faults`
+ * - UNIMPLEMENTED: UNSUPPORTED, the node was started without `-allow-attach`
  * - UNAVAILABLE: CLOSED, the node is beginning again, or is closing
  * - UNAUTHENTICATED: UNAUTHENTICATED, and PERMISSION_DENIED: MISSING_SCOPE, as for NodeService; everything here needs the scope `admin`
  */
@@ -59,7 +59,7 @@ export interface AttachRequest {
    */
   spreading: string;
   /** Whether it has a log on disk during the run: an empty one, apart from that of its own data folder. */
-  data: boolean;
+  storage: boolean;
   /** Of its random choices, and of those of its links. At most 2^53 − 1. */
   seed: bigint;
 }
@@ -184,7 +184,7 @@ export interface DetachResponse {
 }
 
 function createBaseAttachRequest(): AttachRequest {
-  return { run: "", holder: "", lease: undefined, settings: {}, spreading: "", data: false, seed: 0n };
+  return { run: "", holder: "", lease: undefined, settings: {}, spreading: "", storage: false, seed: 0n };
 }
 
 export const AttachRequest: MessageFns<AttachRequest> = {
@@ -204,8 +204,8 @@ export const AttachRequest: MessageFns<AttachRequest> = {
     if (message.spreading !== "") {
       writer.uint32(42).string(message.spreading);
     }
-    if (message.data !== false) {
-      writer.uint32(48).bool(message.data);
+    if (message.storage !== false) {
+      writer.uint32(48).bool(message.storage);
     }
     if (message.seed !== 0n) {
       if (BigInt.asUintN(64, message.seed) !== message.seed) {
@@ -277,7 +277,7 @@ export const AttachRequest: MessageFns<AttachRequest> = {
               break;
             }
 
-            message.data = reader.bool();
+            message.storage = reader.bool();
             continue;
           }
           case 7: {
@@ -320,7 +320,7 @@ export const AttachRequest: MessageFns<AttachRequest> = {
         )
         : {},
       spreading: isSet(object.spreading) ? globalThis.String(object.spreading) : "",
-      data: isSet(object.data) ? globalThis.Boolean(object.data) : false,
+      storage: isSet(object.storage) ? globalThis.Boolean(object.storage) : false,
       seed: isSet(object.seed) ? BigInt(object.seed) : 0n,
     };
   },
@@ -348,8 +348,8 @@ export const AttachRequest: MessageFns<AttachRequest> = {
     if (message.spreading !== "") {
       obj.spreading = message.spreading;
     }
-    if (message.data !== false) {
-      obj.data = message.data;
+    if (message.storage !== false) {
+      obj.storage = message.storage;
     }
     if (message.seed !== 0n) {
       obj.seed = message.seed.toString();
@@ -377,7 +377,7 @@ export const AttachRequest: MessageFns<AttachRequest> = {
       {},
     );
     message.spreading = object.spreading ?? "";
-    message.data = object.data ?? false;
+    message.storage = object.storage ?? false;
     message.seed = (object.seed !== undefined && object.seed !== null) ? BigInt(object.seed) : 0n;
     return message;
   },

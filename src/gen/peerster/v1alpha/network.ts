@@ -669,21 +669,21 @@ export interface NormalDelay {
 /** A least delay, and more with an exponential distribution. */
 export interface ExponentialDelay {
   /** The shortest. Needed. */
-  least:
+  min:
     | Duration
     | undefined;
   /** The mean of what is added to it. Needed. */
-  more: Duration | undefined;
+  scale: Duration | undefined;
 }
 
 /** Loss in bursts (Gilbert and Elliott): each directed link is good or bad, and may change with each datagram. */
-export interface BurstsFault {
+export interface BurstLossFault {
   /** Probability that a good link turns bad, per datagram. Needed. */
-  worsens?:
+  goodToBad?:
     | number
     | undefined;
   /** Probability that a bad link turns good, per datagram. Needed. */
-  recovers?:
+  badToGood?:
     | number
     | undefined;
   /** Share of the datagrams lost while good. */
@@ -703,7 +703,7 @@ export interface BandwidthFault {
 }
 
 /** Everything is dropped. */
-export interface CutFault {
+export interface LinkFailureFault {
 }
 
 /** A node that is slow to handle what it sends and receives. */
@@ -733,7 +733,7 @@ export interface Fault {
     { $case: "loss"; value: number }
     | //
     /** Losses come in bursts. */
-    { $case: "bursts"; value: BurstsFault }
+    { $case: "burstLoss"; value: BurstLossFault }
     | //
     /** It takes longer. */
     { $case: "delay"; value: DelayFault }
@@ -748,7 +748,7 @@ export interface Fault {
     { $case: "bandwidth"; value: BandwidthFault }
     | //
     /** Nothing gets through. */
-    { $case: "cut"; value: CutFault }
+    { $case: "linkFailure"; value: LinkFailureFault }
     | //
     /** Nodes are slow. */
     { $case: "slow"; value: SlowFault }
@@ -802,9 +802,9 @@ export interface ExternalProgram {
   /** The folder with the program, absolute. The build has a copy of it, and each node a copy of that. Empty: nodes begin in empty folders. */
   directory: string;
   /** Builds and nodes run in the directory itself, without copies. */
-  shared: boolean;
+  inPlace: boolean;
   /** A regular expression: a node is ready once it has printed a matching line. Empty: once its ports are open. */
-  ready: string;
+  readyPattern: string;
   /** What a node may use. */
   limits:
     | ProgramLimits
@@ -820,7 +820,7 @@ export interface ExternalProgram {
    * For nodes by a protocol of their own (docs/any-protocol.md): a regular expression for the line by which a node says that it has a message. Its first
    * group, or all that fits, is the text.
    */
-  holds: string;
+  deliveryPattern: string;
 }
 
 /** A node to be. */
@@ -835,7 +835,7 @@ export interface NewNode {
   neighbors: string[];
   /**
    * An external program in place of Peerster's own, on the engine of its interface. UNIMPLEMENTED unless the server was told to start such programs
-   * (`--programs`): it runs whatever these commands say.
+   * (`--allow-programs`): it runs whatever these commands say.
    */
   program: ExternalProgram | undefined;
 }
@@ -933,7 +933,7 @@ export interface CreateNetworkRequest {
    * Whether each node has its log on disk while the network is there, so that one that restarts with its memory lost goes on with it. What
    * a file says of it comes first.
    */
-  data: boolean;
+  storage: boolean;
   /**
    * With the engine ATTACHED: where its nodes are. Those that the network does not have are left alone, and may join later. Empty: the
    * server's own list (`--attach`). PERMISSION_DENIED: it needs the scope `admin`, because the server connects to these addresses.
@@ -1232,7 +1232,7 @@ export interface ListFaultsResponse {
 }
 
 /** A text to publish at a node. */
-export interface TimedMessage {
+export interface PublishAction {
   /** Name of the node. */
   node: string;
   /** As in SendMessage. */
@@ -1240,13 +1240,13 @@ export interface TimedMessage {
 }
 
 /** Faults to end. */
-export interface TimedHeal {
+export interface HealAction {
   /** Their ids; empty: all. */
   ids: string[];
 }
 
 /** Nodes to restart. */
-export interface TimedRestart {
+export interface RestartAction {
   /** Which. */
   nodes:
     | NodeSelection
@@ -1268,13 +1268,13 @@ export interface TimelineEntry {
     { $case: "fault"; value: Fault }
     | //
     /** Faults end. */
-    { $case: "heal"; value: TimedHeal }
+    { $case: "heal"; value: HealAction }
     | //
     /** Nodes crash. */
     { $case: "crash"; value: NodeSelection }
     | //
     /** Nodes come back. */
-    { $case: "restart"; value: TimedRestart }
+    { $case: "restart"; value: RestartAction }
     | //
     /** Nodes do nothing. */
     { $case: "pause"; value: NodeSelection }
@@ -1295,7 +1295,7 @@ export interface TimelineEntry {
     { $case: "unlink"; value: NetworkLink }
     | //
     /** A node publishes a text. */
-    { $case: "say"; value: TimedMessage }
+    { $case: "publish"; value: PublishAction }
     | //
     /**
      * Nothing more: the entries after it wait until all that was caused at this very time has happened. In a replay it stands between commands of one
@@ -2999,16 +2999,16 @@ export const NormalDelay: MessageFns<NormalDelay> = {
 };
 
 function createBaseExponentialDelay(): ExponentialDelay {
-  return { least: undefined, more: undefined };
+  return { min: undefined, scale: undefined };
 }
 
 export const ExponentialDelay: MessageFns<ExponentialDelay> = {
   encode(message: ExponentialDelay, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
-    if (message.least !== undefined) {
-      Duration.encode(message.least, writer.uint32(10).fork()).join();
+    if (message.min !== undefined) {
+      Duration.encode(message.min, writer.uint32(10).fork()).join();
     }
-    if (message.more !== undefined) {
-      Duration.encode(message.more, writer.uint32(18).fork()).join();
+    if (message.scale !== undefined) {
+      Duration.encode(message.scale, writer.uint32(18).fork()).join();
     }
     return writer;
   },
@@ -3031,7 +3031,7 @@ export const ExponentialDelay: MessageFns<ExponentialDelay> = {
               break;
             }
 
-            message.least = Duration.decode(reader, reader.uint32());
+            message.min = Duration.decode(reader, reader.uint32());
             continue;
           }
           case 2: {
@@ -3039,7 +3039,7 @@ export const ExponentialDelay: MessageFns<ExponentialDelay> = {
               break;
             }
 
-            message.more = Duration.decode(reader, reader.uint32());
+            message.scale = Duration.decode(reader, reader.uint32());
             continue;
           }
         }
@@ -3056,18 +3056,18 @@ export const ExponentialDelay: MessageFns<ExponentialDelay> = {
 
   fromJSON(object: any): ExponentialDelay {
     return {
-      least: isSet(object.least) ? Duration.fromJSON(object.least) : undefined,
-      more: isSet(object.more) ? Duration.fromJSON(object.more) : undefined,
+      min: isSet(object.min) ? Duration.fromJSON(object.min) : undefined,
+      scale: isSet(object.scale) ? Duration.fromJSON(object.scale) : undefined,
     };
   },
 
   toJSON(message: ExponentialDelay): unknown {
     const obj: any = {};
-    if (message.least !== undefined) {
-      obj.least = Duration.toJSON(message.least);
+    if (message.min !== undefined) {
+      obj.min = Duration.toJSON(message.min);
     }
-    if (message.more !== undefined) {
-      obj.more = Duration.toJSON(message.more);
+    if (message.scale !== undefined) {
+      obj.scale = Duration.toJSON(message.scale);
     }
     return obj;
   },
@@ -3077,25 +3077,25 @@ export const ExponentialDelay: MessageFns<ExponentialDelay> = {
   },
   fromPartial(object: DeepPartial<ExponentialDelay>): ExponentialDelay {
     const message = createBaseExponentialDelay();
-    message.least = (object.least !== undefined && object.least !== null)
-      ? Duration.fromPartial(object.least)
+    message.min = (object.min !== undefined && object.min !== null) ? Duration.fromPartial(object.min) : undefined;
+    message.scale = (object.scale !== undefined && object.scale !== null)
+      ? Duration.fromPartial(object.scale)
       : undefined;
-    message.more = (object.more !== undefined && object.more !== null) ? Duration.fromPartial(object.more) : undefined;
     return message;
   },
 };
 
-function createBaseBurstsFault(): BurstsFault {
-  return { worsens: undefined, recovers: undefined, lossWhenGood: 0, lossWhenBad: undefined };
+function createBaseBurstLossFault(): BurstLossFault {
+  return { goodToBad: undefined, badToGood: undefined, lossWhenGood: 0, lossWhenBad: undefined };
 }
 
-export const BurstsFault: MessageFns<BurstsFault> = {
-  encode(message: BurstsFault, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
-    if (message.worsens !== undefined) {
-      writer.uint32(9).double(message.worsens);
+export const BurstLossFault: MessageFns<BurstLossFault> = {
+  encode(message: BurstLossFault, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.goodToBad !== undefined) {
+      writer.uint32(9).double(message.goodToBad);
     }
-    if (message.recovers !== undefined) {
-      writer.uint32(17).double(message.recovers);
+    if (message.badToGood !== undefined) {
+      writer.uint32(17).double(message.badToGood);
     }
     if (message.lossWhenGood !== 0) {
       writer.uint32(25).double(message.lossWhenGood);
@@ -3106,7 +3106,7 @@ export const BurstsFault: MessageFns<BurstsFault> = {
     return writer;
   },
 
-  decode(input: BinaryReader | Uint8Array, length?: number): BurstsFault {
+  decode(input: BinaryReader | Uint8Array, length?: number): BurstLossFault {
     const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
     const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
     if (previousRecursionDepth >= 100) {
@@ -3115,7 +3115,7 @@ export const BurstsFault: MessageFns<BurstsFault> = {
     (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
     try {
       const end = length === undefined ? reader.len : reader.pos + length;
-      const message = createBaseBurstsFault();
+      const message = createBaseBurstLossFault();
       while (reader.pos < end) {
         const tag = reader.uint32();
         switch (tag >>> 3) {
@@ -3124,7 +3124,7 @@ export const BurstsFault: MessageFns<BurstsFault> = {
               break;
             }
 
-            message.worsens = reader.double();
+            message.goodToBad = reader.double();
             continue;
           }
           case 2: {
@@ -3132,7 +3132,7 @@ export const BurstsFault: MessageFns<BurstsFault> = {
               break;
             }
 
-            message.recovers = reader.double();
+            message.badToGood = reader.double();
             continue;
           }
           case 3: {
@@ -3163,10 +3163,18 @@ export const BurstsFault: MessageFns<BurstsFault> = {
     }
   },
 
-  fromJSON(object: any): BurstsFault {
+  fromJSON(object: any): BurstLossFault {
     return {
-      worsens: isSet(object.worsens) ? globalThis.Number(object.worsens) : undefined,
-      recovers: isSet(object.recovers) ? globalThis.Number(object.recovers) : undefined,
+      goodToBad: isSet(object.goodToBad)
+        ? globalThis.Number(object.goodToBad)
+        : isSet(object.good_to_bad)
+        ? globalThis.Number(object.good_to_bad)
+        : undefined,
+      badToGood: isSet(object.badToGood)
+        ? globalThis.Number(object.badToGood)
+        : isSet(object.bad_to_good)
+        ? globalThis.Number(object.bad_to_good)
+        : undefined,
       lossWhenGood: isSet(object.lossWhenGood)
         ? globalThis.Number(object.lossWhenGood)
         : isSet(object.loss_when_good)
@@ -3180,13 +3188,13 @@ export const BurstsFault: MessageFns<BurstsFault> = {
     };
   },
 
-  toJSON(message: BurstsFault): unknown {
+  toJSON(message: BurstLossFault): unknown {
     const obj: any = {};
-    if (message.worsens !== undefined) {
-      obj.worsens = floatToJson(message.worsens);
+    if (message.goodToBad !== undefined) {
+      obj.goodToBad = floatToJson(message.goodToBad);
     }
-    if (message.recovers !== undefined) {
-      obj.recovers = floatToJson(message.recovers);
+    if (message.badToGood !== undefined) {
+      obj.badToGood = floatToJson(message.badToGood);
     }
     if (message.lossWhenGood !== 0) {
       obj.lossWhenGood = floatToJson(message.lossWhenGood);
@@ -3197,13 +3205,13 @@ export const BurstsFault: MessageFns<BurstsFault> = {
     return obj;
   },
 
-  create(base?: DeepPartial<BurstsFault>): BurstsFault {
-    return BurstsFault.fromPartial(base ?? {});
+  create(base?: DeepPartial<BurstLossFault>): BurstLossFault {
+    return BurstLossFault.fromPartial(base ?? {});
   },
-  fromPartial(object: DeepPartial<BurstsFault>): BurstsFault {
-    const message = createBaseBurstsFault();
-    message.worsens = object.worsens ?? undefined;
-    message.recovers = object.recovers ?? undefined;
+  fromPartial(object: DeepPartial<BurstLossFault>): BurstLossFault {
+    const message = createBaseBurstLossFault();
+    message.goodToBad = object.goodToBad ?? undefined;
+    message.badToGood = object.badToGood ?? undefined;
     message.lossWhenGood = object.lossWhenGood ?? 0;
     message.lossWhenBad = object.lossWhenBad ?? undefined;
     return message;
@@ -3313,16 +3321,16 @@ export const BandwidthFault: MessageFns<BandwidthFault> = {
   },
 };
 
-function createBaseCutFault(): CutFault {
+function createBaseLinkFailureFault(): LinkFailureFault {
   return {};
 }
 
-export const CutFault: MessageFns<CutFault> = {
-  encode(_: CutFault, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+export const LinkFailureFault: MessageFns<LinkFailureFault> = {
+  encode(_: LinkFailureFault, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
     return writer;
   },
 
-  decode(input: BinaryReader | Uint8Array, length?: number): CutFault {
+  decode(input: BinaryReader | Uint8Array, length?: number): LinkFailureFault {
     const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
     const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
     if (previousRecursionDepth >= 100) {
@@ -3331,7 +3339,7 @@ export const CutFault: MessageFns<CutFault> = {
     (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
     try {
       const end = length === undefined ? reader.len : reader.pos + length;
-      const message = createBaseCutFault();
+      const message = createBaseLinkFailureFault();
       while (reader.pos < end) {
         const tag = reader.uint32();
         switch (tag >>> 3) {
@@ -3347,20 +3355,20 @@ export const CutFault: MessageFns<CutFault> = {
     }
   },
 
-  fromJSON(_: any): CutFault {
+  fromJSON(_: any): LinkFailureFault {
     return {};
   },
 
-  toJSON(_: CutFault): unknown {
+  toJSON(_: LinkFailureFault): unknown {
     const obj: any = {};
     return obj;
   },
 
-  create(base?: DeepPartial<CutFault>): CutFault {
-    return CutFault.fromPartial(base ?? {});
+  create(base?: DeepPartial<LinkFailureFault>): LinkFailureFault {
+    return LinkFailureFault.fromPartial(base ?? {});
   },
-  fromPartial(_: DeepPartial<CutFault>): CutFault {
-    const message = createBaseCutFault();
+  fromPartial(_: DeepPartial<LinkFailureFault>): LinkFailureFault {
+    const message = createBaseLinkFailureFault();
     return message;
   },
 };
@@ -3492,8 +3500,8 @@ export const Fault: MessageFns<Fault> = {
       case "loss":
         writer.uint32(25).double(message.kind.value);
         break;
-      case "bursts":
-        BurstsFault.encode(message.kind.value, writer.uint32(34).fork()).join();
+      case "burstLoss":
+        BurstLossFault.encode(message.kind.value, writer.uint32(34).fork()).join();
         break;
       case "delay":
         DelayFault.encode(message.kind.value, writer.uint32(42).fork()).join();
@@ -3507,8 +3515,8 @@ export const Fault: MessageFns<Fault> = {
       case "bandwidth":
         BandwidthFault.encode(message.kind.value, writer.uint32(66).fork()).join();
         break;
-      case "cut":
-        CutFault.encode(message.kind.value, writer.uint32(74).fork()).join();
+      case "linkFailure":
+        LinkFailureFault.encode(message.kind.value, writer.uint32(74).fork()).join();
         break;
       case "slow":
         SlowFault.encode(message.kind.value, writer.uint32(82).fork()).join();
@@ -3565,7 +3573,7 @@ export const Fault: MessageFns<Fault> = {
               break;
             }
 
-            message.kind = { $case: "bursts", value: BurstsFault.decode(reader, reader.uint32()) };
+            message.kind = { $case: "burstLoss", value: BurstLossFault.decode(reader, reader.uint32()) };
             continue;
           }
           case 5: {
@@ -3605,7 +3613,7 @@ export const Fault: MessageFns<Fault> = {
               break;
             }
 
-            message.kind = { $case: "cut", value: CutFault.decode(reader, reader.uint32()) };
+            message.kind = { $case: "linkFailure", value: LinkFailureFault.decode(reader, reader.uint32()) };
             continue;
           }
           case 10: {
@@ -3650,8 +3658,10 @@ export const Fault: MessageFns<Fault> = {
       selection: isSet(object.selection) ? LinkSelection.fromJSON(object.selection) : undefined,
       kind: isSet(object.loss)
         ? { $case: "loss", value: globalThis.Number(object.loss) }
-        : isSet(object.bursts)
-        ? { $case: "bursts", value: BurstsFault.fromJSON(object.bursts) }
+        : isSet(object.burstLoss)
+        ? { $case: "burstLoss", value: BurstLossFault.fromJSON(object.burstLoss) }
+        : isSet(object.burst_loss)
+        ? { $case: "burstLoss", value: BurstLossFault.fromJSON(object.burst_loss) }
         : isSet(object.delay)
         ? { $case: "delay", value: DelayFault.fromJSON(object.delay) }
         : isSet(object.duplication)
@@ -3660,8 +3670,10 @@ export const Fault: MessageFns<Fault> = {
         ? { $case: "corruption", value: globalThis.Number(object.corruption) }
         : isSet(object.bandwidth)
         ? { $case: "bandwidth", value: BandwidthFault.fromJSON(object.bandwidth) }
-        : isSet(object.cut)
-        ? { $case: "cut", value: CutFault.fromJSON(object.cut) }
+        : isSet(object.linkFailure)
+        ? { $case: "linkFailure", value: LinkFailureFault.fromJSON(object.linkFailure) }
+        : isSet(object.link_failure)
+        ? { $case: "linkFailure", value: LinkFailureFault.fromJSON(object.link_failure) }
         : isSet(object.slow)
         ? { $case: "slow", value: SlowFault.fromJSON(object.slow) }
         : undefined,
@@ -3680,8 +3692,8 @@ export const Fault: MessageFns<Fault> = {
     }
     if (message.kind?.$case === "loss") {
       obj.loss = floatToJson(message.kind.value);
-    } else if (message.kind?.$case === "bursts") {
-      obj.bursts = BurstsFault.toJSON(message.kind.value);
+    } else if (message.kind?.$case === "burstLoss") {
+      obj.burstLoss = BurstLossFault.toJSON(message.kind.value);
     } else if (message.kind?.$case === "delay") {
       obj.delay = DelayFault.toJSON(message.kind.value);
     } else if (message.kind?.$case === "duplication") {
@@ -3690,8 +3702,8 @@ export const Fault: MessageFns<Fault> = {
       obj.corruption = floatToJson(message.kind.value);
     } else if (message.kind?.$case === "bandwidth") {
       obj.bandwidth = BandwidthFault.toJSON(message.kind.value);
-    } else if (message.kind?.$case === "cut") {
-      obj.cut = CutFault.toJSON(message.kind.value);
+    } else if (message.kind?.$case === "linkFailure") {
+      obj.linkFailure = LinkFailureFault.toJSON(message.kind.value);
     } else if (message.kind?.$case === "slow") {
       obj.slow = SlowFault.toJSON(message.kind.value);
     }
@@ -3720,9 +3732,9 @@ export const Fault: MessageFns<Fault> = {
         }
         break;
       }
-      case "bursts": {
+      case "burstLoss": {
         if (object.kind?.value !== undefined && object.kind?.value !== null) {
-          message.kind = { $case: "bursts", value: BurstsFault.fromPartial(object.kind.value) };
+          message.kind = { $case: "burstLoss", value: BurstLossFault.fromPartial(object.kind.value) };
         }
         break;
       }
@@ -3750,9 +3762,9 @@ export const Fault: MessageFns<Fault> = {
         }
         break;
       }
-      case "cut": {
+      case "linkFailure": {
         if (object.kind?.value !== undefined && object.kind?.value !== null) {
-          message.kind = { $case: "cut", value: CutFault.fromPartial(object.kind.value) };
+          message.kind = { $case: "linkFailure", value: LinkFailureFault.fromPartial(object.kind.value) };
         }
         break;
       }
@@ -4002,12 +4014,12 @@ function createBaseExternalProgram(): ExternalProgram {
     client: "",
     build: [],
     directory: "",
-    shared: false,
-    ready: "",
+    inPlace: false,
+    readyPattern: "",
     limits: undefined,
     programInterface: 0,
     sandboxed: false,
-    holds: "",
+    deliveryPattern: "",
   };
 }
 
@@ -4025,11 +4037,11 @@ export const ExternalProgram: MessageFns<ExternalProgram> = {
     if (message.directory !== "") {
       writer.uint32(34).string(message.directory);
     }
-    if (message.shared !== false) {
-      writer.uint32(40).bool(message.shared);
+    if (message.inPlace !== false) {
+      writer.uint32(40).bool(message.inPlace);
     }
-    if (message.ready !== "") {
-      writer.uint32(50).string(message.ready);
+    if (message.readyPattern !== "") {
+      writer.uint32(50).string(message.readyPattern);
     }
     if (message.limits !== undefined) {
       ProgramLimits.encode(message.limits, writer.uint32(58).fork()).join();
@@ -4040,8 +4052,8 @@ export const ExternalProgram: MessageFns<ExternalProgram> = {
     if (message.sandboxed !== false) {
       writer.uint32(72).bool(message.sandboxed);
     }
-    if (message.holds !== "") {
-      writer.uint32(82).string(message.holds);
+    if (message.deliveryPattern !== "") {
+      writer.uint32(82).string(message.deliveryPattern);
     }
     return writer;
   },
@@ -4096,7 +4108,7 @@ export const ExternalProgram: MessageFns<ExternalProgram> = {
               break;
             }
 
-            message.shared = reader.bool();
+            message.inPlace = reader.bool();
             continue;
           }
           case 6: {
@@ -4104,7 +4116,7 @@ export const ExternalProgram: MessageFns<ExternalProgram> = {
               break;
             }
 
-            message.ready = reader.string();
+            message.readyPattern = reader.string();
             continue;
           }
           case 7: {
@@ -4136,7 +4148,7 @@ export const ExternalProgram: MessageFns<ExternalProgram> = {
               break;
             }
 
-            message.holds = reader.string();
+            message.deliveryPattern = reader.string();
             continue;
           }
         }
@@ -4157,8 +4169,16 @@ export const ExternalProgram: MessageFns<ExternalProgram> = {
       client: isSet(object.client) ? globalThis.String(object.client) : "",
       build: globalThis.Array.isArray(object?.build) ? object.build.map((e: any) => globalThis.String(e)) : [],
       directory: isSet(object.directory) ? globalThis.String(object.directory) : "",
-      shared: isSet(object.shared) ? globalThis.Boolean(object.shared) : false,
-      ready: isSet(object.ready) ? globalThis.String(object.ready) : "",
+      inPlace: isSet(object.inPlace)
+        ? globalThis.Boolean(object.inPlace)
+        : isSet(object.in_place)
+        ? globalThis.Boolean(object.in_place)
+        : false,
+      readyPattern: isSet(object.readyPattern)
+        ? globalThis.String(object.readyPattern)
+        : isSet(object.ready_pattern)
+        ? globalThis.String(object.ready_pattern)
+        : "",
       limits: isSet(object.limits) ? ProgramLimits.fromJSON(object.limits) : undefined,
       programInterface: isSet(object.programInterface)
         ? programInterfaceFromJSON(object.programInterface)
@@ -4166,7 +4186,11 @@ export const ExternalProgram: MessageFns<ExternalProgram> = {
         ? programInterfaceFromJSON(object.program_interface)
         : 0,
       sandboxed: isSet(object.sandboxed) ? globalThis.Boolean(object.sandboxed) : false,
-      holds: isSet(object.holds) ? globalThis.String(object.holds) : "",
+      deliveryPattern: isSet(object.deliveryPattern)
+        ? globalThis.String(object.deliveryPattern)
+        : isSet(object.delivery_pattern)
+        ? globalThis.String(object.delivery_pattern)
+        : "",
     };
   },
 
@@ -4184,11 +4208,11 @@ export const ExternalProgram: MessageFns<ExternalProgram> = {
     if (message.directory !== "") {
       obj.directory = message.directory;
     }
-    if (message.shared !== false) {
-      obj.shared = message.shared;
+    if (message.inPlace !== false) {
+      obj.inPlace = message.inPlace;
     }
-    if (message.ready !== "") {
-      obj.ready = message.ready;
+    if (message.readyPattern !== "") {
+      obj.readyPattern = message.readyPattern;
     }
     if (message.limits !== undefined) {
       obj.limits = ProgramLimits.toJSON(message.limits);
@@ -4199,8 +4223,8 @@ export const ExternalProgram: MessageFns<ExternalProgram> = {
     if (message.sandboxed !== false) {
       obj.sandboxed = message.sandboxed;
     }
-    if (message.holds !== "") {
-      obj.holds = message.holds;
+    if (message.deliveryPattern !== "") {
+      obj.deliveryPattern = message.deliveryPattern;
     }
     return obj;
   },
@@ -4214,14 +4238,14 @@ export const ExternalProgram: MessageFns<ExternalProgram> = {
     message.client = object.client ?? "";
     message.build = object.build?.map((e) => e) || [];
     message.directory = object.directory ?? "";
-    message.shared = object.shared ?? false;
-    message.ready = object.ready ?? "";
+    message.inPlace = object.inPlace ?? false;
+    message.readyPattern = object.readyPattern ?? "";
     message.limits = (object.limits !== undefined && object.limits !== null)
       ? ProgramLimits.fromPartial(object.limits)
       : undefined;
     message.programInterface = object.programInterface ?? 0;
     message.sandboxed = object.sandboxed ?? false;
-    message.holds = object.holds ?? "";
+    message.deliveryPattern = object.deliveryPattern ?? "";
     return message;
   },
 };
@@ -4734,7 +4758,7 @@ function createBaseCreateNetworkRequest(): CreateNetworkRequest {
     program: undefined,
     files: {},
     digest: false,
-    data: false,
+    storage: false,
     attached: [],
     openExisting: false,
     temporary: false,
@@ -4796,8 +4820,8 @@ export const CreateNetworkRequest: MessageFns<CreateNetworkRequest> = {
     if (message.digest !== false) {
       writer.uint32(128).bool(message.digest);
     }
-    if (message.data !== false) {
-      writer.uint32(136).bool(message.data);
+    if (message.storage !== false) {
+      writer.uint32(136).bool(message.storage);
     }
     for (const v of message.attached) {
       AttachedNode.encode(v!, writer.uint32(146).fork()).join();
@@ -4963,7 +4987,7 @@ export const CreateNetworkRequest: MessageFns<CreateNetworkRequest> = {
               break;
             }
 
-            message.data = reader.bool();
+            message.storage = reader.bool();
             continue;
           }
           case 18: {
@@ -5055,7 +5079,7 @@ export const CreateNetworkRequest: MessageFns<CreateNetworkRequest> = {
         )
         : {},
       digest: isSet(object.digest) ? globalThis.Boolean(object.digest) : false,
-      data: isSet(object.data) ? globalThis.Boolean(object.data) : false,
+      storage: isSet(object.storage) ? globalThis.Boolean(object.storage) : false,
       attached: globalThis.Array.isArray(object?.attached)
         ? object.attached.map((e: any) => AttachedNode.fromJSON(e))
         : [],
@@ -5127,8 +5151,8 @@ export const CreateNetworkRequest: MessageFns<CreateNetworkRequest> = {
     if (message.digest !== false) {
       obj.digest = message.digest;
     }
-    if (message.data !== false) {
-      obj.data = message.data;
+    if (message.storage !== false) {
+      obj.storage = message.storage;
     }
     if (message.attached?.length) {
       obj.attached = message.attached.map((e) => AttachedNode.toJSON(e));
@@ -5205,7 +5229,7 @@ export const CreateNetworkRequest: MessageFns<CreateNetworkRequest> = {
       {},
     );
     message.digest = object.digest ?? false;
-    message.data = object.data ?? false;
+    message.storage = object.storage ?? false;
     message.attached = object.attached?.map((e) => AttachedNode.fromPartial(e)) || [];
     message.openExisting = object.openExisting ?? false;
     message.temporary = object.temporary ?? false;
@@ -8264,12 +8288,12 @@ export const ListFaultsResponse: MessageFns<ListFaultsResponse> = {
   },
 };
 
-function createBaseTimedMessage(): TimedMessage {
+function createBasePublishAction(): PublishAction {
   return { node: "", text: "" };
 }
 
-export const TimedMessage: MessageFns<TimedMessage> = {
-  encode(message: TimedMessage, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+export const PublishAction: MessageFns<PublishAction> = {
+  encode(message: PublishAction, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
     if (message.node !== "") {
       writer.uint32(10).string(message.node);
     }
@@ -8279,7 +8303,7 @@ export const TimedMessage: MessageFns<TimedMessage> = {
     return writer;
   },
 
-  decode(input: BinaryReader | Uint8Array, length?: number): TimedMessage {
+  decode(input: BinaryReader | Uint8Array, length?: number): PublishAction {
     const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
     const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
     if (previousRecursionDepth >= 100) {
@@ -8288,7 +8312,7 @@ export const TimedMessage: MessageFns<TimedMessage> = {
     (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
     try {
       const end = length === undefined ? reader.len : reader.pos + length;
-      const message = createBaseTimedMessage();
+      const message = createBasePublishAction();
       while (reader.pos < end) {
         const tag = reader.uint32();
         switch (tag >>> 3) {
@@ -8320,14 +8344,14 @@ export const TimedMessage: MessageFns<TimedMessage> = {
     }
   },
 
-  fromJSON(object: any): TimedMessage {
+  fromJSON(object: any): PublishAction {
     return {
       node: isSet(object.node) ? globalThis.String(object.node) : "",
       text: isSet(object.text) ? globalThis.String(object.text) : "",
     };
   },
 
-  toJSON(message: TimedMessage): unknown {
+  toJSON(message: PublishAction): unknown {
     const obj: any = {};
     if (message.node !== "") {
       obj.node = message.node;
@@ -8338,30 +8362,30 @@ export const TimedMessage: MessageFns<TimedMessage> = {
     return obj;
   },
 
-  create(base?: DeepPartial<TimedMessage>): TimedMessage {
-    return TimedMessage.fromPartial(base ?? {});
+  create(base?: DeepPartial<PublishAction>): PublishAction {
+    return PublishAction.fromPartial(base ?? {});
   },
-  fromPartial(object: DeepPartial<TimedMessage>): TimedMessage {
-    const message = createBaseTimedMessage();
+  fromPartial(object: DeepPartial<PublishAction>): PublishAction {
+    const message = createBasePublishAction();
     message.node = object.node ?? "";
     message.text = object.text ?? "";
     return message;
   },
 };
 
-function createBaseTimedHeal(): TimedHeal {
+function createBaseHealAction(): HealAction {
   return { ids: [] };
 }
 
-export const TimedHeal: MessageFns<TimedHeal> = {
-  encode(message: TimedHeal, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+export const HealAction: MessageFns<HealAction> = {
+  encode(message: HealAction, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
     for (const v of message.ids) {
       writer.uint32(10).string(v!);
     }
     return writer;
   },
 
-  decode(input: BinaryReader | Uint8Array, length?: number): TimedHeal {
+  decode(input: BinaryReader | Uint8Array, length?: number): HealAction {
     const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
     const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
     if (previousRecursionDepth >= 100) {
@@ -8370,7 +8394,7 @@ export const TimedHeal: MessageFns<TimedHeal> = {
     (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
     try {
       const end = length === undefined ? reader.len : reader.pos + length;
-      const message = createBaseTimedHeal();
+      const message = createBaseHealAction();
       while (reader.pos < end) {
         const tag = reader.uint32();
         switch (tag >>> 3) {
@@ -8394,11 +8418,11 @@ export const TimedHeal: MessageFns<TimedHeal> = {
     }
   },
 
-  fromJSON(object: any): TimedHeal {
+  fromJSON(object: any): HealAction {
     return { ids: globalThis.Array.isArray(object?.ids) ? object.ids.map((e: any) => globalThis.String(e)) : [] };
   },
 
-  toJSON(message: TimedHeal): unknown {
+  toJSON(message: HealAction): unknown {
     const obj: any = {};
     if (message.ids?.length) {
       obj.ids = message.ids;
@@ -8406,22 +8430,22 @@ export const TimedHeal: MessageFns<TimedHeal> = {
     return obj;
   },
 
-  create(base?: DeepPartial<TimedHeal>): TimedHeal {
-    return TimedHeal.fromPartial(base ?? {});
+  create(base?: DeepPartial<HealAction>): HealAction {
+    return HealAction.fromPartial(base ?? {});
   },
-  fromPartial(object: DeepPartial<TimedHeal>): TimedHeal {
-    const message = createBaseTimedHeal();
+  fromPartial(object: DeepPartial<HealAction>): HealAction {
+    const message = createBaseHealAction();
     message.ids = object.ids?.map((e) => e) || [];
     return message;
   },
 };
 
-function createBaseTimedRestart(): TimedRestart {
+function createBaseRestartAction(): RestartAction {
   return { nodes: undefined, memory: 0 };
 }
 
-export const TimedRestart: MessageFns<TimedRestart> = {
-  encode(message: TimedRestart, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+export const RestartAction: MessageFns<RestartAction> = {
+  encode(message: RestartAction, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
     if (message.nodes !== undefined) {
       NodeSelection.encode(message.nodes, writer.uint32(10).fork()).join();
     }
@@ -8431,7 +8455,7 @@ export const TimedRestart: MessageFns<TimedRestart> = {
     return writer;
   },
 
-  decode(input: BinaryReader | Uint8Array, length?: number): TimedRestart {
+  decode(input: BinaryReader | Uint8Array, length?: number): RestartAction {
     const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
     const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
     if (previousRecursionDepth >= 100) {
@@ -8440,7 +8464,7 @@ export const TimedRestart: MessageFns<TimedRestart> = {
     (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
     try {
       const end = length === undefined ? reader.len : reader.pos + length;
-      const message = createBaseTimedRestart();
+      const message = createBaseRestartAction();
       while (reader.pos < end) {
         const tag = reader.uint32();
         switch (tag >>> 3) {
@@ -8472,14 +8496,14 @@ export const TimedRestart: MessageFns<TimedRestart> = {
     }
   },
 
-  fromJSON(object: any): TimedRestart {
+  fromJSON(object: any): RestartAction {
     return {
       nodes: isSet(object.nodes) ? NodeSelection.fromJSON(object.nodes) : undefined,
       memory: isSet(object.memory) ? nodeMemoryFromJSON(object.memory) : 0,
     };
   },
 
-  toJSON(message: TimedRestart): unknown {
+  toJSON(message: RestartAction): unknown {
     const obj: any = {};
     if (message.nodes !== undefined) {
       obj.nodes = NodeSelection.toJSON(message.nodes);
@@ -8490,11 +8514,11 @@ export const TimedRestart: MessageFns<TimedRestart> = {
     return obj;
   },
 
-  create(base?: DeepPartial<TimedRestart>): TimedRestart {
-    return TimedRestart.fromPartial(base ?? {});
+  create(base?: DeepPartial<RestartAction>): RestartAction {
+    return RestartAction.fromPartial(base ?? {});
   },
-  fromPartial(object: DeepPartial<TimedRestart>): TimedRestart {
-    const message = createBaseTimedRestart();
+  fromPartial(object: DeepPartial<RestartAction>): RestartAction {
+    const message = createBaseRestartAction();
     message.nodes = (object.nodes !== undefined && object.nodes !== null)
       ? NodeSelection.fromPartial(object.nodes)
       : undefined;
@@ -8517,13 +8541,13 @@ export const TimelineEntry: MessageFns<TimelineEntry> = {
         Fault.encode(message.command.value, writer.uint32(18).fork()).join();
         break;
       case "heal":
-        TimedHeal.encode(message.command.value, writer.uint32(26).fork()).join();
+        HealAction.encode(message.command.value, writer.uint32(26).fork()).join();
         break;
       case "crash":
         NodeSelection.encode(message.command.value, writer.uint32(34).fork()).join();
         break;
       case "restart":
-        TimedRestart.encode(message.command.value, writer.uint32(42).fork()).join();
+        RestartAction.encode(message.command.value, writer.uint32(42).fork()).join();
         break;
       case "pause":
         NodeSelection.encode(message.command.value, writer.uint32(50).fork()).join();
@@ -8543,8 +8567,8 @@ export const TimelineEntry: MessageFns<TimelineEntry> = {
       case "unlink":
         NetworkLink.encode(message.command.value, writer.uint32(90).fork()).join();
         break;
-      case "say":
-        TimedMessage.encode(message.command.value, writer.uint32(98).fork()).join();
+      case "publish":
+        PublishAction.encode(message.command.value, writer.uint32(98).fork()).join();
         break;
       case "settle":
         writer.uint32(104).bool(message.command.value);
@@ -8587,7 +8611,7 @@ export const TimelineEntry: MessageFns<TimelineEntry> = {
               break;
             }
 
-            message.command = { $case: "heal", value: TimedHeal.decode(reader, reader.uint32()) };
+            message.command = { $case: "heal", value: HealAction.decode(reader, reader.uint32()) };
             continue;
           }
           case 4: {
@@ -8603,7 +8627,7 @@ export const TimelineEntry: MessageFns<TimelineEntry> = {
               break;
             }
 
-            message.command = { $case: "restart", value: TimedRestart.decode(reader, reader.uint32()) };
+            message.command = { $case: "restart", value: RestartAction.decode(reader, reader.uint32()) };
             continue;
           }
           case 6: {
@@ -8659,7 +8683,7 @@ export const TimelineEntry: MessageFns<TimelineEntry> = {
               break;
             }
 
-            message.command = { $case: "say", value: TimedMessage.decode(reader, reader.uint32()) };
+            message.command = { $case: "publish", value: PublishAction.decode(reader, reader.uint32()) };
             continue;
           }
           case 13: {
@@ -8688,11 +8712,11 @@ export const TimelineEntry: MessageFns<TimelineEntry> = {
       command: isSet(object.fault)
         ? { $case: "fault", value: Fault.fromJSON(object.fault) }
         : isSet(object.heal)
-        ? { $case: "heal", value: TimedHeal.fromJSON(object.heal) }
+        ? { $case: "heal", value: HealAction.fromJSON(object.heal) }
         : isSet(object.crash)
         ? { $case: "crash", value: NodeSelection.fromJSON(object.crash) }
         : isSet(object.restart)
-        ? { $case: "restart", value: TimedRestart.fromJSON(object.restart) }
+        ? { $case: "restart", value: RestartAction.fromJSON(object.restart) }
         : isSet(object.pause)
         ? { $case: "pause", value: NodeSelection.fromJSON(object.pause) }
         : isSet(object.resume)
@@ -8705,8 +8729,8 @@ export const TimelineEntry: MessageFns<TimelineEntry> = {
         ? { $case: "link", value: NetworkLink.fromJSON(object.link) }
         : isSet(object.unlink)
         ? { $case: "unlink", value: NetworkLink.fromJSON(object.unlink) }
-        : isSet(object.say)
-        ? { $case: "say", value: TimedMessage.fromJSON(object.say) }
+        : isSet(object.publish)
+        ? { $case: "publish", value: PublishAction.fromJSON(object.publish) }
         : isSet(object.settle)
         ? { $case: "settle", value: globalThis.Boolean(object.settle) }
         : undefined,
@@ -8721,11 +8745,11 @@ export const TimelineEntry: MessageFns<TimelineEntry> = {
     if (message.command?.$case === "fault") {
       obj.fault = Fault.toJSON(message.command.value);
     } else if (message.command?.$case === "heal") {
-      obj.heal = TimedHeal.toJSON(message.command.value);
+      obj.heal = HealAction.toJSON(message.command.value);
     } else if (message.command?.$case === "crash") {
       obj.crash = NodeSelection.toJSON(message.command.value);
     } else if (message.command?.$case === "restart") {
-      obj.restart = TimedRestart.toJSON(message.command.value);
+      obj.restart = RestartAction.toJSON(message.command.value);
     } else if (message.command?.$case === "pause") {
       obj.pause = NodeSelection.toJSON(message.command.value);
     } else if (message.command?.$case === "resume") {
@@ -8738,8 +8762,8 @@ export const TimelineEntry: MessageFns<TimelineEntry> = {
       obj.link = NetworkLink.toJSON(message.command.value);
     } else if (message.command?.$case === "unlink") {
       obj.unlink = NetworkLink.toJSON(message.command.value);
-    } else if (message.command?.$case === "say") {
-      obj.say = TimedMessage.toJSON(message.command.value);
+    } else if (message.command?.$case === "publish") {
+      obj.publish = PublishAction.toJSON(message.command.value);
     } else if (message.command?.$case === "settle") {
       obj.settle = message.command.value;
     }
@@ -8761,7 +8785,7 @@ export const TimelineEntry: MessageFns<TimelineEntry> = {
       }
       case "heal": {
         if (object.command?.value !== undefined && object.command?.value !== null) {
-          message.command = { $case: "heal", value: TimedHeal.fromPartial(object.command.value) };
+          message.command = { $case: "heal", value: HealAction.fromPartial(object.command.value) };
         }
         break;
       }
@@ -8773,7 +8797,7 @@ export const TimelineEntry: MessageFns<TimelineEntry> = {
       }
       case "restart": {
         if (object.command?.value !== undefined && object.command?.value !== null) {
-          message.command = { $case: "restart", value: TimedRestart.fromPartial(object.command.value) };
+          message.command = { $case: "restart", value: RestartAction.fromPartial(object.command.value) };
         }
         break;
       }
@@ -8813,9 +8837,9 @@ export const TimelineEntry: MessageFns<TimelineEntry> = {
         }
         break;
       }
-      case "say": {
+      case "publish": {
         if (object.command?.value !== undefined && object.command?.value !== null) {
-          message.command = { $case: "say", value: TimedMessage.fromPartial(object.command.value) };
+          message.command = { $case: "publish", value: PublishAction.fromPartial(object.command.value) };
         }
         break;
       }

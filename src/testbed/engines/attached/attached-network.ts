@@ -118,8 +118,13 @@ export class AttachedNetwork extends RealNetwork<AttachedLinks> {
 
   /** Throws CallError for credentials that cannot be used. */
   private createAttachment({ node, settings, rule }: NodeInit, place: AttachedNode): NodeAttachment {
-    const { seed, data } = this.options;
-    const asked = { settings: { ...settings }, spreading: rule.name, data: data !== undefined, seed: BigInt(seed) };
+    const { seed, storage } = this.options;
+    const asked = {
+      settings: { ...settings },
+      spreading: rule.name,
+      storage: storage !== undefined,
+      seed: BigInt(seed),
+    };
     return new NodeAttachment({
       place,
       request: { run: this.run, holder: holder(), ...asked },

@@ -155,7 +155,7 @@ export class VirtualLogDisk implements LogDisk {
     private readonly random: Random,
     private readonly after: After,
   ) {
-    this.room = behavior.space;
+    this.room = behavior.capacity;
   }
 
   get bootId(): string {
@@ -226,7 +226,7 @@ export class VirtualLogDisk implements LogDisk {
   }
 
   private makeRoom(): void {
-    this.room = this.behavior.space;
+    this.room = this.behavior.capacity;
     this.isRoomComing = false;
   }
 
@@ -254,7 +254,7 @@ export class VirtualLogDisk implements LogDisk {
   }
 
   private takeSyncTime(act: () => void): void {
-    const { min, max } = this.behavior.sync;
+    const { min, max } = this.behavior.syncLatency;
     this.after(min === max ? min : min + this.random.below(max - min + 1), act);
   }
 }

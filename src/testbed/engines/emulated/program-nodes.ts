@@ -158,7 +158,7 @@ export class ProgramNodes {
       folder: starter.folderOf(program),
       clientTimeout: program.limits.client,
       record,
-      inferredState: this.inference.inferState(index, record, program.holds),
+      inferredState: this.inference.inferState(index, record, program.deliveryPattern),
     });
   }
 

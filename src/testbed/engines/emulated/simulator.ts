@@ -71,12 +71,12 @@ export abstract class Simulator implements Outbox {
   readonly hasPrograms: boolean;
 
   constructor(protected readonly options: EmulatedOptions) {
-    const { seed, settings, links, audit, data, programs } = options;
+    const { seed, settings, links, audit, storage, programs } = options;
     this.behavior = options.behavior;
     this.hasPrograms = options.createProgramNodes !== undefined;
     this.nodes = new EmulatedNodes(settings);
     this.links = new LinkTable(links);
-    this.logDisks = data && new LogDisks(data, seed, this);
+    this.logDisks = storage && new LogDisks(storage, seed, this);
     this.digest = audit?.digest;
     this.invariants = audit?.invariants === true ? new Invariants() : undefined;
     this.format = courseOfAll(programs).datagrams;

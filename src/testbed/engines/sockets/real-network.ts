@@ -465,7 +465,7 @@ const REMOVAL = { recursive: true, force: true, maxRetries: 5 };
 class NodeFolders {
   private root: string | undefined;
 
-  constructor(private readonly options: Pick<EngineOptions, 'data' | 'dataFolder'>) {}
+  constructor(private readonly options: Pick<EngineOptions, 'storage' | 'dataFolder'>) {}
 
   /** Ends with the network. Made when it is first needed. */
   get temporary(): string {
@@ -474,7 +474,7 @@ class NodeFolders {
 
   /** Undefined where nodes have no disk. */
   dataOf(name: string): string | undefined {
-    return this.options.data === undefined ? undefined : join(this.lasting, toFolderName(name));
+    return this.options.storage === undefined ? undefined : join(this.lasting, toFolderName(name));
   }
 
   /**

@@ -23,10 +23,10 @@ export function applyRecipe(
   program: ExternalProgram,
   node?: string,
 ): { readonly program: ExternalProgram; readonly steps: readonly string[] } {
-  const { directory, client, isShared } = program;
+  const { directory, client, isInPlace } = program;
   if (directory === undefined || !needsRecipe(program)) return { program, steps: [] };
   try {
-    const purpose = { node, client, isShared, mayLackPackages: node === undefined };
+    const purpose = { node, client, isInPlace, mayLackPackages: node === undefined };
     const { folder, steps, ...commands } = findRecipe(readSourceTree(directory), purpose);
     return {
       program: { ...program, ...commands, client: client ?? commands.client, directory: join(directory, folder) },

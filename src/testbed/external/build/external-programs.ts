@@ -45,7 +45,7 @@ export class ExternalPrograms {
   /** The folder of a node, the same in all its instances; builds the program first where that is not done. Throws PROGRAM_FAILED, INVALID_REQUEST. */
   async folderOf(node: number | string, program: ExternalProgram): Promise<string> {
     const built = await this.build(program);
-    if (built !== undefined && program.isShared) return built;
+    if (built !== undefined && program.isInPlace) return built;
     const folder = join(await this.rootFolder(), `node-${node}`);
     if (existsSync(folder)) return folder;
     if (built === undefined) {
@@ -91,8 +91,8 @@ export class ExternalPrograms {
 
   /** The folder in which a program is built; undefined where it has none. Throws PROGRAM_FAILED, INVALID_REQUEST. */
   build(program: ExternalProgram): Promise<string | undefined> {
-    const { directory, isShared, isSandboxed, files, fetch, build } = program;
-    const key = JSON.stringify({ directory, isShared, isSandboxed, files, fetch, build });
+    const { directory, isInPlace, isSandboxed, files, fetch, build } = program;
+    const key = JSON.stringify({ directory, isInPlace, isSandboxed, files, fetch, build });
     let built = this.builds.get(key);
     if (built === undefined) this.builds.set(key, (built = this.buildAnew(program, this.builds.size)));
     return built;
@@ -112,7 +112,7 @@ export class ExternalPrograms {
     const commands = [ROOM, ...needed, ...trial, ...(isFetching ? (fetchTrial ?? []) : [])];
     try {
       const directory = await this.createFolder();
-      await this.build({ ...program, directory, isShared: false, files: {}, fetch: commands, build: [] });
+      await this.build({ ...program, directory, isInPlace: false, files: {}, fetch: commands, build: [] });
       return facts['lacking'];
     } catch (error) {
       const { title, lines } = splitFailure((error as Error).message);
@@ -128,16 +128,16 @@ export class ExternalPrograms {
   }
 
   private async buildAnew(program: ExternalProgram, number: number): Promise<string | undefined> {
-    const { directory, isShared, files = {} } = program;
+    const { directory, isInPlace, files = {} } = program;
     if (directory === undefined) return undefined;
     if (!(await stat(directory).catch(() => undefined))?.isDirectory())
       throw invalidRequest(`there is no folder ${directory}: name the one with the program`);
-    if (isShared && Object.keys(files).length > 0)
+    if (isInPlace && Object.keys(files).length > 0)
       throw invalidRequest(
         `${directory} is built with ${Object.keys(files).join(', ')}, so it needs a copy: do not share it`,
       );
-    const folder = isShared ? directory : join(await this.rootFolder(), `build-${number}`);
-    if (!isShared) {
+    const folder = isInPlace ? directory : join(await this.rootFolder(), `build-${number}`);
+    if (!isInPlace) {
       await copyFolder(directory, folder);
       for (const name of courseOf(program).programs?.folders ?? []) await mkdir(join(folder, name)).catch(() => {}); // it is there
     }
@@ -170,7 +170,7 @@ export function surroundingsOf(program: ExternalProgram | undefined, folder: str
   return {
     folder,
     bin: program.bin,
-    limits: program.isShared ? limits : { ...limits, disk },
+    limits: program.isInPlace ? limits : { ...limits, disk },
     walls: program.isSandboxed ? wallsOf(folder, network) : undefined,
   };
 }

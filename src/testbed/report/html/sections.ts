@@ -259,13 +259,13 @@ function formatMeasure({ value, isExact }: Measure, qualifier: string): string {
 
 export function runsSection({ runs: all }: RuleRuns): Section | undefined {
   if (all.length === 1) return undefined;
-  const rows = all.map(({ report: { seed, coverage: shares, residue, perDelivery, lastHop }, result }) => [
+  const rows = all.map(({ report: { seed, coverage: shares, residue, perDelivery, maxHops }, result }) => [
     String(seed),
     result.outcome,
     formatValue(shares.at(-1)?.ms ?? Number.POSITIVE_INFINITY, ' ms'),
     formatPercent(residue),
     formatNumber(perDelivery.packets),
-    formatValue(lastHop),
+    formatValue(maxHops),
   ]);
   return {
     heading: 'Runs',

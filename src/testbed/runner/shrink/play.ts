@@ -77,7 +77,7 @@ function failureOf(assertion: Assertion, run: RecordedRun, paths: OpenPaths): Fa
 type Manner = Pick<Failure, 'manner' | 'openTime'>;
 
 function mannerOf(assertion: Assertion, run: RecordedRun, paths: OpenPaths): Manner {
-  if (assertion.kind === 'keeps') return { manner: 'breaks a requirement', openTime: 0 };
+  if (assertion.kind === 'conforms') return { manner: 'breaks a requirement', openTime: 0 };
   const { rumors, deliveries } = run.report();
   if (rumors === 0) return { manner: NOTHING_PUBLISHED, openTime: 0 };
   if (assertion.kind === 'inOrder') return { manner: 'out of order', openTime: 0 };
@@ -221,7 +221,7 @@ function failuresOfPrograms({ result }: CheckedReport): readonly FailureOfRun[] 
 
 /** As assertions, by the time at which they were broken. */
 function brokenRequirements({ violations }: RecordedRun): readonly Assertion[] {
-  return violations.map(({ requirement }) => ({ kind: 'keeps', requirement }));
+  return violations.map(({ requirement }) => ({ kind: 'conforms', requirement }));
 }
 
 /** An error of a node: a broken invariant, or what a user's spreading rule throws. Of that there is only the text: it is the same but for its numbers. */
@@ -236,7 +236,7 @@ function failureOfError(error: Error): FailureOfRun {
 function makeDecisionCheck(network: Network): (ms: number) => boolean {
   const { assertions } = network.scenario;
   const isAboutOrder = assertions.length > 0 && assertions.every(({ kind }) => kind === 'inOrder');
-  const requirements = assertions.flatMap((each) => (each.kind === 'keeps' ? [each.requirement] : []));
+  const requirements = assertions.flatMap((each) => (each.kind === 'conforms' ? [each.requirement] : []));
   let decidedAt: number | undefined;
   return (ms) => {
     if (requirements.length > 0 && network.violations.some(({ requirement }) => requirements.includes(requirement)))

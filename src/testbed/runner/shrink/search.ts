@@ -207,13 +207,13 @@ const CUT_AROUND = 1;
 /** The same scenario with a cut for each datagram that was lost by chance: so it shows which of them matter. Undefined: none was. */
 async function withNamedLosses(search: ShrinkSearch): Promise<Scenario | undefined> {
   const { best } = search;
-  const isByChance = ({ fault }: LinkFault): boolean => simplerKinds(fault).some(({ kind }) => kind === 'cut');
+  const isByChance = ({ fault }: LinkFault): boolean => simplerKinds(fault).some(({ kind }) => kind === 'linkFailure');
   const timeline = best.timeline.filter(({ action }) => action.do !== 'fault' || !isByChance(action.fault));
   const links = best.links.filter((fault) => !isByChance(fault));
   if (timeline.length === best.timeline.length && links.length === best.links.length) return undefined;
   const { losses } = await playForLosses(best, search.options);
   const cuts = losses.map(({ at, from, to }): TimelineEntry => {
-    const fault: LinkFault = { on: { links: 'oneWay', groups: [[from], [to]] }, fault: { kind: 'cut' } };
+    const fault: LinkFault = { on: { links: 'oneWay', groups: [[from], [to]] }, fault: { kind: 'linkFailure' } };
     return { at: Math.max(0, at - CUT_AROUND), action: { do: 'fault', fault, duration: 2 * CUT_AROUND } };
   });
   return { ...best, links, timeline: [...timeline, ...cuts].toSorted((a, b) => a.at - b.at) };
@@ -257,7 +257,7 @@ function withTimes(scenario: Scenario, toTime: (ms: number) => number): Scenario
     timeline: scenario.timeline.map((entry) => entryAt(entry, toTime)),
     workload: scenario.workload.map((workload) => ({ ...workload, start: toTime(workload.start) })),
     assertions: scenario.assertions.map((assertion) => assertionAt(assertion, toTime)),
-    end: end.kind === 'at' ? { kind: 'at', ms: toTime(end.ms) } : { kind: 'converged', within: toTime(end.within) },
+    end: end.kind === 'at' ? { kind: 'at', ms: toTime(end.ms) } : { kind: 'converged', timeout: toTime(end.timeout) },
   };
 }
 
@@ -293,7 +293,7 @@ function endAfter(scenario: Scenario, ms: number): Scenario | undefined {
   if (end >= latestEnd(scenario)) return undefined;
   return {
     ...scenario,
-    end: scenario.end.kind === 'at' ? { kind: 'at', ms: end } : { kind: 'converged', within: end },
+    end: scenario.end.kind === 'at' ? { kind: 'at', ms: end } : { kind: 'converged', timeout: end },
   };
 }
 
@@ -316,7 +316,9 @@ function simplerFaults(linkFault: LinkFault): readonly LinkFault[] {
 
 function simplerKinds(fault: Fault): readonly Fault[] {
   const simpler = definitionOf(fault).simpler?.(fault) ?? [];
-  return simpler.map((value) => (value === 'cut' ? { kind: 'cut' } : ({ kind: fault.kind, ...value } as Fault)));
+  return simpler.map((value) =>
+    value === 'linkFailure' ? { kind: 'linkFailure' } : ({ kind: fault.kind, ...value } as Fault),
+  );
 }
 
 /** The same scenario with texts of one letter: a, b, c, … */
@@ -399,7 +401,7 @@ export class ShrinkSearch {
 
   /** Whether a failure is one of the nodes, as far as the original is: those of this program keep everything with the same seeds as there. */
   private async isOfNodes(scenario: Scenario, { assertion }: Failure): Promise<boolean> {
-    if (!hasExternalNodes(scenario) || assertion === undefined || assertion.kind === 'keeps') return true; // no network makes a node do that
+    if (!hasExternalNodes(scenario) || assertion === undefined || assertion.kind === 'conforms') return true; // no network makes a node do that
     const seeds = [0, 1, 2, 3, 4].map((more) => this.options.seed + more); // with one alone they may be lucky
     this.fairSeeds ??= await this.keptSeeds(this.original.scenario, seeds);
     return (await this.keptSeeds(scenario, this.fairSeeds)).length === this.fairSeeds.length;

@@ -119,7 +119,7 @@ async function unlessAborted<T>(signal: AbortSignal, act: () => Promise<T>): Pro
 function onlyFor({ assertion, endedAt }: Failure, scenario: Scenario): Scenario {
   const assertions = assertion === undefined ? [] : [assertion];
   const end =
-    assertion?.kind === 'keeps' ? ({ kind: 'at', ms: Math.max(0, Math.ceil(endedAt)) } as const) : scenario.end;
+    assertion?.kind === 'conforms' ? ({ kind: 'at', ms: Math.max(0, Math.ceil(endedAt)) } as const) : scenario.end;
   return { ...scenario, assertions, end };
 }
 
@@ -166,8 +166,8 @@ export function sizeOf(scenario: Scenario): ScenarioSize {
   return {
     nodes: nodes.length + count('add'),
     links: nodes.reduce((ends, _, node) => ends + links.degree(node), 0) / 2,
-    steps: timeline.length - count('say'),
-    messages: workload.reduce((sum, each) => sum + countMessages(each, scenario), count('say')),
+    steps: timeline.length - count('publish'),
+    messages: workload.reduce((sum, each) => sum + countMessages(each, scenario), count('publish')),
   };
 }
 
@@ -296,7 +296,7 @@ function silentFrom(scenario: Scenario, at: number): Scenario {
     workload: scenario.workload
       .filter(({ start }) => start < at)
       .map((workload) => ({ ...workload, end: Math.min(workload.end ?? Number.POSITIVE_INFINITY, at - 1) })),
-    timeline: scenario.timeline.filter((entry) => entry.at < at || entry.action.do !== 'say'),
+    timeline: scenario.timeline.filter((entry) => entry.at < at || entry.action.do !== 'publish'),
   };
 }
 
@@ -355,7 +355,7 @@ function endBy({ at, action }: TimelineEntry, end: number): TimelineEntry {
 }
 
 function isHarmless({ do: kind }: TimelineAction): boolean {
-  return kind === 'say' || kind === 'add' || kind === 'link';
+  return kind === 'publish' || kind === 'add' || kind === 'link';
 }
 
 /** A text that a node published, ms after the end of the warm-up. */
@@ -444,7 +444,7 @@ function toWorkload({ at, sender, text }: Message): Workload {
 }
 
 function toStep({ at, sender, text }: Message): TimelineEntry {
-  return { at, action: { do: 'say', from: sender, text } };
+  return { at, action: { do: 'publish', from: sender, text } };
 }
 
 /**
@@ -486,7 +486,7 @@ function toActions(
   later: readonly TimelineEntry[],
   faults: ReadonlySet<string>,
 ): readonly TimelineAction[] {
-  if (action.do === 'say') return [];
+  if (action.do === 'publish') return [];
   if (action.do === 'fault') {
     const { fault } = action;
     const healedAt = later.find(

@@ -120,7 +120,7 @@ export async function tellStory(
   });
   const { assertion } = failure ?? {};
   const { violations = [] } = network ?? {};
-  const asserted = assertion?.kind === 'keeps' ? assertion.requirement : undefined;
+  const asserted = assertion?.kind === 'conforms' ? assertion.requirement : undefined;
   const violation = violations.find(({ requirement }) => requirement === asserted) ?? violations[0];
   const teller = new StoryTeller(scenario, options.seed, options.programStarter, lost, violation);
   if (end !== undefined && assertion === undefined) return teller.tellEnd(...end);

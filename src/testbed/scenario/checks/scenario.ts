@@ -211,12 +211,12 @@ export function initialStateOf({ nodes, links: base }: Scenario, links: Links | 
 function* assertionProblems(scenario: Scenario): Generator<ScenarioProblem> {
   const names = namesOf(scenario);
   const requirements = courseOfAll(scenario.programs).isOurs ? Object.keys(TRAFFIC_REQUIREMENTS) : [];
-  const publishesByItself = scenario.programs.some(({ program }) => program.holds !== undefined);
+  const publishesByItself = scenario.programs.some(({ program }) => program.deliveryPattern !== undefined);
   const isNothingPublished =
     !publishesByItself &&
     scenario.workload.length === 0 &&
-    !scenario.timeline.some(({ action }) => action.do === 'say');
-  if (isNothingPublished && scenario.assertions.some(({ kind }) => kind !== 'keeps'))
+    !scenario.timeline.some(({ action }) => action.do === 'publish');
+  if (isNothingPublished && scenario.assertions.some(({ kind }) => kind !== 'conforms'))
     yield { where: scenario, message: 'nothing is ever published: add a workload, or leave assert out' };
   for (const where of scenario.assertions)
     for (const message of problemsOfAssertion(where, names, requirements, latestEnd(scenario)))
@@ -237,9 +237,9 @@ function* problemsOfAssertion(
   requirements: readonly string[],
   end: number,
 ): Generator<string> {
-  if (assertion.kind === 'keeps' && !requirements.includes(assertion.requirement))
+  if (assertion.kind === 'conforms' && !requirements.includes(assertion.requirement))
     yield requirements.length === 0
-      ? 'only nodes that speak the protocol of Peerster have requirements: leave out "keeps"'
+      ? 'only nodes that speak the protocol of Peerster have requirements: leave out "conforms"'
       : `traffic shows no requirement "${assertion.requirement}": name one of ${requirements.join(', ')}`;
   const unknown = 'to' in assertion ? unmatchedPatterns(assertion.to, names) : [];
   if (unknown.length > 0) yield `no node is called ${unknown.join(', ')}: name those that it is about`;
@@ -322,7 +322,7 @@ function* conflictProblems(scenario: Scenario): Generator<ScenarioProblem> {
 type Action = TimelineEntry['action'];
 
 function stateChanges(action: Action): readonly string[] {
-  if (action.do === 'say') return [action.from];
+  if (action.do === 'publish') return [action.from];
   return 'nodes' in action ? action.nodes : [];
 }
 

@@ -21,19 +21,19 @@ export const CHURN_KINDS = {
   sessions: {
     about: 'each node for itself is up and down',
     fields: {
-      session: { unit: 'length', about: 'how long a node is up' },
-      absence: { unit: 'length', about: 'how long it is down' },
+      uptime: { unit: 'length', about: 'how long a node is up' },
+      downtime: { unit: 'length', about: 'how long it is down' },
     },
   },
   crashes: {
     about: 'now and then one of those that are up goes down',
-    fields: { every: EVERY, absence: { unit: 'length', about: 'how long a node is down' } },
+    fields: { every: EVERY, downtime: { unit: 'length', about: 'how long a node is down' } },
   },
   joins: {
     about: 'new nodes join and leave',
     fields: {
       every: EVERY,
-      session: { unit: 'length', about: 'after which it leaves for good' },
+      uptime: { unit: 'length', about: 'after which it leaves for good' },
       links: {
         unit: 'count',
         about: 'to random ones of the nodes, and of those that joined before',
@@ -71,7 +71,7 @@ export function drawGap(mean: number, random: Random): number {
 function checkDurations(name: string, durations: DurationDistribution): void {
   if (durations.distribution === 'constant') return checkPositive(`length of ${name}`, durations.ms, 'ms');
   if (durations.distribution === 'exponential') return checkPositive(`mean of ${name}`, durations.mean, 'ms');
-  checkPositive(`least of ${name}`, durations.least, 'ms');
+  checkPositive(`minimum of ${name}`, durations.min, 'ms');
   checkPositive(`shape of ${name}`, durations.shape, '');
 }
 
@@ -84,7 +84,7 @@ function checkPositive(name: string, value: number, unit: string): void {
 function sampleDuration(durations: DurationDistribution, random: Random): number {
   if (durations.distribution === 'constant') return durations.ms;
   if (durations.distribution === 'exponential') return drawGap(durations.mean, random);
-  return durations.least * exp(-ln(drawProbability(random)) / durations.shape);
+  return durations.min * exp(-ln(drawProbability(random)) / durations.shape);
 }
 
 /** Above 0, at most 1. */
@@ -129,10 +129,10 @@ function* planSessions(churn: ChurnOf<'sessions'>, names: readonly string[], ran
     const nodeRandom = random.fork(name);
     const nodes = [name];
     for (let time = churn.from; ; ) {
-      time += drawDuration(churn.session, nodeRandom);
+      time += drawDuration(churn.uptime, nodeRandom);
       if (time >= churn.until) break;
       yield { at: time, action: { do: 'crash', nodes } };
-      time = Math.min(churn.until, time + drawDuration(churn.absence, nodeRandom));
+      time = Math.min(churn.until, time + drawDuration(churn.downtime, nodeRandom));
       yield { at: time, action: { do: 'restart', nodes, memory: churn.memory } };
     }
   }
@@ -157,8 +157,8 @@ function check(churn: Churn): void {
     throw invalidRequest(`churn until ${churn.until} ms; it must be a whole number above ${churn.from}`);
   if (churn.kind === 'trace') return;
   if (churn.kind !== 'sessions') checkPositive('gap between events of churn', churn.every, 'ms');
-  if (churn.kind !== 'crashes') checkDurations('a session', churn.session);
-  if (churn.kind !== 'joins') checkDurations('an absence', churn.absence);
+  if (churn.kind !== 'crashes') checkDurations('the uptime', churn.uptime);
+  if (churn.kind !== 'joins') checkDurations('the downtime', churn.downtime);
 }
 
 /** Draws for a node that is up, after which all nodes are looked at. */
@@ -179,7 +179,7 @@ function* planCrashes(churn: ChurnOf<'crashes'>, names: readonly string[], rando
       time = downUntil.reduce((first, each) => Math.min(first, each), Number.POSITIVE_INFINITY);
       continue;
     }
-    const restartAt = Math.min(churn.until, at + drawDuration(churn.absence, crashRandom));
+    const restartAt = Math.min(churn.until, at + drawDuration(churn.downtime, crashRandom));
     downUntil[node] = restartAt;
     const nodes = [names[node] as string];
     yield { at, action: { do: 'crash', nodes } };
@@ -214,7 +214,7 @@ function* planJoins(churn: ChurnOf<'joins'>, names: readonly string[], random: R
     const name = `${churn.prefix}${++number}`;
     const nodeRandom = random.fork(name);
     const neighbors = chooseSome([...names, ...joined.map((node) => node.name)], churn.links, nodeRandom);
-    const leavesAt = at + drawDuration(churn.session, nodeRandom);
+    const leavesAt = at + drawDuration(churn.uptime, nodeRandom);
     joined.push({ name, leavesAt });
     yield { at, action: { do: 'add', name, neighbors } };
     if (leavesAt < churn.until) yield { at: leavesAt, action: { do: 'remove', nodes: [name] } };

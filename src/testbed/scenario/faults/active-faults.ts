@@ -2,7 +2,7 @@ import { invalidRequest, PeersterError } from '../../../core/protocol/errors.js'
 import type { Random } from '../../../core/protocol/random.js';
 import { CurrentDatagram, LinkRandom } from '../links/link-random.js';
 import { type ByteChange, DROP, PASS } from '../links/link-rule.js';
-import { stableName } from '../stable-names.js';
+import { seedWord, stableName } from '../stable-names.js';
 import { checkFault, definitionOf, FAULT_NAMES, type FaultEffect, type FaultKind, type LinkFault } from './fault.js';
 import { checkSelector, createMatcher, drawLinks, type LinkMatcher } from './link-selector.js';
 
@@ -237,7 +237,7 @@ export class ActiveFaults {
 
   /** Of a fault without an id: what it is. Equal ones that are in force together differ by a number. */
   private freeSequence({ on, fault }: LinkFault): string {
-    const name = `${fault.kind}-${stableName({ on, fault })}`;
+    const name = `${seedWord(fault.kind)}-${stableName({ on, fault })}`;
     const isTaken = (sequence: string): boolean => this.faults.some(({ active }) => active.sequence === sequence);
     let sequence = name;
     for (let count = 2; isTaken(sequence); count++) sequence = `${name}-${count}`;

@@ -52,7 +52,7 @@ interface Behavior<V> {
   /** Links with it still bring everything: it only takes time. */
   readonly isHarmless?: boolean;
   /** What may do in its place when a scenario is shrunk, the simplest first. */
-  simpler?(value: V): readonly (V | 'cut')[];
+  simpler?(value: V): readonly (V | 'linkFailure')[];
   /** Why it cannot be, though each number is within its bounds. */
   problem?(value: V, on: LinkSelector): string | undefined;
 }
@@ -87,10 +87,10 @@ const DELAYS = {
     fields: { mean: { unit: 'ms', about: 'on average' }, jitter: { unit: 'ms', about: 'the standard deviation' } },
   },
   exponential: {
-    about: 'exponentially distributed beyond a least delay, as { least: 20 ms, more: 10 ms }',
+    about: 'exponentially distributed beyond a least delay, as { min: 20 ms, scale: 10 ms }',
     fields: {
-      least: { unit: 'ms', about: 'what every datagram takes' },
-      more: { unit: 'ms', about: 'on top of it, on average' },
+      min: { unit: 'ms', about: 'what every datagram takes' },
+      scale: { unit: 'ms', about: 'on top of it, on average' },
     },
   },
 } as const satisfies Distributions;
@@ -103,7 +103,7 @@ type DelayDistribution = Distributed<typeof DELAYS>;
  * takes no place in a queue; queues come before delays, so that each gets its datagrams in the order of time.
  */
 export const FAULT_KINDS = {
-  cut: withNumbers({
+  linkFailure: withNumbers({
     fields: {},
     about: 'nothing gets through: across groups, a partition',
     effect: () => ({ rule: () => DROP }),
@@ -116,28 +116,28 @@ export const FAULT_KINDS = {
     effect: ({ probability }, random) => ({ rule: loss(probability, random) }),
     inWords: ({ probability }) => `loss of ${writeShare(probability)}`,
     lossShare: ({ probability }) => probability,
-    simpler: () => ['cut'],
+    simpler: () => ['linkFailure'],
   }),
-  bursts: withNumbers({
+  burstLoss: withNumbers({
     fields: {
-      worsens: { unit: 'share', about: 'the probability that a good link turns bad with a datagram' },
-      recovers: { unit: 'share', about: 'that a bad one turns good' },
+      goodToBad: { unit: 'share', about: 'the probability that a good link turns bad with a datagram' },
+      badToGood: { unit: 'share', about: 'that a bad one turns good' },
       lossWhenGood: { unit: 'share', about: 'the loss of a good link', default: 0 },
       lossWhenBad: { unit: 'share', about: 'of a bad one', default: 1 },
     },
     about:
       'loss in bursts (Gilbert 1960, Elliott 1963): each direction of a link is good or bad, and changes with its datagrams',
-    effect: ({ worsens, recovers, lossWhenGood, lossWhenBad }, random) => {
-      const isBad = badLinks(worsens, recovers, random.fork('changes'));
+    effect: ({ goodToBad, badToGood, lossWhenGood, lossWhenBad }, random) => {
+      const isBad = badLinks(goodToBad, badToGood, random.fork('changes'));
       const losses = random.fork('losses');
       return { rule: (from, to) => (losses.chance(isBad(from, to) ? lossWhenBad : lossWhenGood) ? DROP : PASS) };
     },
     inWords: () => 'loss in bursts',
-    lossShare: ({ worsens, recovers, lossWhenGood, lossWhenBad }) => {
-      const bad = shareOfBad(worsens, recovers);
+    lossShare: ({ goodToBad, badToGood, lossWhenGood, lossWhenBad }) => {
+      const bad = shareOfBad(goodToBad, badToGood);
       return bad * lossWhenBad + (1 - bad) * lossWhenGood;
     },
-    simpler: () => ['cut'],
+    simpler: () => ['linkFailure'],
   }),
   slow: withNumbers({
     fields: {
@@ -317,8 +317,8 @@ const BAD = 2;
  * Whether a link is bad for the next datagram. It begins as it would be after long traffic, so that the share of loss is the same from the
  * first datagram on.
  */
-function badLinks(worsens: number, recovers: number, changes: RandomSource): (from: number, to: number) => boolean {
-  const badShare = shareOfBad(worsens, recovers);
+function badLinks(goodToBad: number, badToGood: number, changes: RandomSource): (from: number, to: number) => boolean {
+  const badShare = shareOfBad(goodToBad, badToGood);
   const states = new PairTable(1);
   return (from, to) => {
     const at = states.offsetOf(from, to);
@@ -327,15 +327,15 @@ function badLinks(worsens: number, recovers: number, changes: RandomSource): (fr
       before === UNKNOWN
         ? changes.chance(badShare)
         : before === BAD
-          ? !changes.chance(recovers)
-          : changes.chance(worsens);
+          ? !changes.chance(badToGood)
+          : changes.chance(goodToBad);
     states.values[at] = isBad ? BAD : GOOD;
     return isBad;
   };
 }
 
-function shareOfBad(worsens: number, recovers: number): number {
-  return worsens === 0 ? 0 : worsens / (worsens + recovers);
+function shareOfBad(goodToBad: number, badToGood: number): number {
+  return goodToBad === 0 ? 0 : goodToBad / (goodToBad + badToGood);
 }
 
 function delayRule(delay: DelayDistribution, random: RandomSource): LinkRule {
@@ -346,8 +346,8 @@ function delayRule(delay: DelayDistribution, random: RandomSource): LinkRule {
       Math.max(0, delay.mean + (delay.jitter * quantileAt(NORMAL, random.next())) / 1_000),
     );
   return drawnIn(
-    [delay.least, delay.more],
-    () => delay.least + (delay.more * quantileAt(EXPONENTIAL, random.next())) / 1_000,
+    [delay.min, delay.scale],
+    () => delay.min + (delay.scale * quantileAt(EXPONENTIAL, random.next())) / 1_000,
   );
 }
 
@@ -374,7 +374,7 @@ export function uniformDelay({ min, max }: DelayRange, random: RandomSource): Li
 function minimumOf(delay: DelayDistribution): number {
   if (delay.distribution === 'constant') return delay.ms;
   if (delay.distribution === 'uniform') return delay.min;
-  return delay.distribution === 'normal' ? 0 : delay.least;
+  return delay.distribution === 'normal' ? 0 : delay.min;
 }
 
 function delayInWords(delay: DelayDistribution): string {
@@ -382,7 +382,7 @@ function delayInWords(delay: DelayDistribution): string {
   if (delay.distribution === 'uniform') return writeDurationRange(delay) || '0 ms';
   if (delay.distribution === 'normal')
     return `${timeInWords(delay.mean)} on average, deviation ${timeInWords(delay.jitter)}`;
-  return `${timeInWords(delay.least)} and ${timeInWords(delay.more)} more on average`;
+  return `${timeInWords(delay.min)} and ${timeInWords(delay.scale)} more on average`;
 }
 
 /** With its unit also for 0, which needs none in a file. */

@@ -12,7 +12,7 @@ export const LIMIT_FIELDS = {
   client: { unit: 'duration', about: 'for each call of the client', default: 10_000 },
   memory: { unit: 'size', about: 'of a node and all that it has started', default: 2 ** 30 },
   output: { unit: 'size', about: 'that a node may print in its life', default: 256 * 2 ** 20 },
-  files: {
+  openFiles: {
     unit: 'count',
     about: 'files and sockets that a node may have open; as many as the system allows unless told otherwise',
     isOptional: true,
@@ -64,13 +64,13 @@ export interface ExternalProgram {
   /** The folder with the program, absolute. Without one the nodes begin in empty folders. */
   readonly directory: string | undefined;
   /** Builds and nodes run in the directory itself. Otherwise the build has a copy of it, and each node a copy of that. */
-  readonly isShared: boolean;
+  readonly isInPlace: boolean;
   /** Its build, its nodes and its clients run inside walls: they see their own folder, the programs of the system, loopback, and nothing else. */
   readonly isSandboxed: boolean;
   /** The source of a regular expression: a node is ready once it has written a line that fits. Without one: once its ports are open. */
-  readonly ready: string | undefined;
+  readonly readyPattern: string | undefined;
   /** The same for the lines by which a node of a protocol of its own says that it holds a text: the first group, or else all that fits. */
-  readonly holds: string | undefined;
+  readonly deliveryPattern: string | undefined;
   readonly limits: ProgramLimits;
 }
 
@@ -99,10 +99,10 @@ export function programFor(
 }
 
 /** The course by which a program is started, called and read. The years of 2018 and 2019 differ in nothing that a network needs. */
-export function courseOf({ interface: connection, holds }: ExternalProgram): Course {
+export function courseOf({ interface: connection, deliveryPattern }: ExternalProgram): Course {
   if (connection === 'maelstrom') return MAELSTROM;
   if (connection === 'http') return COURSE_SINCE_2021;
-  return holds === undefined ? COURSE_2018 : OWN_PROTOCOL;
+  return deliveryPattern === undefined ? COURSE_2018 : OWN_PROTOCOL;
 }
 
 /** Why a node has no requirements that could be checked. */
@@ -125,9 +125,9 @@ export const DEFAULT_PROGRAM: Omit<ExternalProgram, 'node'> = {
   client: undefined,
   build: [],
   directory: undefined,
-  isShared: false,
+  isInPlace: false,
   isSandboxed: false,
-  ready: undefined,
-  holds: undefined,
+  readyPattern: undefined,
+  deliveryPattern: undefined,
   limits: DEFAULT_PROGRAM_LIMITS,
 };

@@ -19,10 +19,10 @@ const NO_COMMAND =
   'say which command starts a node: node; or only the directory, if its files say how it is built and started';
 
 const MESSAGES_ONLY =
-  "a node by Maelstrom's protocol is driven by messages: say node, the command that starts it, and neither client, ready nor holds";
+  "a node by Maelstrom's protocol is driven by messages: say node, the command that starts it, and neither client, readyPattern nor deliveryPattern";
 
 const HTTP_ONLY =
-  'a node of the course since 2021 is controlled over HTTP: say how it starts, node, and neither client nor holds';
+  'a node of the course since 2021 is controlled over HTTP: say how it starts, node, and neither client nor deliveryPattern';
 
 const PARSE_NODE: Readonly<Record<ProgramInterface, (text: string) => unknown>> = {
   sockets: parseNodeCommand,
@@ -39,14 +39,15 @@ export function checkProgram(program: ExternalProgram): void {
 
 /** All that keeps a program from being started, a line each. */
 export function findProgramProblems(program: ExternalProgram): readonly string[] {
-  const { node, client, ready, holds, interface: connection } = program;
+  const { node, client, readyPattern, deliveryPattern, interface: connection } = program;
   const checks = [
     () => !needsRecipe(program) && (node === '' ? refuse(NO_COMMAND) : PARSE_NODE[connection](node)),
-    () => connection === 'maelstrom' && (client ?? ready ?? holds) !== undefined && refuse(MESSAGES_ONLY),
-    () => connection === 'http' && (client ?? holds) !== undefined && refuse(HTTP_ONLY),
+    () =>
+      connection === 'maelstrom' && (client ?? readyPattern ?? deliveryPattern) !== undefined && refuse(MESSAGES_ONLY),
+    () => connection === 'http' && (client ?? deliveryPattern) !== undefined && refuse(HTTP_ONLY),
     () => client !== undefined && parseClientCommand(client),
-    () => ready !== undefined && checkPattern('ready', ready),
-    () => holds !== undefined && checkPattern('holds', holds),
+    () => readyPattern !== undefined && checkPattern('readyPattern', readyPattern),
+    () => deliveryPattern !== undefined && checkPattern('deliveryPattern', deliveryPattern),
     () => checkFolder(program),
   ];
   return checks.flatMap((check) => errorOf(check)?.message ?? []);

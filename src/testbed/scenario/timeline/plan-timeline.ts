@@ -124,7 +124,7 @@ class DryRun {
         for (const name of action.ends) this.nodes.checkPresent(name);
         this.links[action.do](...action.ends);
         return action;
-      case 'say':
+      case 'publish':
         this.nodes.apply('send', action.from, at);
         checkText(action.text);
         return action;

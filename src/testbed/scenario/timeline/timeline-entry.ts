@@ -63,7 +63,7 @@ export const ACTION_KINDS = {
   remove: ofNodes('nodes that leave for good', 'left'),
   link: ofLink('two nodes that become neighbors', 'became neighbors'),
   unlink: ofLink('two neighbors that lose one another', 'lost their link'),
-  say: define({
+  publish: define({
     fields: { from: { unit: 'name', about: 'which node says it' }, text: { unit: 'text', about: 'what it says' } },
     about: 'a message, besides the workload',
     inWords: ({ from, text }) => `${from} published "${text}"`,

@@ -30,7 +30,7 @@ const drawn = variant(
     exponential: { shape: duration, about: 'exponentially distributed, with this mean' },
     pareto: {
       shape: record('a Pareto distribution', {
-        least: { shape: duration, about: 'the shortest', required: true },
+        min: { shape: duration, about: 'the shortest', required: true },
         shape: {
           shape: number(0, ANY),
           about: 'the larger, the rarer are long ones; its mean is finite above 1',
@@ -163,5 +163,5 @@ function writeValue(unit: keyof UnitValues, value: unknown): unknown {
 function writeLength(length: DurationDistribution): unknown {
   if (length.distribution === 'constant') return writeDuration(length.ms);
   if (length.distribution === 'exponential') return { exponential: writeDuration(length.mean) };
-  return { pareto: { least: writeDuration(length.least), shape: length.shape } };
+  return { pareto: { min: writeDuration(length.min), shape: length.shape } };
 }

@@ -172,15 +172,15 @@ async function findExisting(networks: Networks, request: CreateNetworkRequest): 
 /** For who opened a network and got a new one: that it is empty, as after a slip in the name; and what of it is not kept. */
 export function notesOnOpening(
   { openExisting }: CreateNetworkRequest,
-  { name, folder, hasData, engine }: ServedNetwork,
+  { name, folder, hasStorage, engine }: ServedNetwork,
   existed: boolean,
 ): string[] {
   const isEmpty = openExisting && !existed && engine.names.length === 0;
   const empty = isEmpty ? [`there was no network "${name}": this one is new and has no nodes`] : [];
-  const expectsMore = openExisting || (hasData && !engine.time.isVirtual); // an emulated one has data to test disks that fail
-  if (!expectsMore || hasData === (folder !== undefined)) return empty;
+  const expectsMore = openExisting || (hasStorage && !engine.time.isVirtual); // an emulated one has data to test disks that fail
+  if (!expectsMore || hasStorage === (folder !== undefined)) return empty;
   if (folder !== undefined)
-    return [...empty, 'the network comes back with its server, and its messages do not: open it with "data"'];
+    return [...empty, 'the network comes back with its server, and its messages do not: open it with "storage"'];
   return [
     ...empty,
     'this network ends with its server, and its data with it: those on "local" and "processes" come back, of a server with --data FOLDER',
@@ -212,7 +212,7 @@ function* readScenario(request: CreateNetworkRequest, name: string, policy: Prog
     links: readLinkSettings(links),
     spreading: readSpreading(spreading, policy),
     programs: [...programs, ...programsToPrepare(request, engine, policy)],
-    data: request.data ? RELIABLE_DISK : undefined,
+    storage: request.storage ? RELIABLE_DISK : undefined,
     attached,
   };
 }
@@ -286,7 +286,7 @@ function* scenarioFromFile(
     engine,
     seed,
     spreading,
-    data: scenario.data ?? (request.data ? RELIABLE_DISK : undefined),
+    storage: scenario.storage ?? (request.storage ? RELIABLE_DISK : undefined),
     programs: [...programChoices(engine, defaultProgramFor(engine, policy)), ...scenario.programs],
   };
 }

@@ -158,7 +158,7 @@ function toReportMessage(report: NetworkReport): api.NetworkReport {
     bytesPerDelivery: perDelivery.bytes,
     bytesWithHeadersPerDelivery: perDelivery.bytesWithHeaders,
     redundancy: report.redundancy,
-    maxHops: report.lastHop || 0,
+    maxHops: report.maxHops || 0,
     lowerBoundPayloads: BigInt(lowerBounds.payloads),
     lowerBoundHops: lowerBounds.hops,
     lowerBoundTime: toDuration(lowerBounds.ms),

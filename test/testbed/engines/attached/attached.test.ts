@@ -100,7 +100,7 @@ test('neighbors are asked for their names, and the node gets nothing of that', (
 test('faults come and go with the view, and those that stay go on where they are', async () => {
   const sent = linksOfAnn();
   const view = { names: ['ann', 'bob', 'eve'], neighbors: [{ name: 'bob', peer: BOB }] };
-  const cut = { id: 'cut', on: { links: 'all' }, fault: { kind: 'cut' } } as const;
+  const cut = { id: 'cut', on: { links: 'all' }, fault: { kind: 'linkFailure' } } as const;
   const narrow = {
     id: 'narrow',
     on: { links: 'all' },
@@ -218,7 +218,7 @@ test('a node in a run has its neighbors as peers, and former ones no more', asyn
     lease: 60_000,
     settings: settings({}),
     spreading: 'tree',
-    hasData: false,
+    hasStorage: false,
     seed: 1,
   };
   const attachment = new RunAttachment(

@@ -143,7 +143,7 @@ test('what comes to a paused node waits for it, as many as a socket would hold',
 });
 
 test('a text is on disk when its publication is answered, and counts as held by its node after the machine lost its power', async () => {
-  const network = open({ data: { ...RELIABLE_DISK, sync: { min: 20, max: 20 }, powerLoss: 1 } });
+  const network = open({ storage: { ...RELIABLE_DISK, syncLatency: { min: 20, max: 20 }, powerLoss: 1 } });
   const accepted: string[] = [];
   network.observe({ onAccepted: (_at, node, origin, id) => void accepted.push(`${node} ${origin} ${id}`) });
   await network.publish(0, 'hello');

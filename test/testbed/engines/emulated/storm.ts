@@ -90,7 +90,7 @@ class Storm {
       behavior: this.faults,
       audit: { digest: this.digest, invariants: true },
       rule,
-      data: disks,
+      storage: disks,
     });
     this.logs = disks && new SavedLogs(this.network);
     this.texts = new ConvergenceTarget(this.network);
@@ -192,16 +192,16 @@ class Storm {
     const kinds: Fault[] = [
       { kind: 'loss', probability: random.fraction() * 0.6 },
       { kind: 'duplication', probability: random.fraction() * 0.4 },
-      { kind: 'delay', distribution: 'exponential', least: 0, more: 1 + random.below(100) },
-      { kind: 'bursts', worsens: 0.1, recovers: 0.2, lossWhenGood: 0, lossWhenBad: 0.9 },
+      { kind: 'delay', distribution: 'exponential', min: 0, scale: 1 + random.below(100) },
+      { kind: 'burstLoss', goodToBad: 0.1, badToGood: 0.2, lossWhenGood: 0, lossWhenBad: 0.9 },
       { kind: 'bandwidth', bytesPerSecond: 2_000 + random.below(20_000), queueBytes: 4_000 },
-      { kind: 'cut' },
-      { kind: 'cut' },
+      { kind: 'linkFailure' },
+      { kind: 'linkFailure' },
     ];
     const fault = this.drawFrom(kinds);
     const groups = [half, ['*']];
     const links = random.chance(0.7) ? 'across' : 'oneWayAcross';
-    if (fault.kind !== 'cut') this.faults.add({ on: { links: 'all' }, fault });
+    if (fault.kind !== 'linkFailure') this.faults.add({ on: { links: 'all' }, fault });
     else if (half.length > 0) this.faults.add({ on: { links, groups }, fault });
   }
 

@@ -65,7 +65,7 @@ test('a crash of the machine leaves what was synced, and nothing, all or the beg
 });
 
 test('a full disk takes the beginning, says so, and has room again after a restart', () => {
-  const disk = openDisk({ space: 10 });
+  const disk = openDisk({ capacity: 10 });
   const file = createKept(disk);
   expect([write(file, 0, 'synced,'), write(file, 7, 'written')]).toEqual([
     undefined,

@@ -87,7 +87,7 @@ describe('a local network', () => {
   });
 
   test('with data a node that has lost its memory has its log again, although nobody else has it, until the network ends', async () => {
-    const network = await opened({ data: RELIABLE_DISK, nodes: 1, topology: 'line' });
+    const network = await opened({ storage: RELIABLE_DISK, nodes: 1, topology: 'line' });
     await network.publish(0, 'hello');
     await network.crash(0);
     await network.restart(0, 'lost');

@@ -205,7 +205,7 @@ describe('a hand-in in Go', () => {
 
   test('is started in the folder itself where its nodes share that, which stays as it is', () => {
     const files = { 'go.mod': 'module example.org/x\n\ngo 1.21\n', 'node/main.go': goFile('main', ['flag'], GO_NODE) };
-    expect(recipeFor(files, { isShared: true })).toMatchObject({ files: {}, build: ['go build -o Peerster ./node'] });
+    expect(recipeFor(files, { isInPlace: true })).toMatchObject({ files: {}, build: ['go build -o Peerster ./node'] });
   });
 
   test('may have its programs in folders, and a module for each', () => {

@@ -69,7 +69,7 @@ assert: [inOrder, {delivered: {within: 2 s}}]`);
 
   test('of a node that never comes back has that crash, and not just a missing link', async () => {
     const smallest = await smallestOf(`
-within: 8 s
+timeout: 8 s
 timeline: [{at: 1 s, crash: n2}, {at: 1.2 s, partition: [n4, "*"]}]
 assert: noneLost`);
     expect(smallest.topology).not.toEqual([]);
@@ -95,8 +95,10 @@ assert: noneLost`);
   });
 
   test('of two failures is that of the one that has a smallest case', async () => {
-    const smallest = await smallestOf('end: 5 s\nassert: [{ lost: { atLeast: 9 } }, { lastHop: { atMost: 1 } }]');
-    expect(smallest.assertions).toMatchObject([{ kind: 'lastHop' }]);
+    const smallest = await smallestOf(
+      'end: 5 s\nassert: [{ packetsLost: { atLeast: 9 } }, { maxHops: { atMost: 1 } }]',
+    );
+    expect(smallest.assertions).toMatchObject([{ kind: 'maxHops' }]);
   });
 
   test('of a network without links was lost with its message, not before', async () => {
@@ -142,7 +144,7 @@ assert: noneLost`);
     const scenario = read(`
 nodes: 2
 topology: line
-programs: { node: cat, interface: lines, holds: ^HAVE (.*) }
+programs: { node: cat, interface: lines, deliveryPattern: ^HAVE (.*) }
 workload: { from: n1, once: 0 }
 end: 3 s
 assert: noneLost`);
@@ -175,7 +177,7 @@ assert: noneLost`);
     const scenario = read(`
 nodes: 3
 topology: line
-programs: { node: cat, interface: lines, holds: ^HAVE (.*) }
+programs: { node: cat, interface: lines, deliveryPattern: ^HAVE (.*) }
 workload: { from: n1, once: 0 }
 end: 3 s
 assert: noneLost`);
@@ -283,7 +285,7 @@ timeline: { at: 1 s, partition: [[n1], "*"] }
 
   test('is a message where nothing bad happened', async () => {
     const moment =
-      await momentOf(`${SQUARE.replace('{ delivered: { to: n3, by: 20 s } }', '{ lastHop: { atMost: 0 } }')}
+      await momentOf(`${SQUARE.replace('{ delivered: { to: n3, by: 20 s } }', '{ maxHops: { atMost: 0 } }')}
 settings: { antiEntropy: 0 }
 workload: [{ from: n1, once: 2 s }, { from: n1, once: 2 s }, { from: n2, once: 4 s }]
 `);
@@ -312,9 +314,9 @@ describe('an explicit scenario', () => {
     ...sampleOf(['line', 'regular:9', 'erdos'], (topology) => topology === 'erdos').map(
       (topology) => `nodes: 12\ntopology: ${topology}`,
     ),
-    'nodes: 9\ntopology: ring\ntimeline: [{at: 1 s, partition: [[n1, n2], "*"], id: a}, {at: 2 s, heal: a}, {at: 1 s, say: {from: n1, text: hi}}]',
+    'nodes: 9\ntopology: ring\ntimeline: [{at: 1 s, partition: [[n1, n2], "*"], id: a}, {at: 2 s, heal: a}, {at: 1 s, publish: {from: n1, text: hi}}]',
     'nodes: 9\ntopology: ring\ntimeline: [{at: 500 ms, crash: [n3, n4]}, {at: 2 s, restart: [n3, n4]}, {at: 1 s, loss: 90%, on: n1, for: 700 ms}]',
-    'nodes: 9\ntopology: ring\nchurn: [{crashes: {every: 300 ms, absence: 400 ms}, until: 3 s, memory: lost}, {joins: {every: 400 ms, session: 1 s}, until: 3 s}]',
+    'nodes: 9\ntopology: ring\nchurn: [{crashes: {every: 300 ms, downtime: 400 ms}, until: 3 s, memory: lost}, {joins: {every: 400 ms, uptime: 1 s}, until: 3 s}]',
     'nodes: 9\nmobility: {range: 40, until: 3 s, move: {randomWaypoint: {width: 90, height: 90, speed: 50}}}',
   ])('says everything by name, and goes the same way: %s', async (shape) => {
     const scenario = read(`${shape}${SHARED}`);
@@ -329,7 +331,7 @@ describe('an explicit scenario', () => {
 test('the size of a network counts the links of a named graph, and the messages of each sender', () => {
   const workload = '[{ every: 500 ms, messages: 12 }, { from: [n1, n2], every: 1 s, until: 3 s }]';
   const scenario = read(
-    `nodes: 10\ntopology: regular:3\nworkload: ${workload}\ntimeline: { at: 0, say: { from: n1, text: a } }`,
+    `nodes: 10\ntopology: regular:3\nworkload: ${workload}\ntimeline: { at: 0, publish: { from: n1, text: a } }`,
   );
   expect(sizeOf(scenario)).toEqual({ nodes: 10, links: 15, steps: 0, messages: 12 + 2 * 4 + 1 });
 });

@@ -35,7 +35,7 @@ test('time never goes back for a program, also where the instance that is played
 timeline:
   - { at: 100 ms, crash: n1 }
   - { at: 500 ms, restart: n1, memory: lost }
-  - { at: 600 ms, say: { from: n1, text: a } }
+  - { at: 600 ms, publish: { from: n1, text: a } }
 end: 1 s
 `);
   await tellStory(scenario, { seed: 1, invariants: false, programStarter: poolOf(start) });
@@ -70,7 +70,7 @@ test('of a program that ends, the last step is the event that it did not answer'
     return { actions: event === 'send' ? [{ kind: 'timer', timer: 'late', after: 500 }] : [], lines: [] };
   };
   const scenario = read(`${TWO_PROGRAMS}
-timeline: { at: 100 ms, say: { from: n1, text: a } }
+timeline: { at: 100 ms, publish: { from: n1, text: a } }
 end: 1 s
 `);
   const story = await tell(scenario, answer);
@@ -98,7 +98,7 @@ test('of a node that does not answer a Status, there are what was lost before an
   const scenario = read(`${PROGRAM_BESIDE_OURS}
 settings: { extensions: 0 }
 workload: { from: n1, once: 1 s, text: a }
-timeline: { at: 0, cut: all, on: { oneWay: [n1, n2] } }
+timeline: { at: 0, linkFailure: all, on: { oneWay: [n1, n2] } }
 end: 3 s
 `);
   const story = await tell(scenario, answer);
@@ -128,7 +128,7 @@ test('of a node that changes a text and sends its Statuses later, which it may, 
   };
   const scenario = read(`${PROGRAM_BETWEEN_OURS}
 settings: { extensions: 0 }
-timeline: [{ at: 0, say: { from: n1, text: A } }, { at: 1 s, say: { from: n1, text: b } }]
+timeline: [{ at: 0, publish: { from: n1, text: A } }, { at: 1 s, publish: { from: n1, text: b } }]
 end: 3 s
 `);
   const story = await tell(scenario, answer);
@@ -150,9 +150,9 @@ test('what a correct node answers is true in the network, and follows from what 
   };
   const scenario = read(`${PROGRAM_BESIDE_OURS}
 settings: { extensions: 0 }
-timeline: [{ at: 0, say: { from: n1, text: a } }, { at: 1 s, say: { from: n2, text: b } }]
+timeline: [{ at: 0, publish: { from: n1, text: a } }, { at: 1 s, publish: { from: n2, text: b } }]
 end: 3 s
-assert: { keeps: { requirement: G5 } }
+assert: { conforms: { requirement: G5 } }
 `);
   expect(stepsOf(await tell(scenario, answer))).toEqual([
     'given n1 : publishes “a”',
@@ -175,7 +175,7 @@ test('a Status that was damaged on its way is nothing by which a node is judged'
   const scenario = read(`${PROGRAM_BESIDE_OURS}
 links: { corruption: 100%, on: { oneWay: [n2, n1] } }
 settings: { extensions: 0 }
-timeline: [${[1, 2, 3, 4, 5, 6, 7, 8].map((id) => `{ at: ${id} ms, say: { from: n1, text: '${id}' } }`).join(', ')}]
+timeline: [${[1, 2, 3, 4, 5, 6, 7, 8].map((id) => `{ at: ${id} ms, publish: { from: n1, text: '${id}' } }`).join(', ')}]
 end: 500 ms
 `);
   expect(await tell(scenario, answer)).toBeUndefined();
@@ -190,7 +190,7 @@ test('a text that follows a route rumor has the next id, whenever a correct node
   };
   const scenario = read(`${PROGRAM_BESIDE_OURS}
 settings: { extensions: 0, routeRumorInterval: 1 s }
-timeline: { at: 0, say: { from: n1, text: a } }
+timeline: { at: 0, publish: { from: n1, text: a } }
 end: 3 s
 `);
   expect(await tell(scenario, answer)).toBeUndefined(); // though it breaks A1
@@ -212,7 +212,7 @@ test('a node is not blamed for passing a rumor on a moment later than another on
   };
   const scenario = read(`${PROGRAM_BETWEEN_OURS}
 settings: { extensions: 0 }
-timeline: { at: 0, say: { from: n1, text: a } }
+timeline: { at: 0, publish: { from: n1, text: a } }
 end: 300 ms
 `);
   expect(await tell(scenario, answer)).toBeUndefined();

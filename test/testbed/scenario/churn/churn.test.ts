@@ -16,8 +16,8 @@ const SESSIONS: Churn = {
   from: 0,
   until: HOUR,
   nodes: ['*'],
-  session: exponential(60_000),
-  absence: exponential(20_000),
+  uptime: exponential(60_000),
+  downtime: exponential(20_000),
   memory: 'kept',
 };
 const CRASHES: Churn = {
@@ -26,7 +26,7 @@ const CRASHES: Churn = {
   until: HOUR,
   nodes: ['n*'],
   every: 5_000,
-  absence: exponential(20_000),
+  downtime: exponential(20_000),
   memory: 'lost',
 };
 const JOINS: Churn = {
@@ -35,7 +35,7 @@ const JOINS: Churn = {
   until: HOUR,
   nodes: ['n1', 'n2'],
   every: 10_000,
-  session: exponential(60_000),
+  uptime: exponential(60_000),
   memory: 'kept',
   prefix: 'guest',
   links: 2,
@@ -70,7 +70,7 @@ describe('lengths', () => {
     const sessions = drawn(exponential(10_000));
     expect(Math.abs(mean(sessions) / 10_000 - 1)).toBeLessThan(0.02);
     expect(Math.abs(shareAbove(sessions, 20_000) - Math.exp(-2))).toBeLessThan(0.005);
-    const heavy = drawn({ distribution: 'pareto', least: 1_000, shape: 1.5 });
+    const heavy = drawn({ distribution: 'pareto', min: 1_000, shape: 1.5 });
     expect(Math.min(...heavy)).toBeGreaterThanOrEqual(1_000);
     for (const times of [2, 10, 50])
       expect(Math.abs(shareAbove(heavy, 1_000 * times) - times ** -1.5)).toBeLessThan(0.005);
@@ -106,7 +106,7 @@ describe('churn by a process', () => {
   });
 
   it.each([SESSIONS, CRASHES])('of $kind has nobody down after its end', (spec) => {
-    const entries = make({ ...spec, absence: exponential(HOUR) });
+    const entries = make({ ...spec, downtime: exponential(HOUR) });
     expect(Math.max(...entries.map(({ at }) => at))).toBe(HOUR);
   });
 
@@ -127,7 +127,7 @@ describe('churn by a process', () => {
       nodes: ['n1'],
       until: 100_000,
       every: 10,
-      absence: { distribution: 'constant', ms: 500 },
+      downtime: { distribution: 'constant', ms: 500 },
     });
     expect(planned(entries)).toHaveLength(entries.length);
     expect(count(entries, 'crash')).toBeGreaterThan(190);
@@ -147,10 +147,13 @@ describe('churn by a process', () => {
     [{ until: 0 }, /churn until 0 ms; it must be a whole number above 0/],
     [{ nodes: ['x*'] }, /no node is called like x\*/],
     [{ nodes: [] }, /an empty list/],
-    [{ session: exponential(0) }, /the mean of a session is 0 ms; it must be above 0/],
-    [{ absence: { distribution: 'pareto', least: 5, shape: -1 } }, /the shape of an absence is -1; it must be above 0/],
+    [{ uptime: exponential(0) }, /the mean of the uptime is 0 ms; it must be above 0/],
     [
-      { session: { distribution: 'constant', ms: 1 }, absence: { distribution: 'constant', ms: 1 } },
+      { downtime: { distribution: 'pareto', min: 5, shape: -1 } },
+      /the shape of the downtime is -1; it must be above 0/,
+    ],
+    [
+      { uptime: { distribution: 'constant', ms: 1 }, downtime: { distribution: 'constant', ms: 1 } },
       /more than 1000000 commands; make it rarer or shorter/,
     ],
   ])('%j is refused with what to do instead', (change, message) => {

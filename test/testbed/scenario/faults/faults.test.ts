@@ -12,7 +12,7 @@ const SEED = 3;
 const NAMES = ['a1', 'a2', 'b1', 'b2', 'c'];
 const faults = (...base: LinkFault[]) => new ActiveFaults(new Random(SEED), NAMES, base);
 const everywhere = (fault: Fault): LinkFault => ({ on: { links: 'all' }, fault });
-const CUT: Fault = { kind: 'cut' };
+const CUT: Fault = { kind: 'linkFailure' };
 const LOSS: Fault = { kind: 'loss', probability: 0.2 };
 const delayed = (ms: number): Fault => ({ kind: 'delay', distribution: 'constant', ms });
 const slow = (delay: number, packetsPerSecond = 0): Fault => ({

@@ -11,7 +11,7 @@ const FILLED = 72;
 
 const PACKETS = 100_000;
 const NODES = 20;
-const BURSTS = { kind: 'bursts', worsens: 0.02, recovers: 0.3, lossWhenGood: 0.01, lossWhenBad: 0.6 } as const;
+const BURSTS = { kind: 'burstLoss', goodToBad: 0.02, badToGood: 0.3, lossWhenGood: 0.01, lossWhenBad: 0.6 } as const;
 
 const withFault = (fault: Fault, seed: number) =>
   new ActiveFaults(new Random(seed), [], [{ on: { links: 'all' }, fault }]);
@@ -45,7 +45,7 @@ describe('faults are what they say, over 100,000 datagrams', () => {
     const live = withFault({ ...BURSTS, lossWhenGood: 0, lossWhenBad: 1 }, 1);
     const lost = Array.from({ length: PACKETS }, () => live.transitTime(0, 1, 100, 0) === DROP);
     const bursts = lost.filter((isLost, at) => isLost && lost[at - 1] === false).length;
-    expect(Math.abs(((share(lost) * PACKETS) / bursts) * BURSTS.recovers - 1)).toBeLessThan(0.05);
+    expect(Math.abs(((share(lost) * PACKETS) / bursts) * BURSTS.badToGood - 1)).toBeLessThan(0.05);
   });
 
   it('duplication and corruption, within 0.5 points', () => {
@@ -88,8 +88,10 @@ const fault = fc.oneof(
   fc.integer({ min: 1, max: 99 }).map((max): Fault => ({ kind: 'delay', distribution: 'uniform', min: 0, max })),
   fc
     .integer({ min: 1, max: 99 })
-    .map((more): Fault => ({ kind: 'delay', distribution: 'exponential', least: 1, more })),
-  tenths.map((worsens): Fault => ({ kind: 'bursts', worsens, recovers: 0.3, lossWhenGood: 0.1, lossWhenBad: 0.8 })),
+    .map((scale): Fault => ({ kind: 'delay', distribution: 'exponential', min: 1, scale })),
+  tenths.map(
+    (goodToBad): Fault => ({ kind: 'burstLoss', goodToBad, badToGood: 0.3, lossWhenGood: 0.1, lossWhenBad: 0.8 }),
+  ),
 );
 const selector = fc.constantFrom<LinkSelector>(
   { links: 'all' },

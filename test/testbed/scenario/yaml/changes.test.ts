@@ -10,7 +10,7 @@ const FILE = `
 nodes: 8
 topology: ring
 spreading: mongering
-links: { delay: 20 ms, bursts: { worsens: 2%, recovers: 20% } }
+links: { delay: 20 ms, burstLoss: { goodToBad: 2%, badToGood: 20% } }
 workload: { every: 100 ms, messages: 5 }`;
 
 function read(text: string, ...changes: readonly (readonly [name: string, value: string])[]): Scenario {
@@ -37,9 +37,9 @@ describe('a changed network file', () => {
   });
 
   test('is changed inside of a part by a name with dots', () => {
-    const changed = read(FILE, ['workload.messages', '7'], ['bursts.worsens', '4%']);
+    const changed = read(FILE, ['workload.messages', '7'], ['burstLoss.goodToBad', '4%']);
     expect(changed.workload[0]).toMatchObject({ messages: 7 });
-    expect(changed.links[1]?.fault).toMatchObject({ worsens: 0.04, recovers: 0.2 });
+    expect(changed.links[1]?.fault).toMatchObject({ goodToBad: 0.04, badToGood: 0.2 });
   });
 
   test('is changed inside of a fault that is written in its short form', () => {

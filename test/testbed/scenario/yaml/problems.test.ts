@@ -58,7 +58,7 @@ timeline:
     ['a range the wrong way round', `${SMALL}links: {delay: 50-20 ms}`, /"50-20 ms" must be .* an ascending range/],
     [
       'a fault that lasts no time',
-      `${SMALL}timeline: [{at: 0, cut: , for: 0}]`,
+      `${SMALL}timeline: [{at: 0, linkFailure: , for: 0}]`,
       '6: the duration of a fault is 0; leave it out for one that lasts until it is healed',
     ],
     ['a setting out of bounds', `${SMALL}settings: {coin: 2}`, '6: 2 must be a share, as 0.2 or 20%, from 0 to 1'],
@@ -75,7 +75,11 @@ timeline:
       /"memory" does not go with "crash"/,
     ],
     ['an entry without a time', `${SMALL}timeline: [crash: ann]`, /an entry of the timeline needs "at"/],
-    ['an entry without anything to do', `${SMALL}timeline: [{at: 0}]`, /an entry of the timeline needs one of cut, /],
+    [
+      'an entry without anything to do',
+      `${SMALL}timeline: [{at: 0}]`,
+      /an entry of the timeline needs one of linkFailure, /,
+    ],
     ['an assertion that needs a number', `${SMALL}assert: [converged]`, /"converged" has no value/],
     ['an engine that is none', `${SMALL}engine: emulatd`, '6: "emulatd": did you mean emulated?'],
     [
@@ -162,15 +166,15 @@ describe('what cannot be', () => {
       'nodes: 3\ntopology: ring\nassert: [inOrder]',
       '1: nothing is ever published: add a workload, or leave assert out',
     ],
-    ['an assertion without its bounds', `${SMALL}assert: [{lost: {}}]`, /it has no bound/],
+    ['an assertion without its bounds', `${SMALL}assert: [{packetsLost: {}}]`, /it has no bound/],
     [
       'a requirement that is none',
-      `${SMALL}assert: [{keeps: {requirement: G55}}]`,
+      `${SMALL}assert: [{conforms: {requirement: G55}}]`,
       /traffic shows no requirement "G55": name one of W2, /,
     ],
     [
       'a requirement of nodes by another protocol',
-      `${SMALL}programs: {node: cat, interface: lines, holds: x}\nassert: [{keeps: {requirement: G5}}]`,
+      `${SMALL}programs: {node: cat, interface: lines, deliveryPattern: x}\nassert: [{conforms: {requirement: G5}}]`,
       /only nodes that speak the protocol of Peerster have requirements/,
     ],
     [
@@ -180,12 +184,12 @@ describe('what cannot be', () => {
     ],
     [
       'churn of a node that the timeline crashes too',
-      `${SMALL}timeline: [{at: 1 s, crash: ann}]\nchurn: {sessions: {session: 5 s, absence: 1 s}, until: 9 s}`,
+      `${SMALL}timeline: [{at: 1 s, crash: ann}]\nchurn: {sessions: {uptime: 5 s, downtime: 1 s}, until: 9 s}`,
       '6: this node comes and goes by churn: leave it out of one of the two',
     ],
     [
       'churn that ends before it begins',
-      `${SMALL}churn: {crashes: {every: 1 s, absence: 1 s}, from: 5 s, until: 2 s}`,
+      `${SMALL}churn: {crashes: {every: 1 s, downtime: 1 s}, from: 5 s, until: 2 s}`,
       /^6: churn until 2000 ms/,
     ],
     [
@@ -226,7 +230,7 @@ timeline:
   - {at: 1 s, restart: ann}
   - {at: 2 s, resume: bob}
   - {at: 3 s, crash: eve}
-  - {at: 4 s, say: {from: eve, text: hi}}
+  - {at: 4 s, publish: {from: eve, text: hi}}
 `);
     expect(lines).toEqual([7, 8, 10]);
   });
@@ -292,7 +296,7 @@ describe('what comes in', () => {
 
   test('churn that finds nobody up takes no time until somebody is back', () => {
     const { churn } = read(
-      'nodes: 2\ntopology: line\nend: 1 s\nchurn: {crashes: {every: 1 ms, absence: 9000000 h}, until: 9000000 h}',
+      'nodes: 2\ntopology: line\nend: 1 s\nchurn: {crashes: {every: 1 ms, downtime: 9000000 h}, until: 9000000 h}',
     );
     expect(churn).toHaveLength(1);
   });

@@ -13,7 +13,7 @@ describe('what a network file says', () => {
       settings: {},
       links: [],
       warmUp: 1_000,
-      end: { kind: 'converged', within: 60_000 },
+      end: { kind: 'converged', timeout: 60_000 },
     });
   });
 
@@ -117,23 +117,23 @@ assert: {coverage: {at: 1 s, atLeast: 1, to: [007]}}`);
 
   test('nodes have no disks, disks that do what they should, or disks that fail', () => {
     const reliable = {
-      sync: { min: 1, max: 1 },
+      syncLatency: { min: 1, max: 1 },
       powerLoss: 0,
       bitFlips: 0,
       syncErrors: 0,
-      space: Number.POSITIVE_INFINITY,
+      capacity: Number.POSITIVE_INFINITY,
     };
-    expect([read(SMALL).data, read(`${SMALL}data: false`).data]).toEqual([undefined, undefined]);
-    expect(read(`${SMALL}data: true`).data).toEqual(reliable);
+    expect([read(SMALL).storage, read(`${SMALL}storage: false`).storage]).toEqual([undefined, undefined]);
+    expect(read(`${SMALL}storage: true`).storage).toEqual(reliable);
     const failing = read(
-      `${SMALL}data: {sync: 2-10 ms, powerLoss: 50%, bitFlips: 0.1, syncErrors: 1%, space: 64 KiB}`,
-    ).data;
+      `${SMALL}storage: {syncLatency: 2-10 ms, powerLoss: 50%, bitFlips: 0.1, syncErrors: 1%, capacity: 64 KiB}`,
+    ).storage;
     expect(failing).toEqual({
-      sync: { min: 2, max: 10 },
+      syncLatency: { min: 2, max: 10 },
       powerLoss: 0.5,
       bitFlips: 0.1,
       syncErrors: 0.01,
-      space: 65_536,
+      capacity: 65_536,
     });
   });
 
@@ -151,7 +151,7 @@ assert: {coverage: {at: 1 s, atLeast: 1, to: [007]}}`);
     ['1-2 s', { distribution: 'uniform', min: 1_000, max: 2_000 }],
     ['500 ms - 1.5 s', { distribution: 'uniform', min: 500, max: 1_500 }],
     ['{normal: {mean: 50 ms, jitter: 10 ms}}', { distribution: 'normal', mean: 50, jitter: 10 }],
-    ['{exponential: {least: 20 ms, more: 5 ms}}', { distribution: 'exponential', least: 20, more: 5 }],
+    ['{exponential: {min: 20 ms, scale: 5 ms}}', { distribution: 'exponential', min: 20, scale: 5 }],
   ])('a delay of %s', (written, meant) => {
     expect(read(`${SMALL}links: {delay: ${written}}`).links[0]?.fault).toEqual({ kind: 'delay', ...meant });
   });
@@ -186,12 +186,15 @@ timeline:
   - {at: 6 s, restart: eve, memory: lost}
   - {at: 6.4 s, crash: eve}
   - {at: 6.6 s, restart: eve}
-  - {at: 7 s, say: {from: ann, text: hi}}
+  - {at: 7 s, publish: {from: ann, text: hi}}
   - {at: 8 s, add: {name: dan, neighbors: [ann]}}
   - {at: 9 s, heal: }
 `);
     expect(timeline.map(({ action }) => action)).toEqual([
-      { do: 'fault', fault: { id: 'wall', on: { links: 'across', groups: [['ann'], ['*']] }, fault: { kind: 'cut' } } },
+      {
+        do: 'fault',
+        fault: { id: 'wall', on: { links: 'across', groups: [['ann'], ['*']] }, fault: { kind: 'linkFailure' } },
+      },
       {
         do: 'fault',
         fault: { on: { links: 'of', groups: [['bob']] }, fault: { kind: 'loss', probability: 0.3 } },
@@ -202,7 +205,7 @@ timeline:
       { do: 'restart', nodes: ['eve'], memory: 'lost' },
       { do: 'crash', nodes: ['eve'] },
       { do: 'restart', nodes: ['eve'], memory: 'kept' },
-      { do: 'say', from: 'ann', text: 'hi' },
+      { do: 'publish', from: 'ann', text: 'hi' },
       { do: 'add', name: 'dan', neighbors: ['ann'] },
       { do: 'heal', ids: [] },
     ]);
@@ -214,7 +217,7 @@ assert:
   - inOrder
   - noneLost
   - delivered
-  - delivered: {to: [bob], within: 2 s, share: 90%}
+  - delivered: {to: [bob], within: 2 s, fraction: 90%}
   - coverage: {at: 1 s, atMost: 0.5}
   - converged: {by: 20 s}
   - packetsPerDelivery: {atMost: 4}
@@ -223,8 +226,8 @@ assert:
     expect(assertions).toEqual([
       { kind: 'inOrder' },
       { kind: 'noneLost' },
-      { kind: 'delivered', to: ['*'], share: 1, within: undefined, by: undefined },
-      { kind: 'delivered', to: ['bob'], share: 0.9, within: 2_000, by: undefined },
+      { kind: 'delivered', to: ['*'], fraction: 1, within: undefined, by: undefined },
+      { kind: 'delivered', to: ['bob'], fraction: 0.9, within: 2_000, by: undefined },
       { kind: 'coverage', to: ['*'], at: 1_000, atMost: 0.5 },
       { kind: 'converged', by: 20_000 },
       { kind: 'packetsPerDelivery', atMost: 4 },
@@ -281,9 +284,9 @@ mobility:
     - paths: [{node: ann, waypoints: [[0, 0, 0], [10 s, 500, -20]]}]
     - randomWaypoint: {nodes: bob, width: 500, height: 20, speed: 5-15, pause: 1 s}
 churn:
-  - {sessions: {session: {exponential: 9 s}, absence: 2 s}, nodes: ann, until: 20 s, memory: lost}
-  - {crashes: {every: 3 s, absence: {pareto: {least: 1 s, shape: 1.5}}}, nodes: bob, from: 1 s, until: 20 s}
-  - {joins: {every: 4 s, session: 10 s, links: 1}, until: 20 s}
+  - {sessions: {uptime: {exponential: 9 s}, downtime: 2 s}, nodes: ann, until: 20 s, memory: lost}
+  - {crashes: {every: 3 s, downtime: {pareto: {min: 1 s, shape: 1.5}}}, nodes: bob, from: 1 s, until: 20 s}
+  - {joins: {every: 4 s, uptime: 10 s, links: 1}, until: 20 s}
 `);
     expect(mobility).toMatchObject({ range: 100, step: 100, until: 20_000 });
     expect(mobility?.movements.map(({ kind }) => kind)).toEqual(['scripted', 'randomWaypoint']);
@@ -398,11 +401,11 @@ describe('external programs in a network file', () => {
     build: [go build, cd client && go build]
     ${NODE}
     client: ./client/client -msg={text}
-    ready: running
-    limits: {start: 3 s, memory: 200 MiB, output: 1000, files: 64}
+    readyPattern: running
+    limits: {start: 3 s, memory: 200 MiB, output: 1000, openFiles: 64}
   - nodes: [n2]
     directory: ../other
-    shared: true
+    inPlace: true
     ${NODE}
 `;
     const [first, second] = parseNetworkFile(text, 'file').programs;
@@ -415,9 +418,9 @@ describe('external programs in a network file', () => {
       start: 3_000,
       memory: 200 * 2 ** 20,
       output: 1_000,
-      files: 64,
+      openFiles: 64,
     });
-    expect(second).toMatchObject({ nodes: ['n2'], program: { isShared: true, ready: undefined } });
+    expect(second).toMatchObject({ nodes: ['n2'], program: { isInPlace: true, readyPattern: undefined } });
   });
 
   test("a directory alone leaves the commands to a recipe, and with a build the node is the course's", () => {

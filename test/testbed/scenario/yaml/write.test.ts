@@ -28,23 +28,23 @@ describe('a network file that is written from a scenario', () => {
   });
 
   test.each([
-    'links: [{delay: {normal: {mean: 50 ms, jitter: 5 ms}}, on: b*}, {bursts: {worsens: 1%, recovers: 0.2}, id: radio}]',
-    'links: [{cut: all, on: {of: ann}}, {bandwidth: {bytesPerSecond: 1000, queueBytes: 64}}, {slow: {delay: 2 s}, on: {into: ann}}]',
+    'links: [{delay: {normal: {mean: 50 ms, jitter: 5 ms}}, on: b*}, {burstLoss: {goodToBad: 1%, badToGood: 0.2}, id: radio}]',
+    'links: [{linkFailure: all, on: {of: ann}}, {bandwidth: {bytesPerSecond: 1000, queueBytes: 64}}, {slow: {delay: 2 s}, on: {into: ann}}]',
     'links: [{loss: 0.123456789, on: {oneWay: [ann, bob]}}, {corruption: 1, on: {across: [ann, "*"]}}, {duplication: 7%, on: {outOf: [ann, bob]}}]',
     'settings: {antiEntropy: 250 ms, minStatusReplyInterval: 12.5}',
     'spreading: {rule: ./rule.ts, parameters: {fanOut: 3}}',
     'overrides: [{nodes: ann, settings: {antiEntropy: 1 s}}, {nodes: [b*], spreading: mongering}]',
-    'programs: {interface: lines, node: node ./node.js, directory: mine, holds: ^HAVE (.*), limits: {build: 1 min, memory: 64 MiB}}',
-    'programs: {directory: ./mine, build: [make, make test], nodes: [ann, bob], shared: true}',
-    'data: {sync: 2-10 ms, powerLoss: 50%, space: 64 KiB}',
-    'data: true',
-    'churn: [{sessions: {session: {exponential: 2 s}, absence: 1 s}, until: 5 s}, {joins: {every: 1 s, session: {pareto: {least: 1 s, shape: 1.5}}, links: 1}, until: 9 s, from: 1 s}]',
-    'churn: {crashes: {every: 700 ms, absence: 1.5 s}, nodes: [ann, bob], memory: lost, until: 1 min}',
-    'timeline: [{at: 1 s, add: {name: "7", neighbors: [ann], settings: {antiEntropy: 2 s}}}, {at: 2 s, say: {from: ann, text: "a: [b], #c\\nd"}}, {at: 3 s, heal: all}]',
+    'programs: {interface: lines, node: node ./node.js, directory: mine, deliveryPattern: ^HAVE (.*), limits: {build: 1 min, memory: 64 MiB}}',
+    'programs: {directory: ./mine, build: [make, make test], nodes: [ann, bob], inPlace: true}',
+    'storage: {syncLatency: 2-10 ms, powerLoss: 50%, capacity: 64 KiB}',
+    'storage: true',
+    'churn: [{sessions: {uptime: {exponential: 2 s}, downtime: 1 s}, until: 5 s}, {joins: {every: 1 s, uptime: {pareto: {min: 1 s, shape: 1.5}}, links: 1}, until: 9 s, from: 1 s}]',
+    'churn: {crashes: {every: 700 ms, downtime: 1.5 s}, nodes: [ann, bob], memory: lost, until: 1 min}',
+    'timeline: [{at: 1 s, add: {name: "7", neighbors: [ann], settings: {antiEntropy: 2 s}}}, {at: 2 s, publish: {from: ann, text: "a: [b], #c\\nd"}}, {at: 3 s, heal: all}]',
     'timeline: [{at: 1 s, partition: [ann, "*"], for: 2 s, id: wall}, {at: 1500 ms, heal: wall}, {at: 2 s, oneWayPartition: [[ann, bob], eve]}]',
     'pcap: captures\nname: "true"\nseed: 0\nwarmUp: 0\nend: 2.5 s',
     'assert: [delivered, inOrder]',
-    'assert: [{delivered: {to: ann, share: 90%, within: 61.001 s}}, {coverage: {at: 1 s, atMost: 0.5}}, {residue: {atLeast: 1%}}, {lost: {atMost: 7}}]',
+    'assert: [{delivered: {to: ann, fraction: 90%, within: 61.001 s}}, {coverage: {at: 1 s, atMost: 0.5}}, {residue: {atLeast: 1%}}, {packetsLost: {atMost: 7}}]',
   ])('says the same again: %s', (part) => {
     const scenario = read(`${SMALL}${part}`);
     expect(read(formatNetworkFile(scenario))).toEqual(scenario);
@@ -84,7 +84,7 @@ timeline:
   - { at: 1.5 s, crash: bob }
   - { at: 2 s, partition: [[ann, bob], eve], for: 500 ms }
 
-within: 10 s
+timeout: 10 s
 assert: [noneLost, inOrder]
 `;
     expect(formatNetworkFile(read(text), ['Why it is here'])).toBe(text);
@@ -103,7 +103,7 @@ describe('the JSON schema of network files', () => {
   test.each([
     `${SMALL}links: {delay: 20-50 ms, loss: 5%}`,
     `${SMALL}links: {delay: {normal: {mean: 50 ms, jitter: 5 ms}}}`,
-    `${SMALL}links: [{on: {across: [[ann], "*"]}, bursts: {worsens: 1%, recovers: 0.2}}]`,
+    `${SMALL}links: [{on: {across: [[ann], "*"]}, burstLoss: {goodToBad: 1%, badToGood: 0.2}}]`,
     `${SMALL}settings: {antiEntropy: 2 s, coin: 0.4}\nspreading: mongering`,
     `${SMALL}spreading: ./my-rule.ts`,
     `${SMALL}timeline: [{at: 0, partition: [[ann], "*"], for: 2 s}, {at: 3 s, heal: }]`,

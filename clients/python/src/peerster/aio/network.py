@@ -85,7 +85,7 @@ class Network:
         keep_lines: int = 0,
         external: ExternalProgramOrFolder | None = None,
         interface: ProgramInterface | None = None,
-        data: bool = False,
+        storage: bool = False,
         attach: str | os.PathLike[str] | None = None,
         tls: Folder | None = None,
         folder: str | Path | None = None,
@@ -102,11 +102,11 @@ class Network:
         (docs/external-nodes.md), or its folder, if its files say how it is built and started. It builds and runs here. ``interface``: how its nodes are
         connected: ``sockets``, as processes, unless told otherwise; ``lines`` of JSON, in virtual time (docs/lines.md); or ``maelstrom``
         (docs/maelstrom.md). ``attach``: a list of nodes that run already, anywhere, for the engine ``attached`` (docs/attached.md); it may also be named by
-        ``PEERSTER_NETWORK_SERVE_ATTACH`` in the environment. ``data``: nodes have their logs on disk, and go on with them after a restart. ``folder``: where nodes on real sockets have ``_SharedFiles`` and ``_Downloads``, if not here. ``tls``: the server speaks TLS, with the certificates of this folder; they
+        ``PEERSTER_NETWORK_SERVE_ATTACH`` in the environment. ``storage``: nodes have their logs on disk, and go on with them after a restart. ``folder``: where nodes on real sockets have ``_SharedFiles`` and ``_Downloads``, if not here. ``tls``: the server speaks TLS, with the certificates of this folder; they
         are made where they are missing.
         """
         shape = (topology, nodes, file, files)
-        request = creation(*shape, engine, seed, settings, spreading, delay, loss, keep_lines, external, interface, data)
+        request = creation(*shape, engine, seed, settings, spreading, delay, loss, keep_lines, external, interface, storage)
         command = [*program(program_path), "network", "serve", "--port", "0", "--ready", *(["--allow-programs"] if external else [])]
         secured = [] if tls is None else ["--tls", os.path.abspath(tls)]
         attached = [] if attach is None else ["--attach", os.path.abspath(attach)]
@@ -133,7 +133,7 @@ class Network:
         settings: Mapping[str, float] | None = None,
         spreading: str | None = None,
         external: ExternalProgramOrFolder | None = None,
-        data: bool = False,
+        storage: bool = False,
         tls: Folder | None = None,
         token: str | None = None,
     ) -> Network:
@@ -141,9 +141,9 @@ class Network:
 
         The rest is as of ``start``. What is given must be as it was when the network was made, with a topology also ``nodes``; what is left out may be anything. With neither topology nor
         file a new one has no nodes yet. It stays there until ``delete``. Networks of ``peerster network serve --data FOLDER`` with real sockets come back with their
-        server, and with ``data`` their nodes have all that they held.
+        server, and with ``storage`` their nodes have all that they held.
         """
-        request = creation(topology, nodes, file, files, engine, seed, settings, spreading, None, 0.0, 0, external, None, data)
+        request = creation(topology, nodes, file, files, engine, seed, settings, spreading, None, 0.0, 0, external, None, storage)
         request.name, request.open_existing = name, True
         network = await cls.create(address, request, tls=tls, token=token)
         try:

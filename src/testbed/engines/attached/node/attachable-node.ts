@@ -29,7 +29,7 @@ interface AttachmentOptions {
   /** A name, or the path of a module on this machine. */
   readonly spreading: string;
   /** Whether it has a log on disk. */
-  readonly hasData: boolean;
+  readonly hasStorage: boolean;
   /** Of the network. */
   readonly seed: number;
 }
@@ -58,20 +58,20 @@ export class RunAttachment {
     send: (bytes: Uint8Array, to: UdpPeer) => void,
     private readonly onExpiry: () => void,
   ) {
-    if (options.hasData || options.settings.signatures !== 0) this.folder = makeFolder(name);
+    if (options.hasStorage || options.settings.signatures !== 0) this.folder = makeFolder(name);
     this.links = new OwnLinks({ run: options.run, name, seed: options.seed, send });
     this.renew();
   }
 
   /** How the next instance differs from how the node was started. */
   changesOf({ folders }: OwnOptions) {
-    const { settings, spreading, seed, hasData } = this.options;
+    const { settings, spreading, seed, hasStorage } = this.options;
     return {
       settings: { ...settings },
       spreading,
       seed: forkForNode(new Random(seed).fork('nodes'), this.name, this.instances).next(),
       peers: this.links.neighbors.map(({ peer }) => formatAddress(peer)),
-      folders: { ...folders, data: hasData ? this.inFolder('data') : undefined },
+      folders: { ...folders, data: hasStorage ? this.inFolder('data') : undefined },
       signing: { key: settings.signatures === 0 ? undefined : this.inFolder('sign-key.pem') },
     };
   }

@@ -64,7 +64,7 @@ function attach(node: AttachableNode, request: AttachRequest) {
     lease,
     settings: settings(request.settings),
     spreading: request.spreading,
-    hasData: request.data,
+    hasStorage: request.storage,
     seed: Number(request.seed),
   });
   return { node: described };

@@ -32,7 +32,7 @@ interface GoProgram {
 }
 
 /** The recipe for a node in Go; undefined where there is none. Throws PROGRAM_FAILED. */
-export function findGoRecipe(tree: SourceTree, { isShared = false }: Purpose): Recipe | undefined {
+export function findGoRecipe(tree: SourceTree, { isInPlace = false }: Purpose): Recipe | undefined {
   const packages = readGoPackages(tree);
   const mains = packages.filter(({ isMain }) => isMain);
   const node = findNode(mains, packages, 'main package');
@@ -43,7 +43,7 @@ export function findGoRecipe(tree: SourceTree, { isShared = false }: Purpose): R
   const modules = [...new Set(programs.map(({ module }) => module))];
   const folder = commonFolder(modules.map(({ folder: each }) => each));
   // Where the go command puts them: programs look for their files beside themselves.
-  const home = isShared ? '' : pathFrom(folder, node.path);
+  const home = isInPlace ? '' : pathFrom(folder, node.path);
   const paths = ['Peerster', joinPath(pathFrom(folder, client?.path ?? folder), 'client'), joinPath(home, 'Peerster')];
   const [started, called, built] = paths.map((path) => freePath(tree, folder, path)) as [string, string, string];
   const script = home === '' ? {} : { [started]: startInside(home, `./${nameOf(built)} `) };

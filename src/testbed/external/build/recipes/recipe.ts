@@ -34,7 +34,7 @@ export interface Purpose {
   readonly node?: string | undefined;
   readonly client?: string | undefined;
   /** Nodes run in the folder itself, and not in copies. */
-  readonly isShared?: boolean;
+  readonly isInPlace?: boolean;
   /** It may go without packages that cannot be installed here: nobody loses points by it. */
   readonly mayLackPackages?: boolean;
 }

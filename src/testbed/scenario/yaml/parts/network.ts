@@ -257,7 +257,7 @@ const program = record('a program', {
       "how its nodes are connected: sockets; lines of JSON in virtual time (docs/lines.md); maelstrom, Maelstrom's protocol (docs/maelstrom.md); or http, as in the course since 2021 (docs/course-since-2021.md); sockets unless told otherwise",
   },
   directory: { shape: text, about: 'the folder with the program, from this file; each node runs in a copy of it' },
-  shared: { shape: bool, about: 'all of it happens in the directory itself, without copies' },
+  inPlace: { shape: bool, about: 'all of it happens in the directory itself, without copies' },
   build: {
     shape: listOf(text, 'a command for the shell, or several'),
     about: 'what is done once, before the first node',
@@ -268,11 +268,11 @@ const program = record('a program', {
       "the command that starts a node, with {gossip}, {name} and {peers} in it, or without any {…} for the course's flags; without it, and without build, all three are found by the files of the directory",
   },
   client: { shape: text, about: 'the command that tells a node something, with {text} in it' },
-  ready: {
+  readyPattern: {
     shape: text,
     about: 'a regular expression for the line by which a node is ready; without it, once its ports are open',
   },
-  holds: {
+  deliveryPattern: {
     shape: text,
     about:
       'for nodes by a protocol of their own (docs/any-protocol.md): a regular expression for the line by which a node says that it has a message; its first group, or all that fits, is the text',
@@ -288,12 +288,12 @@ function toAssignment(parsed: NonNullable<ReturnType<typeof program.read>>): Pro
     nodes = ['*'],
     interface: connection = 'sockets',
     directory,
-    shared = false,
+    inPlace = false,
     build = [],
     node,
     client,
-    ready,
-    holds,
+    readyPattern,
+    deliveryPattern,
     limits,
   } = parsed;
   const commands = withCourseCommands({ directory, build, node, client });
@@ -303,16 +303,16 @@ function toAssignment(parsed: NonNullable<ReturnType<typeof program.read>>): Pro
       ...DEFAULT_PROGRAM,
       ...commands,
       interface: connection,
-      isShared: shared,
-      ready,
-      holds,
+      isInPlace: inPlace,
+      readyPattern,
+      deliveryPattern,
       ...(limits && { limits }),
     },
   };
 }
 
 /** The disks on which nodes have their logs; undefined: none. */
-const data: Shape<DiskBehavior | undefined> = shortOr(
+const storage: Shape<DiskBehavior | undefined> = shortOr(
   transform(bool, (hasDisks) => (hasDisks ? RELIABLE_DISK : undefined)),
   fieldsShape('disks', DISK_FIELDS),
 );
@@ -322,7 +322,7 @@ const DEFAULT_LIMIT = 60_000;
 
 const fields = record('a network', {
   name: { shape: text, about: 'what it is called; its file unless told otherwise' },
-  about: { shape: text, about: 'for whom reads the file' },
+  description: { shape: text, about: 'for whom reads the file' },
   engine: {
     shape: choice(...ENGINE_KINDS),
     about:
@@ -363,14 +363,14 @@ const fields = record('a network', {
   timeline: { shape: timeline, about: 'faults and commands' },
   churn: { shape: churn, about: 'nodes that come and go by chance' },
   mobility: { shape: mobility, about: 'nodes that move, and are linked while they are within range' },
-  data: {
-    shape: data,
+  storage: {
+    shape: storage,
     about:
       'whether each node has its log on a disk, so that one that restarts with memory lost goes on with it; a map says how the disks of emulated nodes fail',
   },
   pcap: { shape: text, about: 'a folder, from this file, for captures of every link; --pcap says another' },
   end: { shape: duration, about: 'when the run is over; once everything has spread unless told otherwise' },
-  within: { shape: duration, about: 'when it is over at the latest, without end; 1 min unless told otherwise' },
+  timeout: { shape: duration, about: 'when it is over at the latest, without end; 1 min unless told otherwise' },
   assert: { shape: assertions, about: 'what every run is to keep' },
 });
 
@@ -380,13 +380,13 @@ export const network: Shape<Scenario> = transform(fields, toScenario);
 /** What a file does not say is as in an empty scenario. */
 function toScenario(parsed: NonNullable<ReturnType<typeof fields.read>>): Scenario {
   const {
-    about: _,
+    description: _,
     attach: attached,
     topology: graph,
     profile: year,
     settings,
     end,
-    within,
+    timeout,
     assert: assertions = [],
     ...given
   } = parsed;
@@ -399,7 +399,7 @@ function toScenario(parsed: NonNullable<ReturnType<typeof fields.read>>): Scenar
     topology: graph?.topology ?? [],
     settings: year === undefined ? (settings ?? {}) : { ...YEARS[year].times, ...settings }, // its problems are told by its place in the file
     describedLinks: graph?.describedLinks ?? [],
-    end: end === undefined ? { kind: 'converged', within: within ?? DEFAULT_LIMIT } : { kind: 'at', ms: end },
+    end: end === undefined ? { kind: 'converged', timeout: timeout ?? DEFAULT_LIMIT } : { kind: 'at', ms: end },
     assertions,
     spreading: given.spreading ?? (year && 'mongering'),
     attached: attached ?? [],

@@ -229,7 +229,7 @@ function toAction({ value, common }: NonNullable<ReturnType<typeof entryShape.re
   const { on = { links: 'all' }, id, for: lasts, memory: held } = common;
   if ('do' in value) return held === undefined ? value : ({ ...value, memory: held } as TimelineAction);
   const fault: { on: LinkSelector; fault: Fault } =
-    'links' in value ? { on: value, fault: { kind: 'cut' } } : { on, fault: value };
+    'links' in value ? { on: value, fault: { kind: 'linkFailure' } } : { on, fault: value };
   return {
     do: 'fault',
     fault: { ...fault, ...(id !== undefined && { id }) },
@@ -249,7 +249,7 @@ function writeAction(action: Exclude<TimelineAction, { do: 'fault' }>): object {
 
 function writeFaultAction({ fault: { fault, on, id }, duration: lasts }: TimelineAction & { do: 'fault' }): object {
   const common = { for: ifGiven(lasts, writeDuration), id };
-  if (fault.kind !== 'cut' || (on.links !== 'across' && on.links !== 'oneWayAcross'))
+  if (fault.kind !== 'linkFailure' || (on.links !== 'across' && on.links !== 'oneWayAcross'))
     return { ...writeFault(fault), on: writeSelector(on), ...common };
   return { [on.links === 'across' ? 'partition' : 'oneWayPartition']: writeGroups(on.groups), ...common };
 }

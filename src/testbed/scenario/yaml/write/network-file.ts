@@ -93,7 +93,7 @@ function writeNetwork(scenario: Scenario): readonly Readonly<Record<string, unkn
     overrides,
     spreading,
     links,
-    data,
+    storage,
     pcap,
     warmUp,
     mobility,
@@ -110,7 +110,7 @@ function writeNetwork(scenario: Scenario): readonly Readonly<Record<string, unkn
       overrides: writeList(overrides.map(writeOverride)),
       programs: writeList(programs.map(writeProgram)),
       links: writeList(writeLinks(links)),
-      data: ifGiven(data, writeDisks),
+      storage: ifGiven(storage, writeDisks),
       pcap,
       warmUp: unless('1 s', writeDuration(warmUp)),
     },
@@ -119,7 +119,7 @@ function writeNetwork(scenario: Scenario): readonly Readonly<Record<string, unkn
     { churn: writeList(scenario.churn.flatMap((churn) => (churn.kind === 'trace' ? [] : [writeChurn(churn)]))) },
     { mobility: ifGiven(mobility, writeMobility) },
     {
-      ...(end.kind === 'at' ? { end: writeDuration(end.ms) } : { within: unless('60 s', writeDuration(end.within)) }),
+      ...(end.kind === 'at' ? { end: writeDuration(end.ms) } : { timeout: unless('60 s', writeDuration(end.timeout)) }),
       assert: writeList(scenario.assertions.map(writeAssertion)),
     },
   ];
@@ -159,17 +159,17 @@ function writeDisks(disks: DiskBehavior): unknown {
 
 /** An external program as nodes. */
 function writeProgram({ nodes, program }: ProgramAssignment): object {
-  const { interface: connection, directory, isShared, build, node, client, ready, holds } = program;
+  const { interface: connection, directory, isInPlace, build, node, client, readyPattern, deliveryPattern } = program;
   return {
     nodes: writeNodes(nodes),
     interface: unless('sockets', connection),
     directory,
-    shared: unless(false, isShared),
+    inPlace: unless(false, isInPlace),
     build: build.length === 0 ? undefined : writeList(build),
     node: unless('', node),
     client,
-    ready,
-    holds,
+    readyPattern,
+    deliveryPattern,
     limits: writeFields(LIMIT_FIELDS, program.limits),
   };
 }
