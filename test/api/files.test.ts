@@ -156,7 +156,7 @@ describe('files over gRPC', () => {
     expect((await callError(all(client.downloadFile({ ...order, name: 'y' })))).reason).toBe('WRONG_STATE');
     await client.cancelDownload({ metahash: order.metahash.toUpperCase() });
     const rest = all({ [Symbol.asyncIterator]: () => second });
-    expect(await callError(rest)).toMatchObject({ code: Status.ABORTED, reason: 'DOWNLOAD_CANCELLED' });
+    expect(await callError(rest)).toMatchObject({ code: Status.ABORTED, reason: 'DOWNLOAD_CANCELED' });
   });
 
   test('a name that leads elsewhere is taken as a base name', async () => {

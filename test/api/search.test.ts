@@ -78,7 +78,7 @@ test('CancelSearch ends it for all who follow it, once', async () => {
   const stream = stepReader(ann.client.searchFiles({ keywords: ['file'] }));
   await stream.next();
   await ann.client.cancelSearch({ searchId: 1 });
-  expect(await stream.rest()).toEqual([ended(SearchEndReason.SEARCH_END_REASON_CANCELLED, 0)]);
+  expect(await stream.rest()).toEqual([ended(SearchEndReason.SEARCH_END_REASON_CANCELED, 0)]);
   expect(await ann.client.cancelSearch({ searchId: 1 }), 'again').toEqual({});
   expect(await callError(ann.client.cancelSearch({ searchId: 7 }))).toMatchObject({
     code: Status.NOT_FOUND,

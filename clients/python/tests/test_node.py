@@ -73,7 +73,7 @@ def test_a_search_is_canceled(alice: Node) -> None:
     search.cancel()
     assert list(search) == []
     assert search.ended is not None
-    assert search.ended.reason == pb.SEARCH_END_REASON_CANCELLED
+    assert search.ended.reason == pb.SEARCH_END_REASON_CANCELED
 
 
 def test_a_download_that_nobody_follows_any_more_has_no_result(create_network: StartNetwork) -> None:

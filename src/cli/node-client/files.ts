@@ -231,7 +231,7 @@ function formatMatch({ fileName, node, metahash, chunks, chunkCount }: SearchMat
 
 function formatEnd({ reason: verdict, fullMatches }: SearchEnded): string {
   const full = `${fullMatches} full ${fullMatches === 1 ? 'match' : 'matches'}`;
-  if (verdict === SearchEndReason.SEARCH_END_REASON_CANCELLED) return `canceled, with ${full}`;
+  if (verdict === SearchEndReason.SEARCH_END_REASON_CANCELED) return `canceled, with ${full}`;
   return verdict === SearchEndReason.SEARCH_END_REASON_FOUND
     ? `finished: ${full}`
     : `over: ${full}, and nobody answers any more`;

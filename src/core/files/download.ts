@@ -120,7 +120,7 @@ export class Download implements BlockReceiver {
   }
 
   cancel(): void {
-    if (!this.isOver) this.fail('DOWNLOAD_CANCELLED', `the download of ${this.order.name} was canceled`);
+    if (!this.isOver) this.fail('DOWNLOAD_CANCELED', `the download of ${this.order.name} was canceled`);
   }
 
   fail(code: PeersterError['code'], why: string): void {

@@ -266,7 +266,7 @@ const ENDS: Readonly<Record<SearchEndReason, string>> = {
   [SearchEndReason.UNSPECIFIED]: 'over',
   [SearchEndReason.FOUND]: 'finished',
   [SearchEndReason.EXHAUSTED]: 'over: no more nodes answer',
-  [SearchEndReason.CANCELLED]: 'stopped',
+  [SearchEndReason.CANCELED]: 'stopped',
 };
 
 /** A search for files of other nodes, with what it has found so far. */

@@ -89,7 +89,7 @@ describe('the files of a node in the library', () => {
     await expect(followed(follower)).rejects.toThrow('enough');
     const again = followed(b.files.download(metahash, { from: ['A'] }));
     b.files.cancel(metahash);
-    await expect(again).rejects.toMatchObject({ code: 'DOWNLOAD_CANCELLED' });
+    await expect(again).rejects.toMatchObject({ code: 'DOWNLOAD_CANCELED' });
     expect(() => b.files.cancel(metahash)).toThrow(expect.objectContaining({ code: 'UNKNOWN_FILE' }));
     expect(() => b.files.read(metahash)).toThrow(expect.objectContaining({ code: 'WRONG_STATE' }));
   });

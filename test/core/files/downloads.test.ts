@@ -250,7 +250,7 @@ describe('a download', () => {
     const had = download.file?.chunksHeld as number;
     expect(had).toBeGreaterThan(10);
     expect(harness.files.cancel(metahash)).toBe(true);
-    expect(download.error?.code).toBe('DOWNLOAD_CANCELLED');
+    expect(download.error?.code).toBe('DOWNLOAD_CANCELED');
     harness.takeRequests();
     const again = harness.files.download(metahash, 'copy', ['Bob']);
     harness.answerDisk();
