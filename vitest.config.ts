@@ -20,7 +20,7 @@ process.env['PEERSTER_DEFAULT_SEED'] ||= '1';
 /** All that runs in workers of vitest alone. */
 const IN_PROCESS = ['test/**/*.test.ts'];
 /** Whole networks under many conditions: they repeat what smaller tests show, and take minutes. `make verify CHECK=extended` has them. */
-const STATISTICAL = ['example-rules', 'go-nodes', 'idle', 'no-false-violations', 'tree-faults', 'unicast'].map(
+const STATISTICAL = ['example-strategies', 'go-nodes', 'idle', 'no-false-violations', 'tree-faults', 'unicast'].map(
   (name) => `test/simulation/**/${name}.test.ts`,
 );
 const WITH_PROGRAMS = ['test/e2e/**', 'test/clients/live/**'];

@@ -2,7 +2,7 @@
 nodes: 1000000
 topology: regular:8
 links: { delay: 10-100 ms }
-spreading: mongering
+strategy: mongering
 settings: { earlyStatusDelay: 0 } # mongering and anti-entropy alone, as the literature has them
 warmUp: 300 ms
 workload: { from: n1, once: 0 }

@@ -15,12 +15,12 @@ export type {
 } from './api/embedded-node.js';
 export { EmbeddedNode as Node, type PeerSummary, type RouteSummary } from './api/embedded-node.js';
 export type {
-  CreateRule,
   PerPeer,
-  RuleNode,
-  RuleParameters,
-  SpreadingRule,
-} from './core/dissemination/spreading-rule.js';
+  Strategy,
+  StrategyContext,
+  StrategyFactory,
+  StrategyParameters,
+} from './core/dissemination/strategy.js';
 export type { Peer } from './core/protocol/context.js';
 export { type ErrorCode, PeersterError } from './core/protocol/errors.js';
 export { type DropReason, EVENT_KINDS, type EventKind, type Match, type NodeEvent } from './core/protocol/events.js';

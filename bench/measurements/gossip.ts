@@ -11,11 +11,11 @@ import { askOnce } from '../harness/process.js';
 
 /** Mongering on either wire, and signed; trees, which need the extension. */
 const NETWORKS = {
-  plain: { about: 'plain wire', extensions: 0, spreading: 'mongering' },
-  extension: { about: 'extension wire', extensions: 1, spreading: 'mongering' },
-  signed: { about: 'signed', extensions: 1, signatures: 1, spreading: 'mongering' },
-  keys: { about: 'signed with -sign-key', extensions: 1, signatures: 1, keepsKeys: true, spreading: 'mongering' },
-  tree: { about: 'tree', extensions: 1, spreading: 'tree' },
+  plain: { about: 'plain wire', extensions: 0, strategy: 'mongering' },
+  extension: { about: 'extension wire', extensions: 1, strategy: 'mongering' },
+  signed: { about: 'signed', extensions: 1, signatures: 1, strategy: 'mongering' },
+  keys: { about: 'signed with -sign-key', extensions: 1, signatures: 1, keepsKeys: true, strategy: 'mongering' },
+  tree: { about: 'tree', extensions: 1, strategy: 'tree' },
 } as const;
 type Network = keyof typeof NETWORKS;
 

@@ -17,8 +17,8 @@ const GOSSIPSUB = 'bench/gossipsub';
 const PROGRAMS = {
   bare: { program: 'bare' },
   gossipsub: { program: 'gossipsub' },
-  tree: { program: 'peerster', spreading: 'tree' },
-  mongering: { program: 'peerster', spreading: 'mongering' },
+  tree: { program: 'peerster', strategy: 'tree' },
+  mongering: { program: 'peerster', strategy: 'mongering' },
 } as const;
 type Program = keyof typeof PROGRAMS;
 

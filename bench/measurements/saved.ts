@@ -20,7 +20,7 @@ function callBoth(): Promise<Figures> {
 
 /** A node with two neighbors in its process, which is to wait for a copy at one of these every other time. */
 function callForCopies(): Promise<Figures> {
-  const facts = { nodes: 3, topology: 'ring', extensions: 1, seed: 5, spreading: 'tree' };
+  const facts = { nodes: 3, topology: 'ring', extensions: 1, seed: 5, strategy: 'tree' };
   return withServers({ copies: { question: 'node', facts } }, async (server) => {
     const tallies = { plain: new CallTally(), copied: new CallTally() };
     for (let turn = 0; turn < TURNS; turn++) {
@@ -39,7 +39,7 @@ const gossip = (place: Place) => (): Promise<Figures> =>
       origins: 10,
       lines: false,
       extensions: 1,
-      spreading: 'tree',
+      strategy: 'tree',
       messages: 10_000,
       bursts: 6,
       seed: 5,

@@ -55,7 +55,7 @@ function spreadAll({ nodes, rumors, encoded }: EmulatedFacts): Found {
 
 /** What a sweep plays thousands of times. */
 const SMALL =
-  'nodes: 100\ntopology: regular:4\nlinks: { delay: 20-50 ms }\nspreading: mongering\nworkload: { every: 500 ms, messages: 10 }\n';
+  'nodes: 100\ntopology: regular:4\nlinks: { delay: 20-50 ms }\nstrategy: mongering\nworkload: { every: 500 ms, messages: 10 }\n';
 
 answer({
   cold: spreadAll,

@@ -2,7 +2,7 @@ import { mkdtempSync } from 'node:fs';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { freePorts } from '../../scripts/lib/free-ports.mjs';
-import type { SPREADING_RULES } from '../../src/core/dissemination/spreading-rules.js';
+import type { BUILT_IN_STRATEGIES } from '../../src/core/dissemination/built-in-strategies.js';
 import { Random } from '../../src/core/protocol/random.js';
 import type { Settings } from '../../src/core/protocol/settings.js';
 import { openUdpNode } from '../../src/node/udp/open-udp-node.js';
@@ -21,7 +21,7 @@ export interface BenchNetworkOptions {
   /** Whether they do so with keys that outlive their logs (-sign-key): then each text has a signature of its own. */
   readonly keepsKeys?: boolean;
   /** Mongering unless told otherwise. */
-  readonly spreading?: keyof typeof SPREADING_RULES;
+  readonly strategy?: keyof typeof BUILT_IN_STRATEGIES;
   readonly seed: number;
   /** Whether each node has its log on disk. */
   readonly data?: boolean;
@@ -31,7 +31,7 @@ const HOST = '127.0.0.1';
 
 /** Real nodes on UDP in this process, linked and ready to publish. */
 export async function openNetwork(options: BenchNetworkOptions): Promise<UdpNode[]> {
-  const { nodes, extensions, signatures = 0, spreading = 'mongering', seed, data = false, keepsKeys = false } = options;
+  const { nodes, extensions, signatures = 0, strategy = 'mongering', seed, data = false, keepsKeys = false } = options;
   const links = linksOf(options);
   // Nodes contact their initial peers on start-up, so all addresses must be known in advance.
   const ports = await freePorts(nodes);
@@ -43,7 +43,7 @@ export async function openNetwork(options: BenchNetworkOptions): Promise<UdpNode
     const folders = folder === undefined ? {} : { data: join(folder, String(index)) };
     const signing = keepsKeys ? { key: join(makeFolder(), 'sign-key.pem') } : undefined;
     const at = { gossipAddress: address(index), peers: peers.map(address), folders, signing };
-    opened.push(await openUdpNode({ name: `node-${index}`, settings, spreading, seed: seed + index, ...at }));
+    opened.push(await openUdpNode({ name: `node-${index}`, settings, strategy, seed: seed + index, ...at }));
   }
   await Promise.all(opened.map((node) => node.ready(AbortSignal.timeout(10_000))));
   return opened;

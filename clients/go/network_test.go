@@ -62,11 +62,11 @@ func TestNodesAndLinksComeAndGo(t *testing.T) {
 
 func TestNodesSpreadAlongTreesUnlessToldOtherwise(t *testing.T) {
 	t.Parallel()
-	for asked, rule := range map[string]string{"": "tree", "mongering": "mongering"} {
+	for asked, strategy := range map[string]string{"": "tree", "mongering": "mongering"} {
 		request := peerster.Topology("ring", 3)
-		request.Spreading = asked
-		if described := must(createNetwork(t, request).Describe(soon(t)))(t); described.Network.Spreading != rule {
-			t.Fatalf("asked for %q, got %q", asked, described.Network.Spreading)
+		request.Strategy = asked
+		if described := must(createNetwork(t, request).Describe(soon(t)))(t); described.Network.Strategy != strategy {
+			t.Fatalf("asked for %q, got %q", asked, described.Network.Strategy)
 		}
 	}
 }

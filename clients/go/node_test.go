@@ -24,7 +24,7 @@ func TestANodeSpreadsAlongTreesUnlessToldOtherwise(t *testing.T) {
 	if err == nil || !strings.Contains(err.Error(), "coin is a setting of mongering, and nodes spread by tree unless told otherwise") {
 		t.Fatalf("got %v", err)
 	}
-	peerstertest.StartNode(t, "alice", "-spreading=mongering", "-set=coin=0.3")
+	peerstertest.StartNode(t, "alice", "-strategy=mongering", "-set=coin=0.3")
 }
 
 func TestAListIsReadOverAllItsPages(t *testing.T) {

@@ -13,12 +13,12 @@ import (
 
 // StartNode starts `peerster node` on ports that the system chooses, with more flags as they are, such as -antiEntropy=10, or -data=alice-data
 // for a node whose log outlives it. It
-// spreads rumors along trees, by which messages arrive soonest, unless -spreading says otherwise. Close ends it,
+// spreads rumors along trees, by which messages arrive soonest, unless -strategy says otherwise. Close ends it,
 // and so does the end of this process. Paths in flags are from the working folder, and so are _SharedFiles and _Downloads. The error
 // NOT_STARTED shows what the program said.
 func StartNode(ctx context.Context, name string, flags ...string) (*Node, error) {
 	argv := append([]string{"node", "-name=" + name, "-UIPort=0", "-gossipAddr=127.0.0.1:0", "-ready"}, flags...)
-	process, ready, err := program.Start(ctx, []string{"PEERSTER_SPREADING=tree"}, argv...)
+	process, ready, err := program.Start(ctx, []string{"PEERSTER_STRATEGY=tree"}, argv...)
 	if err != nil {
 		return nil, notStarted(err)
 	}

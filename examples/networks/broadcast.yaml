@@ -4,7 +4,7 @@ description: Thirty messages from random nodes with four neighbors each. How soo
 
 nodes: 30
 topology: regular:4
-spreading: mongering # each node sends a message to one random neighbor at a time
+strategy: mongering # each node sends a message to one random neighbor at a time
 links: { delay: 20-40 ms }
 
 workload:

@@ -4,7 +4,7 @@ description: Links that are good for a while, then lose four datagrams of five. 
 
 nodes: 25
 topology: torus:5
-spreading: mongering
+strategy: mongering
 links:
   delay: { exponential: { min: 20 ms, scale: 10 ms } }
   burstLoss: { goodToBad: 2.9%, badToGood: 20%, lossWhenBad: 80% }

@@ -1,10 +1,10 @@
-# A spreading rule in place of mongering: docs/rules.md.
+# A dissemination strategy in place of mongering: docs/strategies.md.
 name: flood
 description: Four lines that send each new rumor to every neighbor, once.
 
 nodes: 20
 topology: regular:4
-spreading: ../rules/flood.ts
+strategy: ../strategies/flood.ts
 settings: { antiEntropy: 0 }
 links: { delay: 20-50 ms }
 

@@ -1,11 +1,11 @@
-# A spreading rule of one's own: docs/rules.md.
+# A dissemination strategy of one's own: docs/strategies.md.
 name: hyparview
 description: When half of the nodes have crashed, the others find new neighbors in their passive views. Leitão et al. 2007 show that then texts still reach all of them.
 
 nodes: 1000
 topology: star # n1 is the one by which all others join
-spreading:
-  rule: ../rules/hyparview.ts
+strategy:
+  module: ../strategies/hyparview.ts
   parameters: { joining: 10000 }
 settings: { antiEntropy: 0 }
 links: { delay: 1 ms }

@@ -1,10 +1,10 @@
-# A spreading rule of one's own: docs/rules.md.
+# A dissemination strategy of one's own: docs/strategies.md.
 name: plumtree
 description: A tree that forms by itself. After the first texts hardly any comes twice, and losses mend the tree.
 
 nodes: 100
 topology: regular:5
-spreading: ../rules/plumtree.ts
+strategy: ../strategies/plumtree.ts
 links: { delay: 20 ms }
 
 workload:

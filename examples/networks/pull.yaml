@@ -1,11 +1,11 @@
-# A spreading rule of one's own: docs/rules.md.
+# A dissemination strategy of one's own: docs/strategies.md.
 name: pull
 description: Pull with feedback and a counter. Demers et al. have a residue of 3.1 % and 2.7 rumors per node (table 3, k = 1).
 
 nodes: 1000
 topology: complete
-spreading:
-  rule: ../rules/pull.ts
+strategy:
+  module: ../strategies/pull.ts
   parameters: { k: 1 }
 settings: { antiEntropy: 0 }
 links: { delay: 20 ms }

@@ -4,7 +4,7 @@ description: A complete graph, a coin with probability 1/2, no anti-entropy, no 
 
 nodes: 1000
 topology: complete
-spreading: mongering
+strategy: mongering
 settings: { antiEntropy: 0, earlyStatusDelay: 0 }
 links: { delay: 20-40 ms }
 

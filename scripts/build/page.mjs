@@ -14,8 +14,8 @@ export async function buildPage({ entry, out, look = 'style.css', define = {} })
   const metafiles = [];
   const style = await bundle(look, metafiles);
   const worker = await bundle('network/graph/layout-worker.ts', metafiles);
-  const frame = await bundle('rule-editor/frame.ts', metafiles);
-  const texts = { ...define, LAYOUT_WORKER: JSON.stringify(worker), RULE_FRAME: JSON.stringify(frame) };
+  const frame = await bundle('strategy-editor/frame.ts', metafiles);
+  const texts = { ...define, LAYOUT_WORKER: JSON.stringify(worker), STRATEGY_FRAME: JSON.stringify(frame) };
   const script = (await bundle(entry, metafiles, texts)).replaceAll('</script', '<\\/script');
   // Only these scripts may run, whatever a message or a file name contains.
   const hashes = [script, frame].map((text) => `'sha256-${createHash('sha256').update(text).digest('base64')}'`);

@@ -24,7 +24,12 @@ const ABOUT_PROCESSES = '/external-node-service.js';
 export async function buildPlayground(out) {
   const { outputFiles, metafile } = await bundleEmulator();
   const define = { EMULATOR: JSON.stringify(outputFiles[0].text) };
-  const page = await buildPage({ entry: 'playground/main.tsx', look: 'rule-editor/rule-editor.css', out, define });
+  const page = await buildPage({
+    entry: 'playground/main.tsx',
+    look: 'strategy-editor/strategy-editor.css',
+    out,
+    define,
+  });
   return [metafile, ...page];
 }
 
@@ -69,7 +74,7 @@ const withoutNode = {
     }));
     bundler.onResolve({ filter: /^\..*\.js$/ }, ({ path, kind, resolveDir }) => {
       if (resolveDir.includes('node_modules')) return undefined;
-      // What is loaded late is another engine, the checks of its traffic, or a user's own rule.
+      // What is loaded late is another engine, the checks of its traffic, or a user's own strategy.
       if (kind === 'dynamic-import' && !path.endsWith('/emulated-network.js')) return { path, external: true };
       if (path.endsWith(ABOUT_PROCESSES)) return { path, namespace: 'node', sideEffects: false };
       return { path: join(resolveDir, path.replace(/\.js$/, '.ts')), sideEffects: false };

@@ -157,7 +157,7 @@ assert: [inOrder, noneLost, { delivered: { within: 5 s } }]
 - **Nodes** are given by name, or by patterns in which \`*\` stands for any characters and \`?\` for one. \`30%\` is a random share of them: \`{ at: 5 s, crash: 30% }\` draws from those that are up.
 - **Aliases** (\`*name\`) repeat the value behind their anchor (\`&name\`), also where \`--set\` or \`--vary\` has changed it; an alias keeps its value where a whole map with the anchor inside is replaced. A pattern that begins with \`*\` needs quotes.
 - **One entry** of a list may stand without its dash.
-- **What has no effect**, as a setting of another spreading rule or a column of a graph, gets a note from \`network run\`, \`sweep\` and \`diff\`. Such a setting is refused where nothing names a built-in rule.
+- **What has no effect**, as a setting of another dissemination strategy or a column of a graph, gets a note from \`network run\`, \`sweep\` and \`diff\`. Such a setting is refused where nothing names a built-in strategy.
 - **All mistakes** in a file are reported at once, each with its line and what to do instead.`;
 
 export function networkFileReference() {

@@ -6,9 +6,9 @@ const grouped = (number) =>
   Number.isInteger(number) ? String(number).replace(/\B(?=(\d{3})+$)/g, ',') : String(number);
 
 /** @param {[string, import('../../src/core/protocol/settings.js').SettingDefinition]} entry */
-function settingRow([name, { unit, description, default: value, min, max, spreading }]) {
-  const rule = spreading === undefined ? '' : `; only with \`spreading: ${spreading}\``;
-  return `| \`${name}\` | ${grouped(value)} | ${unit} | ${grouped(min)} to ${grouped(max)} | ${description}${rule} |`;
+function settingRow([name, { unit, description, default: value, min, max, strategy }]) {
+  const restriction = strategy === undefined ? '' : `; only with \`strategy: ${strategy}\``;
+  return `| \`${name}\` | ${grouped(value)} | ${unit} | ${grouped(min)} to ${grouped(max)} | ${description}${restriction} |`;
 }
 
 /** Name and comment of each bound; one without a comment shares that of the bound above it. */

@@ -160,7 +160,7 @@ const FIGURES = {
   studies: {
     summary: 'Runs the parameter studies, and writes the pages in docs/studies and their figures.',
     duration: 'minutes',
-    usage: '[spreading] [protocols] [--runs=30]',
+    usage: '[dissemination] [protocols] [--runs=30]',
     script: 'studies/sweeps/main.mjs',
   },
 };

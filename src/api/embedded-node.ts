@@ -1,5 +1,5 @@
-import type { CreateRule } from '../core/dissemination/spreading-rule.js';
-import type { SPREADING_RULES } from '../core/dissemination/spreading-rules.js';
+import type { BUILT_IN_STRATEGIES } from '../core/dissemination/built-in-strategies.js';
+import type { StrategyFactory } from '../core/dissemination/strategy.js';
 import type { OwnFile } from '../core/files/catalog.js';
 import { formatAddress } from '../core/protocol/address.js';
 import type { EventKind, Match, NodeEvent } from '../core/protocol/events.js';
@@ -215,9 +215,9 @@ export class EmbeddedNode implements AsyncDisposable {
   }
 }
 
-export interface EmbeddedNodeOptions extends Omit<UdpNodeOptions, 'connections' | 'gossipAddress' | 'spreading'> {
-  /** How rumors spread: the name of a rule, or a function that creates one of your own; `tree` unless told otherwise, by which they arrive soonest. */
-  readonly spreading?: keyof typeof SPREADING_RULES | CreateRule | undefined;
+export interface EmbeddedNodeOptions extends Omit<UdpNodeOptions, 'connections' | 'gossipAddress' | 'strategy'> {
+  /** How rumors spread: the name of a strategy, or a function that creates one of your own; `tree` unless told otherwise, by which they arrive soonest. */
+  readonly strategy?: keyof typeof BUILT_IN_STRATEGIES | StrategyFactory | undefined;
   /** Where to gossip, `host:port`; by default any free port of 127.0.0.1. */
   readonly gossipAddress?: string | undefined;
   /** Serve the gRPC API at this port (0: any free one). Unset: there is none, and nothing of gRPC is loaded. */

@@ -1,8 +1,8 @@
 import { AntiEntropy, Reconciliation } from './dissemination/anti-entropy.js';
+import { BUILT_IN_STRATEGIES, type DisseminationFactory } from './dissemination/built-in-strategies.js';
 import { Copies } from './dissemination/copies.js';
 import type { Dissemination, Parts } from './dissemination/dissemination.js';
 import { SimpleMode } from './dissemination/simple-mode.js';
-import { type DisseminationFactory, SPREADING_RULES } from './dissemination/spreading-rules.js';
 import type { FileHost } from './files/file-host.js';
 import type { Files } from './files/files.js';
 import { RumorReceiver } from './node/rumor-receiver.js';
@@ -48,7 +48,7 @@ export class Node {
   sequenceRecovery: SequenceRecovery | undefined;
   /** Ms of the first Status of a peer; undefined: none came. */
   metAt: number | undefined = undefined;
-  /** Made when there is something to spread, but for a user's rule: of a large network, most nodes are idle. */
+  /** Made when there is something to spread, but for a user's strategy: of a large network, most nodes are idle. */
   dissemination: Dissemination | undefined = undefined;
   /** Made when a vector is too large to be sent again and again. */
   private vectorReconciliation: Reconciliation | undefined = undefined;
@@ -57,15 +57,15 @@ export class Node {
   private rumorReceiver: RumorReceiver | undefined = undefined;
   private unicastServices: UnicastServices | undefined = undefined;
   private routeRumors: RouteRumors | undefined = undefined;
-  private readonly spreadingRule: DisseminationFactory;
+  private readonly strategyFactory: DisseminationFactory;
   private readonly fileHost: NodeOptions['fileHost'];
   private readonly signer: RumorSigner | undefined = undefined;
 
   constructor(options: NodeOptions) {
     const { settings, simple } = options;
     this.simple = simple;
-    this.spreadingRule = options.rule ?? SPREADING_RULES.mongering;
-    this.parts = new NodeParts(options, this.spreadingRule, this);
+    this.strategyFactory = options.strategy ?? BUILT_IN_STRATEGIES.mongering;
+    this.parts = new NodeParts(options, this.strategyFactory, this);
     this.simpleMode = simple ? new SimpleMode(this.parts, this.parts.peers, this.log, options.address) : undefined;
     this.fileHost = options.fileHost;
     if (simple) checkSettingsOfSimpleMode(settings);
@@ -82,7 +82,7 @@ export class Node {
       this,
     );
     if (!simple) this.startAntiEntropy();
-    if (!simple && this.spreadingRule.isMadeAtStart) this.dissemination = this.spreadingRule.create(this.parts);
+    if (!simple && this.strategyFactory.isMadeAtStart) this.dissemination = this.strategyFactory.create(this.parts);
     if (!simple && settings.routeRumorInterval > 0) this.startRouteRumors(settings.routeRumorInterval);
   }
 
@@ -90,9 +90,9 @@ export class Node {
     return this.parts.name;
   }
 
-  /** The name of its spreading rule. Empty: it has none. */
-  get spreading(): string {
-    return this.simple ? SPREADING_RULES.simple.name : (this.spreadingRule.name ?? '');
+  /** The name of its dissemination strategy. Empty: it has none. */
+  get strategyName(): string {
+    return this.simple ? BUILT_IN_STRATEGIES.simple.name : (this.strategyFactory.name ?? '');
   }
 
   get settings(): Settings {
@@ -168,9 +168,9 @@ export class Node {
       case 'status':
         return this.receiveStatus(packet, from);
       case 'tree':
-        return this.rule.onTreeStatus?.(packet, from);
-      case 'ruleMessage':
-        if (!this.dissemination?.onRuleMessage?.(packet, from) && packet.greeting === undefined)
+        return this.strategy.onTreeStatus?.(packet, from);
+      case 'strategyMessage':
+        if (!this.dissemination?.onStrategyMessage?.(packet, from) && packet.greeting === undefined)
           this.drop('not-in-mode', from);
         return;
       case 'simple':
@@ -309,7 +309,7 @@ export class Node {
     this.checkSignatures(); // rumors of an earlier incarnation may be among those that have just come
     const { rumor, position } = this.parts.rumors.issue(text, this.signer);
     this.sequenceRecovery?.onIssued(rumor.id);
-    this.rule.onOwn(rumor);
+    this.strategy.onOwn(rumor);
     return position;
   }
 
@@ -325,8 +325,8 @@ export class Node {
   }
 
   /** How rumors spread. */
-  get rule(): Dissemination {
-    this.dissemination ??= this.spreadingRule.create(this.parts);
+  get strategy(): Dissemination {
+    this.dissemination ??= this.strategyFactory.create(this.parts);
     return this.dissemination;
   }
 
@@ -340,7 +340,7 @@ export class Node {
     if (signing === undefined) throw new PeersterError('UNSUPPORTED', 'this node has no keys to sign with');
     if (this.parts.rumors.areSpreadInAnyOrder)
       throw invalidSetting(
-        'signatures is 1: a signed rumor is checked after those before it, and the spreading rule takes any order',
+        'signatures is 1: a signed rumor is checked after those before it, and the dissemination strategy takes any order',
       );
     const signer = new RumorSigner(name, this.parts.random, this.parts.rumors, signing(name));
     for (const origin of storage?.restored.origins ?? [])
@@ -374,7 +374,7 @@ export class Node {
   private receiveStatus(status: Status, from: Peer): void {
     const { peers } = this.parts;
     const unanswered = peers.unansweredBefore(status, from);
-    if (unanswered !== undefined) this.rule.onStatus(unanswered, from); // while it has no place in trees: nothing is on its way to it yet
+    if (unanswered !== undefined) this.strategy.onStatus(unanswered, from); // while it has no place in trees: nothing is on its way to it yet
     peers.recognize(status, from);
     this.checkAddress(status, from);
     this.compare(status, from);
@@ -390,7 +390,7 @@ export class Node {
     if (this.sequenceRecovery?.isDone) this.sequenceRecovery = undefined;
     if (this.differs(status, from)) return;
     if (status.want.length === 0 && this.parts.rumors.version === 0) this.emitInSync(from);
-    else this.rule.onStatus(status, from);
+    else this.strategy.onStatus(status, from);
   }
 
   /** Whether a Status has fingerprints that differ from this node's: these have their own answer. */
@@ -453,7 +453,7 @@ export interface NodeOptions {
   /** Bytes that the node may take; unset: it keeps as much as LIMITS say. */
   readonly memory?: number | undefined;
   /** How rumors spread; mongering unless told otherwise. */
-  readonly rule?: DisseminationFactory | undefined;
+  readonly strategy?: DisseminationFactory | undefined;
   /** What a peer can do that has not shown it yet, where the host knows. */
   readonly abilitiesOf?: Parts['abilitiesOf'];
   readonly connections?: Connections | undefined;

@@ -5,8 +5,8 @@ import {
   type Dialect,
   type Packet,
   type Rumor,
-  ruleMessage,
   rumor,
+  strategyMessage,
   type TreeEntry,
   type TreeStatus,
   treeStatus,
@@ -15,10 +15,10 @@ import {
   DATA_REPLY,
   DATA_REQUEST,
   PRIVATE,
-  RULE_MESSAGE,
   SEARCH_REPLY,
   SEARCH_REQUEST,
   SIMPLE,
+  STRATEGY_MESSAGE,
 } from './message-format.js';
 import {
   bytesFieldSize,
@@ -57,10 +57,10 @@ export const FIELD_OF = {
   searchReply: 8,
   bundle: 16,
   tree: 17,
-  ruleMessage: 20,
+  strategyMessage: 20,
 } as const satisfies Record<(Packet | Bundle)['kind'], number>;
 
-/** Of the RuleMessage that follows a Status in the same packet: field 21. Others skip it. */
+/** Of the StrategyMessage that follows a Status in the same packet: field 21. Others skip it. */
 const GREETED_TAG = 0xaa;
 
 /** Bit n: GossipPacket has a field n. */
@@ -68,7 +68,7 @@ const FIELDS =
   0b1_1111_1110 |
   (1 << FIELD_OF.bundle) |
   (1 << FIELD_OF.tree) |
-  (1 << FIELD_OF.ruleMessage) |
+  (1 << FIELD_OF.strategyMessage) |
   (1 << (GREETED_TAG >>> 3));
 
 const reader = new ProtobufReader();
@@ -110,8 +110,8 @@ export function decode(bytes: Uint8Array, dialect: Dialect): Packet | Bundle | D
   if (reader.malformed || greeted === undefined || typeof packet === 'string' || packet.kind !== 'status')
     return reader.malformed ? 'malformed' : packet;
   reader.open(greeted, 0, greeted.length);
-  const { rule, content } = RULE_MESSAGE.read(reader);
-  return reader.malformed ? 'malformed' : ruleMessage(rule, content, packet);
+  const { strategy, content } = STRATEGY_MESSAGE.read(reader);
+  return reader.malformed ? 'malformed' : strategyMessage(strategy, content, packet);
 }
 
 /** Whether a datagram that `decode` has read is its message alone, with tag and length as `encode` writes them. */
@@ -136,8 +136,8 @@ function readMessage(field: number, dialect: Dialect): Packet | Bundle | DropRea
       return readBundle(reader);
     case FIELD_OF.tree:
       return readTreeStatus(reader);
-    case FIELD_OF.ruleMessage:
-      return RULE_MESSAGE.read(reader);
+    case FIELD_OF.strategyMessage:
+      return STRATEGY_MESSAGE.read(reader);
     case FIELD_OF.simple:
       return SIMPLE.read(reader);
     case FIELD_OF.private:
@@ -165,7 +165,7 @@ export function encodedSize(packet: Packet | Bundle): number {
 
 /** Writes the packet's datagram into `scratch` at `at` and returns its end. */
 function writePacket(packet: Packet | Bundle, dialect: Dialect, at: number): number {
-  const greeting = packet.kind === 'ruleMessage' ? packet.greeting : undefined;
+  const greeting = packet.kind === 'strategyMessage' ? packet.greeting : undefined;
   const start = greeting === undefined ? at : writePacket(greeting, dialect, at);
   const body = openField(
     scratch,
@@ -185,8 +185,8 @@ function writeBody(packet: Packet | Bundle, dialect: Dialect, target: Uint8Array
       return writeBundle(packet, target, at);
     case 'tree':
       return writeTreeStatus(packet, target, at);
-    case 'ruleMessage':
-      return RULE_MESSAGE.write(packet, target, at);
+    case 'strategyMessage':
+      return STRATEGY_MESSAGE.write(packet, target, at);
     case 'simple':
       return SIMPLE.write(packet, target, at);
     case 'private':
@@ -351,7 +351,7 @@ export function countRumors(datagram: Packet | Bundle): number {
 
 /** The packets that a datagram holds, in their order. */
 export function unbundle(datagram: Packet | Bundle): readonly Packet[] {
-  if (datagram.kind === 'ruleMessage' && datagram.greeting !== undefined) return [datagram.greeting, datagram];
+  if (datagram.kind === 'strategyMessage' && datagram.greeting !== undefined) return [datagram.greeting, datagram];
   if (datagram.kind !== 'bundle') return [datagram];
   return datagram.tree === undefined ? datagram.rumors : [...datagram.rumors, datagram.tree];
 }

@@ -80,7 +80,7 @@ export class Endpoint implements Outbox {
 
 /** Hands a node what a datagram holds. `bytes`: of all of it, which count for the first packet. */
 export function receiveDatagram(node: Node, datagram: Packet | Bundle, from: Peer, bytes: number): void {
-  if (datagram.kind !== 'bundle' && datagram.kind !== 'ruleMessage') return node.receive(datagram, from, bytes);
+  if (datagram.kind !== 'bundle' && datagram.kind !== 'strategyMessage') return node.receive(datagram, from, bytes);
   for (const [at, packet] of unbundle(datagram).entries()) node.receive(packet, from, at === 0 ? bytes : 0);
 }
 

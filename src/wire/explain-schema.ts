@@ -31,8 +31,8 @@ export const SCHEMA = {
     8: ['search_reply', 'SearchReply'],
     16: ['bundle', 'RumorBundle'],
     17: ['tree', 'TreeStatus'],
-    20: ['rule_message', 'RuleMessage'],
-    21: ['greeted_rule_message', 'RuleMessage'],
+    20: ['strategy_message', 'StrategyMessage'],
+    21: ['greeted_strategy_message', 'StrategyMessage'],
   },
   SimpleMessage: { 1: ['original_name', 'text'], 2: ['relay_peer_addr', 'text'], 3: ['contents', 'text'] },
   RumorMessage: {
@@ -55,7 +55,7 @@ export const SCHEMA = {
     4: ['wanted', 'bool'],
     5: ['hops', 'uint32'],
   },
-  RuleMessage: { 1: ['rule', 'uint32'], 2: ['content', 'bytes'] },
+  StrategyMessage: { 1: ['strategy', 'uint32'], 2: ['content', 'bytes'] },
   PeerStatus: { 1: ['identifier', 'text'], 2: ['next_id', 'uint32'] },
   StatusPacket: {
     1: ['want', 'PeerStatus'],

@@ -64,7 +64,7 @@ function dispositionOf(
 
 const WHY_REFUSED: Partial<Record<DropReason, string>> = {
   'bad-id': `ids go from 1 to ${LIMITS.maxRumorId}`,
-  oversize: `a message of a spreading rule has at most ${LIMITS.strategyMessageBytes} bytes`,
+  oversize: `a message of a dissemination strategy has at most ${LIMITS.strategyMessageBytes} bytes`,
   'bad-name': `a name has 1 to ${LIMITS.nameBytes} bytes`,
 };
 
@@ -123,7 +123,7 @@ const UINT32 = 2n ** 32n - 1n;
 const UINT53 = BigInt(Number.MAX_SAFE_INTEGER);
 const UINT64 = 2n ** 64n - 1n;
 
-/** Reads a datagram slowly and says what it sees. The same rules as the codec's, told a second time so that each checks the other. */
+/** Reads a datagram slowly and says what it sees. The same strategies as the codec's, told a second time so that each checks the other. */
 class DatagramParser {
   failure: ParseFailure | undefined;
   private at = 0;

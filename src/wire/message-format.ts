@@ -7,17 +7,17 @@ import {
   dataRequest,
   type PrivateMessage,
   privateMessage,
-  type RuleMessage,
-  ruleMessage,
   type Scope,
   type SearchReply,
   type SearchRequest,
   type SearchResult,
   type SimpleMessage,
+  type StrategyMessage,
   searchReply,
   searchRequest,
   searchResult,
   simple,
+  strategyMessage,
 } from '../core/protocol/packet.js';
 import {
   bytesFieldSize,
@@ -206,8 +206,8 @@ export const PRIVATE: Readonly<Record<Dialect, MessageFormat<PrivateMessage>>> =
   }),
 };
 
-export const RULE_MESSAGE = new MessageFormat<RuleMessage>(ruleMessage(0, NOTHING), {
-  rule: uint32(1),
+export const STRATEGY_MESSAGE = new MessageFormat<StrategyMessage>(strategyMessage(0, NOTHING), {
+  strategy: uint32(1),
   content: bytes(2),
 });
 

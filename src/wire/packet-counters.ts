@@ -13,7 +13,7 @@ export const COUNTED_AS = {
   searchReply: 'search_reply',
   bundle: 'bundle',
   tree: 'tree',
-  ruleMessage: 'rule_message',
+  strategyMessage: 'strategy_message',
 } as const satisfies Record<Packet['kind'] | 'bundle', string>;
 
 /** That of a packet. The two frequent kinds are their own names, and are not looked up: by a key that varies that is slow. */

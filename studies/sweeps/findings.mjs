@@ -14,7 +14,7 @@ export function findingsOf(combinations) {
 }
 
 function trees(select) {
-  const [tree, mongering] = [select({ spreading: 'tree', loss: '0' }), select({ spreading: 'mongering', loss: '0' })];
+  const [tree, mongering] = [select({ strategy: 'tree', loss: '0' }), select({ strategy: 'mongering', loss: '0' })];
   const slow = mongering.filter((each) => each.fanOut === '1');
   return {
     text:
@@ -49,9 +49,9 @@ function coin(select) {
 }
 
 function losses(select) {
-  const [tree, four] = [select({ spreading: 'tree', loss: '0.2' }), select({ fanOut: '4', loss: '0.2' })];
+  const [tree, four] = [select({ strategy: 'tree', loss: '0.2' }), select({ fanOut: '4', loss: '0.2' })];
   const [slowedTree, slowedFour] = [
-    ratios(select({ spreading: 'tree', loss: '0' }), tree, TIME),
+    ratios(select({ strategy: 'tree', loss: '0' }), tree, TIME),
     ratios(select({ fanOut: '4', loss: '0' }), four, TIME),
   ];
   return {
@@ -80,7 +80,7 @@ function hubs(select) {
 
 /** Those with the topology of another one. */
 const alike = (combinations, { topology }) => combinations.filter((each) => each.topology === topology);
-const isSameWay = (one, other) => ['spreading', 'fanOut', 'coin'].every((column) => one[column] === other[column]);
+const isSameWay = (one, other) => ['strategy', 'fanOut', 'coin'].every((column) => one[column] === other[column]);
 
 const valuesOf = (combinations, column) => combinations.map((each) => Number(each[column]));
 const least = (combinations, column) => Math.min(...valuesOf(combinations, column));

@@ -1,6 +1,6 @@
 // Plays the studies of docs/studies with `peerster network`, and writes their pages and figures. Takes minutes.
 //
-//   node studies/sweeps/main.mjs [spreading] [protocols] [--runs 30]
+//   node studies/sweeps/main.mjs [dissemination] [protocols] [--runs 30]
 import { spawnSync } from 'node:child_process';
 import { readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { fileURLToPath } from 'node:url';
@@ -21,14 +21,14 @@ requireKnownNames('STUDY', positionals, ['spreading', 'protocols']);
 const isChosen = (study) => positionals.length === 0 || positionals.includes(study);
 
 const NETWORK = { loss: ['0', '20%'], topology: ['torus:8', 'regular:4', 'preferential:2'] };
-const MONGERING = { spreading: ['mongering'], fanOut: ['1', '2', '4'], coin: ['0.2', '0.5', '0.8'] };
+const MONGERING = { strategy: ['mongering'], fanOut: ['1', '2', '4'], coin: ['0.2', '0.5', '0.8'] };
 
-if (isChosen('spreading')) {
+if (isChosen('dissemination')) {
   const combinations = [
-    ...sweep('tree', { spreading: ['tree'], ...NETWORK }),
+    ...sweep('tree', { strategy: ['tree'], ...NETWORK }),
     ...sweep('mongering', { ...MONGERING, ...NETWORK }),
   ];
-  write('spreading', formatPage(combinations), drawFigure(combinations));
+  write('dissemination', formatPage(combinations), drawFigure(combinations));
 }
 if (isChosen('protocols')) {
   const measured = playProtocols(Number(values.runs));
@@ -49,7 +49,7 @@ function sweep(name, parameters) {
   const argv = [
     'network',
     'sweep',
-    'docs/studies/spreading.yaml',
+    'docs/studies/dissemination.yaml',
     ...varied,
     '--runs',
     values.runs,

@@ -9,7 +9,7 @@ const TOPOLOGIES = {
 
 /** What the table compares; the medians of all combinations are in the figure. */
 const WAYS = [
-  { name: 'tree', way: { spreading: 'tree' } },
+  { name: 'tree', way: { strategy: 'tree' } },
   { name: 'mongering as in the course', way: { fanOut: '1', coin: '0.5' } },
   { name: 'mongering, fan-out 4', way: { fanOut: '4', coin: '0.5' } },
 ];
@@ -21,11 +21,11 @@ export function formatPage(combinations) {
 # Time and cost of spreading
 
 How should nodes spread a text: along trees, or by mongering, and then with which coin and which fan-out? Each of these ways was played in
-[a network of 48 nodes](spreading.yaml) with links of 40 to 60 ms, with and without losses, in three topologies with about as many links:
+[a network of 48 nodes](dissemination.yaml) with links of 40 to 60 ms, with and without losses, in three topologies with about as many links:
 
 ${topologies.join('\n')}
 
-![Time to all deliveries over datagrams per delivery, for each topology and loss](../media/spreading-study.svg)
+![Time to all deliveries over datagrams per delivery, for each topology and loss](../media/dissemination-study.svg)
 
 A point is a way to spread: how long the last delivery took, and how many datagrams were sent for each. Medians of ${combinations[0].runs} seeds; bars are their 95 % confidence
 intervals.
@@ -43,14 +43,14 @@ So take trees, the default, unless links lose much and every tenth of a second c
 | topology | loss | ${WAYS.map(({ name }) => `${name}: ms | datagrams`).join(' | ')} |
 | --- | --: |${WAYS.map(() => ' --: | --: |').join('')}
 ${combinations
-  .filter(({ spreading }) => spreading === 'tree')
+  .filter(({ strategy }) => strategy === 'tree')
   .map((place) => formatRow(place, combinations))
   .join('\n')}
 
 \`make figures FIGURE=studies\` plays it again, with two sweeps such as
 
 \`\`\`sh
-peerster network sweep docs/studies/spreading.yaml --vary spreading=mongering --vary fanOut=1,2,4 --vary coin=0.2,0.5,0.8 \\
+peerster network sweep docs/studies/dissemination.yaml --vary strategy=mongering --vary fanOut=1,2,4 --vary coin=0.2,0.5,0.8 \\
   --vary loss=0,20% --vary topology=torus:8,regular:4,preferential:2 --runs 30 --output-dir results
 \`\`\`
 

@@ -1,4 +1,4 @@
-// Four published protocols, played by the rules of examples/rules beside what their papers say.
+// Four published protocols, played by the strategies of examples/strategies beside what their papers say.
 import { spawnSync } from 'node:child_process';
 import { mkdirSync, readFileSync } from 'node:fs';
 
@@ -58,10 +58,10 @@ function playLargeHyparview() {
   return { distance: report.meanDelay, maxHops: report.maxHops, inDegrees: report.measures.in_degree.values };
 }
 
-/** The reports of the runs of a file of examples/networks with changes; `.k=2` is one of its rule. */
+/** The reports of the runs of a file of examples/networks with changes; `.k=2` is one of its strategy. */
 function play(file, runs, ...changes) {
   mkdirSync('.cache/study', { recursive: true });
-  const options = changes.flatMap((change) => ['--set', change.replace(/^\./, 'spreading.parameters.')]);
+  const options = changes.flatMap((change) => ['--set', change.replace(/^\./, 'strategy.parameters.')]);
   const argv = [
     'network',
     'run',
@@ -132,7 +132,7 @@ export function formatProtocolsPage(measured) {
   return `<!-- Made by \`make figures FIGURE=studies\`. Edit studies/sweeps. -->
 # Published protocols, played again
 
-Four protocols, each written as a [spreading rule](../rules.md#a-rule-of-your-own) and played in virtual time. What was published stands beside what was measured; peer sampling is compared with a random graph.
+Four protocols, each written as a [dissemination strategy](../strategies.md#a-strategy-of-your-own) and played in virtual time. What was published stands beside what was measured; peer sampling is compared with a random graph.
 
 ![Measured and published figures of pull with a counter, HyParView, push-sum and peer sampling](../media/protocols-study.svg)
 
@@ -142,7 +142,7 @@ ${[pullSection, hyparviewSection, pushSumSection, samplingSection].map((section)
 \`make figures FIGURE=studies\` plays all of this (minutes). A single part, with the values of each node over time as a table:
 
 \`\`\`sh
-peerster network run examples/networks/peer-sampling.yaml --set spreading.parameters.swapper=0 --custom-metrics in-degrees.csv
+peerster network run examples/networks/peer-sampling.yaml --set strategy.parameters.swapper=0 --custom-metrics in-degrees.csv
 \`\`\`
 `;
 }
@@ -156,7 +156,7 @@ function pullSection({ runs, pull, shortRounds }) {
   });
   return `## Pull with feedback and a counter
 
-[\`pull.ts\`](../../examples/rules/pull.ts) among 1,000 nodes, beside table 3 of Demers et al. 1987, "Epidemic algorithms for replicated database maintenance". Means of ${runs} runs each:
+[\`pull.ts\`](../../examples/strategies/pull.ts) among 1,000 nodes, beside table 3 of Demers et al. 1987, "Epidemic algorithms for replicated database maintenance". Means of ${runs} runs each:
 
 | k | residue | Demers | rumors per node | Demers | mean cycles until a node has it | Demers | cycles until the last one has it | Demers |
 | --- | --: | --: | --: | --: | --: | --: | --: | --: |
@@ -166,10 +166,10 @@ The paper counts cycles from 1, and rumors for each node. So the table has the r
 in which the last delivery falls; and rumors per delivery times the share of the nodes that were reached. Its second row, with seeds from 1:
 
 \`\`\`sh
-peerster network run examples/networks/pull.yaml --runs 30 --set spreading.parameters.k=2 --set warmUp=14s --set 'assert=[]'
+peerster network run examples/networks/pull.yaml --runs 30 --set strategy.parameters.k=2 --set warmUp=14s --set 'assert=[]'
 \`\`\`
 
-With cycles of 70 ms in place of 1,000 ms there are ${digits(shortRounds.traffic)} rumors per node for k = 1, and ${digits(pull[0].traffic)} as above: nothing but the rule is in them.
+With cycles of 70 ms in place of 1,000 ms there are ${digits(shortRounds.traffic)} rumors per node for k = 1, and ${digits(pull[0].traffic)} as above: nothing but the strategy is in them.
 `;
 }
 
@@ -182,7 +182,7 @@ function hyparviewSection({ hyparview, crashes }) {
   );
   return `## HyParView
 
-[\`hyparview.ts\`](../../examples/rules/hyparview.ts) with an active view of 5 and a passive one of 30 among 10,000 nodes, as in Leitão, Pereira and Rodrigues 2007, "HyParView: a membership protocol for reliable
+[\`hyparview.ts\`](../../examples/strategies/hyparview.ts) with an active view of 5 and a passive one of 30 among 10,000 nodes, as in Leitão, Pereira and Rodrigues 2007, "HyParView: a membership protocol for reliable
 gossip-based broadcast". One run, 20 cycles after all had joined by one node (the paper: 50):
 
 | | measured | published |
@@ -199,7 +199,7 @@ The distance is that from one node, whose text is flooded over links that all ta
 function pushSumSection({ pushSum }) {
   return `## Push-sum
 
-[\`push-sum.ts\`](../../examples/rules/push-sum.ts) among 100 nodes, 5 runs. Kempe, Dobra and Gehrke 2003, "Gossip-based computation of aggregate information", have a potential that bounds the errors, and falls to 1/2 − 1/(2n) of
+[\`push-sum.ts\`](../../examples/strategies/push-sum.ts) among 100 nodes, 5 runs. Kempe, Dobra and Gehrke 2003, "Gossip-based computation of aggregate information", have a potential that bounds the errors, and falls to 1/2 − 1/(2n) of
 itself in each round: 0.495. The variance of the estimates falls to ${digits(factorOf(pushSum), 3)} of itself.
 `;
 }
@@ -210,7 +210,7 @@ function samplingSection({ sampling }) {
   );
   return `## Peer sampling
 
-[\`peer-sampling.ts\`](../../examples/rules/peer-sampling.ts) with views of 30 among 1,000 nodes, 3 runs of 100 cycles. Jelasity et al. 2007, "Gossip-based peer sampling", have 10,000 nodes. A full view must drop
+[\`peer-sampling.ts\`](../../examples/strategies/peer-sampling.ts) with views of 30 among 1,000 nodes, 3 runs of 100 cycles. Jelasity et al. 2007, "Gossip-based peer sampling", have 10,000 nodes. A full view must drop
 entries: those that it has just sent (S), the oldest ones (H), or random ones. This choice decides how evenly the nodes are spread over the views. The paper compares with a random graph, too.
 
 | | mean in-degree | its variance |

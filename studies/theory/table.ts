@@ -35,7 +35,7 @@ algorithms for replicated database maintenance", whose table 2 stands beside it.
 ${rows.map(formatRow).join('\n')}
 
 *Residue*: the share of nodes that never hear of the rumor. *Rumors per node*: copies sent, Statuses not counted. A rumor of which m
-copies per node go to random nodes leaves about e^−m of them without it, whatever the rule; the figure shows that too.
+copies per node go to random nodes leaves about e^−m of them without it, whatever the strategy; the figure shows that too.
 
 ![Residue over rumors per node](media/theory.svg)
 

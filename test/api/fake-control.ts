@@ -143,7 +143,7 @@ export class FakeControl implements NodeControl {
       },
       name: 'ann',
       simple: false,
-      spreading: 'mongering',
+      strategyName: 'mongering',
       retransmissionCount: 0,
       settings: DEFAULT_SETTINGS,
       log: this.log,

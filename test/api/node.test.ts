@@ -19,7 +19,7 @@ test('GetNode tells who the node is and what it has counted', async () => {
     gossipAddress: '127.0.0.1:5000',
     uiAddress: '127.0.0.1:10000',
     version: '1.2.3',
-    spreading: 'mongering',
+    strategy: 'mongering',
     startTime: { seconds: 1_700_000_000n, nanos: 250_000_000 },
     oldestNumber: 1n,
   });

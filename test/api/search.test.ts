@@ -120,7 +120,7 @@ test.each([
 });
 
 test('a node in simple mode does not search', async () => {
-  const ann = await start({ spreading: 'simple' });
+  const ann = await start({ strategy: 'simple' });
   expect(await callError(stepReader(ann.client.searchFiles({ keywords: ['f'] })).next())).toMatchObject({
     code: Status.FAILED_PRECONDITION,
     reason: 'WRONG_STATE',

@@ -122,7 +122,7 @@ describe('the flags of a node', () => {
       name: undefined,
       defaultName: expect.stringMatching(/^node-5000-[0-9a-f]{6}$/) as string,
       peers: [],
-      spreading: 'mongering',
+      strategy: 'mongering',
       settings: { antiEntropy: 1_000, routeRumorInterval: 0 },
       level: 'warn',
     });
@@ -136,7 +136,7 @@ describe('the flags of a node', () => {
       gossipAddress: '127.0.0.1:5001',
       name: 'B',
       peers: ['127.0.0.1:5000', '127.0.0.1:5002'],
-      spreading: 'simple',
+      strategy: 'simple',
       settings: { antiEntropy: 2_000, routeRumorInterval: 3_000 },
     });
   });
@@ -157,26 +157,28 @@ describe('the flags of a node', () => {
     expect([read('-sign-key=key.pem'), read()].map(({ settings }) => settings.signatures)).toEqual([1, undefined]);
   });
 
-  test('choose a spreading rule, by its name or by the path of a module', () => {
+  test('choose a dissemination strategy, by its name or by the path of a module', () => {
     expect(
-      ['tree', 'mongering', 'simple', 'rules/my-rule.ts'].map((rule) => read(`-spreading=${rule}`).spreading),
-    ).toEqual(['tree', 'mongering', 'simple', resolve('rules/my-rule.ts')]);
-    expect(read('-simple', '-spreading=simple').spreading).toBe('simple');
+      ['tree', 'mongering', 'simple', 'strategies/my-strategy.ts'].map(
+        (strategy) => read(`-strategy=${strategy}`).strategy,
+      ),
+    ).toEqual(['tree', 'mongering', 'simple', resolve('strategies/my-strategy.ts')]);
+    expect(read('-simple', '-strategy=simple').strategy).toBe('simple');
   });
 
-  test('-simple outranks the rule of the environment, which somebody else may have set', () => {
-    expect(readIn({ PEERSTER_SPREADING: 'tree' }).spreading).toBe('tree');
-    expect(readIn({ PEERSTER_SPREADING: 'tree' }, '-simple').spreading).toBe('simple');
+  test('-simple outranks the strategy of the environment, which somebody else may have set', () => {
+    expect(readIn({ PEERSTER_STRATEGY: 'tree' }).strategy).toBe('tree');
+    expect(readIn({ PEERSTER_STRATEGY: 'tree' }, '-simple').strategy).toBe('simple');
   });
 
-  test('refuse a setting of another rule than the node gets without a choice: it would do nothing', () => {
+  test('refuse a setting of another strategy than the node gets without a choice: it would do nothing', () => {
     const message =
-      'coin is a setting of mongering, and nodes spread by tree unless told otherwise: add -spreading=mongering';
-    expect(() => readIn({ PEERSTER_SPREADING: 'tree' }, '-set=coin=0.3')).toThrow(message);
+      'coin is a setting of mongering, and nodes spread by tree unless told otherwise: add -strategy=mongering';
+    expect(() => readIn({ PEERSTER_STRATEGY: 'tree' }, '-set=coin=0.3')).toThrow(message);
     expect(() => read('-set=treeGraftTimeout=20')).toThrow(
-      /^treeGraftTimeout is a setting of tree, .*: add -spreading=tree$/,
+      /^treeGraftTimeout is a setting of tree, .*: add -strategy=tree$/,
     );
-    expect(read('-spreading=tree', '-set=coin=0.3').settings).toMatchObject({ coin: 0.3 });
+    expect(read('-strategy=tree', '-set=coin=0.3').settings).toMatchObject({ coin: 0.3 });
   });
 
   test.each([
@@ -213,10 +215,10 @@ describe('the flags of a node', () => {
     ['-rtimer=-1', /-rtimer is "-1"; it must be 0 to 3600 seconds/],
     ['-antiEntropy=often', /-antiEntropy is "often"/],
     ['-seed=x', /-seed is "x"/],
-    ['-spreading=treee', /there is no spreading rule "treee"; did you mean tree\?/],
+    ['-strategy=treee', /there is no dissemination strategy "treee"; did you mean tree\?/],
     [
-      '-spreading=flood',
-      /there is no spreading rule "flood"; take mongering, tree, simple, or a rule of your own by its path/,
+      '-strategy=flood',
+      /there is no dissemination strategy "flood"; take mongering, tree, simple, or a strategy of your own by its path/,
     ],
     ['-set=coin', /-set has "coin"; write NAME=VALUE/],
     ['-set=coin=many', /coin=many: many must be a share, as 0.2 or 20%, from 0 to 1/],
@@ -254,9 +256,9 @@ describe('the flags of a node', () => {
     },
   );
 
-  test('-simple and another rule contradict one another', () => {
-    expect(() => read('-simple', '-spreading=tree')).toThrow(
-      '-simple and -spreading=tree contradict one another: give one of them',
+  test('-simple and another strategy contradict one another', () => {
+    expect(() => read('-simple', '-strategy=tree')).toThrow(
+      '-simple and -strategy=tree contradict one another: give one of them',
     );
   });
 });

@@ -89,7 +89,7 @@ const VALUES: { readonly [U in keyof UnitValues]: readonly UnitValues[U][] } = {
   ids: [[]],
   memory: ['lost'],
   settings: [{ antiEntropy: 300 }],
-  spreading: ['simple'],
+  strategy: ['simple'],
   text: ['hello'],
 };
 

@@ -59,7 +59,7 @@ describe('the verbs of a server of networks', () => {
     expect(await said('get', '--network', 'pair', '--nodes')).toMatch(/^NAME +STATE .*\nann +up +1 /);
     await said('delete', 'pair');
     expect(await said('get')).toBe(
-      'net1: emulated, spreading by tree, seed 7, 0 ms old\n4 of 4 nodes up, 4 links, 0 commands planned\n',
+      'net1: emulated, strategy tree, seed 7, 0 ms old\n4 of 4 nodes up, 4 links, 0 commands planned\n',
     );
   });
 
@@ -119,14 +119,14 @@ describe('the verbs of a server of networks', () => {
     ]);
   });
 
-  test('choose how nodes spread rumors, by any rule but code of the user', async () => {
-    const create = ['create', '--topology', 'ring', '--nodes', '3', '--spreading'];
+  test('choose how nodes spread rumors, by any strategy but code of the user', async () => {
+    const create = ['create', '--topology', 'ring', '--nodes', '3', '--strategy'];
     await said(...create, 'mongering');
-    expect(await said('get')).toMatch(/^net1: emulated, spreading by mongering, /);
-    const { status, complained } = await run('network', ...create, './my-rule.ts');
+    expect(await said('get')).toMatch(/^net1: emulated, strategy mongering, /);
+    const { status, complained } = await run('network', ...create, './my-strategy.ts');
     expect([status, complained]).toEqual([
       1,
-      expect.stringMatching(/^peerster network: \/.*\/my-rule\.ts is a rule of your own: it is code, /),
+      expect.stringMatching(/^peerster network: \/.*\/my-strategy\.ts is a strategy of your own: it is code, /),
     ]);
   });
 

@@ -29,7 +29,7 @@ describe('peerster network diff', () => {
     const path = file('same.yaml');
     const { status, out, err } = await diff(
       path,
-      file('copy.yaml', `${NETWORK}spreading: tree\nsettings: { coin: 0.3 }`),
+      file('copy.yaml', `${NETWORK}strategy: tree\nsettings: { coin: 0.3 }`),
       '--seed',
       '7',
     );
@@ -68,7 +68,7 @@ describe('peerster network diff', () => {
 
   test.each([
     ['two seeds', ['--seed', '1,2'], '--seed 1', '--seed 2'],
-    ['two rules', ['--spreading', 'tree,mongering'], '--spreading tree', '--spreading mongering'],
+    ['two strategies', ['--strategy', 'tree,mongering'], '--strategy tree', '--strategy mongering'],
     ['two settings of links', ['--set', 'loss=0,50%'], '--set loss=0', '--set loss=50%'],
   ])('compares %s of one file', async (_, flags, a, b) => {
     const { status, out } = await diff(file('one.yaml'), ...flags);
@@ -88,9 +88,11 @@ export default (node) => {
 };`,
     );
     const text =
-      'nodes: [a, b, c]\ntopology: line\nspreading: { rule: ./answers.mjs }\nlinks: { delay: 20 ms }\nend: 3 s\n';
-    const { out } = await diff(file('answers.yaml', text), '--set', 'spreading.parameters.answers=false,true');
-    expect(/^[AB] {2}\d.*$/m.exec(out)?.[0]).toMatch(/^B {2}1\.020 s {2}b sends rule_message .* content 02 } to a$/);
+      'nodes: [a, b, c]\ntopology: line\nstrategy: { module: ./answers.mjs }\nlinks: { delay: 20 ms }\nend: 3 s\n';
+    const { out } = await diff(file('answers.yaml', text), '--set', 'strategy.parameters.answers=false,true');
+    expect(/^[AB] {2}\d.*$/m.exec(out)?.[0]).toMatch(
+      /^B {2}1\.020 s {2}b sends strategy_message .* content 02 } to a$/,
+    );
     expect(out).not.toContain('made the difference');
   });
 

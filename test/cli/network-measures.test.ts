@@ -13,7 +13,7 @@ import { run } from './fake-io.js';
 const { path: folder, write } = makeTestFolder();
 
 /** Each node records the number that its name has, times `factor`, once it begins, and soon after that one more. */
-const RULE = `
+const STRATEGY = `
 export const parameters = { factor: 1 };
 export default (node) => {
   const value = node.parameters.factor * Number(node.name.slice(1));
@@ -22,8 +22,8 @@ export default (node) => {
   return {};
 };
 `;
-const network = (rule: string) =>
-  `nodes: 3\ntopology: ring\nspreading: { rule: ./${rule}, parameters: {} }\nwarmUp: 0\nend: 1 s\n`;
+const network = (strategy: string) =>
+  `nodes: 3\ntopology: ring\nstrategy: { module: ./${strategy}, parameters: {} }\nwarmUp: 0\nend: 1 s\n`;
 
 test('push-sum brings every estimate to the mean, and their variance to half of itself in each round', async () => {
   const json = join(folder, 'push-sum.json');
@@ -39,8 +39,8 @@ test('push-sum brings every estimate to the mean, and their variance to half of 
   expect(mean(factors)).toBeCloseTo(0.5, 1);
 });
 
-describe('what a spreading rule records', () => {
-  write('numbers.ts', RULE);
+describe('what a dissemination strategy records', () => {
+  write('numbers.ts', STRATEGY);
   const file = write('numbers.yaml', network('numbers.ts'));
 
   test('is a table, a part of the JSON and of the page, and rows for each node', async () => {
@@ -72,14 +72,14 @@ describe('what a spreading rule records', () => {
     });
     expect(readFileSync(html, 'utf8')).toContain('aria-label="variance of estimate over time"');
     const [heads, ...rows] = readFileSync(csv, 'utf8').trim().split('\n');
-    expect(heads).toBe('seed,engine,spreading,ms,node,estimate');
+    expect(heads).toBe('seed,engine,strategy,ms,node,estimate');
     expect([rows[0], rows.at(-1)]).toEqual([
       expect.stringMatching(/^1,emulated,.*numbers.ts,0,n1,1$/),
       expect.stringMatching(/^2,emulated,.*numbers.ts,1000,n3,4$/),
     ]);
   });
 
-  test('is on the page of a comparison, rule by rule', async () => {
+  test('is on the page of a comparison, strategy by strategy', async () => {
     const html = join(folder, 'compared.html');
     await run(
       'network',
@@ -91,7 +91,9 @@ describe('what a spreading rule records', () => {
       html,
     );
     const page = readFileSync(html, 'utf8');
-    expect(page.match(/<h2[^>]*>Recorded by the spreading rule: .*?numbers\.ts(?:\?factor=2)?<\/h2>/g)).toHaveLength(2);
+    expect(
+      page.match(/<h2[^>]*>Recorded by the dissemination strategy: .*?numbers\.ts(?:\?factor=2)?<\/h2>/g),
+    ).toHaveLength(2);
     expect([...page.matchAll(/<td>estimate<\/td><td>(\d)/g)].map(([, mean]) => mean)).toEqual(['3', '5']);
   });
 
@@ -102,8 +104,8 @@ describe('what a spreading rule records', () => {
       2,
       expect.stringContaining('for --custom-metrics take emulated or local'),
     ]);
-    const { io } = await run('network', 'run', file, '--spreading', 'tree', '--custom-metrics', csv);
-    expect(io.stderr).toBe('no measures: no spreading rule has recorded any (docs/rules.md)\n');
+    const { io } = await run('network', 'run', file, '--strategy', 'tree', '--custom-metrics', csv);
+    expect(io.stderr).toBe('no measures: no dissemination strategy has recorded any (docs/strategies.md)\n');
   });
 
   test('is there on real sockets, too', async () => {
@@ -118,14 +120,14 @@ describe('what a spreading rule records', () => {
       'sweep',
       file,
       '--vary',
-      'spreading.parameters.factor=1,-2',
+      'strategy.parameters.factor=1,-2',
       '--runs',
       '2',
       '--output-dir',
       to,
     );
     expect(io.stdout).toMatch(
-      /^spreading.parameters.factor +runs +estimate_mean +estimate_variance\n1 +2 +3 \(.*\) +1 \(.*\)\n-2 +2 +-3 \(.*\) +4 \(.*\)$/m,
+      /^strategy.parameters.factor +runs +estimate_mean +estimate_variance\n1 +2 +3 \(.*\) +1 \(.*\)\n-2 +2 +-3 \(.*\) +4 \(.*\)$/m,
     );
     expect(readFileSync(join(to, 'runs.csv'), 'utf8')).toMatch(
       /,estimate_mean,estimate_variance\n(.*,3,1\n){2}(.*,-3,4\n){2}$/,
@@ -139,7 +141,7 @@ describe('what a spreading rule records', () => {
   test.each([
     [
       "'view size', 3",
-      '"view size" cannot be a column: take up to 32 names of a letter and then letters, digits and _, and none of seed, engine, spreading, ms, node',
+      '"view size" cannot be a column: take up to 32 names of a letter and then letters, digits and _, and none of seed, engine, strategy, ms, node',
     ],
     ["'node', 3", '"node" cannot be a column'],
     ["'estimate', 0 / 0", 'node.record takes a finite number; estimate is NaN'],
@@ -152,7 +154,7 @@ describe('what a spreading rule records', () => {
 });
 
 test('a measure with the name of a column of sweeps gets another one', async () => {
-  write('residue.js', RULE.replaceAll('estimate', 'residue'));
+  write('residue.js', STRATEGY.replaceAll('estimate', 'residue'));
   const to = join(folder, 'namesake');
   await run(
     'network',

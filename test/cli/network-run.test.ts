@@ -45,7 +45,7 @@ describe('peerster network run', () => {
     ],
     [
       'simple mode',
-      'topology: ring\nspreading: simple',
+      'topology: ring\nstrategy: simple',
       /^in simple mode texts have no ids, by which a report follows them/m,
     ],
     ['links that lose everything', 'topology: line\nlinks: {loss: 100%}', /^nothing was delivered$/m],
@@ -68,9 +68,9 @@ describe('peerster network run', () => {
   });
 
   test('--set changes settings of the file, in the run, its report and the command that repeats it', async () => {
-    const path = file('set.yaml', `${KEPT}spreading: mongering\nsettings: {coin: 25%, antiEntropy: 700 ms}\n`);
-    const withoutRule = file('no-rule.yaml', `${KEPT}settings: {fanOut: &two 2}\n`);
-    expect((await network('run', withoutRule, '--spreading', 'mongering', '--set', 'coin=0.3')).status).toBe(0);
+    const path = file('set.yaml', `${KEPT}strategy: mongering\nsettings: {coin: 25%, antiEntropy: 700 ms}\n`);
+    const withoutStrategy = file('no-strategy.yaml', `${KEPT}settings: {fanOut: &two 2}\n`);
+    expect((await network('run', withoutStrategy, '--strategy', 'mongering', '--set', 'coin=0.3')).status).toBe(0);
     const { status, io } = await network(
       'run',
       path,
@@ -90,7 +90,7 @@ describe('peerster network run', () => {
   });
 
   test.each([
-    ['viewSize=2', 'one of your own rule is spreading.parameters.viewSize'],
+    ['viewSize=2', 'one of your own strategy is strategy.parameters.viewSize'],
     ['conn=1', 'there is no parameter "conn"; did you mean coin'],
     ['anti-entropy=500', 'did you mean antiEntropy'],
     ['loss=5', 'loss=5: 5 must be a share'],
@@ -98,7 +98,7 @@ describe('peerster network run', () => {
     ['coin=2', 'coin=2: 2 must be a share, as 0.2 or 20%, from 0 to 1'],
     [
       'coin=0.9',
-      'coin is a setting of mongering, and nodes spread by tree unless told otherwise: add spreading: mongering',
+      'coin is a setting of mongering, and nodes spread by tree unless told otherwise: add strategy: mongering',
     ],
     ['antiEntropy=often', 'antiEntropy=often: "often" must be a number of ms or a duration'],
   ])('--set %s ends with 2 before anything runs', async (setting, message) => {
@@ -243,7 +243,7 @@ describe('peerster network run', () => {
   });
 
   test('on real sockets nodes are held to the protocol too, with a result in table, JSON and JUnit, and every link is captured', async () => {
-    const real = `${KEPT}spreading: mongering\nwarmUp: 100 ms\nengine: local\n`;
+    const real = `${KEPT}strategy: mongering\nwarmUp: 100 ms\nengine: local\n`;
     const [json, junit, html, pcap] = ['real.json', 'real.xml', 'real.html', 'captures'].map((name) =>
       join(folder, name),
     ) as [string, string, string, string];
@@ -308,7 +308,7 @@ describe('peerster network run', () => {
     const log = join(folder, 'clocks.log');
     await network('run', file('clocks.yaml', KEPT), '--compare', 'tree,mongering', '--runs', '2', '--shiviz', log);
     expect(readFileSync(log, 'utf8').match(/^=== .* ===$/gm)).toEqual(
-      ['tree', 'mongering'].flatMap((rule) => [1, 2].map((seed) => `=== ${rule}, seed ${seed} ===`)),
+      ['tree', 'mongering'].flatMap((strategy) => [1, 2].map((seed) => `=== ${strategy}, seed ${seed} ===`)),
     );
     const large = await network('run', file('large.yaml', 'nodes: 1001\ntopology: ring\n'), '--shiviz', log);
     expect([large.status, large.io.stderr]).toEqual([2, expect.stringMatching(/--shiviz is for at most 1,000 nodes/)]);

@@ -40,7 +40,7 @@ test('a row stands for each run, with the varied values, its outcome and what it
   expect(io.stdout).toMatch(/time to 100 % +residue +datagrams per delivery/);
   const [head, ...rows] = table();
   expect(head).toBe(
-    'loss,nodes,seed,outcome,broken,time_to_50_ms,time_to_95_ms,time_to_100_ms,mean_delay_ms,last_delivery_ms,residue,rumors_per_delivery,datagrams_per_delivery,bytes_with_headers_per_delivery,rule_datagrams_per_delivery,rule_bytes_with_headers_per_delivery,busiest_node_datagrams',
+    'loss,nodes,seed,outcome,broken,time_to_50_ms,time_to_95_ms,time_to_100_ms,mean_delay_ms,last_delivery_ms,residue,rumors_per_delivery,datagrams_per_delivery,bytes_with_headers_per_delivery,strategy_datagrams_per_delivery,strategy_bytes_with_headers_per_delivery,busiest_node_datagrams',
   );
   expect(rows.map((row) => row.split(',').slice(0, 5).join())).toEqual([
     ...['0,3,1,PASS,', '0,3,2,PASS,', '0,4,1,PASS,', '0,4,2,PASS,'],
@@ -83,8 +83,8 @@ test('a run is the same as by peerster network run with the same values', async 
     [
       'packetsPerDelivery',
       'bytesWithHeadersPerDelivery',
-      'rulePacketsPerDelivery',
-      'ruleBytesWithHeadersPerDelivery',
+      'strategyPacketsPerDelivery',
+      'strategyBytesWithHeadersPerDelivery',
       'mostPacketsOfANode',
     ].map((name) => numbers[name].median),
   );
@@ -166,7 +166,7 @@ test('a run and a sweep record the same facts', async () => {
   writeFileSync(join(folder, 'road.txt'), 'n1 n2\nn2 n3\n');
   writeFileSync(
     file,
-    'topology: { file: road.txt }\nspreading: mongering\nsettings: { coin: 0.3 }\nworkload: { once: 0 }\n',
+    'topology: { file: road.txt }\nstrategy: mongering\nsettings: { coin: 0.3 }\nworkload: { once: 0 }\n',
   );
   await sweep(file, '--runs', '1', '--output-dir', results());
   const swept = JSON.parse(readFileSync(join(results(), 'provenance.json'), 'utf8'));
@@ -180,7 +180,7 @@ test('a run and a sweep record the same facts', async () => {
 
 test.each([
   [['--vary', 'conn=1'], 'there is no parameter "conn"; did you mean coin?'],
-  [['--vary', 'coin=0.5,2', '--vary', 'spreading=mongering'], 'coin=2: 2 must be a share, as 0.2 or 20%, from 0 to 1'],
+  [['--vary', 'coin=0.5,2', '--vary', 'strategy=mongering'], 'coin=2: 2 must be a share, as 0.2 or 20%, from 0 to 1'],
   [['--vary', 'loss=0,5%', '--vary', 'links.loss=1%'], 'links.loss is varied twice'],
   [['--vary', 'topology=ring,regular:9'], 'with topology=regular:9 has a problem'],
   [['--vary', 'coin=0.3'], 'coin is a setting of mongering'],
@@ -261,11 +261,14 @@ test('runs that are there already and are not needed for the precision are left 
 });
 
 test('runs that cannot be played are named with the command that plays one alone, and all others are played', async () => {
-  writeFileSync(join(folder, 'rule.ts'), "export default (node) => ({ onRumor() { throw new Error('no idea'); } });\n");
+  writeFileSync(
+    join(folder, 'strategy.ts'),
+    "export default (node) => ({ onRumor() { throw new Error('no idea'); } });\n",
+  );
   const { status, io } = await sweep(
     file,
     '--vary',
-    'spreading=./rule.ts,tree',
+    'strategy=./strategy.ts,tree',
     '--runs',
     '5',
     '--output-dir',
@@ -273,7 +276,7 @@ test('runs that cannot be played are named with the command that plays one alone
   );
   expect(status).toBe(1);
   expect(io.stderr).toMatch(
-    /: 3 runs could not be played: \S*rule\.ts:1: Error: no idea; the run alone: peerster network run .*lab\.yaml --seed 1 --engine emulated --set spreading=\.\/rule\.ts$/m,
+    /: 3 runs could not be played: \S*strategy\.ts:1: Error: no idea; the run alone: peerster network run .*lab\.yaml --seed 1 --engine emulated --set strategy=\.\/strategy\.ts$/m,
   );
   await sweep('merge', results());
   expect(table()).toHaveLength(1 + 5);

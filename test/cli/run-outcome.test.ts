@@ -3,7 +3,7 @@ import type { ReadFile, ResolvedRunFlags } from '../../src/cli/network/read-netw
 import { adviseAfterInvalid, checkOutcome, linkToReplay } from '../../src/cli/network/run/run-file.js';
 import { Random } from '../../src/core/protocol/random.js';
 import { Replay } from '../../src/gen/peerster/v1alpha/network.js';
-import type { RuleRuns } from '../../src/testbed/report/comparison.js';
+import type { StrategyRuns } from '../../src/testbed/report/comparison.js';
 import type { ScenarioRun } from '../../src/testbed/report/results.js';
 import { runAll } from '../../src/testbed/runner/run-all.js';
 import type { Scenario } from '../../src/testbed/scenario/scenario.js';
@@ -39,7 +39,7 @@ test('a link has the file with those that it names, the seed, and the end with i
 });
 
 test.each<[string, Partial<Scenario>]>([
-  ['a rule of the user', { spreading: 'flood.ts' }],
+  ['a strategy of the user', { strategy: 'flood.ts' }],
   ['external programs', { programs: [{ nodes: ['*'], program: {} as never }] }],
   ['captures', { pcap: 'captures' }],
 ])('there is no link for a network with %s', async (_, more) => {
@@ -65,9 +65,9 @@ test('a program that does not do the same again fails with all runs of its seed,
     result: { outcome, violations: [], failures: ['n1 answered otherwise'] },
   }));
   const scenario = { name: 'lab', assertions: [], programs: [{}] };
-  const rule = { engine: 'emulated', scenario, rate: { failed: 1 }, runs } as unknown as RuleRuns;
+  const strategy = { engine: 'emulated', scenario, rate: { failed: 1 }, runs } as unknown as StrategyRuns;
   const flags = { engine: 'emulated', seed: 7, runs: 2, repeat: 2, sameSeed: true } as const;
-  await expect(checkOutcome([rule], flags, { file: 'lab.yaml', sources: [] }, new FakeIo())).rejects.toMatchObject({
+  await expect(checkOutcome([strategy], flags, { file: 'lab.yaml', sources: [] }, new FakeIo())).rejects.toMatchObject({
     message: expect.stringMatching(
       /; the first is broken with: peerster network run lab.yaml --seed 7 --engine emulated --repeat 2$/,
     ),
@@ -80,7 +80,7 @@ test('runs on a machine that was not fit to decide end with the status 3', async
     scenario: { name: 'lab' },
     rate: { failed: 0, invalid: 1 },
     runs: [runWith()],
-  } as unknown as RuleRuns;
+  } as unknown as StrategyRuns;
   const io = new FakeIo();
   await expect(
     checkOutcome([invalid], {} as ResolvedRunFlags, { file: 'lab.yaml', sources: [] }, io),

@@ -1,4 +1,4 @@
-import type { DisseminationFactory } from '../../src/core/dissemination/spreading-rules.js';
+import type { DisseminationFactory } from '../../src/core/dissemination/built-in-strategies.js';
 import { Node, type NodeOptions } from '../../src/core/node.js';
 import type { Outbox, Peer } from '../../src/core/protocol/context.js';
 import type { EventKind, NodeEvent } from '../../src/core/protocol/events.js';
@@ -17,7 +17,7 @@ export interface NodeHarnessOptions {
   readonly name?: string;
   readonly peers?: readonly Peer[];
   readonly simple?: boolean;
-  readonly rule?: DisseminationFactory;
+  readonly strategy?: DisseminationFactory;
   readonly seed?: number;
   readonly settings?: Partial<Record<SettingName, number>>;
   /** Bytes that the node may take. */
@@ -78,7 +78,7 @@ export class NodeHarness {
       fileHost: options.fileHost,
       outbox,
       simple: options.simple ?? false,
-      rule: options.rule,
+      strategy: options.strategy,
       address: '10.0.0.1:5000',
       peers: options.peers ?? [],
       isSelf: (candidate) => candidate === SELF,

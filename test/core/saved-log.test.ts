@@ -5,10 +5,10 @@ import {
   fingerprintStatus,
   type Packet,
   privateMessage,
-  ruleMessage,
   rumor,
   searchRequest,
   simple,
+  strategyMessage,
   treeStatus,
 } from '../../src/core/protocol/packet.js';
 import { type DurableLog, type Entry, Log } from '../../src/core/rumors/log.js';
@@ -221,7 +221,7 @@ describe('what waits until it is saved', () => {
     vector('Ann', 2, 'Me', 2),
     fingerprintStatus({ salt: 1, ranges: [] }, 0),
     treeOf('Me'),
-    ruleMessage(7, new Uint8Array(0)),
+    strategyMessage(7, new Uint8Array(0)),
   ];
   const OTHERS: readonly Packet[] = [
     rumor('Ann', 1, 'x'),

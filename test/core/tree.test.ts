@@ -1,5 +1,5 @@
 import { describe, expect, test } from 'vitest';
-import { SPREADING_RULES } from '../../src/core/dissemination/spreading-rules.js';
+import { BUILT_IN_STRATEGIES } from '../../src/core/dissemination/built-in-strategies.js';
 import type { Peer } from '../../src/core/protocol/context.js';
 import { LIMITS } from '../../src/core/protocol/limits.js';
 import {
@@ -19,7 +19,7 @@ const KNOWS_TREES = status([], ALL_ORIGINS, Ability.bundles | Ability.trees);
 
 /** A node whose neighbors know trees. */
 function inTree(...neighbors: readonly Peer[]): NodeHarness {
-  const node = new NodeHarness({ rule: SPREADING_RULES.tree, peers: neighbors, settings: { extensions: 1 } });
+  const node = new NodeHarness({ strategy: BUILT_IN_STRATEGIES.tree, peers: neighbors, settings: { extensions: 1 } });
   for (const neighbor of neighbors) node.receive(neighbor, KNOWS_TREES);
   return node.skip();
 }
@@ -126,12 +126,20 @@ describe('a rumor in a tree', () => {
   });
 
   test('is asked for where a neighbor tells of it whose abilities are not known yet', () => {
-    const node = new NodeHarness({ rule: SPREADING_RULES.tree, peers: [a], settings: { extensions: 1 } }).skip();
+    const node = new NodeHarness({
+      strategy: BUILT_IN_STRATEGIES.tree,
+      peers: [a],
+      settings: { extensions: 1 },
+    }).skip();
     expect(told(node.receive(a, says('Ann', 2)).wait(1))).toEqual(['Ann 1 wanted of 1']);
   });
 
   test('is wanted of the neighbor that brought it together with its first entries', () => {
-    const node = new NodeHarness({ rule: SPREADING_RULES.tree, peers: [a], settings: { extensions: 1 } }).skip();
+    const node = new NodeHarness({
+      strategy: BUILT_IN_STRATEGIES.tree,
+      peers: [a],
+      settings: { extensions: 1 },
+    }).skip();
     expect(told(node.receive(a, rumor('Ann', 1, 'x'), says('Ann', 2, false, 0, 1), KNOWS_TREES).wait(1_000))).toEqual([
       'Ann 2 wanted of 1',
     ]);
@@ -242,7 +250,11 @@ describe('a rumor in a tree', () => {
 
   test('of our own goes to neighbors that have never been heard, too: they may not know this node, and then never ask', () => {
     const unmet = peers(12);
-    const node = new NodeHarness({ rule: SPREADING_RULES.tree, peers: unmet, settings: { extensions: 1 } }).skip();
+    const node = new NodeHarness({
+      strategy: BUILT_IN_STRATEGIES.tree,
+      peers: unmet,
+      settings: { extensions: 1 },
+    }).skip();
     expect(new Set(rumorsOf(node.publish('x'))).size).toBe(12);
   });
 

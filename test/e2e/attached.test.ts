@@ -101,7 +101,7 @@ test('a node that hears nothing of its run any more leaves it by itself, and has
   const own = connect(place.api);
   await own.node.sendMessage({ text: 'mine' });
   const { client, close } = connectToService(AttachmentServiceDefinition, place.api, {});
-  await client.attach({ run: 'r', lease: { seconds: 2n, nanos: 0 }, spreading: 'tree', seed: 1n });
+  await client.attach({ run: 'r', lease: { seconds: 2n, nanos: 0 }, strategy: 'tree', seed: 1n });
   const originsOf = async () => (await own.node.getStatus({}).catch(() => ({ origins: [] }))).origins;
   await expect
     .poll(

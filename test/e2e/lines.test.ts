@@ -161,7 +161,7 @@ describe('programs that answer by lines of JSON', () => {
 
   test('are not compared with a node that spreads rumors when they are in simple mode', async () => {
     const network =
-      'nodes: 2\ntopology: line\nspreading: simple\ntimeline: { at: 0, publish: { from: n1, text: a } }\ntimeout: 1 s';
+      'nodes: 2\ntopology: line\nstrategy: simple\ntimeline: { at: 0, publish: { from: n1, text: a } }\ntimeout: 1 s';
     const scenario = parseNetworkFile(withPrograms(network, `${NODE} --fault ids-start-at-0`), 'file');
     const story = withProgramPool([scenario], (programStarter) =>
       tellStory(scenario, { seed: 1, invariants: false, programStarter: programStarter as ProgramStarter }),

@@ -144,10 +144,10 @@ test('the examples of the library, files and a network do what they say, and the
   expect(stdout).toMatch(new RegExp(`^${library.source}${files.source}${network.source}$`));
 });
 
-test('client, helpers and library come with their types, and the examples of rules have them', async () => {
+test('client, helpers and library come with their types, and the examples of strategies have them', async () => {
   const library = `
-    import { type CreateRule, Network, Node, PeersterError, type Message } from 'peerster';
-    await using node: Node = await Node.open({ name: 'A', peers: ['127.0.0.1:5000'], spreading: 'mongering', settings: { coin: 0.3 } });
+    import { type StrategyFactory, Network, Node, PeersterError, type Message } from 'peerster';
+    await using node: Node = await Node.open({ name: 'A', peers: ['127.0.0.1:5000'], strategy: 'mongering', settings: { coin: 0.3 } });
     const sent: Message = await node.send('hello');
     for await (const { text } of node.watch({ from: sent.number })) text.toUpperCase();
     const { metahash, size } = await node.files.shareBytes('film', new Uint8Array(5));
@@ -155,17 +155,17 @@ test('client, helpers and library come with their types, and the examples of rul
     await using network: Network = await Network.create({ shape: { $case: 'topology', value: { name: 'ring', nodes: 5 } } });
     const vector: Readonly<Record<string, number>> = await network.awaitConverged();
     export const code = (error: unknown) => (error instanceof PeersterError ? error.code : undefined);
-    const rule: CreateRule = (node) => ({ onRumor: (rumor) => void node.after(5, () => node.send(rumor, [...node.peers][0]!)) });
-    await using spreading: Node = await Node.open({ name: 'A', spreading: rule });
+    const strategy: StrategyFactory = (node) => ({ onRumor: (rumor) => void node.after(5, () => node.send(rumor, [...node.peers][0]!)) });
+    await using strategy: Node = await Node.open({ name: 'A', strategy });
   `;
-  const examples = join(ROOT, 'examples/rules');
+  const examples = join(ROOT, 'examples/strategies');
   const pieces = piecesIn('ts').map(({ text }) => text);
-  const rules = readdirSync(examples).map((name) => readFileSync(join(examples, name), 'utf8'));
+  const strategies = readdirSync(examples).map((name) => readFileSync(join(examples, name), 'utf8'));
   const wrong = [
     `${SENDS_AND_WATCHES}; await node.send('x', { too: 'bob' });`,
     `${STARTS_A_NETWORK}; await startNode({ nam: 'x' });`,
   ];
-  expect(await typeErrors(...wrong, SENDS_AND_WATCHES, STARTS_A_NETWORK, library, ...rules, ...pieces)).toEqual([
+  expect(await typeErrors(...wrong, SENDS_AND_WATCHES, STARTS_A_NETWORK, library, ...strategies, ...pieces)).toEqual([
     expect.stringMatching(/^program0.*'too' does not exist/),
     expect.stringMatching(/^program1.*'nam' does not exist/),
   ]);
@@ -173,8 +173,8 @@ test('client, helpers and library come with their types, and the examples of rul
 
 const isVitest = ({ text }: Piece): boolean => text.includes("from 'vitest'");
 /** test/cli/network-pages.test.ts plays them in the networks of their page. */
-const isRule = ({ page }: Piece): boolean => page === 'docs/rules.md';
-const TYPESCRIPT = piecesIn('ts').filter((piece) => !isRule(piece));
+const isStrategy = ({ page }: Piece): boolean => page === 'docs/strategies.md';
+const TYPESCRIPT = piecesIn('ts').filter((piece) => !isStrategy(piece));
 
 test.concurrent('scripts in TypeScript are modules that Node.js runs, too', async () => {
   await using alice = await startNode({ name: 'alice' });

@@ -13,7 +13,7 @@ import { socketStatements } from '../testbed/engines/socket-statements.js';
 import { nodeStatements, settingStatements } from '../testbed/engines/statements.js';
 import { openTestEngine, withShortPeriods } from '../testbed/engines/test-engine.js';
 
-/** What other tests have left in this process: the compiler of rules stays. */
+/** What other tests have left in this process: the compiler of strategies stays. */
 let others: readonly number[] = [];
 beforeAll(() => void (others = descendantsOf(process.pid)));
 const startedHere = () => descendantsOf(process.pid).filter((pid) => !others.includes(pid));
@@ -57,9 +57,9 @@ describe('a network of processes', () => {
       openTestEngine(open, {
         nodes: 2,
         topology: 'line',
-        rule: { name: '/nowhere/rule.js', abilities: 0, create: make },
+        strategy: { name: '/nowhere/strategy.js', abilities: 0, create: make },
       }),
-    ).rejects.toThrow(/rule/);
+    ).rejects.toThrow(/strategy/);
     await expect.poll(startedHere).toEqual([]);
   });
 });

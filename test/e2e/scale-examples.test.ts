@@ -44,7 +44,7 @@ test.each(['slurm.sh', 'parallel.sh'])('%s finds its network file from its own f
 test('what such a task runs plays that part', async () => {
   const file = write(
     'bursts.yaml',
-    'name: bursts\nnodes: 3\ntopology: ring\nspreading: mongering\nworkload: { from: n1, once: 0 }\n',
+    'name: bursts\nnodes: 3\ntopology: ring\nstrategy: mongering\nworkload: { from: n1, once: 0 }\n',
   );
   const results = join(folder, 'results');
   const words = TASK.split(' ').map((word) => ({ 'bursts.yaml': file, results })[word] ?? word);

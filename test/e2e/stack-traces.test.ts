@@ -83,10 +83,10 @@ describe('stack traces of the built program', () => {
 
   test('an error in a worker thread names the source file and line', async () => {
     const env = preload(`if (!require('node:worker_threads').isMainThread) process.cpuUsage = ${FAIL};`);
-    const node = programs.start([...NODE_ARGS, '-spreading=examples/rules/flood.ts'], env);
+    const node = programs.start([...NODE_ARGS, '-strategy=examples/strategies/flood.ts'], env);
     expect(await node.exited).toBe(1);
     expect(findSourceFrame(node.stderr)).toMatchObject({
-      file: 'src/testbed/strategies/load-rule.ts',
+      file: 'src/testbed/strategies/load-strategy.ts',
       code: expect.stringContaining('process.cpuUsage()'),
     });
   });

@@ -58,9 +58,9 @@ export const CLI = [
   ],
   ['invalid-run-is-a-success', 'network/run/run-file.ts', 'throw new ExitError(INVALID_STATUS);', ''],
   [
-    'broken-rule-is-not-in-the-command-that-repeats-it',
+    'broken-strategy-is-not-in-the-command-that-repeats-it',
     'network/run/run-file.ts',
-    '{ ...flags, compare: undefined, spreading: rule.title }',
+    '{ ...flags, compare: undefined, strategy: strategy.title }',
     '{ ...flags, compare: undefined }',
   ],
   [

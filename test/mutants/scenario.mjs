@@ -79,8 +79,8 @@ export const SCENARIO = [
     '',
   ],
   [
-    'rule-of-single-nodes-is-not-found',
-    'spreading.ts',
+    'strategy-of-single-nodes-is-not-found',
+    'strategy.ts',
     '[scenario.overrides, scenario.nodes, addedNodes(scenario)].flatMap((parts) =>',
     '[scenario.overrides, scenario.nodes].flatMap((parts) =>',
   ],

@@ -13,7 +13,7 @@ export const TESTBED = [
     'bytes + packets * HEADER_BYTES',
     'bytes + HEADER_BYTES',
   ],
-  ['acknowledgments-count-as-the-rules', 'recording/link-history.ts', "  'status',\n", ''],
+  ['acknowledgments-count-as-the-strategies', 'recording/link-history.ts', "  'status',\n", ''],
   [
     'node-that-joins-late-is-slow-from-its-first-ms',
     'recording/recorder.ts',
@@ -52,7 +52,7 @@ export const TESTBED = [
   ],
   [
     'parameter-that-is-chosen-removes-the-others',
-    'strategies/load-rule.ts',
+    'strategies/load-strategy.ts',
     'return { ...defaults, ...Object.fromEntries(values) };',
     'return Object.fromEntries(values);',
   ],
@@ -137,10 +137,10 @@ export const TESTBED = [
     'isInvalid: false',
   ],
   [
-    'comparison-passes-if-its-first-rule-does',
+    'comparison-passes-if-its-first-strategy-does',
     'report/exports.ts',
-    'rules.flatMap(({ runs }) => runs.map(',
-    'rules.slice(0, 1).flatMap(({ runs }) => runs.map(',
+    'strategies.flatMap(({ runs }) => runs.map(',
+    'strategies.slice(0, 1).flatMap(({ runs }) => runs.map(',
   ],
   ['formula-of-a-student-is-calculated', 'report/exports.ts', "`'${line}`", 'line'],
   ['terminal-is-not-given-back', 'report/terminal/display.ts', 'screen.close();', ''],
@@ -223,7 +223,7 @@ export const TESTBED = [
     'scenario.seed ?? readSeed(request.seed)',
   ],
   [
-    'rules-that-were-sent-stay-on-the-disk',
+    'strategies-that-were-sent-stay-on-the-disk',
     'server/methods/create-network.ts',
     "served.closing.addEventListener('abort', remove);",
     '',

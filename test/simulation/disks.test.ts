@@ -1,5 +1,5 @@
 import { describe, expect, test } from 'vitest';
-import { findSpreadingRule } from '../../src/testbed/strategies/spreading-rule.js';
+import { findStrategy } from '../../src/testbed/strategies/find-strategy.js';
 import { replay, seeds } from '../support/seeds.js';
 import { storm } from '../testbed/engines/emulated/storm.js';
 
@@ -8,8 +8,8 @@ const HONEST = { syncLatency: { min: 1, max: 20 }, powerLoss: 0.5, bitFlips: 0, 
 const FLIPPING = { ...HONEST, bitFlips: 0.5 };
 
 async function stormWithDisks(seed: number): ReturnType<typeof storm> {
-  const rule = await findSpreadingRule(seed % 2 === 0 ? 'tree' : 'mongering');
-  return storm(seed, { rule, disks: seed % 3 === 0 ? FLIPPING : HONEST });
+  const strategy = await findStrategy(seed % 2 === 0 ? 'tree' : 'mongering');
+  return storm(seed, { strategy, disks: seed % 3 === 0 ? FLIPPING : HONEST });
 }
 
 describe('ten nodes with their logs on disks that fail, under everything else that a storm has', () => {

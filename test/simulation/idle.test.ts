@@ -1,5 +1,5 @@
 import { beforeAll, describe, expect, it } from 'vitest';
-import { SPREADING_RULES } from '../../src/core/dissemination/spreading-rules.js';
+import { BUILT_IN_STRATEGIES } from '../../src/core/dissemination/built-in-strategies.js';
 import { HEADER_BYTES } from '../../src/core/protocol/limits.js';
 import { rumor } from '../../src/core/protocol/packet.js';
 import { bundle, encode } from '../../src/wire/codec.js';
@@ -38,14 +38,14 @@ function areInSync(nodes: readonly MemoryNode[]): boolean {
   );
 }
 
-const RULES = sampleOf(['mongering', 'tree'] as const, (rule) => rule === 'tree');
+const STRATEGIES = sampleOf(['mongering', 'tree'] as const, (strategy) => strategy === 'tree');
 
-describe.each(RULES)('four nodes that know five thousand origins and spread by the rule %s', (rule) => {
+describe.each(STRATEGIES)('four nodes that know five thousand origins and spread by the strategy %s', (strategy) => {
   let network: MemoryNetwork;
   let nodes: readonly MemoryNode[];
   beforeAll(() => {
     network = new MemoryNetwork(1);
-    nodes = ring(network, NODES, {}, SPREADING_RULES[rule]);
+    nodes = ring(network, NODES, {}, BUILT_IN_STRATEGIES[strategy]);
     network.run(2_000);
     give(network, nodes[0] as MemoryNode, 1, 0, ORIGINS);
     network.run(20_000);

@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { SPREADING_RULES } from '../../src/core/dissemination/spreading-rules.js';
+import { BUILT_IN_STRATEGIES } from '../../src/core/dissemination/built-in-strategies.js';
 import { Random } from '../../src/core/protocol/random.js';
 import { cut } from '../support/cut.js';
 import { GoNode } from '../support/go-node.js';
@@ -51,13 +51,13 @@ function addNode(network: MemoryNetwork, kind: Kind, index: number, routes: bool
     });
     return { texts: () => go.texts, publish: (text) => go.publish(text) };
   }
-  const rule = kind === 'tree' ? SPREADING_RULES.tree : undefined;
+  const strategy = kind === 'tree' ? BUILT_IN_STRATEGIES.tree : undefined;
   const node: MemoryNode = network.spawn({
     name,
     index,
     peers,
     settings: { extensions: kind === 'plain' ? 0 : 1 },
-    rule,
+    strategy,
   });
   return { texts: () => node.texts(), publish: (text) => void node.publish(text) };
 }

@@ -1,5 +1,5 @@
 import { describe, expect, test } from 'vitest';
-import { findSpreadingRule } from '../../src/testbed/strategies/spreading-rule.js';
+import { findStrategy } from '../../src/testbed/strategies/find-strategy.js';
 import { replay, seeds } from '../support/seeds.js';
 import { sampleOf } from '../support/thorough.js';
 import { storm } from '../testbed/engines/emulated/storm.js';
@@ -15,12 +15,12 @@ describe('whole networks under loss, duplication, reordering, partitions, churn 
   test.each(sampleOf(RUNS, ({ name, isSigned }) => isSigned === (name === 'tree')))(
     'bring every rumor that a living node holds to every living node, once and in order, and go the same way again: $name, signed: $isSigned',
     async ({ isSigned, ...run }) => {
-      const rule = await findSpreadingRule(run.name);
+      const strategy = await findStrategy(run.name);
       const digests = new Set<string>();
       for (const seed of run.seeds) {
-        const { faults, digest } = await storm(seed, { rule, isSigned });
+        const { faults, digest } = await storm(seed, { strategy, isSigned });
         expect(faults, replay(seed)).toEqual([]);
-        expect((await storm(seed, { rule, isSigned })).digest, `two runs differ: ${replay(seed)}`).toBe(digest);
+        expect((await storm(seed, { strategy, isSigned })).digest, `two runs differ: ${replay(seed)}`).toBe(digest);
         digests.add(digest);
       }
       expect(digests.size).toBe(run.seeds.length);

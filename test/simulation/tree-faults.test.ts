@@ -1,5 +1,5 @@
 import { describe, expect, test } from 'vitest';
-import { SPREADING_RULES } from '../../src/core/dissemination/spreading-rules.js';
+import { BUILT_IN_STRATEGIES } from '../../src/core/dissemination/built-in-strategies.js';
 import { Random } from '../../src/core/protocol/random.js';
 import { settings } from '../../src/core/protocol/settings.js';
 import { ConvergenceTarget, makeConvergenceCheck } from '../../src/testbed/engines/convergence.js';
@@ -39,7 +39,7 @@ class FaultyNetwork {
       links: seededLinks('regular:4', NODES, seed),
       behavior: this.faults,
       audit: { digest: undefined, invariants: true },
-      rule: SPREADING_RULES.tree,
+      strategy: BUILT_IN_STRATEGIES.tree,
     });
     this.texts = new ConvergenceTarget(this.network);
     this.network.observe({

@@ -1,5 +1,5 @@
 import { describe, expect, test } from 'vitest';
-import { SPREADING_RULES } from '../../src/core/dissemination/spreading-rules.js';
+import { BUILT_IN_STRATEGIES } from '../../src/core/dissemination/built-in-strategies.js';
 import { MemoryNetwork } from '../support/memory-network.js';
 import { replay, seeds } from '../support/seeds.js';
 import {
@@ -67,7 +67,7 @@ test.each([
   const neighbors = Array.from({ length: 20 }, (_, at) => at + 1);
   const peersOf = (index: number) => (index === 0 ? neighbors : index === 1 ? [0] : []);
   const nodes = [0, ...neighbors].map((index) =>
-    network.spawn({ name: `n${index}`, index, peers: peersOf(index), rule: SPREADING_RULES.tree }),
+    network.spawn({ name: `n${index}`, index, peers: peersOf(index), strategy: BUILT_IN_STRATEGIES.tree }),
   );
   network.run(300);
   nodes[publisher]?.publish('x');

@@ -1,6 +1,6 @@
 import { join } from 'node:path';
-import { loadRule } from '../../src/testbed/strategies/load-rule.js';
+import { loadStrategy } from '../../src/testbed/strategies/load-strategy.js';
 import { ROOT } from '../architecture/sources.js';
 
-/** The example of a spreading rule: every new rumor to every other neighbor, once. */
-export const FLOOD = await loadRule(join(ROOT, 'examples/rules/flood.ts'));
+/** The example of a dissemination strategy: every new rumor to every other neighbor, once. */
+export const FLOOD = await loadStrategy(join(ROOT, 'examples/strategies/flood.ts'));

@@ -121,7 +121,7 @@ interface MemoryNodeOptions {
   readonly settings?: Partial<Settings>;
   /** How often it was started before, from 0: its random choices are others each time. Unset: it never starts again, and so signs the texts of a turn together. */
   readonly start?: number;
-  readonly rule?: NodeOptions['rule'];
+  readonly strategy?: NodeOptions['strategy'];
 }
 
 /** A node of a memory network: the endpoint, with a virtual host around it. */
@@ -207,7 +207,7 @@ export class MemoryNode {
     this.scheduleFlush();
   }
 
-  private makeEndpoint({ name, index, peers, settings: changes, rule, start }: MemoryNodeOptions): Endpoint {
+  private makeEndpoint({ name, index, peers, settings: changes, strategy, start }: MemoryNodeOptions): Endpoint {
     const { network, address } = this;
     return new Endpoint({
       name,
@@ -227,7 +227,7 @@ export class MemoryNode {
       },
       signing: start === undefined ? network.signatures.openNew : network.signatures.open,
       fileHost: () => (this.disk = new MemoryDisk((command) => this.runLater(command))),
-      ...(rule === undefined ? {} : { rule }),
+      ...(strategy === undefined ? {} : { strategy }),
     });
   }
 

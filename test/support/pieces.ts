@@ -4,7 +4,7 @@ import { ROOT } from '../architecture/sources.js';
 
 /** A piece of code on a page. */
 export interface Piece {
-  /** Its page and line, as the name of a file: `docs-rules-35`. */
+  /** Its page and line, as the name of a file: `docs-strategies-35`. */
   readonly name: string;
   readonly page: string;
   readonly text: string;

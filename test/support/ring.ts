@@ -7,10 +7,16 @@ export function ring(
   network: MemoryNetwork,
   size: number,
   settings: Partial<Settings> = {},
-  rule?: NodeOptions['rule'],
+  strategy?: NodeOptions['strategy'],
 ): readonly MemoryNode[] {
   const nodes = Array.from({ length: size }, (_, index) =>
-    network.spawn({ name: `n${index}`, index, peers: [(index + 1) % size, (index + size - 1) % size], settings, rule }),
+    network.spawn({
+      name: `n${index}`,
+      index,
+      peers: [(index + 1) % size, (index + size - 1) % size],
+      settings,
+      strategy,
+    }),
   );
   network.run(1_000);
   return nodes;

@@ -1,4 +1,4 @@
-import type { DisseminationFactory } from '../../src/core/dissemination/spreading-rules.js';
+import type { DisseminationFactory } from '../../src/core/dissemination/built-in-strategies.js';
 import type { Node, Published } from '../../src/core/node.js';
 import type { Settings } from '../../src/core/protocol/settings.js';
 import type { Digest } from '../../src/testbed/engines/digest.js';
@@ -13,7 +13,7 @@ export interface SimulatorOptions {
   readonly links: Links;
   readonly seed: number;
   readonly settings: Settings;
-  readonly spreadingRule?: DisseminationFactory;
+  readonly strategyFactory?: DisseminationFactory;
   /** Without one everything arrives at the time at which it was sent. */
   readonly linkRule?: LinkRule;
   readonly copies?: LinkBehavior['extraCopies'];
@@ -36,7 +36,7 @@ export class Simulator {
       links,
       seed,
       settings,
-      spreadingRule,
+      strategyFactory,
       linkRule = () => PASS,
       copies = () => 0,
       encoded,
@@ -49,7 +49,7 @@ export class Simulator {
       settings,
       nodes: Array.from({ length: links.nodes }, (_, node) => ({ name: `n${node + 1}` })),
       behavior: { transitTime: linkRule, extraCopies: copies, changeOf: () => undefined },
-      rule: spreadingRule && { name: 'tested', ...spreadingRule },
+      strategy: strategyFactory && { name: 'tested', ...strategyFactory },
       audit: { digest, invariants },
       createObservers: () => ({ datagramObservers: encoded === true ? [{}] : [] }),
     });

@@ -1,4 +1,4 @@
-import { SPREADING_RULES } from '../../src/core/dissemination/spreading-rules.js';
+import { BUILT_IN_STRATEGIES } from '../../src/core/dissemination/built-in-strategies.js';
 import type { NodeEvent } from '../../src/core/protocol/events.js';
 import { Random } from '../../src/core/protocol/random.js';
 import { settings } from '../../src/core/protocol/settings.js';
@@ -77,7 +77,7 @@ function openNodes({ links, seed, delay, loss = 0 }: SpreadOptions, tracked: Rea
     links,
     seed,
     settings: settings({}),
-    spreadingRule: SPREADING_RULES.tree,
+    strategyFactory: BUILT_IN_STRATEGIES.tree,
     linkRule: () => (losses.chance(loss) ? DROP : delay),
     observer: {
       wants: (kind) => kind === 'rumor' || kind === 'released',

@@ -14,7 +14,7 @@ function parse(draft: typeof FIRST_FILE) {
 
 describe('files for a network', () => {
   test('begin with one that can be played', () => {
-    expect(parse(FIRST_FILE)).toMatchObject({ engine: 'emulated', spreading: 'mongering', nodes: { length: 20 } });
+    expect(parse(FIRST_FILE)).toMatchObject({ engine: 'emulated', strategy: 'mongering', nodes: { length: 20 } });
   });
 
   test('may come in any order, and are found by the folders in which the network file looks for them', () => {

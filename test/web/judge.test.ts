@@ -1,20 +1,23 @@
 import { expect, test } from 'vitest';
-import type { CreateRule } from '../../src/core/dissemination/spreading-rule.js';
-import { CHALLENGES, type Challenge } from '../../src/web/rule-editor/challenges.js';
-import { judge } from '../../src/web/rule-editor/judge.js';
+import type { StrategyFactory } from '../../src/core/dissemination/strategy.js';
+import { CHALLENGES, type Challenge } from '../../src/web/strategy-editor/challenges.js';
+import { judge } from '../../src/web/strategy-editor/judge.js';
 
 const [everybody, lossy, frugal] = CHALLENGES as readonly [Challenge, Challenge, Challenge];
 
 /** Sends each message to all other neighbors. */
-const flood: CreateRule = (node) => ({
+const flood: StrategyFactory = (node) => ({
   onRumor(rumor, from) {
     for (const peer of node.peers) if (peer !== from) node.send(rumor, peer);
   },
 });
 
-test('the first wrong step of a rule is a neighbor that it left out, a datagram that did not arrive, or one that nobody needed', async () => {
-  const toOne: CreateRule = (node) => ({ onRumor: (rumor, from) => void node.send(rumor, node.randomPeer(from)!) });
-  const wrong = async (rule: CreateRule, challenge: Challenge) => (await judge({ default: rule }, challenge)).wrong;
+test('the first wrong step of a strategy is a neighbor that it left out, a datagram that did not arrive, or one that nobody needed', async () => {
+  const toOne: StrategyFactory = (node) => ({
+    onRumor: (rumor, from) => void node.send(rumor, node.randomPeer(from)!),
+  });
+  const wrong = async (strategy: StrategyFactory, challenge: Challenge) =>
+    (await judge({ default: strategy }, challenge)).wrong;
   expect((await wrong(toOne, everybody))?.text).toMatch(
     /^n\d+ never got message 1 of n1\. Its neighbor n1 had it, and did not send it there\.$/,
   );
@@ -29,14 +32,14 @@ test('the first wrong step of a rule is a neighbor that it left out, a datagram 
 });
 
 test('one that sends everything three times reaches everybody though a fifth is lost', async () => {
-  const stubborn: CreateRule = (node) => ({
+  const stubborn: StrategyFactory = (node) => ({
     onRumor: (...rumor) => [0, 100, 200].forEach((ms) => node.after(ms, () => flood(node).onRumor?.(...rumor))),
   });
   expect((await judge({ default: stubborn }, lossy)).wrong).toBeUndefined();
 });
 
-test('32 datagrams a message are enough for a rule that learns a tree for each origin', async () => {
-  const tree: CreateRule = (node) => {
+test('32 datagrams a message are enough for a strategy that learns a tree for each origin', async () => {
+  const tree: StrategyFactory = (node) => {
     const needless = new Set<string>();
     const key = (origin: string, peer: Parameters<typeof node.addressOf>[0]) => `${origin} ${node.addressOf(peer)}`;
     return {
@@ -51,13 +54,13 @@ test('32 datagrams a message are enough for a rule that learns a tree for each o
   expect((await judge({ default: tree }, frugal)).wrong).toBeUndefined();
 });
 
-test('a rule that answers each datagram with others, one that is async and one that looks for other neighbors are refused', async () => {
-  const play = (rule: CreateRule) => judge({ default: rule }, everybody);
-  const echo: CreateRule = (node) => ({
+test('a strategy that answers each datagram with others, one that is async and one that looks for other neighbors are refused', async () => {
+  const play = (strategy: StrategyFactory) => judge({ default: strategy }, everybody);
+  const echo: StrategyFactory = (node) => ({
     ...flood(node),
     onDuplicate: (rumor, from) => flood(node).onRumor?.(rumor, from),
   });
-  await expect(play(echo)).rejects.toThrow('does the rule answer each with others?');
+  await expect(play(echo)).rejects.toThrow('does the strategy answer each with others?');
   await expect(play(() => ({ onRumor: () => Promise.resolve() as unknown as undefined }))).rejects.toThrow('async');
   await expect(play((node) => ({ onRumor: () => void node.connect('n7') }))).rejects.toThrow(
     'connect is not a function',

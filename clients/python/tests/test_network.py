@@ -33,10 +33,10 @@ def test_a_crashed_node_comes_back_with_what_it_held(create_network: StartNetwor
 
 
 def test_nodes_spread_along_trees_unless_told_otherwise(create_network: StartNetwork) -> None:
-    assert create_network("ring").describe().network.spreading == "tree"
-    network = create_network("ring", spreading="mongering", settings={"coin": 0.3})
-    assert network.describe().network.spreading == "mongering"
-    assert network.add_node("plain", spreading="simple").info().spreading == "simple"
+    assert create_network("ring").describe().network.strategy == "tree"
+    network = create_network("ring", strategy="mongering", settings={"coin": 0.3})
+    assert network.describe().network.strategy == "mongering"
+    assert network.add_node("plain", strategy="simple").info().strategy == "simple"
 
 
 def test_a_paused_node_waits(create_network: StartNetwork) -> None:

@@ -25,7 +25,7 @@ def test_a_node_spreads_along_trees_unless_told_otherwise_and_one_that_does_not_
     flags = ["-set=coin=0.3"]
     with pytest.raises(PeersterError, match="coin is a setting of mongering, and nodes spread by tree unless told otherwise"):
         peerster_node(flags=flags)
-    node = peerster_node(spreading="mongering", flags=flags)
+    node = peerster_node(strategy="mongering", flags=flags)
     assert {each.name: each.value for each in node.info().settings}["coin"] == 0.3
 
 

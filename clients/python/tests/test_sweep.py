@@ -28,10 +28,10 @@ def file(tmp_path: Path) -> Path:
 
 
 def test_a_sweep_is_a_data_frame_with_a_row_for_each_run(file: Path, capsys: pytest.CaptureFixture[str]) -> None:
-    frame = peerster.sweep(file, {"spreading": ["tree", "mongering"], "links.delay": ["10 ms", "40 ms"]}, runs=3)
+    frame = peerster.sweep(file, {"strategy": ["tree", "mongering"], "links.delay": ["10 ms", "40 ms"]}, runs=3)
     assert len(frame) == 2 * 2 * 3
-    assert list(frame["spreading"].cat.categories) == ["tree", "mongering"]
-    medians = frame.groupby(["spreading", "links.delay_ms"], observed=True)["time_to_100_ms"].median()
+    assert list(frame["strategy"].cat.categories) == ["tree", "mongering"]
+    medians = frame.groupby(["strategy", "links.delay_ms"], observed=True)["time_to_100_ms"].median()
     assert medians["tree", 40] > medians["tree", 10]
     assert "12" in capsys.readouterr().err
 

@@ -28,7 +28,7 @@ const SERVICES: Readonly<Record<string, Readonly<Record<string, NeededScope>>>> 
     Shutdown: 'admin',
   },
   'peerster.v1alpha.NetworkService': {
-    CreateNetwork: 'write', // programs and rules of the caller need `admin`
+    CreateNetwork: 'write', // programs and strategies of the caller need `admin`
     ListNetworks: 'read',
     GetNetwork: 'read',
     DeleteNetwork: 'write',

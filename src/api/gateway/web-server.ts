@@ -88,7 +88,7 @@ function toLoopback(host: string): string {
   return host === '::' ? '::1' : '127.0.0.1';
 }
 
-/** The page in one file, beside the page: a rule of a reader's own runs in the browser, by the engine that is in there. */
+/** The page in one file, beside the page: a strategy of a reader's own runs in the browser, by the engine that is in there. */
 const PLAYGROUND = 'playground.html';
 
 /** Answers every request of the web server: the page at `/`, the page in one file at its name, the API everywhere else. */

@@ -19,11 +19,11 @@ import { writeNext } from '../messages/next.js';
 import type { ReadonlyServiceContext } from '../service-context.js';
 
 export function describeNode(control: NodeControl, version: string): Node {
-  const { log, spreading, settings, signing } = control.query((node) => node);
+  const { log, strategyName, settings, signing } = control.query((node) => node);
   return {
     ...identityOf(control),
     version,
-    spreading,
+    strategy: strategyName,
     settings: describeSettings(settings),
     startTime: toTimestamp(control.info.startTime),
     counters: countersOf(control.counters, control.sendErrors, control.receiveBufferErrors()),

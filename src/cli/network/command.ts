@@ -14,8 +14,8 @@ import {
   FIRST_SEED_OPTION,
   LOSS_OPTION,
   SEED_OPTION,
-  SPREADING,
-  spreadingOption,
+  STRATEGY_HELP,
+  strategyOption,
   TOPOLOGIES,
   topologyOption,
   withProgramFlags,
@@ -95,7 +95,7 @@ function upParser(io: Io): Parser {
     .addOption(delayOption('100-300', '100-300; 0 with --once'))
     .addOption(LOSS_OPTION)
     .addOption(SEED_OPTION)
-    .addOption(spreadingOption().default('mongering'))
+    .addOption(strategyOption().default('mongering'))
     .addOption(
       new Option(
         '--engine <name>',
@@ -169,8 +169,8 @@ function serveParser(io: Io): Parser {
     )
     .option('--allow-programs', 'let requests start external programs as nodes: they can run any command')
     .option(
-      '--rules',
-      'let network files bring spreading rules of their own: code that runs with the rights of this server',
+      '--allow-strategies',
+      'let network files bring dissemination strategies of their own: code that runs with the rights of this server',
     )
     .addOption(attachOption('; the networks of requests that name no engine are made of them'))
     .option(
@@ -197,7 +197,7 @@ function parseMetrics(text: string): MetricsAddress {
 const DIFF_EXAMPLES = `
 Examples:
   peerster network diff fire.yaml --seed 1,2
-  peerster network diff fire.yaml --spreading tree,mongering
+  peerster network diff fire.yaml --strategy tree,mongering
   peerster network diff fire.yaml --set loss=0,5%
   peerster network diff fire.yaml minimal.yaml --json fire.json
   peerster network diff net.yaml --node 'python3 node.py' --seed 1,2
@@ -222,7 +222,11 @@ function diffParser(io: Io): Parser {
     .argument('<file>', 'a network file, or - for standard input')
     .argument('[other]', 'the network file of B (default: the same)')
     .option('--seed <numbers>', "seed of all random choices, or one for each (default: the file's, or 1)", parseSeeds)
-    .option('--spreading <rules>', "how nodes spread rumors, or a rule for each (default: the file's)", parsePair)
+    .option(
+      '--strategy <strategies>',
+      "how nodes spread rumors, or a strategy for each (default: the file's)",
+      parsePair,
+    )
     .option(
       '--set <name=value>',
       'changes the file: a setting, what links do, or a key of the file, as loss=5% for both runs or loss=0,5%; may be repeated',
@@ -292,7 +296,7 @@ function shrinkParser(io: Io): Parser {
       "seed of the run that fails (default: the file's, or 1)",
       integerParser(0, Number.MAX_SAFE_INTEGER),
     )
-    .option('--spreading <rule>', `${SPREADING} (default: the file's)`)
+    .option('--strategy <strategy>', `${STRATEGY_HELP} (default: the file's)`)
     .addOption(CHANGE_OPTION)
     .option('--invariants', 'check invariants after every step of every node')
     .option('--timeout <duration>', 'how long to search', '1min')
@@ -352,7 +356,7 @@ Examples:
   peerster network run examples/networks/broadcast.yaml
   peerster network run examples/networks/cars.yaml --seed 7 --runs 20
   peerster network run examples/networks/broadcast.yaml --runs 20 --set coin=0.8
-  peerster network run examples/networks/broadcast.yaml --compare tree,mongering --html rules.html
+  peerster network run examples/networks/broadcast.yaml --compare tree,mongering --html strategies.html
   peerster network run fire.yaml --engine local --junit fire.xml --html fire.html
   peerster network run broadcast.yaml --directory ./submission --build 'go build' \\
       --node './Peerster -UIPort={ui} -gossipAddr={gossip} -name={name} -peers={peers}' \\
@@ -394,11 +398,11 @@ export function runParser(io: Io): Parser {
       'number of runs with the same seed; prints the share that passes with its 95 % interval (local, processes)',
       integerParser(1, 100_000),
     )
-    .option('--spreading <rule>', `${SPREADING} (default: the file's)`)
+    .option('--strategy <strategy>', `${STRATEGY_HELP} (default: the file's)`)
     .option(
-      '--compare <rules>',
-      'play everything by each of these spreading rules with the same seeds, as tree,mongering,./my-rule.ts, and show them side by side',
-      parseRules,
+      '--compare <strategies>',
+      'play everything by each of these dissemination strategies with the same seeds, as tree,mongering,./my-strategy.ts, and show them side by side',
+      parseStrategies,
     )
     .addOption(CHANGE_OPTION)
     .addOption(new Option('--engine <name>', "what runs the nodes (default: the file's)").choices(ENGINE_KINDS))
@@ -421,17 +425,17 @@ function withFileFlags(parser: Parser): Parser {
     )
     .option(
       '--custom-metrics <file>',
-      'write what a spreading rule of your own records as CSV: a row for each node, at equal steps of time',
+      'write what a dissemination strategy of your own records as CSV: a row for each node, at equal steps of time',
     )
     .option('--pcap <folder>', 'write captures of all links: the datagrams sent, and those that arrived')
     .option('--shiviz <file>', 'write a log with vector clocks, which ShiViz draws as a diagram of who caused what');
 }
 
-/** Which rules there are is checked when they are loaded. */
-function parseRules(text: string): readonly string[] {
-  const rules = text.split(',').map((rule) => rule.trim());
-  if (rules.length > 1 && !rules.includes('')) return rules;
-  throw new InvalidArgumentError('Name two rules or more with commas between them, as tree,mongering.');
+/** Which strategies there are is checked when they are loaded. */
+function parseStrategies(text: string): readonly string[] {
+  const strategies = text.split(',').map((strategy) => strategy.trim());
+  if (strategies.length > 1 && !strategies.includes('')) return strategies;
+  throw new InvalidArgumentError('Name two strategies or more with commas between them, as tree,mongering.');
 }
 
 /** `peerster network check`. Its work is loaded only when it runs. */

@@ -17,7 +17,7 @@ import {
 } from '../../testbed/runner/diff/diff-runs.js';
 import { hasExternalNodes } from '../../testbed/scenario/scenario.js';
 import type { EngineKind } from '../../testbed/scenario/scenario-node.js';
-import { notesOf } from '../../testbed/scenario/spreading.js';
+import { notesOf } from '../../testbed/scenario/strategy.js';
 import { formatChange, parseAssignment } from '../../testbed/scenario/yaml/changes/parse-changed-file.js';
 import { showRecipes } from '../external-programs.js';
 import { ExitError, type Io, UsageError, withUsageErrors, writeOutput } from '../io.js';
@@ -91,7 +91,7 @@ export type BothRuns<Value> = readonly [Value, Value];
 /** The options of `peerster network diff`. */
 export interface DiffFlags {
   readonly seed?: BothRuns<number>;
-  readonly spreading?: BothRuns<string>;
+  readonly strategy?: BothRuns<string>;
   /** Changes of the files, as they are typed: with one value or two. */
   readonly set?: readonly string[];
   /** Of one external program or two. */
@@ -103,12 +103,12 @@ export interface DiffFlags {
 }
 
 /** The options with which `peerster network run` plays one of the two runs. Throws UsageError. */
-function runFlagsOf({ seed, spreading, set, engine, node, directory, build }: DiffFlags, side: Side): RunFlags {
+function runFlagsOf({ seed, strategy, set, engine, node, directory, build }: DiffFlags, side: Side): RunFlags {
   const choose = (values: readonly string[] = []): string | undefined => values[side] ?? values[0]; // what is given once is for both
   return {
     runs: 1,
     seed: seed?.[side],
-    spreading: spreading?.[side],
+    strategy: strategy?.[side],
     set: set?.map((text) => chooseValue(text, side)),
     engine,
     node: choose(node),

@@ -2,7 +2,7 @@
 import { existsSync } from 'node:fs';
 import { resolve } from 'node:path';
 import { Option, type Command as Parser } from 'commander';
-import { checkRuleName, isRuleName } from '../../core/dissemination/spreading-rules.js';
+import { checkStrategyName, isStrategyName } from '../../core/dissemination/built-in-strategies.js';
 import {
   formatOptions,
   quoteShellWord,
@@ -17,7 +17,7 @@ import {
   type ProgramInterface,
 } from '../../testbed/scenario/programs/external-program.js';
 import { findProgramProblems } from '../../testbed/scenario/programs/program-check.js';
-import { mapRulePath } from '../../testbed/scenario/rule-reference.js';
+import { mapStrategyPath } from '../../testbed/scenario/strategy-reference.js';
 import { describeTopologies } from '../../testbed/scenario/topology/registry.js';
 import { addText, integerParser, parseDelayRange, parseFraction } from '../commander-command.js';
 import { isPath, withAbsoluteFiles } from '../external-programs.js';
@@ -53,17 +53,18 @@ export const FIRST_SEED_OPTION = new Option(
   "seed of all random choices (default: the file's, or 1); each further run takes the next",
 ).argParser(integerParser(0, Number.MAX_SAFE_INTEGER));
 
-export const SPREADING = 'how nodes spread rumors: tree, mongering, simple, or a module with a rule of your own';
+export const STRATEGY_HELP =
+  'how nodes spread rumors: tree, mongering, simple, or a module with a strategy of your own';
 
 /** `more`: what the help adds. */
-export function spreadingOption(more = ''): Option {
-  return new Option('--spreading <rule>', SPREADING + more).argParser(parseSpreading);
+export function strategyOption(more = ''): Option {
+  return new Option('--strategy <strategy>', STRATEGY_HELP + more).argParser(parseStrategy);
 }
 
-/** The name of a rule as it is, or where the module is. */
-function parseSpreading(text: string): string {
-  const rule = withUsageErrors(() => checkRuleName(text));
-  return isRuleName(rule) ? rule : mapRulePath(rule, resolve);
+/** The name of a strategy as it is, or where the module is. */
+function parseStrategy(text: string): string {
+  const strategy = withUsageErrors(() => checkStrategyName(text));
+  return isStrategyName(strategy) ? strategy : mapStrategyPath(strategy, resolve);
 }
 
 export const CHANGE_OPTION = new Option(

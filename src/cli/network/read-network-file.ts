@@ -1,26 +1,30 @@
 // A network file as the flags of a command change it: the text is read, `--set` changes single values at their places, files that it names are read beside it,
-// and `--node`, `--attach`, `--spreading` and `--compare` replace what it says. All commands that take a network file read it here.
+// and `--node`, `--attach`, `--strategy` and `--compare` replace what it says. All commands that take a network file read it here.
 import { existsSync, readFileSync, realpathSync, statSync } from 'node:fs';
 import { basename, dirname, extname, relative, resolve } from 'node:path';
-import { checkRuleName, isRuleName } from '../../core/dissemination/spreading-rules.js';
+import { checkStrategyName, isStrategyName } from '../../core/dissemination/built-in-strategies.js';
 import { PeersterError } from '../../core/protocol/errors.js';
 import { SETTING_NAMES, settings } from '../../core/protocol/settings.js';
-import type { RuleRuns } from '../../testbed/report/comparison.js';
+import type { StrategyRuns } from '../../testbed/report/comparison.js';
 import { type AttachedNode, mapCredentials } from '../../testbed/scenario/attached-node.js';
 import { hasOwnNodes, sizeProblem } from '../../testbed/scenario/checks/scenario.js';
 import { decodeText } from '../../testbed/scenario/decode-text.js';
 import { formatOptions, formatShellWord } from '../../testbed/scenario/programs/commands.js';
 import { engineFor } from '../../testbed/scenario/programs/external-program.js';
-import { formatRuleReference, mapRulePath, parseRuleReference } from '../../testbed/scenario/rule-reference.js';
 import type { Scenario } from '../../testbed/scenario/scenario.js';
 import type { EngineKind } from '../../testbed/scenario/scenario-node.js';
 import {
   checkSettingsOfNodes,
-  checkSettingsWithoutRule,
-  mapRules,
-  rulesOf,
-  spreadingOf,
-} from '../../testbed/scenario/spreading.js';
+  checkSettingsWithoutStrategy,
+  mapStrategies,
+  strategiesOf,
+  strategyOf,
+} from '../../testbed/scenario/strategy.js';
+import {
+  formatStrategyReference,
+  mapStrategyPath,
+  parseStrategyReference,
+} from '../../testbed/scenario/strategy-reference.js';
 import {
   type FileChange,
   findPath,
@@ -31,20 +35,20 @@ import {
 import { parseNodeList } from '../../testbed/scenario/yaml/parts/network.js';
 import { parseSetting } from '../../testbed/scenario/yaml/shape/setting-value.js';
 import { YamlFileError } from '../../testbed/scenario/yaml/yaml-file.js';
-import { findSpreadingRule } from '../../testbed/strategies/spreading-rule.js';
+import { findStrategy } from '../../testbed/strategies/find-strategy.js';
 import { type Io, readInput, UsageError, withUsageErrors } from '../io.js';
 import { formatProgramFlags, type ProgramFlags, programChoicesFromFlags } from './options.js';
 
-/** The scenario of a network file as the options change it, but for its spreading rules: these are chosen by `variantsOf`. Throws UsageError. */
+/** The scenario of a network file as the options change it, but for its dissemination strategies: these are chosen by `variantsOf`. Throws UsageError. */
 export async function readChangedScenario(source: NetworkFileText, flags: ScenarioFlags, io: Io): Promise<Scenario> {
   const changes = (flags.set ?? []).map(parseChange);
-  const choosesRule = (flags.spreading ?? flags.compare) !== undefined;
-  if (choosesRule && changes.some(({ name }) => /^spreading\b/.test(name)))
+  const choosesStrategy = (flags.strategy ?? flags.compare) !== undefined;
+  if (choosesStrategy && changes.some(({ name }) => /^strategy\b/.test(name)))
     throw new UsageError(
-      "--spreading and --compare replace what --set says of it: parameters follow the path, as './my-rule.ts?fanOut=2'",
+      "--strategy and --compare replace what --set says of it: parameters follow the path, as './my-strategy.ts?fanOut=2'",
     );
-  const isRuleReplaced = choosesRule || flags.attach !== undefined || formatProgramFlags(flags) !== ''; // beside programs nodes monger
-  return applyFlags(await parseScenario(source, changes, io, isRuleReplaced), flags);
+  const isStrategyReplaced = choosesStrategy || flags.attach !== undefined || formatProgramFlags(flags) !== ''; // beside programs nodes monger
+  return applyFlags(await parseScenario(source, changes, io, isStrategyReplaced), flags);
 }
 
 /** The scenario of a network file with changed values. Every problem is a line on standard error; throws UsageError then. */
@@ -52,7 +56,7 @@ export async function parseScenario(
   { file, text, sources }: NetworkFileText,
   changes: readonly FileChange[],
   io: Io,
-  isRuleReplaced = false,
+  isStrategyReplaced = false,
 ): Promise<Scenario> {
   const [label, folder] = [labelOf(file), dirname(file)];
   try {
@@ -61,9 +65,9 @@ export async function parseScenario(
       label,
       changes,
       (path) => readReferencedFile(folder, path, sources),
-      isRuleReplaced,
+      isStrategyReplaced,
     );
-    await readRules(rulesOf(scenario), folder, sources);
+    await readStrategies(strategiesOf(scenario), folder, sources);
     const name = scenario.name === '' ? basename(label, extname(label)) : scenario.name;
     return { ...mapPaths(scenario, (path) => resolve(folder, path)), name };
   } catch (error) {
@@ -75,7 +79,7 @@ export async function parseScenario(
 export function mapPaths(scenario: Scenario, toPath: (path: string) => string): Scenario {
   const { programs, attached, pcap } = scenario;
   return {
-    ...mapRules(scenario, (rule) => mapRulePath(rule, toPath)),
+    ...mapStrategies(scenario, (strategy) => mapStrategyPath(strategy, toPath)),
     pcap: pcap === undefined ? undefined : toPath(pcap),
     programs: programs.map(({ nodes, program }) => {
       const { directory } = program;
@@ -201,9 +205,11 @@ export function parseChangedSettings(texts: readonly string[]): ChangedValues['s
   return settings;
 }
 
-/** Reads the modules of those spreading rules that have one, and their local imports, each by its path from `folder`. */
-async function readRules(rules: readonly string[], folder: string, sources: ReadFile[]): Promise<void> {
-  const modules = new Set(rules.filter((rule) => !isRuleName(rule)).map((rule) => parseRuleReference(rule).path));
+/** Reads the modules of those dissemination strategies that have one, and their local imports, each by its path from `folder`. */
+async function readStrategies(strategies: readonly string[], folder: string, sources: ReadFile[]): Promise<void> {
+  const modules = new Set(
+    strategies.filter((strategy) => !isStrategyName(strategy)).map((strategy) => parseStrategyReference(strategy).path),
+  );
   for (const path of modules) {
     const module = resolve(folder, path);
     if (statSync(module, { throwIfNoEntry: false })?.isFile() !== true) continue;
@@ -214,68 +220,68 @@ async function readRules(rules: readonly string[], folder: string, sources: Read
   }
 }
 
-/** A scenario with the spreading rule by which it is played. */
-export type Variant = Pick<RuleRuns, 'title' | 'scenario'>;
+/** A scenario with the dissemination strategy by which it is played. */
+export type Variant = Pick<StrategyRuns, 'title' | 'scenario'>;
 
-/** The options that choose spreading rules. */
-type RuleFlags = Pick<ScenarioFlags, 'compare' | 'spreading' | 'set'>;
+/** The options that choose dissemination strategies. */
+type StrategyFlags = Pick<ScenarioFlags, 'compare' | 'strategy' | 'set'>;
 
 export type Variants = readonly [Variant, ...Variant[]];
 
 /**
- * The scenario once for each rule of --compare, or once by the rule of --spreading or of the file. Nodes with a rule of their own keep it. Throws
- * UsageError, also for a rule that cannot be loaded.
+ * The scenario once for each strategy of --compare, or once by the strategy of --strategy or of the file. Nodes with a strategy of their own keep it. Throws
+ * UsageError, also for a strategy that cannot be loaded.
  */
 export async function variantsOf(
   scenario: Scenario,
-  flags: RuleFlags,
+  flags: StrategyFlags,
   { sources }: NetworkFileText,
 ): Promise<Variants> {
-  const titles = chosenRules(flags, scenario).map((title) => withUsageErrors(() => checkRuleName(title)));
-  await readRules(titles, '.', sources);
-  const [first = { title: spreadingOf(scenario), scenario }, ...others] = titles.map((title) => ({
+  const titles = chosenStrategies(flags, scenario).map((title) => withUsageErrors(() => checkStrategyName(title)));
+  await readStrategies(titles, '.', sources);
+  const [first = { title: strategyOf(scenario), scenario }, ...others] = titles.map((title) => ({
     title,
     scenario: {
       ...scenario,
-      spreading: isRuleName(title) ? title : withParametersOf(spreadingOf(scenario), mapRulePath(title, resolve)),
+      strategy: isStrategyName(title) ? title : withParametersOf(strategyOf(scenario), mapStrategyPath(title, resolve)),
     },
   }));
   const variants: Variants = [first, ...others];
-  if (new Set(variants.map((variant) => variant.scenario.spreading)).size < variants.length)
-    throw new UsageError('--compare names a rule twice: name each one once');
+  if (new Set(variants.map((variant) => variant.scenario.strategy)).size < variants.length)
+    throw new UsageError('--compare names a strategy twice: name each one once');
   for (const variant of variants) await checkVariant(variant.scenario);
-  if (!variants.some((variant) => rulesOf(variant.scenario).some(isRuleName)))
+  if (!variants.some((variant) => strategiesOf(variant.scenario).some(isStrategyName)))
     withUsageErrors(() => checkSettingsOfNodes(parseChangedValues(flags.set).settings, relative('.', first.title)));
   return variants;
 }
 
 /** An option that names the module of the file keeps the parameters of the file, but for those that follow its own path. */
 function withParametersOf(ofFile: string, chosen: string): string {
-  const [known, { path, parameters }] = [parseRuleReference(ofFile), parseRuleReference(chosen)];
+  const [known, { path, parameters }] = [parseStrategyReference(ofFile), parseStrategyReference(chosen)];
   const isSame = [known.path, path].every(existsSync) && realpathSync(known.path) === realpathSync(path);
-  return isSame ? formatRuleReference(path, { ...known.parameters, ...parameters }) : chosen;
+  return isSame ? formatStrategyReference(path, { ...known.parameters, ...parameters }) : chosen;
 }
 
-function chosenRules({ compare, spreading }: RuleFlags, scenario: Scenario): readonly string[] {
-  const chosen = compare ?? (spreading === undefined ? [] : [spreading]);
-  const flag = compare === undefined ? '--spreading' : '--compare';
-  if (compare !== undefined && spreading !== undefined)
-    throw new UsageError('--spreading takes one rule, --compare several: give one of them');
+function chosenStrategies({ compare, strategy }: StrategyFlags, scenario: Scenario): readonly string[] {
+  const chosen = compare ?? (strategy === undefined ? [] : [strategy]);
+  const flag = compare === undefined ? '--strategy' : '--compare';
+  if (compare !== undefined && strategy !== undefined)
+    throw new UsageError('--strategy takes one strategy, --compare several: give one of them');
   if (chosen.length > 0 && !hasOwnNodes(scenario))
     throw new UsageError(`all nodes are external programs, which spread rumors in their own way: leave out ${flag}`);
   if (compare?.includes('simple') === true)
     throw new UsageError(
-      'in simple mode texts have no ids, by which a report follows them: compare tree, mongering and rules of your own',
+      'in simple mode texts have no ids, by which a report follows them: compare tree, mongering and strategies of your own',
     );
   return chosen;
 }
 
-/** Throws UsageError for a rule that cannot be loaded, and for settings that there are not, or that do nothing. */
+/** Throws UsageError for a strategy that cannot be loaded, and for settings that there are not, or that do nothing. */
 export async function checkVariant(scenario: Scenario): Promise<void> {
   try {
-    for (const rule of rulesOf(scenario)) await findSpreadingRule(rule);
+    for (const strategy of strategiesOf(scenario)) await findStrategy(strategy);
     settings(scenario.settings);
-    checkSettingsWithoutRule(scenario);
+    checkSettingsWithoutStrategy(scenario);
   } catch (error) {
     throw error instanceof PeersterError ? new UsageError(error.message) : error;
   }
@@ -286,8 +292,8 @@ interface ScenarioFlags extends ProgramFlags {
   readonly engine?: EngineKind | undefined;
   /** A list of nodes that run already. */
   readonly attach?: string;
-  /** In place of the file's: the name of a spreading rule, or the path of a module. */
-  readonly spreading?: string | undefined;
+  /** In place of the file's: the name of a dissemination strategy, or the path of a module. */
+  readonly strategy?: string | undefined;
   /** Several of them, by each of which everything is played. */
   readonly compare?: readonly string[] | undefined;
   /** Changes of the file, as they are typed. */
@@ -298,9 +304,9 @@ interface ScenarioFlags extends ProgramFlags {
 
 /** The same options as text for a command, each after a blank. */
 export function formatScenarioFlags(flags: ScenarioFlags): string {
-  const { engine, attach, compare, spreading, set, sandbox } = flags;
+  const { engine, attach, compare, strategy, set, sandbox } = flags;
   return (
-    formatOptions({ engine, attach, compare: compare?.join(), spreading, set }) +
+    formatOptions({ engine, attach, compare: compare?.join(), strategy, set }) +
     formatProgramFlags(flags) +
     formatOptions({ sandbox })
   );
@@ -343,7 +349,7 @@ export function resolveFlags(flags: RunFlags, scenario: Scenario): ResolvedRunFl
   if (sizeError !== undefined) throw new UsageError(sizeError);
   if (flags.customMetrics !== undefined && engine !== 'emulated' && engine !== 'local')
     throw new UsageError(
-      `the engine ${engine} has no measures of spreading rules: for --custom-metrics take emulated or local`,
+      `the engine ${engine} has no measures of dissemination strategies: for --custom-metrics take emulated or local`,
     );
   const resolved = { ...flags, engine, seed };
   if (repeat === undefined) return { ...resolved, sameSeed: false };

@@ -27,8 +27,8 @@ export interface ServeFlags extends ProgramFlags {
   readonly ready?: boolean;
   /** Whether requests may start external programs. */
   readonly allowPrograms?: boolean;
-  /** Whether network files may bring spreading rules of their own. */
-  readonly rules?: boolean;
+  /** Whether network files may bring dissemination strategies of their own. */
+  readonly allowStrategies?: boolean;
   /** A list of nodes that run already. */
   readonly attach?: string;
   readonly metrics?: MetricsAddress;
@@ -62,7 +62,7 @@ async function serveUntilStopped(
     tls,
     tokenFile,
     allowPrograms = false,
-    rules = false,
+    allowStrategies = false,
     metrics,
     attach,
     data,
@@ -88,7 +88,7 @@ async function serveUntilStopped(
     metrics,
     programs: {
       allowsPrograms: allowPrograms,
-      allowsRules: rules,
+      allowsStrategies: allowStrategies,
       defaultProgram,
       attached: attach === undefined ? [] : readNodeList(attach),
     },

@@ -120,7 +120,7 @@ function withPathsFrom(folder: string, scenario: Scenario): Scenario {
 }
 
 /** The options of `peerster network shrink`. */
-export interface ShrinkFlags extends ProgramFlags, Pick<RunFlags, 'seed' | 'spreading' | 'set' | 'invariants'> {
+export interface ShrinkFlags extends ProgramFlags, Pick<RunFlags, 'seed' | 'strategy' | 'set' | 'invariants'> {
   /** A duration, as 1min. */
   readonly timeout: string;
   readonly output?: string;

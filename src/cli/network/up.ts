@@ -77,7 +77,7 @@ async function openDemoNetwork(
   topology: Topology,
   given: Pick<Scenario, 'seed' | 'programs' | 'attached'>,
 ): Promise<Network> {
-  const { engine, loss, uiPort, once, spreading } = flags;
+  const { engine, loss, uiPort, once, strategy } = flags;
   if (uiPort > 0 && engine !== 'local')
     throw new UsageError(
       `--ui-port goes with --engine local; nodes of the engine ${engine} have ports of the system's choice, or none`,
@@ -87,7 +87,7 @@ async function openDemoNetwork(
   const nodes = names.map((name) => ({ name }));
   const links = linkFaults(delay, loss);
   const network = await openNetwork(
-    { ...EMPTY_SCENARIO, ...given, engine, nodes, topology: pairs, links, spreading },
+    { ...EMPTY_SCENARIO, ...given, engine, nodes, topology: pairs, links, strategy },
     { uiPort },
   );
   if (network.engine.time.isVirtual) network.engine.time.setSpeed(once ? SPEED.once : SPEED.watched);
@@ -121,8 +121,8 @@ export interface UpFlags extends ProgramFlags {
   readonly delay?: DelayRange;
   readonly loss: number;
   readonly seed?: number;
-  /** The name of a rule, or the absolute path of a user's module. */
-  readonly spreading: string;
+  /** The name of a strategy, or the absolute path of a user's module. */
+  readonly strategy: string;
   /** Where the network is served; 0: any free port. */
   readonly port: number;
   readonly uiPort: number;

@@ -4,7 +4,7 @@ import type { NodeMetricsServer } from '../../api/metrics/serve-node-metrics.js'
 import { type ServeOptions, serveNode } from '../../api/serve-node.js';
 import { checkBindHost, reasonOf } from '../../api/server/bind.js';
 import type { ListeningServer } from '../../api/server/listen.js';
-import { isRuleName } from '../../core/dissemination/spreading-rules.js';
+import { isStrategyName } from '../../core/dissemination/built-in-strategies.js';
 import { formatAddress } from '../../core/protocol/address.js';
 import { PeersterError } from '../../core/protocol/errors.js';
 import { describeIdleSetting, findIdleSettings } from '../../core/protocol/settings.js';
@@ -18,8 +18,8 @@ import type { UdpNode } from '../../node/udp/udp-node.js';
 import { whenAborted } from '../../node/when-aborted.js';
 import type { AttachableNode } from '../../testbed/engines/attached/node/attachable-node.js';
 import type { AttachableServer } from '../../testbed/engines/attached/node/attachment-service.js';
-import { parseRuleReference } from '../../testbed/scenario/rule-reference.js';
-import { findSpreadingRule } from '../../testbed/strategies/spreading-rule.js';
+import { parseStrategyReference } from '../../testbed/scenario/strategy-reference.js';
+import { findStrategy } from '../../testbed/strategies/find-strategy.js';
 import { VERSION } from '../../version.js';
 import { type FlagValues, goCommand } from '../go-flags.js';
 import { type Io, UsageError } from '../io.js';
@@ -52,7 +52,7 @@ async function run(values: FlagValues, io: Io): Promise<number> {
     const attached = options.allowsAttach
       ? await import('../../testbed/engines/attached/node/attachable-node.js')
       : undefined;
-    const attachable = attached && new attached.AttachableNode(options.spreading);
+    const attachable = attached && new attached.AttachableNode(options.strategy);
     await new NodeProgram(options, outputs, stop, () => (stopRequestedAt = performance.now()), attachable).run();
     return 0;
   } catch (error) {
@@ -125,7 +125,7 @@ class NodeProgram {
     let metrics: NodeMetricsServer | undefined;
     let isOver = false;
     try {
-      failed.throwIfAborted(); // its own rule is refused when it is made: such a node must not say that it is ready
+      failed.throwIfAborted(); // its own strategy is refused when it is made: such a node must not say that it is ready
       writeEvents(node, options.output, outputs.lineWriter);
       node.onEvent(loggedKinds(outputs.logger), createEventLogger(outputs.logger));
       if (options.metrics !== undefined) {
@@ -136,7 +136,7 @@ class NodeProgram {
       await this.serve(node, metrics, ended);
       await Promise.race([ended, attachable?.begin(node) ?? ended]);
       isOver = this.stop.aborted || node.closing.aborted;
-      failed.throwIfAborted(); // a node whose own rule has failed spreads nothing any more
+      failed.throwIfAborted(); // a node whose own strategy has failed spreads nothing any more
     } finally {
       this.onEnd();
       node.close();
@@ -225,7 +225,7 @@ class NodeProgram {
   }
 }
 
-/** Opens the node of the arguments. `onFailure`: called with the first error of a user's spreading rule. Throws UsageError, and Error for what is not the user's fault. */
+/** Opens the node of the arguments. `onFailure`: called with the first error of a user's dissemination strategy. Throws UsageError, and Error for what is not the user's fault. */
 async function startNode(
   options: NodeArguments & Pick<UdpNodeOptions, 'wrapSocket'>,
   logger: Logger,
@@ -233,11 +233,11 @@ async function startNode(
 ): Promise<UdpNode> {
   try {
     checkBindHost(options.ui);
-    const spreading = await findSpreadingRule(options.spreading, onFailure);
+    const strategy = await findStrategy(options.strategy, onFailure);
     warnOfIdleSettings(options, logger);
     return await openUdpNode({
       ...options,
-      spreading,
+      strategy,
       report: (level, message, facts) => logger.log(level, message, facts),
     });
   } catch (error) {
@@ -291,11 +291,11 @@ function formatReady(name: string, facts: object, output: Output): string {
   return `${JSON.stringify({ ready: true, name, ...facts, pid: process.pid, ...common })}\n`;
 }
 
-/** Settings of other rules than the node's are not refused: a network gives its settings to all its nodes. */
-function warnOfIdleSettings({ spreading, settings }: NodeArguments, logger: Logger): void {
-  const { path } = parseRuleReference(spreading);
+/** Settings of other strategies than the node's are not refused: a network gives its settings to all its nodes. */
+function warnOfIdleSettings({ strategy, settings }: NodeArguments, logger: Logger): void {
+  const { path } = parseStrategyReference(strategy);
   for (const idle of findIdleSettings(settings, [path])) {
-    const advice = `; a parameter of that rule follows its path: -spreading='${path}?${idle.name}=${settings[idle.name]}'`;
-    logger.log('warn', describeIdleSetting(idle) + (isRuleName(spreading) ? '' : advice));
+    const advice = `; a parameter of that strategy follows its path: -strategy='${path}?${idle.name}=${settings[idle.name]}'`;
+    logger.log('warn', describeIdleSetting(idle) + (isStrategyName(strategy) ? '' : advice));
   }
 }

@@ -4,14 +4,14 @@ import { hostname, networkInterfaces } from 'node:os';
 import { resolve } from 'node:path';
 import { type MetricsAddress, parseMetricsAddress } from '../../api/metrics/metrics-server.js';
 import { type BindOptions, readOrigins } from '../../api/server/bind.js';
-import { checkRuleName, isRuleName } from '../../core/dissemination/spreading-rules.js';
-import { checkSettingsOfRule, SETTING_NAMES } from '../../core/protocol/settings.js';
+import { checkStrategyName, isStrategyName } from '../../core/dissemination/built-in-strategies.js';
+import { checkSettingsOfStrategy, SETTING_NAMES } from '../../core/protocol/settings.js';
 import { DURATION_UNITS, parseQuantity, SIZE_UNITS, type Units } from '../../core/units.js';
 import { LOG_FORMATS, LOG_LEVELS, type LogFormat, type LogLevel } from '../../node/logging/log-options.js';
 import { SYNC_MODES } from '../../node/storage/log/log-disk.js';
 import type { Retention } from '../../node/storage/log/log-store.js';
 import type { UdpNodeOptions } from '../../node/udp/open-udp-node.js';
-import { mapRulePath } from '../../testbed/scenario/rule-reference.js';
+import { mapStrategyPath } from '../../testbed/scenario/strategy-reference.js';
 import { parseSetting } from '../../testbed/scenario/yaml/shape/setting-value.js';
 import { type Flag, type FlagValues, parseInteger } from '../go-flags.js';
 import { UsageError, withUsageErrors } from '../io.js';
@@ -51,13 +51,13 @@ export const NODE_FLAGS: readonly Flag[] = [
       'the origin of its messages (default "node-", the gossip port and a hash of machine and address; for port 0 a random name)',
   },
   { name: 'peers', value: 'IP:PORT,…', about: 'the first peers: addresses or host names' },
-  { name: 'simple', about: 'simple mode, as -spreading=simple: every text goes to all peers, without mongering' },
+  { name: 'simple', about: 'simple mode, as -strategy=simple: every text goes to all peers, without mongering' },
   {
-    name: 'spreading',
-    value: 'RULE',
+    name: 'strategy',
+    value: 'STRATEGY',
     fallback: 'mongering',
     about:
-      'how rumors spread: mongering, tree, simple, or a module with a rule of your own, as ./my-rule.ts (docs/rules.md)',
+      'how rumors spread: mongering, tree, simple, or a module with a strategy of your own, as ./my-strategy.ts (docs/strategies.md)',
   },
   {
     name: 'antiEntropy',
@@ -199,7 +199,7 @@ function parseLimit(flag: string, text: string | undefined, units: Units, exampl
 
 /** The arguments of `peerster node`, checked as far as possible without opening anything. */
 export interface NodeArguments
-  extends Omit<UdpNodeOptions, 'connections' | 'memory' | 'report' | 'spreading' | 'wrapSocket'> {
+  extends Omit<UdpNodeOptions, 'connections' | 'memory' | 'report' | 'strategy' | 'wrapSocket'> {
   readonly defaultName: string;
   readonly peers: readonly string[];
   readonly settings: Readonly<Record<string, number>>;
@@ -208,8 +208,8 @@ export interface NodeArguments
   readonly guiPort: number | undefined;
   /** Where else browsers find it. */
   readonly origins: readonly string[];
-  /** The name of a spreading rule, or the absolute path of a user's module. */
-  readonly spreading: string;
+  /** The name of a dissemination strategy, or the absolute path of a user's module. */
+  readonly strategy: string;
   readonly verbose: boolean;
   readonly ready: boolean;
   /** What standard output has. */
@@ -258,7 +258,7 @@ export function parseNodeArguments(values: FlagValues): NodeArguments {
     origins: withUsageErrors(() =>
       readOrigins((values.text('public-url') ?? '').split(',').filter((origin) => origin !== '')),
     ),
-    spreading: parseSpreading(values),
+    strategy: parseStrategy(values),
     verbose: values.isOn('v'),
     ready: values.isOn('ready'),
     output,
@@ -304,20 +304,20 @@ function defaultName(gossipAddress: string): string {
   return `node-${port}-${place.slice(0, 6)}`;
 }
 
-/** The name of a rule as it is, or where the module is. Throws UsageError, also for settings that do nothing without another rule. */
-function parseSpreading(values: FlagValues): string {
-  const [rule, isTyped] = [values.text('spreading') as string, values.isTyped('spreading')];
-  if (values.isOn('simple') && isTyped && rule !== 'simple')
-    throw new UsageError(`-simple and -spreading=${rule} contradict one another: give one of them`);
+/** The name of a strategy as it is, or where the module is. Throws UsageError, also for settings that do nothing without another strategy. */
+function parseStrategy(values: FlagValues): string {
+  const [strategy, isTyped] = [values.text('strategy') as string, values.isTyped('strategy')];
+  if (values.isOn('simple') && isTyped && strategy !== 'simple')
+    throw new UsageError(`-simple and -strategy=${strategy} contradict one another: give one of them`);
   if (values.isOn('simple')) return 'simple';
-  const checked = withUsageErrors(() => checkRuleName(rule));
-  if (!isRuleName(checked)) return mapRulePath(checked, resolve);
+  const checked = withUsageErrors(() => checkStrategyName(strategy));
+  if (!isStrategyName(checked)) return mapStrategyPath(checked, resolve);
   if (!isTyped)
     withUsageErrors(() =>
-      checkSettingsOfRule(
+      checkSettingsOfStrategy(
         parseSettings(values.list('set')),
         checked,
-        (needed) => `unless told otherwise: add -spreading=${needed}`,
+        (needed) => `unless told otherwise: add -strategy=${needed}`,
       ),
     );
   return checked;

@@ -5,7 +5,7 @@ import { type Dissemination, type Parts, QUESTION, questionFor } from './dissemi
 
 /**
  * Which neighbors hold this node's own rumors, as their Statuses show. While somebody waits for copies, neighbors are offered what they lack, whatever the
- * spreading rule does, and asked what they hold: on trees they would say so late. Made when somebody first asks for copies: other nodes pay nothing for it.
+ * dissemination strategy does, and asked what they hold: on trees they would say so late. Made when somebody first asks for copies: other nodes pay nothing for it.
  */
 export class Copies implements Timer {
   deadline = 0;
@@ -20,7 +20,7 @@ export class Copies implements Timer {
 
   constructor(
     private readonly parts: Parts,
-    private readonly node: { readonly rule: Dissemination; nextId(origin: string): number },
+    private readonly node: { readonly strategy: Dissemination; nextId(origin: string): number },
   ) {}
 
   /** How many neighbors hold the own rumors up to an id; for 0, how many have said what they hold. */
@@ -62,7 +62,7 @@ export class Copies implements Timer {
     const own = this.parts.rumors.find(this.parts.context.name);
     for (const { id } of open) {
       const rumor = own?.get(id);
-      if (rumor !== undefined) this.node.rule.offerToAll(rumor);
+      if (rumor !== undefined) this.node.strategy.offerToAll(rumor);
     }
     this.ask(Math.max(...open.map(({ id }) => id)));
     this.version++; // some wait for a time to pass, too

@@ -2,7 +2,7 @@ import { NOTHING } from '../collections.js';
 import type { Peers } from '../peers/peers.js';
 import { QUESTION_BYTES } from '../peers/strangers.js';
 import type { Connections, Context, Peer } from '../protocol/context.js';
-import { Ability, type RuleMessage, type Rumor, type Status, type TreeStatus } from '../protocol/packet.js';
+import { Ability, type Rumor, type Status, type StrategyMessage, type TreeStatus } from '../protocol/packet.js';
 import type { Settings } from '../protocol/settings.js';
 import type { Origin } from '../rumors/origin.js';
 import type { Rumors } from '../rumors/rumors.js';
@@ -17,7 +17,7 @@ export interface Parts {
   readonly vector: Vector;
   /** What a peer can do that has not shown it yet. Undefined where only the peer itself can say that. */
   readonly abilitiesOf: ((peer: Peer) => number | undefined) | undefined;
-  /** Undefined where a rule cannot choose its neighbors. */
+  /** Undefined where a strategy cannot choose its neighbors. */
   readonly connections: Connections | undefined;
 }
 
@@ -65,8 +65,8 @@ export function askStranger({ context, peers, vector }: Parts, peer: Peer, rumor
 const STATUS_HEADER_BYTES = 16;
 
 /**
- * A spreading rule at one node: decides which rumors go to which peers, and when. The node calls it in the step in which something happens, and
- * the rule sends through the outbox. Users write a `SpreadingRule`, which a `UserRule` makes one of these.
+ * A dissemination strategy at one node: decides which rumors go to which peers, and when. The node calls it in the step in which something happens, and
+ * the strategy sends through the outbox. Users write a `Strategy`, which a `CustomStrategy` makes one of these.
  */
 export interface Dissemination {
   /** Rumors that were sent to a peer again before it had acknowledged them. */
@@ -79,14 +79,14 @@ export interface Dissemination {
   onReplaced(rumor: Rumor, from: Peer): void;
   /** A rumor came that is known, buffered or refused: there is nothing to spread, but the sender waits for an acknowledgment. */
   onKnown(rumor: Rumor, from: Peer): void;
-  /** Sends a rumor to all peers, of many to some, whichever the rule would choose. */
+  /** Sends a rumor to all peers, of many to some, whichever the strategy would choose. */
   offerToAll(rumor: Rumor, except?: Peer): void;
   /** A vector came. */
   onStatus(status: Status, from: Peer): void;
   /** Tree entries came. */
   onTreeStatus?(status: TreeStatus, from: Peer): void;
-  /** A rule of a user's own has sent this. Returns whether it is for this rule. */
-  onRuleMessage?(message: RuleMessage, from: Peer): boolean;
+  /** A strategy of a user's own has sent this. Returns whether it is for this strategy. */
+  onStrategyMessage?(message: StrategyMessage, from: Peer): boolean;
   /** A peer is no neighbor any more: drop all state of it. */
   onRemoved(peer: Peer): void;
   /** The turn is over: acknowledge what came in it. */

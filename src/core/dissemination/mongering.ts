@@ -146,7 +146,7 @@ export interface MongeringPeers {
   readonly hasUnmet: boolean;
   /** A random one other than `except`; undefined where there is none. */
   pick(except: Peer | undefined): Peer | undefined;
-  /** See `SessionRule`; of any peer. */
+  /** See `SessionStrategy`; of any peer. */
   ackDelayOf(peer: Peer): number;
 }
 

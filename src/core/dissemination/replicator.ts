@@ -7,23 +7,23 @@ import type { Origin } from '../rumors/origin.js';
 import { indexAfter, MAX_WANTS } from '../rumors/vector.js';
 import { Acknowledgments } from './acknowledgments.js';
 import { askStranger, endFor, type Parts, wholeVector } from './dissemination.js';
-import { type PeerSession, PeerSessions, type SessionRule } from './session.js';
+import { type PeerSession, PeerSessions, type SessionStrategy } from './session.js';
 
-/** The part of a spreading rule that does by itself what else the answer to a Status does. */
+/** The part of a dissemination strategy that does by itself what else the answer to a Status does. */
 export interface StatusPolicy {
   /** Whether the peer gets the rumors that it lacks of an origin without an answer to its Status. */
   isServed(origin: Origin, peer: Peer): boolean;
-  /** The peer holds more than this node: `ahead` has this node's next ids. Returns whether the rule asks for it. */
+  /** The peer holds more than this node: `ahead` has this node's next ids. Returns whether the strategy asks for it. */
   onAhead(ahead: readonly Want[], peer: Peer): boolean;
 }
 
 /**
- * What every spreading rule does with peers, whichever rumors go to whom first: it acknowledges the rumors that come, and answers Statuses. A Status
+ * What every dissemination strategy does with peers, whichever rumors go to whom first: it acknowledges the rumors that come, and answers Statuses. A Status
  * shows what it acknowledges, what the peer lacks, which is sent, and what this node lacks, which is asked for.
  *
  * Invariant: a Status is answered by a Status only where that makes progress.
  */
-export abstract class Replicator implements SessionRule {
+export abstract class Replicator implements SessionStrategy {
   readonly sessions: PeerSessions;
   private readonly acknowledgments: Acknowledgments;
   /** Undefined until there are many origins. */
@@ -341,7 +341,7 @@ const MANY_SESSIONS = 128;
 /** Entries from which on a Status may have had no room for others. The peer may hold what it does not list, so the rest begins anywhere. */
 const LONG_LIST = 128;
 
-/** Peers that are offered a text whatever the spreading rule does. */
+/** Peers that are offered a text whatever the dissemination strategy does. */
 const MAX_OFFERED_PEERS = 64;
 
 /** An origin of which a peer lacks something, with the first id that it lacks. */

@@ -19,12 +19,12 @@ import { LoadMeter, Pacer, RttEstimator } from './session-meters.js';
  * - `catch-up`: the peer was away and lacks much. What it lacks goes to it at `catchUpRate`, until it is behind on nothing.
  * - `silent`: the peer left rumors unanswered for `ackTimeout`. What it lacks is not queued: its next Status will show that.
  *
- * A spreading rule offers a rumor to a peer. It leaves at once if the window has room; if not, the peer is behind on its origin from then on. A Status
+ * A dissemination strategy offers a rumor to a peer. It leaves at once if the window has room; if not, the peer is behind on its origin from then on. A Status
  * acknowledges all ids below its own, and shows what the peer still lacks. Where none comes, the timer sends the first rumor in flight again on the scale
  * of the round trip, and after `ackTimeout` gives up on it: the coin decides whether it goes to somebody else.
  *
  * Must hold: a rumor in flight is not sent to the same peer again before its retransmission is due, but for those that
- * a user's own rule sends, and for texts that replace route rumors.
+ * a user's own strategy sends, and for texts that replace route rumors.
  *
  * May surprise: an idle session is closed after every Status. Of a million nodes, few then have a session.
  */
@@ -206,8 +206,8 @@ const PAUSES_OF_TURN = 128;
 /** Origins up to which their progress stays. */
 const KEPT_PROGRESS = 64;
 
-/** What sessions ask of their spreading rule. */
-export interface SessionRule {
+/** What sessions ask of their dissemination strategy. */
+export interface SessionStrategy {
   /** Decides whether a rumor goes on to another peer. */
   flip(rumor: Rumor, after: Peer): void;
   /** Ms for which a peer gathers acknowledgments: nothing is sent again before that (`max_ack_delay` in RFC 9002). */
@@ -233,7 +233,7 @@ export class PeerSessions implements Timer {
 
   constructor(
     private readonly parts: Parts,
-    private readonly rule: SessionRule,
+    private readonly strategy: SessionStrategy,
   ) {}
 
   /** How many are open. */
@@ -533,7 +533,7 @@ export class PeerSessions implements Timer {
     return acknowledged;
   }
 
-  /** A peer has brought a rumor, and so holds it and all before it of that origin, unless its rule takes rumors in any order. */
+  /** A peer has brought a rumor, and so holds it and all before it of that origin, unless its strategy takes rumors in any order. */
   noteHeld({ origin: name, id }: Rumor, by: Peer): void {
     const origin = this.parts.rumors.find(name);
     if (origin === undefined || this.parts.rumors.areSpreadInAnyOrder) return;
@@ -610,7 +610,7 @@ export class PeerSessions implements Timer {
   private expireProgress(session: PeerSession, progress: Progress, sentBefore: number): void {
     while (progress.firstSentAt <= sentBefore) {
       const rumor = session.land(progress);
-      if (rumor !== undefined) this.rule.flip(rumor, session.peer);
+      if (rumor !== undefined) this.strategy.flip(rumor, session.peer);
     }
   }
 
@@ -636,7 +636,7 @@ export class PeerSessions implements Timer {
     const { minRetransmitTimeout, initialRetransmitTimeout, ackTimeout } = this.parts.settings;
     return Math.min(
       ackTimeout,
-      session.rtt.timeout(minRetransmitTimeout + (this.rule.ackDelayOf?.(session.peer) ?? 0), initialRetransmitTimeout),
+      session.rtt.timeout(minRetransmitTimeout + (this.strategy.ackDelayOf?.(session.peer) ?? 0), initialRetransmitTimeout),
     );
   }
 

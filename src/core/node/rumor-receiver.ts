@@ -48,7 +48,7 @@ export class RumorReceiver {
   /** Drops a rumor that nothing vouches for. Its sender gets an answer: it may have come by the rumor honestly. */
   refuse(rumor: Rumor, from: Peer, reason: DropReason): void {
     const { outbox } = this.parts.context;
-    this.node.rule.onKnown(rumor, from);
+    this.node.strategy.onKnown(rumor, from);
     outbox.emit({ kind: 'dropped', reason, from, bytes: 0, rumor });
     if (rumor.origin === this.parts.context.name) this.refuseOwn(rumor, from, reason);
     if (reason === 'forked' && this.signer?.chains.markForked(rumor.origin) === true && outbox.wants('forked'))
@@ -77,11 +77,11 @@ export class RumorReceiver {
     if (outbox.wants('rumor'))
       outbox.emit({ kind: 'rumor', rumor, from, isNew: isAccepted(reception) || reception === 'early' });
     if (isAccepted(reception)) return this.accept(rumor, from, reception === 'replaced');
-    if (reception === 'early') return this.node.rule.onNew(rumor, from);
+    if (reception === 'early') return this.node.strategy.onNew(rumor, from);
     if (reception === 'announced') this.learnAnnounced(rumor, from);
-    this.node.rule.onKnown(rumor, from);
+    this.node.strategy.onKnown(rumor, from);
     if (reception === 'collision') this.checkOwnName(rumor, from, true);
-    if (reception === 'recovered') return this.node.rule.offerToAll(rumor, from);
+    if (reception === 'recovered') return this.node.strategy.offerToAll(rumor, from);
     if (reception !== 'known' && reception !== 'buffered' && reception !== 'announced')
       outbox.emit({ kind: 'dropped', reason: reception, from, bytes: 0 });
   }
@@ -122,10 +122,10 @@ export class RumorReceiver {
   }
 
   private accept(rumor: Rumor, from: Peer, isReplacement: boolean): void {
-    const { rule } = this.node;
+    const { strategy } = this.node;
     this.routes.learn(rumor, from);
-    if (isReplacement) rule.onReplaced(rumor, from);
-    else rule.onNew(rumor, from);
+    if (isReplacement) strategy.onReplaced(rumor, from);
+    else strategy.onNew(rumor, from);
     this.checkOwnName(rumor, from, false);
     if (isReplacement) return; // nothing waits for it, and what waits has not been checked
     const { outbox } = this.parts.context;
@@ -137,7 +137,7 @@ export class RumorReceiver {
     ) {
       if (!isSpread && outbox.wants('released')) outbox.emit({ kind: 'released', rumor: next.rumor, from: next.from });
       this.routes.learn(next.rumor, next.from);
-      if (!isSpread) rule.onNew(next.rumor, next.from);
+      if (!isSpread) strategy.onNew(next.rumor, next.from);
       this.checkOwnName(next.rumor, next.from, false);
     }
   }
@@ -159,7 +159,7 @@ export class RumorReceiver {
 }
 
 interface ReceivingNode {
-  readonly rule: Dissemination;
+  readonly strategy: Dissemination;
   readonly sequenceRecovery: SequenceRecovery | undefined;
   /** Ms of the first Status of a peer; undefined: none came. */
   readonly metAt: number | undefined;

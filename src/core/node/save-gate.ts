@@ -97,8 +97,8 @@ function showsOwn(packet: Packet, name: string): boolean {
       return packet.fingerprints !== undefined || packet.want.some(({ identifier }) => identifier === name);
     case 'tree':
       return packet.entries.some(({ origin }) => origin === name);
-    case 'ruleMessage':
-      return true; // only the rule knows what it says
+    case 'strategyMessage':
+      return true; // only the strategy knows what it says
     case 'dataRequest':
     case 'dataReply':
     case 'searchRequest':

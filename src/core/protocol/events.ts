@@ -50,7 +50,7 @@ export type NodeEvent =
   /** A client's text was accepted. `destination` is set for a private message. */
   | { readonly kind: 'client'; readonly text: string; readonly destination: string | undefined }
   | { readonly kind: 'simple'; readonly message: SimpleMessage; readonly from: Peer }
-  /** Every rumor received. `isNew`: to the log, or to a spreading rule that takes any order. */
+  /** Every rumor received. `isNew`: to the log, or to a dissemination strategy that takes any order. */
   | { readonly kind: 'rumor'; readonly rumor: Rumor; readonly from: Peer; readonly isNew: boolean }
   /** A rumor that was buffered because earlier ones were missing has become the next of its origin and is accepted now. */
   | { readonly kind: 'released'; readonly rumor: Rumor; readonly from: Peer }

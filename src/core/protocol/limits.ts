@@ -14,9 +14,9 @@ export const LIMITS = {
   bufferedRumors: 4_096,
   /** About the bytes of their texts: a text of a datagram's length is none of ours, but lawful. */
   bufferedRumorBytes: 8_388_608,
-  /** Bytes of a message between spreading rules of users: it fits every link, and a notice to many neighbors stays cheap. */
+  /** Bytes of a message between dissemination strategies of users: it fits every link, and a notice to many neighbors stays cheap. */
   strategyMessageBytes: 1_024,
-  /** Such messages that wait until a peer has shown whether it has the same rule, for each peer. */
+  /** Such messages that wait until a peer has shown whether it has the same strategy, for each peer. */
   pendingStrategyMessages: 16,
   /**
    * Ids in store that a signature may show to be those of route rumors, and that are then sent one by one to peers which check none. Each signed rumor brings
@@ -33,7 +33,7 @@ export const LIMITS = {
   discoveredPeers: 1_024,
   /** Blocks a second that go to all addresses together which have acknowledged nothing yet, beyond what `amplificationLimit` allows them. */
   unvalidatedBlockRate: 64,
-  /** Greetings a second, of 100 bytes at most, to all addresses together of which a spreading rule was only told. */
+  /** Greetings a second, of 100 bytes at most, to all addresses together of which a dissemination strategy was only told. */
   unvalidatedGreetingRate: 64,
   /** Nodes that a search of such an address reaches from here: the last round of one of ours. */
   unvalidatedSearchBudget: 32,

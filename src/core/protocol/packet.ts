@@ -9,7 +9,7 @@ export type Packet =
   | Rumor
   | Status
   | TreeStatus
-  | RuleMessage
+  | StrategyMessage
   | PrivateMessage
   | DataRequest
   | DataReply
@@ -100,13 +100,13 @@ export interface TreeStatus {
   readonly entries: readonly TreeEntry[];
 }
 
-/** What a spreading rule of the user's own says to the same rule at a peer. */
-export interface RuleMessage {
-  readonly kind: 'ruleMessage';
-  /** A hash of the rule, 32 bits. */
-  readonly rule: number;
+/** What a dissemination strategy of the user's own says to the same strategy at a peer. */
+export interface StrategyMessage {
+  readonly kind: 'strategyMessage';
+  /** A hash of the strategy, 32 bits. */
+  readonly strategy: number;
   readonly content: Uint8Array;
-  /** What goes before it in the same datagram to a peer that may not have the rule: whoever does not read the message takes that for a plain Status. */
+  /** What goes before it in the same datagram to a peer that may not have the strategy: whoever does not read the message takes that for a plain Status. */
   readonly greeting: Status | undefined;
 }
 
@@ -187,17 +187,17 @@ export const Ability = {
   signatures: 4,
 } as const;
 
-/** In the abilities above their single bits: the number of the sender's spreading rule, if that is one of the user's own; else 0. */
-const RULE_NUMBER = 0x7f_ff00;
+/** In the abilities above their single bits: the number of the sender's dissemination strategy, if that is one of the user's own; else 0. */
+const STRATEGY_NUMBER = 0x7f_ff00;
 
-/** The abilities of a node with a user's rule: its number is made of the rule's hash. */
-export function abilitiesOfRule(hash: number): number {
-  return (hash << 8) & RULE_NUMBER || RULE_NUMBER;
+/** The abilities of a node with a user's strategy: its number is made of the strategy's hash. */
+export function abilitiesOfStrategy(hash: number): number {
+  return (hash << 8) & STRATEGY_NUMBER || STRATEGY_NUMBER;
 }
 
-/** Whether a peer has announced a rule of this hash. Another one may have the same number; the messages themselves bring the whole hash. */
-export function announcesRule(abilities: number, hash: number): boolean {
-  return (abilities & RULE_NUMBER) === abilitiesOfRule(hash);
+/** Whether a peer has announced a strategy of this hash. Another one may have the same number; the messages themselves bring the whole hash. */
+export function announcesStrategy(abilities: number, hash: number): boolean {
+  return (abilities & STRATEGY_NUMBER) === abilitiesOfStrategy(hash);
 }
 
 /** How a peer writes the fields that the two families of Go nodes number differently. */
@@ -267,8 +267,8 @@ export function treeStatus(entries: readonly TreeEntry[]): TreeStatus {
   return { kind: 'tree', entries };
 }
 
-export function ruleMessage(rule: number, content: Uint8Array, greeting?: Status): RuleMessage {
-  return { kind: 'ruleMessage', rule, content, greeting };
+export function strategyMessage(strategy: number, content: Uint8Array, greeting?: Status): StrategyMessage {
+  return { kind: 'strategyMessage', strategy, content, greeting };
 }
 
 export function privateMessage(

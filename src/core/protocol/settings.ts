@@ -7,8 +7,8 @@ export interface SettingDefinition {
   readonly default: number;
   readonly min: number;
   readonly max: number;
-  /** The spreading rule without which it does nothing. */
-  readonly spreading?: string;
+  /** The dissemination strategy without which it does nothing. */
+  readonly strategy?: string;
 }
 
 export const SETTING_DEFINITIONS = {
@@ -25,7 +25,7 @@ export const SETTING_DEFINITIONS = {
     default: 0.5,
     min: 0,
     max: 1,
-    spreading: 'mongering',
+    strategy: 'mongering',
   },
   fanOut: {
     unit: 'peers',
@@ -33,7 +33,7 @@ export const SETTING_DEFINITIONS = {
     default: 1,
     min: 1,
     max: 64,
-    spreading: 'mongering',
+    strategy: 'mongering',
   },
   antiEntropy: {
     unit: 'ms',
@@ -56,7 +56,7 @@ export const SETTING_DEFINITIONS = {
     default: 30,
     min: 0,
     max: 60_000,
-    spreading: 'mongering',
+    strategy: 'mongering',
   },
   peerIdlePeriods: {
     unit: 'periods',
@@ -292,7 +292,7 @@ export const SETTING_DEFINITIONS = {
     default: 250,
     min: 1,
     max: 60_000,
-    spreading: 'tree',
+    strategy: 'tree',
   },
   treeGraftTimeout: {
     unit: 'ms',
@@ -300,7 +300,7 @@ export const SETTING_DEFINITIONS = {
     default: 50,
     min: 0,
     max: 60_000,
-    spreading: 'tree',
+    strategy: 'tree',
   },
   signatures: {
     unit: '0 or 1',
@@ -351,40 +351,43 @@ export function settings(changes: Partial<Record<string, number>>): Settings {
   return all as Settings;
 }
 
-/** Throws INVALID_SETTING for a node with the rule `simple` that is to sign. */
+/** Throws INVALID_SETTING for a node with the strategy `simple` that is to sign. */
 export function checkSettingsOfSimpleMode({ signatures }: Partial<Settings>): void {
   if (signatures === 1) throw invalidSetting('signatures is 1: simple mode has no rumors that could be signed');
 }
 
-/** A setting that was changed, and belongs to another spreading rule than the nodes have. */
+/** A setting that was changed, and belongs to another dissemination strategy than the nodes have. */
 export interface IdleSetting {
   readonly name: SettingName;
-  /** Its rule. */
+  /** Its strategy. */
   readonly needed: string;
   /** Those of the nodes. */
-  readonly rules: readonly string[];
+  readonly strategies: readonly string[];
 }
 
-export function findIdleSettings(changes: Partial<Record<string, number>>, rules: readonly string[]): IdleSetting[] {
+export function findIdleSettings(
+  changes: Partial<Record<string, number>>,
+  strategies: readonly string[],
+): IdleSetting[] {
   return SETTING_NAMES.flatMap((name) => {
-    const { spreading: needed }: SettingDefinition = SETTING_DEFINITIONS[name];
-    return changes[name] === undefined || needed === undefined || rules.includes(needed)
+    const { strategy: needed }: SettingDefinition = SETTING_DEFINITIONS[name];
+    return changes[name] === undefined || needed === undefined || strategies.includes(needed)
       ? []
-      : [{ name, needed, rules }];
+      : [{ name, needed, strategies }];
   });
 }
 
-export function describeIdleSetting({ name, needed, rules }: IdleSetting): string {
-  return `${name} is a setting of ${needed}, and nodes spread by ${rules.join(' and ')}`;
+export function describeIdleSetting({ name, needed, strategies }: IdleSetting): string {
+  return `${name} is a setting of ${needed}, and nodes spread by ${strategies.join(' and ')}`;
 }
 
-/** Throws INVALID_SETTING for an idle setting, unless it has its default. For users who have chosen no rule and get `rule`; `advise` says how to choose the other one. */
-export function checkSettingsOfRule(
+/** Throws INVALID_SETTING for an idle setting, unless it has its default. For users who have chosen no strategy and get `strategy`; `advise` says how to choose the other one. */
+export function checkSettingsOfStrategy(
   changes: Partial<Record<string, number>>,
-  rule: string,
-  advise = (needed: string) => `unless told otherwise: add spreading: ${needed}`,
+  strategy: string,
+  advise = (needed: string) => `unless told otherwise: add strategy: ${needed}`,
 ): void {
-  const idle = findIdleSettings(changes, [rule]).find(
+  const idle = findIdleSettings(changes, [strategy]).find(
     ({ name }) => changes[name] !== SETTING_DEFINITIONS[name].default,
   );
   if (idle !== undefined) throw invalidSetting(`${describeIdleSetting(idle)} ${advise(idle.needed)}`);

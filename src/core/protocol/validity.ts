@@ -23,7 +23,7 @@ export function validatePacket(packet: Packet): DropReason | undefined {
       return utf8Length(packet.originalName) <= LIMITS.nameBytes ? undefined : 'bad-name';
     case 'tree':
       return packet.entries.every(({ origin }) => isName(origin)) ? undefined : 'bad-name';
-    case 'ruleMessage':
+    case 'strategyMessage':
       return packet.content.length > LIMITS.strategyMessageBytes ? 'oversize' : undefined;
   }
 }

@@ -26,7 +26,7 @@ export class Origin {
   /** For the routing table: the neighbor that delivered the newest rumor, and how new that is. */
   nextHop: Peer | undefined = undefined;
   freshness = 0;
-  /** Of its rumors that wait for their turn, though a spreading rule has got them. */
+  /** Of its rumors that wait for their turn, though a dissemination strategy has got them. */
   earlyBytes = 0;
   /** Ids that only a signature has shown to be those of route rumors, where they are too many to be sent one by one. */
   vouched: IdRange | undefined = undefined;

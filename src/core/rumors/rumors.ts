@@ -32,7 +32,7 @@ export class Rumors {
   /** Which origins may have `lost` ids: this node itself, or others, too. */
   losses: Losses | undefined = undefined;
   private reorderBuffer: ReorderBuffer | undefined = undefined;
-  /** Of the rumors that a rule has got before their turn. */
+  /** Of the rumors that a strategy has got before their turn. */
   private earlyBytes = 0;
   private messageLog: Log | undefined = undefined;
   private sortedCache: readonly Origin[] = NOTHING;
@@ -45,7 +45,7 @@ export class Rumors {
     private readonly context: Context,
     private readonly peers: NamedPeers,
     private readonly limits: MemoryLimits,
-    /** The spreading rule gets rumors as they come, and not in their turn. */
+    /** The dissemination strategy gets rumors as they come, and not in their turn. */
     readonly areSpreadInAnyOrder: boolean,
   ) {}
 
@@ -201,7 +201,7 @@ export class Rumors {
       : this.reorderBuffer.take(name, id, this.context.now);
   }
 
-  /** A rumor that the spreading rule has got before its turn. */
+  /** A rumor that the dissemination strategy has got before its turn. */
   findEarly(name: string, id: number): Rumor | undefined {
     return this.areSpreadInAnyOrder ? this.reorderBuffer?.get(name, id) : undefined;
   }
@@ -338,7 +338,7 @@ interface NamedPeers {
 
 /**
  * The result of receiving a rumor: accepted (as the next, or in place of a route rumor), known, a text that was lost here and for which others may have got a
- * route rumor, buffered, early (buffered, and new to a spreading rule that takes any order), or why it was dropped.
+ * route rumor, buffered, early (buffered, and new to a dissemination strategy that takes any order), or why it was dropped.
  */
 export type Reception = 'new' | 'replaced' | 'known' | 'recovered' | 'buffered' | 'early' | DropReason;
 

@@ -89,7 +89,7 @@ function distributionMarkup({ grades }: ClassGrades): string {
 function breachesMarkup(breaches: readonly ClassBreach[]): string {
   if (breaches.length === 0) return '';
   const rows = breaches.map(({ requirement, statement, breakers, judged }) => {
-    const bar = `<span class="amount rule0" style="width:${Math.round((breakers / judged) * 100)}%"></span>`;
+    const bar = `<span class="amount series0" style="width:${Math.round((breakers / judged) * 100)}%"></span>`;
     const who = `<button data-filter="${requirement}" title="show who">${breakers} of ${judged}</button>`;
     return `<tr><td>${requirement}</td><td>${who}${bar}</td><td>${escapeMarkup(statement)}</td></tr>`;
   });

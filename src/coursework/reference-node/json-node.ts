@@ -1,7 +1,8 @@
 // A node as the course asks for since 2021 (docs/course-since-2021.md): packets for one node go along a table of next hops, rumors by the core of this program, and
 // every message that is for this node is processed once. What is for files goes to `JsonFiles`.
+
+import { BUILT_IN_STRATEGIES } from '../../core/dissemination/built-in-strategies.js';
 import { Mongering } from '../../core/dissemination/mongering.js';
-import { SPREADING_RULES } from '../../core/dissemination/spreading-rules.js';
 import { formatAddress } from '../../core/protocol/address.js';
 import { invalidRequest, PeersterError } from '../../core/protocol/errors.js';
 import { openUdpNode } from '../../node/udp/open-udp-node.js';
@@ -72,7 +73,7 @@ export class JsonNode {
     const core = await openUdpNode({
       gossipAddress: options.nodeaddr,
       isNamedByAddress: true,
-      spreading: { ...SPREADING_RULES.mongering, create: (parts) => new Mongering(parts, undefined, true) },
+      strategy: { ...BUILT_IN_STRATEGIES.mongering, create: (parts) => new Mongering(parts, undefined, true) },
       settings: {
         ...PLAIN,
         antiEntropy: Math.min(options.antientropy, LONGEST_WAIT),

@@ -1,20 +1,20 @@
 import { randomInt, randomUUID } from 'node:crypto';
 import { closeSync } from 'node:fs';
-import type { CreateRule } from '../../core/dissemination/spreading-rule.js';
 import {
-  checkRuleName,
-  DEFAULT_RULE,
+  BUILT_IN_STRATEGIES,
+  checkStrategyName,
+  DEFAULT_STRATEGY,
   type DisseminationFactory,
-  isRuleName,
-  SPREADING_RULES,
-} from '../../core/dissemination/spreading-rules.js';
-import { factoryOfFunction } from '../../core/dissemination/user-rule.js';
+  isStrategyName,
+} from '../../core/dissemination/built-in-strategies.js';
+import { factoryOfFunction } from '../../core/dissemination/custom-strategy.js';
+import type { StrategyFactory } from '../../core/dissemination/strategy.js';
 import { formatAddress } from '../../core/protocol/address.js';
 import type { Connections } from '../../core/protocol/context.js';
 import { invalidRequest } from '../../core/protocol/errors.js';
 import { memoryLimits } from '../../core/protocol/memory-limits.js';
 import { checkName } from '../../core/protocol/node-name.js';
-import { checkSettingsOfRule, type Settings, settings } from '../../core/protocol/settings.js';
+import { checkSettingsOfStrategy, type Settings, settings } from '../../core/protocol/settings.js';
 import type { SigningOptions } from '../../core/rumors/signatures.js';
 import type { DiagnosticReporter } from '../logging/logger.js';
 import type { SigningFiles } from '../open-signing.js';
@@ -53,8 +53,8 @@ export interface UdpNodeOptions {
   readonly forgetsPeers?: boolean | undefined;
   /** Protocol constants that are to differ from their defaults. */
   readonly settings?: Partial<Settings> | undefined;
-  /** How rumors spread: the name of a rule, or a function that creates one of your own; `tree` unless told otherwise, by which they arrive soonest. */
-  readonly spreading?: keyof typeof SPREADING_RULES | CreateRule | DisseminationFactory | undefined;
+  /** How rumors spread: the name of a strategy, or a function that creates one of your own; `tree` unless told otherwise, by which they arrive soonest. */
+  readonly strategy?: keyof typeof BUILT_IN_STRATEGIES | StrategyFactory | DisseminationFactory | undefined;
   /**
    * The folders of shared files and of downloads, by default `_SharedFiles` and `_Downloads` in the working directory, and
    * the folder in which the node's log and the chunks of files are kept for its next run, if there is one.
@@ -92,16 +92,16 @@ function checkOptions(options: UdpNodeOptions) {
     settings: changes = {},
     peers,
     advertise,
-    spreading,
+    strategy,
     seed,
     memory,
     report,
     folders,
     signing,
   } = options;
-  if (spreading === undefined)
-    checkSettingsOfRule(changes, DEFAULT_RULE, (needed) => `unless told otherwise: add spreading: '${needed}'`);
-  const rule = typeof spreading === 'object' ? spreading : ruleOf(spreading ?? DEFAULT_RULE);
+  if (strategy === undefined)
+    checkSettingsOfStrategy(changes, DEFAULT_STRATEGY, (needed) => `unless told otherwise: add strategy: '${needed}'`);
+  const factory = typeof strategy === 'object' ? strategy : strategyOf(strategy ?? DEFAULT_STRATEGY);
   return {
     name: name === undefined ? undefined : checkName(name),
     defaultName: defaultName ?? 'node',
@@ -109,7 +109,7 @@ function checkOptions(options: UdpNodeOptions) {
     sync: checkSyncMode(options.sync ?? 'always'),
     retention: options.retention ?? {},
     settings: settings(changes),
-    rule,
+    strategy: factory,
     seed: seed ?? randomInt(2 ** 48 - 1),
     memory: memory ?? processMemory(),
     configured: (peers ?? []).flatMap(parsePeerList),
@@ -124,11 +124,11 @@ function checkOptions(options: UdpNodeOptions) {
 }
 
 /** Throws INVALID_REQUEST. */
-function ruleOf(spreading: string | CreateRule): DisseminationFactory {
-  if (typeof spreading === 'function') return factoryOfFunction(spreading);
-  if (isRuleName(spreading)) return SPREADING_RULES[spreading];
+function strategyOf(strategy: string | StrategyFactory): DisseminationFactory {
+  if (typeof strategy === 'function') return factoryOfFunction(strategy);
+  if (isStrategyName(strategy)) return BUILT_IN_STRATEGIES[strategy];
   throw invalidRequest(
-    `${checkRuleName(spreading)} is a path: give a rule of your own as a function, (node) => ({ onRumor(rumor, from) { … } })`,
+    `${checkStrategyName(strategy)} is a path: give a strategy of your own as a function, (node) => ({ onRumor(rumor, from) { … } })`,
   );
 }
 

@@ -1,4 +1,4 @@
-import type { DisseminationFactory } from '../../core/dissemination/spreading-rules.js';
+import type { DisseminationFactory } from '../../core/dissemination/built-in-strategies.js';
 import type { Node } from '../../core/node.js';
 import { formatAddress } from '../../core/protocol/address.js';
 import type { Connections, Peer } from '../../core/protocol/context.js';
@@ -257,14 +257,14 @@ export class UdpNode extends ListenedNode implements NodeControl {
   }
 
   private makeEndpoint(): Endpoint {
-    const { info, settings, rule, seed, memory, peers, signing, storage, connections } = this.parts;
+    const { info, settings, strategy, seed, memory, peers, signing, storage, connections } = this.parts;
     return new Endpoint({
       name: info.name,
       settings,
-      simple: rule.isSimple === true,
+      simple: strategy.isSimple === true,
       memory,
       ...(storage === undefined ? {} : { storage: storage.openLog() }),
-      rule,
+      strategy,
       ...(signing === undefined ? {} : { signing: () => signing }),
       peers,
       fileHost: () => this.disk,
@@ -310,7 +310,7 @@ export class UdpNode extends ListenedNode implements NodeControl {
 interface UdpNodeParts {
   readonly info: NodeInfo;
   readonly settings: Settings;
-  readonly rule: DisseminationFactory;
+  readonly strategy: DisseminationFactory;
   readonly seed: number;
   readonly memory: number;
   readonly peers: readonly UdpPeer[];

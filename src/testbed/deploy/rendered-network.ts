@@ -1,7 +1,7 @@
 // The nodes of a network file as what a platform of containers needs: names, commands, environment, limits. And what makes of them a compose file, or a script
 // for podman, which run them on one machine.
 import { Document, isScalar, visit } from 'yaml';
-import { isRuleName } from '../../core/dissemination/spreading-rules.js';
+import { isStrategyName } from '../../core/dissemination/built-in-strategies.js';
 import { invalidRequest, PeersterError } from '../../core/protocol/errors.js';
 import { settings } from '../../core/protocol/settings.js';
 import { sizeProblem } from '../scenario/checks/scenario.js';
@@ -9,7 +9,7 @@ import { RELIABLE_DISK } from '../scenario/disk-behavior.js';
 import { checkAttachedFault } from '../scenario/faults/fault.js';
 import { addedNodes, applyOverrides, hasExternalNodes, type Scenario } from '../scenario/scenario.js';
 import type { ScenarioNode } from '../scenario/scenario-node.js';
-import { checkSettingsWithoutRule, rulesOf, spreadingOf } from '../scenario/spreading.js';
+import { checkSettingsWithoutStrategy, strategiesOf, strategyOf } from '../scenario/strategy.js';
 import { formatChangedSettings } from '../supervisor/built-program.js';
 
 /** What a network file is rendered to. */
@@ -28,7 +28,7 @@ export interface RenderedNetwork {
 export const PLATFORMS = ['kubernetes', 'compose', 'podman'] as const;
 export type Platform = (typeof PLATFORMS)[number];
 
-/** A node of a scenario as a container: its name, and the other flags of `peerster node`, which have its spreading rule and settings. */
+/** A node of a scenario as a container: its name, and the other flags of `peerster node`, which have its dissemination strategy and settings. */
 export interface RenderedNode {
   readonly name: string;
   readonly flags: readonly string[];
@@ -41,10 +41,10 @@ export function renderNodes(scenario: Scenario): RenderedNode[] {
   return nodes.map((node) => ({ name: node.name, flags: flagsOf(node, scenario) }));
 }
 
-function flagsOf({ spreading, settings: own }: ScenarioNode, scenario: Scenario): readonly string[] {
+function flagsOf({ strategy, settings: own }: ScenarioNode, scenario: Scenario): readonly string[] {
   return [
     '-allow-attach',
-    `-spreading=${spreading ?? spreadingOf(scenario)}`,
+    `-strategy=${strategy ?? strategyOf(scenario)}`,
     `-set=${formatChangedSettings(settings({ ...scenario.settings, ...own }))}`,
   ];
 }
@@ -53,7 +53,7 @@ function flagsOf({ spreading, settings: own }: ScenarioNode, scenario: Scenario)
 function checkRenderable(scenario: Scenario): void {
   const problem = findProblem(scenario);
   if (problem !== undefined) throw new PeersterError('UNSUPPORTED', problem);
-  checkSettingsWithoutRule(scenario);
+  checkSettingsWithoutStrategy(scenario);
   for (const fault of scenario.links) checkAttachedFault(fault);
   for (const { action } of scenario.timeline) if (action.do === 'fault') checkAttachedFault(action.fault);
 }
@@ -62,9 +62,9 @@ function findProblem(scenario: Scenario): string | undefined {
   const { storage, churn, pcap } = scenario;
   if (hasExternalNodes(scenario))
     return 'programs: the image has no program but Peerster\'s own; take the engine "processes" for external ones';
-  const rule = rulesOf(scenario).find((each) => !isRuleName(each));
-  if (rule !== undefined)
-    return `spreading: the image has no compiler for the rule ${rule}; take mongering, tree or simple`;
+  const strategy = strategiesOf(scenario).find((each) => !isStrategyName(each));
+  if (strategy !== undefined)
+    return `strategy: the image has no compiler for the strategy ${strategy}; take mongering, tree or simple`;
   if (storage !== undefined && storage !== RELIABLE_DISK)
     return 'storage: disks of real nodes do not fail when they are told to; write "storage: true", or take the engine "emulated"';
   if (churn.some(({ kind }) => kind === 'joins'))

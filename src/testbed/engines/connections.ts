@@ -2,7 +2,7 @@ import { formatAddress } from '../../core/protocol/address.js';
 import type { Connections, Peer } from '../../core/protocol/context.js';
 import type { Engine } from './engine.js';
 
-/** What an engine does for a node whose spreading rule chooses its neighbors. */
+/** What an engine does for a node whose dissemination strategy chooses its neighbors. */
 interface Linking {
   /** Links the node with another one where it is not, and returns the peer by which it knows that. Undefined: the other one is gone. */
   readonly link: (other: number) => Peer | undefined;

@@ -1,4 +1,4 @@
-import { isRuleName, SPREADING_RULES } from '../../core/dissemination/spreading-rules.js';
+import { BUILT_IN_STRATEGIES, isStrategyName } from '../../core/dissemination/built-in-strategies.js';
 import { PeersterError } from '../../core/protocol/errors.js';
 import { Random } from '../../core/protocol/random.js';
 import { type Settings, settings } from '../../core/protocol/settings.js';
@@ -7,7 +7,7 @@ import type { DiskBehavior } from '../scenario/disk-behavior.js';
 import type { ActiveFaults } from '../scenario/faults/active-faults.js';
 import type { LinkBehavior } from '../scenario/links/link-rule.js';
 import type { ExternalProgram, ProgramAssignment } from '../scenario/programs/external-program.js';
-import type { NamedSpreadingRule, ScenarioNode } from '../scenario/scenario-node.js';
+import type { NamedStrategy, ScenarioNode } from '../scenario/scenario-node.js';
 import type { DescribedLink } from '../scenario/topology/formats/named-graph.js';
 import type { Links } from '../scenario/topology/links.js';
 import type { Digest } from './digest.js';
@@ -40,10 +40,10 @@ export interface EngineOptions {
   readonly playedLinks?: { readonly faults: ActiveFaults; readonly described: readonly DescribedLink[] } | undefined;
   /** Where nodes are that run already. */
   readonly attached?: readonly AttachedNode[] | undefined;
-  /** How nodes spread rumors that have no rule of their own; mongering unless set. */
-  readonly rule?: NamedSpreadingRule | undefined;
-  /** The rules with which the network began, by their names: users' own ones have to be loaded. */
-  readonly rules?: ReadonlyMap<string, NamedSpreadingRule> | undefined;
+  /** How nodes spread rumors that have no strategy of their own; mongering unless set. */
+  readonly strategy?: NamedStrategy | undefined;
+  /** The strategies with which the network began, by their names: users' own ones have to be loaded. */
+  readonly strategies?: ReadonlyMap<string, NamedStrategy> | undefined;
   /** The external programs of nodes, also of those that join later. Later entries win, and a node's own one wins over all. */
   readonly programs?: readonly ProgramAssignment[] | undefined;
   /** Starts the programs of emulated nodes, in several networks one after another. By default the network has its own. */
@@ -74,15 +74,18 @@ export function settingsOf(scenarioNode: ScenarioNode, common: Settings): Settin
   return scenarioNode.settings === undefined ? common : settings({ ...common, ...scenarioNode.settings });
 }
 
-/** How a node spreads rumors: by its own rule, or by its network's. Throws UNSUPPORTED for a user's rule that the network has not loaded. */
-export function ruleOf(
-  { spreading }: ScenarioNode,
-  { rule = SPREADING_RULES.mongering, rules }: Pick<EngineOptions, 'rule' | 'rules'>,
-): NamedSpreadingRule {
-  if (spreading === undefined) return rule;
-  const own = isRuleName(spreading) ? SPREADING_RULES[spreading] : rules?.get(spreading);
+/** How a node spreads rumors: by its own strategy, or by its network's. Throws UNSUPPORTED for a user's strategy that the network has not loaded. */
+export function strategyOfNode(
+  { strategy }: ScenarioNode,
+  {
+    strategy: networkStrategy = BUILT_IN_STRATEGIES.mongering,
+    strategies,
+  }: Pick<EngineOptions, 'strategy' | 'strategies'>,
+): NamedStrategy {
+  if (strategy === undefined) return networkStrategy;
+  const own = isStrategyName(strategy) ? BUILT_IN_STRATEGIES[strategy] : strategies?.get(strategy);
   if (own === undefined)
-    throw new PeersterError('UNSUPPORTED', `the rule ${spreading} is not one with which this network began`);
+    throw new PeersterError('UNSUPPORTED', `the strategy ${strategy} is not one with which this network began`);
   return own;
 }
 
@@ -95,14 +98,14 @@ export function forkForNode(seeds: Random, name: string, instance: number): Rand
 export interface ResolvedNode {
   readonly name: string;
   readonly settings: Settings;
-  readonly rule: NamedSpreadingRule;
+  readonly strategy: NamedStrategy;
   readonly program: ExternalProgram | undefined;
   readonly seed: number;
 }
 
 /** Resolves a node's options against its network's. Throws INVALID_SETTING and UNSUPPORTED. */
 export function resolveNode(
-  network: Pick<EngineOptions, 'seed' | 'settings' | 'rule' | 'rules'>,
+  network: Pick<EngineOptions, 'seed' | 'settings' | 'strategy' | 'strategies'>,
   scenarioNode: ScenarioNode,
   instance: number,
 ): ResolvedNode {
@@ -111,7 +114,7 @@ export function resolveNode(
   return {
     name,
     settings: settingsOf(scenarioNode, network.settings),
-    rule: ruleOf(scenarioNode, network),
+    strategy: strategyOfNode(scenarioNode, network),
     program,
     seed,
   };

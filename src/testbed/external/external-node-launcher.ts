@@ -60,7 +60,7 @@ async function placeOf(
   return {
     folder,
     clientTimeout: program.limits.client,
-    record: new ExternalNodeRecord(init.rule.isSimple === true, configured),
+    record: new ExternalNodeRecord(init.strategy.isSimple === true, configured),
   };
 }
 
@@ -98,13 +98,13 @@ async function launchOnce(
 }
 
 function argvOf(
-  { name, peers, settings, rule, seed }: NodeInit,
+  { name, peers, settings, strategy, seed }: NodeInit,
   program: ExternalProgram,
   gossip: number,
   ui: number,
 ): readonly string[] {
   const template = parseNodeCommand(program.node, courseOf(program).programs);
-  if (rule.isSimple && !template.has('simple'))
+  if (strategy.isSimple && !template.has('simple'))
     throw new PeersterError(
       'UNSUPPORTED',
       `${name} is to be in simple mode, and its node command has no {simple}: say there where it goes`,
@@ -115,7 +115,7 @@ function argvOf(
     peers,
     ui,
     seed,
-    isSimple: rule.isSimple === true,
+    isSimple: strategy.isSimple === true,
     ...settings,
   });
 }

@@ -121,8 +121,8 @@ const OF_THE_NODE: ReadonlySet<string> = new Set<CountedKind>([
   'search_reply',
 ]);
 
-/** Whether spreading rules send this kind. All others the node sends by itself: it greets, acknowledges, compares, and carries what is for one node. */
-export function isOfRule({ kind }: Traffic): boolean {
+/** Whether dissemination strategies send this kind. All others the node sends by itself: it greets, acknowledges, compares, and carries what is for one node. */
+export function isOfStrategy({ kind }: Traffic): boolean {
   return !OF_THE_NODE.has(kind);
 }
 

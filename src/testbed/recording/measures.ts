@@ -1,5 +1,5 @@
-// What spreading rules record by `node.record`. The latest values of each node are kept, and what these were at equal steps since the end of the warm-up: so
-// memory is bounded however often a rule records. Each step divides the next longer one, so that runs of any length have times in common.
+// What dissemination strategies record by `node.record`. The latest values of each node are kept, and what these were at equal steps since the end of the warm-up: so
+// memory is bounded however often a strategy records. Each step divides the next longer one, so that runs of any length have times in common.
 import type { NodeChange } from '../engines/network-observer.js';
 import type { Time } from '../engines/time.js';
 import { type Distribution, distribution } from './statistics.js';
@@ -16,11 +16,11 @@ export interface MeasureReport {
   readonly curve: readonly (Pick<MeasureSample, 'ms'> & Partial<Distribution>)[];
 }
 
-/** Samples of a run, of which 40 are left when the step grows; nodes in all of them together; names, which a rule might make up as it goes. */
+/** Samples of a run, of which 40 are left when the step grows; nodes in all of them together; names, which a strategy might make up as it goes. */
 const [MOST_SAMPLES, MOST_ENTRIES, MOST_MEASURES] = [200, 500_000, 32];
 
 /** Columns of the table of samples, before those of the measures. */
-export const SAMPLE_COLUMNS = ['seed', 'engine', 'spreading', 'ms', 'node'];
+export const SAMPLE_COLUMNS = ['seed', 'engine', 'strategy', 'ms', 'node'];
 
 export class RecordedMeasures {
   private readonly names = new Set<string>();

@@ -2,7 +2,7 @@ import { HEADER_BYTES } from '../../core/protocol/limits.js';
 import { exactMs } from '../scenario/links/link-rule.js';
 import type { EngineKind } from '../scenario/scenario-node.js';
 import type { GraphMeasures } from '../scenario/topology/measures.js';
-import { isOfRule, type LinkHistory, type Traffic, type TrafficLoad } from './link-history.js';
+import { isOfStrategy, type LinkHistory, type Traffic, type TrafficLoad } from './link-history.js';
 import type { MeasureReport } from './measures.js';
 import { NO_NODE, type RecordedAction, type Recorder, type RumorRecord } from './recorder.js';
 import { type Distribution, distribution, percentile } from './statistics.js';
@@ -18,7 +18,7 @@ export interface NetworkReport {
   /** From the end of the warm-up to the end. */
   readonly ms: number;
   readonly rumors: number;
-  /** `any`: a spreading rule takes rumors in any order, and all figures count them as they arrive. Otherwise they count in the order of their ids. */
+  /** `any`: a dissemination strategy takes rumors in any order, and all figures count them as they arrive. Otherwise they count in the order of their ids. */
   readonly order: 'any' | undefined;
   /** Acceptances of rumors from other nodes. */
   readonly deliveries: number;
@@ -40,8 +40,8 @@ export interface NetworkReport {
   readonly traffic: readonly Traffic[];
   /** Datagrams that links lost. */
   readonly lost: number;
-  /** Rumors sent, datagrams of all kinds, and those of the spreading rule, divided by the deliveries. */
-  readonly perDelivery: Cost & { readonly rumors: number; readonly rule: Cost };
+  /** Rumors sent, datagrams of all kinds, and those of the dissemination strategy, divided by the deliveries. */
+  readonly perDelivery: Cost & { readonly rumors: number; readonly strategy: Cost };
   /** Arrived datagrams with rumors but without a new one, divided by the deliveries. */
   readonly redundancy: number;
   /** Links on the longest path of a rumor; NaN: not known. */
@@ -54,7 +54,7 @@ export interface NetworkReport {
   /** Rumors accepted out of order or twice. */
   readonly disorder: ReturnType<Recorder['order']['report']>;
   readonly actions: readonly RecordedAction[];
-  /** What the spreading rule has recorded, by name. */
+  /** What the dissemination strategy has recorded, by name. */
   readonly measures: Readonly<Record<string, MeasureReport>>;
 }
 
@@ -65,7 +65,7 @@ export interface Cost {
   readonly bytesWithHeaders: number;
 }
 
-/** Theoretical lower bounds: no spreading rule needs less. */
+/** Theoretical lower bounds: no dissemination strategy needs less. */
 interface LowerBounds {
   /** n−1 for each rumor. */
   readonly payloads: number;
@@ -205,7 +205,7 @@ function perDelivery(load: TrafficLoad, deliveries: number): NetworkReport['perD
   return {
     rumors: overDeliveries(load.rumors, deliveries),
     ...costOf(traffic, deliveries),
-    rule: costOf(traffic.filter(isOfRule), deliveries),
+    strategy: costOf(traffic.filter(isOfStrategy), deliveries),
   };
 }
 

@@ -32,7 +32,7 @@ export class Recorder implements NetworkObserver {
   private readonly startTimes: number[] = [];
   private last = { at: -1, node: NO_NODE, from: NO_NODE };
 
-  /** `arrivals`: given where a spreading rule takes rumors in any order. They count as they arrive then, and not in their turn. */
+  /** `arrivals`: given where a dissemination strategy takes rumors in any order. They count as they arrive then, and not in their turn. */
   constructor(
     nodes: number,
     measures = new RecordedMeasures(),

@@ -5,20 +5,20 @@ import type { ChartData } from './chart-data.js';
 import { formatValue } from './format.js';
 import { lastDelivery, numberOf, type ScenarioRuns, type SummaryNumber, withNever } from './results.js';
 
-/** The runs of one spreading rule: in a comparison every rule plays the same network with the same seeds. */
-export interface RuleRuns extends ScenarioRuns {
-  /** The rule as the user writes it. */
+/** The runs of one dissemination strategy: in a comparison every strategy plays the same network with the same seeds. */
+export interface StrategyRuns extends ScenarioRuns {
+  /** The strategy as the user writes it. */
   readonly title: string;
-  /** With this rule; otherwise the same for all. */
+  /** With this strategy; otherwise the same for all. */
   readonly scenario: Scenario;
   /** Of the first run; undefined: it was not collected. */
   readonly chartData: ChartData | undefined;
-  /** What the rule has recorded in each run; empty unless it was asked for. */
+  /** What the strategy has recorded in each run; empty unless it was asked for. */
   readonly samples: readonly (readonly MeasureSample[])[];
 }
 
-/** A measure by which spreading rules are compared. The less the better. */
-interface RuleMeasure {
+/** A measure by which dissemination strategies are compared. The less the better. */
+interface StrategyMeasure {
   readonly name: string;
   readonly number: SummaryNumber;
   readonly unit?: 'ms' | '%';
@@ -26,7 +26,7 @@ interface RuleMeasure {
   readonly bound?: SummaryNumber | 1;
 }
 
-const MEASURES: readonly RuleMeasure[] = [
+const MEASURES: readonly StrategyMeasure[] = [
   { name: 'time to 50 %', number: 'timeTo50', unit: 'ms' },
   { name: 'time to 95 %', number: 'timeTo95', unit: 'ms' },
   { name: 'time to 100 %', number: 'timeTo100', unit: 'ms', bound: 'lowerBoundMs' },
@@ -37,55 +37,55 @@ const MEASURES: readonly RuleMeasure[] = [
   { name: 'datagrams of the busiest node', number: 'mostPacketsOfANode' },
 ];
 
-/** The value of a measure for one rule. */
+/** The value of a measure for one strategy. */
 interface ComparedValue {
   /** Over the runs; Infinity stands for a run that never reached it. */
   readonly over: Distribution;
   /** The median as it is shown, with the number of runs that never reached it. */
   readonly text: string;
-  /** Whether no other rule has less, and one has more. */
+  /** Whether no other strategy has less, and one has more. */
   readonly isBest: boolean;
 }
 
 export interface ComparisonRow {
-  readonly measure: RuleMeasure;
-  /** One for each rule, in their order. */
+  readonly measure: StrategyMeasure;
+  /** One for each strategy, in their order. */
   readonly values: readonly ComparedValue[];
   readonly bound: number | undefined;
 }
 
-/** Compares rules, each with one run or more, by every measure; by the residue where there is any. */
-export function compareRules(rules: readonly [RuleRuns, ...RuleRuns[]]): readonly ComparisonRow[] {
-  const hasResidue = rules.some(({ runs }) => runs.some(({ report }) => report.residue > 0));
+/** Compares strategies, each with one run or more, by every measure; by the residue where there is any. */
+export function compareStrategies(strategies: readonly [StrategyRuns, ...StrategyRuns[]]): readonly ComparisonRow[] {
+  const hasResidue = strategies.some(({ runs }) => runs.some(({ report }) => report.residue > 0));
   return MEASURES.filter(({ number }) => hasResidue || number !== 'residue').map((measure) => {
-    const numbers = rules.map(({ runs }) => runs.map(({ report }) => numberOf(report, measure.number)));
-    return { measure, values: markBest(numbers, measure), bound: boundOf(measure.bound, rules[0]) };
+    const numbers = strategies.map(({ runs }) => runs.map(({ report }) => numberOf(report, measure.number)));
+    return { measure, values: markBest(numbers, measure), bound: boundOf(measure.bound, strategies[0]) };
   });
 }
 
 /** Values that are shown alike are equally good. */
-function markBest(numbers: readonly (readonly number[])[], measure: RuleMeasure): readonly ComparedValue[] {
+function markBest(numbers: readonly (readonly number[])[], measure: StrategyMeasure): readonly ComparedValue[] {
   const all = numbers.map((each) => distribution(each) as Distribution);
   const texts = all.map(({ median }) => formatMeasure(measure, median));
   const best = formatMeasure(measure, Math.min(...all.map(({ median }) => median)));
   const isDecided = texts.some((text) => text !== best);
-  return all.map((over, rule) => ({
+  return all.map((over, strategy) => ({
     over,
-    text: withNever(texts[rule] as string, numbers[rule] as readonly number[]),
-    isBest: isDecided && texts[rule] === best,
+    text: withNever(texts[strategy] as string, numbers[strategy] as readonly number[]),
+    isBest: isDecided && texts[strategy] === best,
   }));
 }
 
-/** The same for all rules. */
+/** The same for all strategies. */
 export function boundOf(bound: SummaryNumber | 1 | undefined, { summary }: ScenarioRuns): number | undefined {
   return typeof bound === 'string' ? summary.numbers[bound]?.median : bound;
 }
 
-export function formatMeasure({ unit }: RuleMeasure, value: number): string {
+export function formatMeasure({ unit }: StrategyMeasure, value: number): string {
   return formatValue(unit === '%' ? 100 * value : value, unit === undefined ? '' : ` ${unit}`);
 }
 
-/** The longest time of a delivery by any of the rules, ms: where their curves end. */
-export function curveEnd(rules: readonly RuleRuns[]): number {
-  return lastDelivery(rules.flatMap(({ runs }) => runs));
+/** The longest time of a delivery by any of the strategies, ms: where their curves end. */
+export function curveEnd(strategies: readonly StrategyRuns[]): number {
+  return lastDelivery(strategies.flatMap(({ runs }) => runs));
 }

@@ -5,36 +5,39 @@ import { VERSION } from '../../version.js';
 import { formatSeconds } from '../checker/format.js';
 import { type EvidenceItem, evidenceItems } from '../checker/result.js';
 import { SAMPLE_COLUMNS } from '../recording/measures.js';
-import { parseRuleReference } from '../scenario/rule-reference.js';
 import type { Scenario } from '../scenario/scenario.js';
-import { notesOf, spreadingOf } from '../scenario/spreading.js';
+import { notesOf, strategyOf } from '../scenario/strategy.js';
+import { parseStrategyReference } from '../scenario/strategy-reference.js';
 import { TRAFFIC_REQUIREMENTS, type TrafficRequirement } from '../scenario/traffic-requirements.js';
-import type { RuleRuns } from './comparison.js';
+import type { StrategyRuns } from './comparison.js';
 import { escapeMarkup } from './format.js';
 import type { Provenance } from './provenance.js';
 import { outcomeOf, passRateOf, type RecordedNetwork, type ScenarioRun } from './results.js';
 
 /** The runs with their provenance as JSON. */
-export function runsToJson(rule: RuleRuns, provenance: Provenance): string {
-  const { name } = rule.scenario;
-  const notes = notesOf(rule.scenario);
-  const { spreading, ...results } = resultsOf(rule);
-  return format({ name, engine: rule.engine, spreading, provenance: { ...provenance, notes }, ...results });
+export function runsToJson(runs: StrategyRuns, provenance: Provenance): string {
+  const { name } = runs.scenario;
+  const notes = notesOf(runs.scenario);
+  const { strategy, ...results } = resultsOf(runs);
+  return format({ name, engine: runs.engine, strategy, provenance: { ...provenance, notes }, ...results });
 }
 
-/** The same for a comparison: the results stand under `rules`, each with its `spreading`. */
-export function comparisonToJson(rules: readonly [RuleRuns, ...RuleRuns[]], provenance: Provenance): string {
-  const [{ scenario, engine }] = rules;
+/** The same for a comparison: the results stand under `strategies`, each with its `strategy`. */
+export function comparisonToJson(
+  strategies: readonly [StrategyRuns, ...StrategyRuns[]],
+  provenance: Provenance,
+): string {
+  const [{ scenario, engine }] = strategies;
   const { name } = scenario;
-  const notes = notesOf(...rules.map((rule) => rule.scenario));
-  const outcome = outcomeOf(passRateOf(rules.flatMap(({ runs }) => runs.map(({ result }) => result.outcome))));
-  return format({ name, engine, provenance: { ...provenance, notes }, outcome, rules: rules.map(resultsOf) });
+  const notes = notesOf(...strategies.map((strategy) => strategy.scenario));
+  const outcome = outcomeOf(passRateOf(strategies.flatMap(({ runs }) => runs.map(({ result }) => result.outcome))));
+  return format({ name, engine, provenance: { ...provenance, notes }, outcome, strategies: strategies.map(resultsOf) });
 }
 
 /** A module is among the files, with its hash. */
-function resultsOf({ scenario, rate, summary, runs }: RuleRuns) {
-  const { path, parameters } = parseRuleReference(spreadingOf(scenario));
-  return { spreading: { rule: path, parameters }, outcome: outcomeOf(rate), rate, summary, runs };
+function resultsOf({ scenario, rate, summary, runs }: StrategyRuns) {
+  const { path, parameters } = parseStrategyReference(strategyOf(scenario));
+  return { strategy: { module: path, parameters }, outcome: outcomeOf(rate), rate, summary, runs };
 }
 
 function format(report: object): string {
@@ -46,7 +49,7 @@ export function unstartedJson({ name }: Scenario, why: string, provenance: Prove
   return format({ name, provenance, outcome: 'FAIL', reasons: [why], runs: [] });
 }
 
-const CSV_COLUMNS = 'seed,engine,spreading,origin,id,node,from,published_ms,accepted_ms,age_ms,hops';
+const CSV_COLUMNS = 'seed,engine,strategy,origin,id,node,from,published_ms,accepted_ms,age_ms,hops';
 
 /** A CSV row for each rumor that a node holds at the end. Its age is that of the report, which does not count nodes that are down then. `isFirst`: a comment with the provenance and the names of the columns come before. */
 export function* csvRowsOf(network: RecordedNetwork, { seed }: ScenarioRun, isFirst: boolean): Generator<string> {
@@ -61,7 +64,7 @@ export function* csvRowsOf(network: RecordedNetwork, { seed }: ScenarioRun, isFi
       const cells = [
         seed,
         engine.kind,
-        formatCsvCell(spreadingOf(scenario)),
+        formatCsvCell(strategyOf(scenario)),
         formatCsvCell(rumor.origin),
         rumor.id,
         names[node],
@@ -83,15 +86,17 @@ function commentOf({ scenario }: RecordedNetwork): string {
 }
 
 /** A row for each node at equal steps of each run, with a column for each measure; empty while the node has no value. */
-export function measuresCsv(rules: readonly RuleRuns[]): string {
-  const names = [...new Set(rules.flatMap(({ runs }) => runs.flatMap(({ report }) => Object.keys(report.measures))))];
-  const rows = rules.flatMap(({ scenario, engine, runs, samples }) =>
+export function measuresCsv(strategies: readonly StrategyRuns[]): string {
+  const names = [
+    ...new Set(strategies.flatMap(({ runs }) => runs.flatMap(({ report }) => Object.keys(report.measures)))),
+  ];
+  const rows = strategies.flatMap(({ scenario, engine, runs, samples }) =>
     runs.flatMap(({ seed }, run) =>
       (samples[run] ?? []).flatMap(({ ms, values }) =>
         [...values].map(([node, of]) => [
           seed,
           engine,
-          spreadingOf(scenario),
+          strategyOf(scenario),
           ms,
           node,
           ...names.map((name) => of[name] ?? ''),
@@ -166,20 +171,20 @@ function contentOf({ broken, skipped }: JunitCase, element: string): string {
  * The results as JUnit XML: a test suite for each run, a test case for each assertion and each requirement that was checked. What is broken is a
  * failure; in a run that is INVALID it is an error.
  */
-export function runsToJunit(rule: RuleRuns): string {
-  return formatJunit(rule.scenario.name, suitesOf(rule, rule.scenario.name));
+export function runsToJunit(strategy: StrategyRuns): string {
+  return formatJunit(strategy.scenario.name, suitesOf(strategy, strategy.scenario.name));
 }
 
-/** The same for a comparison of spreading rules. The names of suites and test cases have the rule. */
-export function comparisonToJunit(rules: readonly [RuleRuns, ...RuleRuns[]]): string {
-  const { name } = rules[0].scenario;
+/** The same for a comparison of dissemination strategies. The names of suites and test cases have the strategy. */
+export function comparisonToJunit(strategies: readonly [StrategyRuns, ...StrategyRuns[]]): string {
+  const { name } = strategies[0].scenario;
   return formatJunit(
     name,
-    rules.flatMap((rule) => suitesOf(rule, `${name} by ${rule.title}`)),
+    strategies.flatMap((strategy) => suitesOf(strategy, `${name} by ${strategy.title}`)),
   );
 }
 
-function suitesOf({ scenario: { programs }, engine, runs }: RuleRuns, name: string): JunitSuite[] {
+function suitesOf({ scenario: { programs }, engine, runs }: StrategyRuns, name: string): JunitSuite[] {
   return runs.map((run) => ({
     name: `${name} (${[engine, run.result.remark ?? [], `seed ${run.seed}`].flat().join(', ')})`,
     className: name,

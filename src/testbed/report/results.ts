@@ -3,7 +3,7 @@
 import { formatNumber } from '../../core/format.js';
 import type { Outcome, Result } from '../checker/result.js';
 import type { Engine } from '../engines/engine.js';
-import { isOfRule, type Traffic } from '../recording/link-history.js';
+import { isOfStrategy, type Traffic } from '../recording/link-history.js';
 import { type Cost, costOf, type NetworkReport } from '../recording/network-report.js';
 import type { Recorder } from '../recording/recorder.js';
 import { type Distribution, distribution, mean } from '../recording/statistics.js';
@@ -103,8 +103,8 @@ const NUMBERS = {
   packetsPerDelivery: (report: NetworkReport) => report.perDelivery.packets,
   bytesPerDelivery: (report: NetworkReport) => report.perDelivery.bytes,
   bytesWithHeadersPerDelivery: (report: NetworkReport) => report.perDelivery.bytesWithHeaders,
-  rulePacketsPerDelivery: (report: NetworkReport) => report.perDelivery.rule.packets,
-  ruleBytesWithHeadersPerDelivery: (report: NetworkReport) => report.perDelivery.rule.bytesWithHeaders,
+  strategyPacketsPerDelivery: (report: NetworkReport) => report.perDelivery.strategy.packets,
+  strategyBytesWithHeadersPerDelivery: (report: NetworkReport) => report.perDelivery.strategy.bytesWithHeaders,
   redundancy: (report: NetworkReport) => report.redundancy,
   maxHops: (report: NetworkReport) => report.maxHops,
   lost: (report: NetworkReport) => report.lost,
@@ -184,10 +184,10 @@ export function curveOf(runs: Reports, end = lastDelivery(runs)): Summary['curve
   return { step, mean: all((of) => of.mean), p10: all(({ p10 }) => p10), p90: all(({ p90 }) => p90) };
 }
 
-/** What the figures of a rule count, where that is not the usual. */
+/** What the figures of a strategy count, where that is not the usual. */
 export function remarksOnOrder(runs: Reports): readonly string[] {
   return runs[0]?.report.order === 'any'
-    ? ['rumors count as they arrive, in any order: the spreading rule takes them so']
+    ? ['rumors count as they arrive, in any order: the dissemination strategy takes them so']
     : [];
 }
 
@@ -197,7 +197,7 @@ export function lastDelivery(runs: Reports): number {
 }
 
 /**
- * What all runs sent, over all their deliveries; where there are none, as it is. For each kind of packet, then for those of the spreading rule, for those that
+ * What all runs sent, over all their deliveries; where there are none, as it is. For each kind of packet, then for those of the dissemination strategy, for those that
  * nodes send by themselves, and for `all`.
  */
 export function trafficPerDelivery(runs: Reports): readonly (Cost & { readonly kind: string })[] {
@@ -210,8 +210,8 @@ export function trafficPerDelivery(runs: Reports): readonly (Cost & { readonly k
   });
   return [
     ...kinds.map((kind) => costs(kind, (each) => each.kind === kind)),
-    costs('of the rule', isOfRule),
-    costs('of the node', (each) => !isOfRule(each)),
+    costs('of the strategy', isOfStrategy),
+    costs('of the node', (each) => !isOfStrategy(each)),
     costs('all', () => true),
   ];
 }
@@ -229,7 +229,7 @@ export function summarizeMeasures(runs: Reports): Readonly<Record<string, Distri
   );
 }
 
-/** Whether the rule has recorded something and spread nothing: then there is nothing else to show. */
+/** Whether the strategy has recorded something and spread nothing: then there is nothing else to show. */
 export function hasOnlyMeasures({ runs }: { readonly runs: Reports }): boolean {
   return runs.every(({ report: { measures, rumors } }) => rumors === 0 && Object.keys(measures).length > 0);
 }

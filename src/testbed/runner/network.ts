@@ -20,7 +20,7 @@ import { minimumOwnDelay } from '../scenario/links/described-links.js';
 import { formatNames } from '../scenario/node-patterns.js';
 import { courseOfAll } from '../scenario/programs/external-program.js';
 import { latestEnd, type Scenario } from '../scenario/scenario.js';
-import type { NamedSpreadingRule } from '../scenario/scenario-node.js';
+import type { NamedStrategy } from '../scenario/scenario-node.js';
 import { stableNames } from '../scenario/stable-names.js';
 import type { Links } from '../scenario/topology/links.js';
 import { type GraphMeasures, measure } from '../scenario/topology/measures.js';
@@ -48,7 +48,7 @@ interface NetworkParts {
   readonly random: Random;
   readonly texts: ConvergenceTarget;
   readonly firstFailure: FirstFailure;
-  readonly rules: ReadonlyMap<string, NamedSpreadingRule>;
+  readonly strategies: ReadonlyMap<string, NamedStrategy>;
   readonly measures: RecordedMeasures;
   readonly observers?: RunMonitor | undefined;
 }
@@ -270,8 +270,8 @@ export class Network {
   }
 
   private createRecorder(): Recorder {
-    const { engine, measures, rules } = this.parts;
-    const takesAnyOrder = [...rules.values()].some((rule) => rule.takesAnyOrder);
+    const { engine, measures, strategies } = this.parts;
+    const takesAnyOrder = [...strategies.values()].some((strategy) => strategy.takesAnyOrder);
     return new Recorder(engine.names.length, measures, takesAnyOrder ? engine : undefined, this.keepsFormerHolders);
   }
 
@@ -318,7 +318,7 @@ function isOfEmulatedDisk(failure: Error, { kind }: Engine, { storage }: Scenari
 
 /**
  * The failure of an external program in a run, if it is none of a node that ended. `ended`: all nodes that did. `first`: the first action
- * that failed, mostly because of them. Throws where a program of ours is to blame, with its last line: the error of a user's rule, for instance.
+ * that failed, mostly because of them. Throws where a program of ours is to blame, with its last line: the error of a user's strategy, for instance.
  */
 async function externalFailure(
   engine: Engine,

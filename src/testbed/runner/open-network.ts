@@ -1,4 +1,4 @@
-// From a scenario to a network that can run: draws what is left to chance, makes the links, loads the spreading rules and opens the engine.
+// From a scenario to a network that can run: draws what is left to chance, makes the links, loads the dissemination strategies and opens the engine.
 
 import { invalidRequest, PeersterError } from '../../core/protocol/errors.js';
 import { Random } from '../../core/protocol/random.js';
@@ -18,12 +18,12 @@ import { DescribedLinks } from '../scenario/links/described-links.js';
 import { planScenario } from '../scenario/plan-scenario.js';
 import { courseOfAll, hasSockets, needsRecipe } from '../scenario/programs/external-program.js';
 import { applyOverrides, hasExternalNodes, type Scenario } from '../scenario/scenario.js';
-import type { EngineKind, NamedSpreadingRule } from '../scenario/scenario-node.js';
-import { checkSettingsWithoutRule, isOfCourse, rulesOf, spreadingOf } from '../scenario/spreading.js';
+import type { EngineKind, NamedStrategy } from '../scenario/scenario-node.js';
+import { checkSettingsWithoutStrategy, isOfCourse, strategiesOf, strategyOf } from '../scenario/strategy.js';
 import type { Links } from '../scenario/topology/links.js';
 import { resolveLinksIncrementally } from '../scenario/topology/resolve-links.js';
-import type { RuleModules } from '../strategies/load-rule.js';
-import { findSpreadingRule } from '../strategies/spreading-rule.js';
+import { findStrategy } from '../strategies/find-strategy.js';
+import type { StrategyModules } from '../strategies/load-strategy.js';
 import { type FirstFailure, Network } from './network.js';
 import { openEngine } from './open-engine.js';
 
@@ -37,7 +37,7 @@ interface OpenNetworkOptions
   /** Instead of the scenario's. */
   readonly seed?: number;
   /** How nodes spread rumors, whatever the scenario says. */
-  readonly rule?: NamedSpreadingRule | undefined;
+  readonly strategy?: NamedStrategy | undefined;
   /** In force before the first node starts. One on nodes that are yet to come is left out. */
   readonly firstFaults?: readonly LinkFault[];
   /** Create observers of every datagram and event. */
@@ -68,17 +68,17 @@ export async function openNetwork(
   );
   const faults = faultsOf(scenario, random, firstFaults);
   const firstFailure: FirstFailure = { error: undefined };
-  const { rule, rules, areOfCourse, measures } = await loadRules(
+  const { strategy, strategies, areOfCourse, measures } = await loadStrategies(
     scenario,
-    options.rule,
+    options.strategy,
     (failure) => (firstFailure.error ??= failure),
   );
-  if (kind === 'emulated' && rule.isSimple === true) checkSimpleModeLinks(links);
+  if (kind === 'emulated' && strategy.isSimple === true) checkSimpleModeLinks(links);
   if (kind === 'attached') checkAttached({ ...scenario, timeline: schedule.entries });
   const observers = await createObservers(
     { ...scenario, engine: kind },
     factories,
-    { isTree: rules.has('tree'), areOfCourse },
+    { isTree: strategies.has('tree'), areOfCourse },
     links,
   );
   let texts: ConvergenceTarget | undefined;
@@ -91,15 +91,15 @@ export async function openNetwork(
     programs: scenario.programs,
     links,
     ...linkOptions(scenario, faults),
-    rule,
-    rules,
+    strategy,
+    strategies,
     storage: scenario.storage,
   });
   engine.observe({
     onNodeChange: (_at, node, change) => change === 'added' && faults.addNode(engine.names[node] as string),
   });
   return new Network(
-    { ...scenario, timeline: schedule.entries, spreading: rule.name },
+    { ...scenario, timeline: schedule.entries, strategy: strategy.name },
     {
       engine,
       faults,
@@ -107,7 +107,7 @@ export async function openNetwork(
       random,
       texts: texts ?? new ConvergenceTarget(engine),
       firstFailure,
-      rules,
+      strategies,
       measures,
       observers,
     },
@@ -230,12 +230,12 @@ async function createObservers(
   return new Monitor({ ...checks, ackTimeout, links }, factories);
 }
 
-/** The spreading rules of a network. */
-interface NetworkRules {
+/** The dissemination strategies of a network. */
+interface NetworkStrategies {
   /** Of nodes that have none of their own. */
-  readonly rule: NamedSpreadingRule;
+  readonly strategy: NamedStrategy;
   /** By their names: those of all nodes. */
-  readonly rules: ReadonlyMap<string, NamedSpreadingRule>;
+  readonly strategies: ReadonlyMap<string, NamedStrategy>;
   /** Whether all of them are those of the course: its requirements say what each node is to send. */
   readonly areOfCourse: boolean;
   /** What they record. */
@@ -243,27 +243,27 @@ interface NetworkRules {
 }
 
 /**
- * Loads the rules of a scenario. `given`: in place of that of the network. Throws INVALID_SETTING, and INVALID_REQUEST for a user's module that cannot
+ * Loads the strategies of a scenario. `given`: in place of that of the network. Throws INVALID_SETTING, and INVALID_REQUEST for a user's module that cannot
  * be loaded. `onFailure` is called with what such a module throws later.
  */
-async function loadRules(
+async function loadStrategies(
   scenario: Scenario,
-  given: NamedSpreadingRule | undefined,
+  given: NamedStrategy | undefined,
   onFailure: (failure: Error) => void,
-): Promise<NetworkRules> {
-  const chosen = given === undefined ? scenario : { ...scenario, spreading: given.name };
-  checkSettingsWithoutRule(chosen);
-  const names = rulesOf(chosen);
+): Promise<NetworkStrategies> {
+  const chosen = given === undefined ? scenario : { ...scenario, strategy: given.name };
+  checkSettingsWithoutStrategy(chosen);
+  const names = strategiesOf(chosen);
   const measures = new RecordedMeasures();
-  const modules: RuleModules = new Map();
-  const find = async (name: string): Promise<NamedSpreadingRule> => {
-    const rule = name === given?.name ? given : await findSpreadingRule(name, onFailure, modules);
-    return { ...rule, create: (parts) => rule.create(parts, measures.record) };
+  const modules: StrategyModules = new Map();
+  const find = async (name: string): Promise<NamedStrategy> => {
+    const strategy = name === given?.name ? given : await findStrategy(name, onFailure, modules);
+    return { ...strategy, create: (parts) => strategy.create(parts, measures.record) };
   };
-  const rules = new Map(await Promise.all(names.map(async (name) => [name, await find(name)] as const)));
+  const strategies = new Map(await Promise.all(names.map(async (name) => [name, await find(name)] as const)));
   return {
-    rule: rules.get(spreadingOf(chosen)) as NamedSpreadingRule,
-    rules,
+    strategy: strategies.get(strategyOf(chosen)) as NamedStrategy,
+    strategies,
     areOfCourse: names.every(isOfCourse),
     measures,
   };
@@ -278,7 +278,7 @@ function checkSimpleModeLinks(links: Links): void {
   for (let start = 0; start < links.nodes; start++)
     if (parents[start] === UNSEEN && hasBranchedCircle(links, start, parents))
       throw invalidRequest(
-        'in simple mode a text would go round these links for ever, in more and more copies: take a ring, a line, a star or a tree, or the spreading rule tree or mongering',
+        'in simple mode a text would go round these links for ever, in more and more copies: take a ring, a line, a star or a tree, or the dissemination strategy tree or mongering',
       );
 }
 

@@ -53,8 +53,8 @@ export interface UnitValues {
   readonly memory: 'kept' | 'lost';
   /** Of a node, over those of its network. */
   readonly settings: Partial<Settings>;
-  /** How a node spreads rumors, as `Scenario.spreading`. */
-  readonly spreading: string;
+  /** How a node spreads rumors, as `Scenario.strategy`. */
+  readonly strategy: string;
   readonly text: string;
 }
 

@@ -1,4 +1,4 @@
-import type { DisseminationFactory } from '../../core/dissemination/spreading-rules.js';
+import type { DisseminationFactory } from '../../core/dissemination/built-in-strategies.js';
 import type { Settings } from '../../core/protocol/settings.js';
 import type { ExternalProgram } from './programs/external-program.js';
 
@@ -12,8 +12,8 @@ export type NodeState = 'up' | 'paused' | 'down' | 'gone';
 /** The memory of a restarted node: as before the crash, or empty. */
 export type RestartMemory = 'kept' | 'lost';
 
-/** A spreading rule, and what a node in a process of its own gets it by: its name, or the absolute path of a user's module. */
-export interface NamedSpreadingRule extends DisseminationFactory {
+/** A dissemination strategy, and what a node in a process of its own gets it by: its name, or the absolute path of a user's module. */
+export interface NamedStrategy extends DisseminationFactory {
   readonly name: string;
 }
 
@@ -22,8 +22,8 @@ export interface ScenarioNode {
   readonly name: string;
   /** Over the network's. */
   readonly settings?: Partial<Settings> | undefined;
-  /** How it spreads rumors, if not as its network: as `Scenario.spreading`. */
-  readonly spreading?: string | undefined;
+  /** How it spreads rumors, if not as its network: as `Scenario.strategy`. */
+  readonly strategy?: string | undefined;
   /** An external program in place of Peerster's own. */
   readonly program?: ExternalProgram;
 }

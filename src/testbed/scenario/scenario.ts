@@ -16,8 +16,8 @@ import type { Workload } from './workload.js';
 export interface NodeOverride {
   readonly nodes: NodePatterns;
   readonly settings: Partial<Settings>;
-  /** As `Scenario.spreading`. */
-  readonly spreading: string | undefined;
+  /** As `Scenario.strategy`. */
+  readonly strategy: string | undefined;
 }
 
 /** The topology of a scenario: a graph by its name, as `ring` or `regular:4`, or link by link. */
@@ -62,8 +62,8 @@ export interface Scenario {
   readonly mobility: Mobility | undefined;
   readonly end: EndCondition;
   readonly assertions: readonly Assertion[];
-  /** How nodes spread rumors: the name of a rule, or the absolute path of a user's module; undefined: see `spreadingOf`. */
-  readonly spreading: string | undefined;
+  /** How nodes spread rumors: the name of a strategy, or the absolute path of a user's module; undefined: see `strategyOf`. */
+  readonly strategy: string | undefined;
   /** The disks on which nodes have their logs, so that a restarted one goes on with it; undefined: none. */
   readonly storage: DiskBehavior | undefined;
   /** Where the nodes are that run already, for the engine `attached`. */
@@ -113,7 +113,7 @@ export const EMPTY_SCENARIO: Scenario = {
   churn: [],
   mobility: undefined,
   assertions: [],
-  spreading: undefined,
+  strategy: undefined,
   storage: undefined,
   attached: [],
   pcap: undefined,
@@ -125,6 +125,6 @@ export function applyOverrides(node: ScenarioNode, overrides: readonly NodeOverr
   const matching = overrides.filter(({ nodes }) => isNamed(nodes, node.name));
   if (matching.length === 0) return node;
   const changes = matching.reduce<Partial<Settings>>((all, { settings: more }) => ({ ...all, ...more }), {});
-  const spreading = node.spreading ?? matching.findLast((each) => each.spreading !== undefined)?.spreading;
-  return { ...node, settings: { ...changes, ...node.settings }, ...(spreading !== undefined && { spreading }) };
+  const strategy = node.strategy ?? matching.findLast((each) => each.strategy !== undefined)?.strategy;
+  return { ...node, settings: { ...changes, ...node.settings }, ...(strategy !== undefined && { strategy }) };
 }

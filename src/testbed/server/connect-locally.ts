@@ -18,7 +18,7 @@ export function connectLocally(): ServerConnection {
 function openLocally(): ServerConnection {
   const networks = new Networks({
     allowsPrograms: false,
-    allowsRules: true, // they are of whoever runs this process
+    allowsStrategies: true, // they are of whoever runs this process
     advice: 'start a server with startNetwork of peerster/testing',
   });
   const methods = localApiOf(networks);

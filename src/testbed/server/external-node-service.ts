@@ -84,7 +84,7 @@ function describeNode({ record, startTime }: ExternalNode, context: ReadonlyServ
   return {
     ...identityOf(control),
     version: '',
-    spreading: record.simple ? 'simple' : 'mongering',
+    strategy: record.simple ? 'simple' : 'mongering',
     settings: [],
     startTime: toTimestamp(startTime),
     counters: countersOf(record.counters, 0, undefined),

@@ -4,7 +4,7 @@ import { toDuration, toTimestamp } from '../../../clients/typescript/src/duratio
 import { apiError } from '../../api/api-error.js';
 import { toMilliseconds } from '../../api/messages/durations.js';
 import { toEnum } from '../../api/messages/enums.js';
-import { checkRuleName, isRuleName } from '../../core/dissemination/spreading-rules.js';
+import { checkStrategyName, isStrategyName } from '../../core/dissemination/built-in-strategies.js';
 import { invalidRequest, PeersterError } from '../../core/protocol/errors.js';
 import type { Random } from '../../core/protocol/random.js';
 import type { Duration } from '../../gen/google/protobuf/duration.js';
@@ -44,7 +44,7 @@ export function toNetworkMessage(served: ServedNetwork): api.Network {
     planned: network.player.pending,
     speed: engine.time.speed,
     failure: network.failure?.message ?? '',
-    spreading: served.spreading,
+    strategy: served.strategy,
   };
 }
 
@@ -212,7 +212,7 @@ const READERS: Partial<Record<KindField['unit'], (value: never) => unknown>> = {
   ends: ({ a, b }: api.NetworkLink) => [a, b],
   ids: ({ ids }: api.HealAction) => ids,
   memory: readMemory,
-  spreading: (value: string) => readSpreading(value),
+  strategy: (value: string) => readStrategy(value),
 };
 
 /** Names and patterns as they are written: they are resolved when the entry is checked. */
@@ -227,23 +227,23 @@ function readUnresolvedPatterns(selection: api.NodeSelection | readonly string[]
 }
 
 /**
- * The spreading rule of a request; undefined where it chooses none. Throws INVALID_REQUEST, and UNSUPPORTED for a rule of the user's own where the policy does
+ * The dissemination strategy of a request; undefined where it chooses none. Throws INVALID_REQUEST, and UNSUPPORTED for a strategy of the user's own where the policy does
  * not allow it.
  */
-export function readSpreading(text: string, policy: ProgramPolicy = NO_PROGRAMS): string | undefined {
-  return text === '' ? undefined : checkServedRule(checkRuleName(text), policy);
+export function readStrategy(text: string, policy: ProgramPolicy = NO_PROGRAMS): string | undefined {
+  return text === '' ? undefined : checkServedStrategy(checkStrategyName(text), policy);
 }
 
-/** Returns the name of a rule that a server may run. Throws UNSUPPORTED for others, and MISSING_SCOPE for callers whose rules it does not run. */
-export function checkServedRule(name: string, { allowsRules = false, checkCaller }: ProgramPolicy): string {
-  if (isRuleName(name)) return name;
-  if (allowsRules) {
-    checkCaller?.('running a spreading rule of your own');
+/** Returns the name of a strategy that a server may run. Throws UNSUPPORTED for others, and MISSING_SCOPE for callers whose strategies it does not run. */
+export function checkServedStrategy(name: string, { allowsStrategies = false, checkCaller }: ProgramPolicy): string {
+  if (isStrategyName(name)) return name;
+  if (allowsStrategies) {
+    checkCaller?.('running a dissemination strategy of your own');
     return name;
   }
   throw new PeersterError(
     'UNSUPPORTED',
-    `${name} is a rule of your own: it is code, which a server runs only for a whole network and when started with --rules; or play it from a network file with peerster network run`,
+    `${name} is a strategy of your own: it is code, which a server runs only for a whole network and when started with --allow-strategies; or play it from a network file with peerster network run`,
   );
 }
 

@@ -14,7 +14,7 @@ import { type Fault, NetworkServiceDefinition, type TimelineEntry } from '../../
 import { toFaultMessage } from '../engines/fault-messages.js';
 import type { TimedCommand } from '../runner/timeline-player.js';
 import type { ActiveFault } from '../scenario/faults/active-faults.js';
-import { notesOf } from '../scenario/spreading.js';
+import { notesOf } from '../scenario/strategy.js';
 import type { TimelineAction } from '../scenario/timeline/timeline-entry.js';
 import { checkAllNodesMethod } from './all-nodes.js';
 import { saveChange } from './kept-networks.js';

@@ -1,4 +1,4 @@
-// Programs and rules that a caller of the API brings along, and who may do that.
+// Programs and strategies that a caller of the API brings along, and who may do that.
 import { isAbsolute } from 'node:path';
 import type { CallContext } from 'nice-grpc';
 import { requireScope } from '../../api/access/scope.js';
@@ -24,8 +24,8 @@ import { checkProgram } from '../scenario/programs/program-check.js';
 export interface ProgramPolicy {
   /** Requests may name any program. Then every client can run commands on the server's machine. */
   readonly allowsPrograms: boolean;
-  /** Network files may bring spreading rules of their own, which run with the rights of the server. */
-  readonly allowsRules?: boolean;
+  /** Network files may bring dissemination strategies of their own, which run with the rights of the server. */
+  readonly allowsStrategies?: boolean;
   /** For every node in a process of its own that has no other program. */
   readonly defaultProgram?: ExternalProgram | undefined;
   /** Nodes that run already, for requests that name no others. */

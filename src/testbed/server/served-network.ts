@@ -25,7 +25,7 @@ import type { Time } from '../engines/time.js';
 import type { Network } from '../runner/network.js';
 import type { ActiveFault, ActiveFaults } from '../scenario/faults/active-faults.js';
 import { checkFault, type LinkFault } from '../scenario/faults/fault.js';
-import { spreadingOf } from '../scenario/spreading.js';
+import { strategyOf } from '../scenario/strategy.js';
 import { allNodesMethods } from './all-nodes.js';
 import { externalNodeControl, externalNodeService } from './external-node-service.js';
 import { History } from './history.js';
@@ -35,8 +35,8 @@ import { Numberings, RemoteNodeRoute } from './numberings.js';
 import { NO_PROGRAMS, type ProgramPolicy } from './program-messages.js';
 
 interface ServedNetworkOptions {
-  /** How nodes spread rumors that have no rule of their own, as the caller has written it; by default as the scenario says. */
-  readonly spreading?: string;
+  /** How nodes spread rumors that have no strategy of their own, as the caller has written it; by default as the scenario says. */
+  readonly strategy?: string;
   /** The external programs that added nodes may run. */
   readonly programs?: ProgramPolicy;
   /** Of the run, if one is made. */
@@ -68,8 +68,8 @@ export class ServedNetwork {
   readonly lines: KeptLines;
   readonly programs: ProgramPolicy;
   readonly digest: Digest | undefined;
-  /** How nodes spread rumors that have no rule of their own. */
-  readonly spreading: string;
+  /** How nodes spread rumors that have no strategy of their own. */
+  readonly strategy: string;
   readonly commands: CommandHistory;
   readonly request: CreateNetworkRequest | undefined;
   /** Nodes that were added by a command, by name. */
@@ -91,10 +91,10 @@ export class ServedNetwork {
   constructor(
     readonly name: string,
     readonly network: Network,
-    { spreading, programs = NO_PROGRAMS, digest, request }: ServedNetworkOptions = {},
+    { strategy, programs = NO_PROGRAMS, digest, request }: ServedNetworkOptions = {},
   ) {
     this.programs = programs;
-    this.spreading = spreading ?? spreadingOf(network.scenario);
+    this.strategy = strategy ?? strategyOf(network.scenario);
     this.digest = digest;
     this.request = request;
     const { engine, faults } = network;

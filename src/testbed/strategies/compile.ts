@@ -1,7 +1,7 @@
 import { SourceMap, type SourceMapPayload } from 'node:module';
 import { dirname, relative, resolve } from 'node:path';
 import type { build, Message } from 'esbuild';
-import { ruleHash } from '../../core/dissemination/user-rule.js';
+import { strategyHash } from '../../core/dissemination/custom-strategy.js';
 import { invalidRequest, PeersterError } from '../../core/protocol/errors.js';
 
 /** A compiled module with its source map. */
@@ -34,7 +34,7 @@ export async function compileModule(path: string): Promise<CompiledModule> {
     });
     const text = (end: string) => outputFiles.find((file) => file.path.endsWith(end))?.text ?? '';
     const map = JSON.parse(text('.map')) as SourceMapPayload;
-    return { code: text('.compiled'), map: new SourceMap(map), hash: ruleHash(JSON.stringify(map.sourcesContent)) };
+    return { code: text('.compiled'), map: new SourceMap(map), hash: strategyHash(JSON.stringify(map.sourcesContent)) };
   } catch (error) {
     const [first] = (error as { readonly errors?: readonly Message[] }).errors ?? [];
     throw first === undefined ? error : invalidRequest(formatMessage(first, path));
@@ -56,7 +56,7 @@ async function loadCompiler(): Promise<{ readonly build: typeof build }> {
     return await import('esbuild');
   } catch (error) {
     const message =
-      'a rule of your own is compiled by the package esbuild, which is not installed beside this program: npm install esbuild';
+      'a strategy of your own is compiled by the package esbuild, which is not installed beside this program: npm install esbuild';
     throw new PeersterError('UNSUPPORTED', message, { cause: (error as Error).message });
   }
 }
@@ -72,13 +72,13 @@ export function displayPath(path: string): string {
   return near === '' || near.startsWith('..') ? path : near;
 }
 
-/** The text of an error of a rule, with the line of its source: `my-rule.ts:12: …`. */
-export function formatRuleError(error: unknown, path: string, compiled: CompiledModule): string {
+/** The text of an error of a strategy, with the line of its source: `my-strategy.ts:12: …`. */
+export function formatStrategyError(error: unknown, path: string, compiled: CompiledModule): string {
   if (!(error instanceof Error)) return `${displayPath(path)}: it threw ${String(error)}`;
   return `${placeOf(error.stack ?? '', path, compiled)}: ${error.name}: ${error.message}`;
 }
 
-/** The innermost place of a stack in a module, as `my-rule.ts:12`; only the path where it has none. */
+/** The innermost place of a stack in a module, as `my-strategy.ts:12`; only the path where it has none. */
 export function placeOf(stack: string, path: string, { map }: CompiledModule): string {
   const at = stack.indexOf(`${path}.compiled:`);
   const [, line, column] = (at < 0 ? null : /:(\d+):(\d+)/.exec(stack.slice(at + path.length))) ?? [];

@@ -27,9 +27,9 @@ export class Api {
     this.networks = createClient(NetworkService, transport);
   }
 
-  /** Where users write spreading rules: in the page in one file, which a server has beside this one. */
-  get ruleEditor(): string {
-    return this.hasSockets ? 'playground.html#rule' : '#rule';
+  /** Where users write dissemination strategies: in the page in one file, which a server has beside this one. */
+  get strategyEditor(): string {
+    return this.hasSockets ? 'playground.html#strategy' : '#strategy';
   }
 
   node(name: NodeName | undefined): Client<typeof NodeService> {

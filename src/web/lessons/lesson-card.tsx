@@ -57,10 +57,10 @@ interface Way {
   readonly lesson?: Lesson;
 }
 
-/** To all lessons, and to what comes after them: a rule of one's own. It is played in the page in one file, which servers have, too. */
-function waysFor({ ruleEditor }: Api): readonly Way[] {
+/** To all lessons, and to what comes after them: a strategy of one's own. It is played in the page in one file, which servers have, too. */
+function waysFor({ strategyEditor }: Api): readonly Way[] {
   const ways = LESSONS.map((lesson) => ({ title: lesson.title, href: linkTo(nameLesson(lesson)), lesson }));
-  return [...ways, { title: 'Write a rule of your own', href: ruleEditor }];
+  return [...ways, { title: 'Write a strategy of your own', href: strategyEditor }];
 }
 
 /** What was tried, side by side: how many nodes got the message, and what it cost. */

@@ -12,7 +12,7 @@ export const HELLO: Lesson = {
   writeFile: () => `
 nodes: 24
 topology: regular:3
-spreading: mongering
+strategy: mongering
 links: { delay: 80-120 ms }
 warmUp: 0
 `,
@@ -55,7 +55,7 @@ const chance: Lesson = {
   writeFile: () => `
 nodes: 20
 topology: regular:4
-spreading: mongering
+strategy: mongering
 links: { delay: 80-120 ms }
 settings: { antiEntropy: 0 }
 warmUp: 0
@@ -100,7 +100,7 @@ topology:
   - [east1, east3]
   - [west4, east4]
   - [west5, east5]
-spreading: mongering
+strategy: mongering
 links: { delay: 80-120 ms }
 warmUp: 0
 timeline:
@@ -139,7 +139,7 @@ const memory: Lesson = {
   writeFile: () => `
 nodes: [ann, bob, cem, dana, eli, fay, gus, hana]
 topology: regular:3
-spreading: mongering
+strategy: mongering
 links: { delay: 80-120 ms }
 warmUp: 0
 workload: { from: ann, once: 500 ms, text: remember me }
@@ -206,7 +206,7 @@ function trafficFile(antiEntropy: number): string {
   return `
 nodes: 20
 topology: regular:4
-spreading: mongering
+strategy: mongering
 links: { delay: 60-100 ms }
 settings: { antiEntropy: ${antiEntropy} }
 warmUp: 0
@@ -228,7 +228,7 @@ const liar: Lesson = {
   writeFile: (seed) => `
 nodes: [${NAMES.join(', ')}]
 topology: ring
-spreading: mongering
+strategy: mongering
 links:
   - { delay: 80-120 ms }
   - { corruption: 100%, on: { outOf: [${liarOf(seed)}] } }

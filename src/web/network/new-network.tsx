@@ -10,7 +10,7 @@ import { openNetwork } from './session.js';
 
 const FIRST_TEXT = `nodes: 20
 topology: regular:4     # or ring, line, star, grid, tree:2, small-world:4, complete
-spreading: mongering    # or tree: by the shortest ways
+strategy: mongering    # or tree: by the shortest ways
 links: { delay: 100-300 ms, loss: 0% }
 engine: emulated        # in virtual time; local: on real sockets of the server
 `;

@@ -27,7 +27,8 @@ export function Panels({ session }: { readonly session: NetworkSession }) {
   return (
     <div class="panels">
       <p>
-        <a href={ALL_NETWORKS}>All networks</a>, new ones, and <a href={session.api.ruleEditor}>a rule of your own</a>
+        <a href={ALL_NETWORKS}>All networks</a>, new ones, and{' '}
+        <a href={session.api.strategyEditor}>a strategy of your own</a>
       </p>
       <SelectionPanel session={session} />
       <MessagePanel session={session} />

@@ -102,7 +102,7 @@ function NodeHeader({ session, about }: { readonly session: NodeSession; readonl
   );
 }
 
-function Facts({ about: { gossipAddress, uiAddress, startTime, spreading, version } }: { readonly about: Node }) {
+function Facts({ about: { gossipAddress, uiAddress, startTime, strategy, version } }: { readonly about: Node }) {
   return (
     <dl class="facts">
       {!gossipAddress.startsWith('virtual:') && <Address label="Gossips on" address={gossipAddress} />}
@@ -117,7 +117,7 @@ function Facts({ about: { gossipAddress, uiAddress, startTime, spreading, versio
         <dt>Version</dt>
         <dd>
           {version}
-          {spreading === 'simple' && ', simple mode'}
+          {strategy === 'simple' && ', simple mode'}
         </dd>
       </div>
     </dl>

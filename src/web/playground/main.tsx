@@ -2,7 +2,7 @@ import { render } from 'preact';
 import type { Api } from '../api/api.js';
 import { App } from '../app.js';
 import { followBrowser, route } from '../route.js';
-import { RULE_FRAGMENT, RuleEditor } from '../rule-editor/rule-editor.js';
+import { STRATEGY_FRAGMENT, StrategyEditor } from '../strategy-editor/strategy-editor.js';
 import { makeTextsReadable } from '../ui/text.js';
 import { createEmulatorApi } from './emulator-api.js';
 
@@ -15,5 +15,5 @@ render(<Playground api={api} />, document.body);
 
 function Playground({ api }: { readonly api: Api }) {
   const fragment = `#${route.value.page}`;
-  return fragment.startsWith(RULE_FRAGMENT) ? <RuleEditor fragment={fragment} /> : <App api={api} />;
+  return fragment.startsWith(STRATEGY_FRAGMENT) ? <StrategyEditor fragment={fragment} /> : <App api={api} />;
 }

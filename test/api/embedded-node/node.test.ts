@@ -2,7 +2,7 @@
 import { createSocket } from 'node:dgram';
 import { getEventListeners } from 'node:events';
 import { describe, expect, it } from 'vitest';
-import type { CreateRule } from '../../../src/core/dissemination/spreading-rule.js';
+import type { StrategyFactory } from '../../../src/core/dissemination/strategy.js';
 import { searchReply, searchResult } from '../../../src/core/protocol/packet.js';
 import { Node } from '../../../src/index.js';
 import { encode } from '../../../src/wire/codec.js';
@@ -28,32 +28,32 @@ describe('the library', () => {
     await a.awaitRumors({ B: (await b.send('all is here')).id });
     expect(coins).toBe(0); // mongering flips one for each
     const message =
-      "coin is a setting of mongering, and nodes spread by tree unless told otherwise: add spreading: 'mongering'";
+      "coin is a setting of mongering, and nodes spread by tree unless told otherwise: add strategy: 'mongering'";
     expect(await refusal(Node.open({ name: 'D', settings: { coin: 0.3 } }))).toMatchObject({
       code: 'INVALID_SETTING',
       message,
     });
-    await startNode('D', { settings: { coin: 0.3 }, spreading: 'mongering' });
+    await startNode('D', { settings: { coin: 0.3 }, strategy: 'mongering' });
   });
 
-  it('refuses a rule that does not exist, and the path of one', async () => {
-    const refused = (spreading: string) => refusal(Node.open({ name: 'A', spreading: spreading as 'tree' }));
-    expect((await refused('treee')).message).toBe('there is no spreading rule "treee"; did you mean tree?');
-    expect((await refused('./my-rule.ts')).message).toMatch(
-      /^\.\/my-rule\.ts is a path: give a rule of your own as a function, /,
+  it('refuses a strategy that does not exist, and the path of one', async () => {
+    const refused = (strategy: string) => refusal(Node.open({ name: 'A', strategy: strategy as 'tree' }));
+    expect((await refused('treee')).message).toBe('there is no dissemination strategy "treee"; did you mean tree?');
+    expect((await refused('./my-strategy.ts')).message).toMatch(
+      /^\.\/my-strategy\.ts is a path: give a strategy of your own as a function, /,
     );
   });
 
   it.each([
-    [() => undefined, 'spreading: the rule must be an object, as { onRumor(rumor, from) { … } }; it is undefined'],
+    [() => undefined, 'strategy: the strategy must be an object, as { onRumor(rumor, from) { … } }; it is undefined'],
     [
       async () => Promise.resolve({}),
-      'spreading: the rule must be an object, as { onRumor(rumor, from) { … } }; it is a promise',
+      'strategy: the strategy must be an object, as { onRumor(rumor, from) { … } }; it is a promise',
     ],
-    [() => ({ onRumour: () => {} }), 'spreading: nothing calls "onRumour" of a rule; did you mean onRumor?'],
-  ])('refuses a function that creates no rule: %s', async (create, message) => {
-    const spreading = create as unknown as () => object;
-    expect(await refusal(Node.open({ name: 'A', spreading }))).toMatchObject({ code: 'INVALID_REQUEST', message });
+    [() => ({ onRumour: () => {} }), 'strategy: nothing calls "onRumour" of a strategy; did you mean onRumor?'],
+  ])('refuses a function that creates no strategy: %s', async (create, message) => {
+    const strategy = create as unknown as () => object;
+    expect(await refusal(Node.open({ name: 'A', strategy }))).toMatchObject({ code: 'INVALID_REQUEST', message });
   });
 
   it('sends, lists and tells what it holds', async () => {
@@ -127,13 +127,13 @@ describe('the library', () => {
     await expect(node.search(['']).next()).rejects.toMatchObject({ code: 'INVALID_REQUEST' });
   });
 
-  it('spreads by the rule that it is given', async () => {
-    const toAll: CreateRule = (node) => ({
+  it('spreads by the strategy that it is given', async () => {
+    const toAll: StrategyFactory = (node) => ({
       onRumor: (rumor) => void Array.from(node.peers, (peer) => node.send(rumor, peer)),
     });
     const others = await Promise.all(['A', 'B', 'C'].map((name) => startNode(name)));
     const peers = others.map(({ gossipAddress }) => gossipAddress);
-    const author = await startNode('D', { peers, spreading: toAll });
+    const author = await startNode('D', { peers, strategy: toAll });
     await author.send('to all of you');
     await Promise.all(others.map((node) => node.awaitRumors({ D: 1 })));
     expect(others.map((node) => node.messages()[0]?.receivedFrom)).toEqual(Array(3).fill(author.gossipAddress));

@@ -6,7 +6,7 @@ test('a node spreads along trees unless told otherwise, and paths in its flags b
   await expect(startNode({ flags })).rejects.toThrow(
     'coin is a setting of mongering, and nodes spread by tree unless told otherwise',
   );
-  await using node = await startNode({ flags, spreading: 'mongering' });
+  await using node = await startNode({ flags, strategy: 'mongering' });
   expect((await node.info()).settings).toContainEqual(expect.objectContaining({ name: 'coin', value: 0.3 }));
   expect(await node.sharePath('start.test.ts')).toMatchObject({ name: 'start.test.ts' });
 });

@@ -73,7 +73,7 @@ test('has no fault that axe finds: the first screen, the networks, one of them w
 test('run reports, comparison pages and sweep pages have no axe violations', async ({ page, onTestFinished }) => {
   const directory = mkdtempSync(join(tmpdir(), 'peerster-reports-'));
   onTestFinished(() => rmSync(directory, { recursive: true }));
-  const network = `${ROOT}docs/studies/spreading.yaml`;
+  const network = `${ROOT}docs/studies/dissemination.yaml`;
   const commands = {
     'run.html': ['run', network, '--html', 'run.html'],
     'comparison.html': ['run', network, '--compare', 'tree,mongering', '--html', 'comparison.html'],
@@ -81,7 +81,7 @@ test('run reports, comparison pages and sweep pages have no axe violations', asy
       'sweep',
       network,
       '--vary=loss=0,5%',
-      '--vary=spreading=tree,mongering',
+      '--vary=strategy=tree,mongering',
       '--runs=1',
       '--output-dir=sweep',
     ],

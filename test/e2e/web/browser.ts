@@ -86,7 +86,7 @@ function findContradictions(): void {
   new MutationObserver(lookSoon).observe(document, { subtree: true, childList: true, characterData: true });
 }
 
-/** Runs in each page before its own scripts; frames for rules of users have no storage. */
+/** Runs in each page before its own scripts; frames for strategies of users have no storage. */
 function openTools(): void {
   if (window === window.top && location.protocol !== 'about:') localStorage.setItem('peerster.tools', 'true');
 }

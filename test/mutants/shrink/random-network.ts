@@ -14,7 +14,7 @@ const FEWEST_STEPS = 30;
 const BUSY_TIME = 10_000;
 
 /**
- * A network with at least 20 nodes and 30 steps, all of it drawn from the seed: graph, rule, settings, what links do, messages, and what happens to nodes and
+ * A network with at least 20 nodes and 30 steps, all of it drawn from the seed: graph, strategy, settings, what links do, messages, and what happens to nodes and
  * links. Everything that breaks is mended again, so that correct nodes bring all messages everywhere.
  */
 export function randomNetwork(seed: number): Scenario {
@@ -27,7 +27,7 @@ export function randomNetwork(seed: number): Scenario {
     ...EMPTY_SCENARIO,
     nodes,
     topology,
-    spreading: pick(['tree', 'mongering']),
+    strategy: pick(['tree', 'mongering']),
     settings: { antiEntropy: pick([300, 500, 1_000]), routeRumorInterval: pick([0, 3_000]) },
     links: [
       { on: { links: 'all' }, fault: { kind: 'delay', distribution: 'uniform', min: 5, max: 10 + random.below(50) } },

@@ -5,7 +5,7 @@ import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import { setImmediate } from 'node:timers/promises';
 import { describe, expect, it, onTestFinished } from 'vitest';
-import type { CreateRule } from '../../../src/core/dissemination/spreading-rule.js';
+import type { StrategyFactory } from '../../../src/core/dissemination/strategy.js';
 import type { NodeEvent } from '../../../src/core/protocol/events.js';
 import { Ability, ALL_ORIGINS, rumor, status } from '../../../src/core/protocol/packet.js';
 import { Backlog, type UdpNode } from '../../../src/node/udp/udp-node.js';
@@ -44,9 +44,9 @@ describe('a node on UDP', () => {
     expect(peersOf(b)).toEqual([a.info.gossipAddress]);
   });
 
-  it('reaches those of which its spreading rule was told, and no name of which others would have it ask', async () => {
+  it('reaches those of which its dissemination strategy was told, and no name of which others would have it ask', async () => {
     const met = new Map<string, string[]>();
-    const spreading: CreateRule = (node) => {
+    const strategy: StrategyFactory = (node) => {
       node.every(20, () => {
         const addresses = [
           node.address,
@@ -63,10 +63,10 @@ describe('a node on UDP', () => {
         },
       };
     };
-    const middle = await startUdpNode('A', { spreading });
+    const middle = await startUdpNode('A', { strategy });
     const ends = [
-      await startUdpNode('B', { spreading, peers: [middle.info.gossipAddress] }),
-      await startUdpNode('C', { spreading, peers: [middle.info.gossipAddress] }),
+      await startUdpNode('B', { strategy, peers: [middle.info.gossipAddress] }),
+      await startUdpNode('C', { strategy, peers: [middle.info.gossipAddress] }),
     ];
     const all = [middle, ...ends].map(({ info }) => info);
     const others = all.map(({ name }) => [

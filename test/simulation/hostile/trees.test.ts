@@ -1,5 +1,5 @@
 import { describe, expect, test } from 'vitest';
-import { SPREADING_RULES } from '../../../src/core/dissemination/spreading-rules.js';
+import { BUILT_IN_STRATEGIES } from '../../../src/core/dissemination/built-in-strategies.js';
 import {
   Ability,
   ALL_ORIGINS,
@@ -93,7 +93,12 @@ function slowestText(links: Links, lie: Lie, seed: number): number {
   const publishedAt = new Map<string, number>();
   let slowest = 0;
   for (let index = 0; index < hostile; index++) {
-    const node = network.spawn({ name: `n${index}`, index, peers: neighbors(index), rule: SPREADING_RULES.tree });
+    const node = network.spawn({
+      name: `n${index}`,
+      index,
+      peers: neighbors(index),
+      strategy: BUILT_IN_STRATEGIES.tree,
+    });
     node.onEvent = (event) => {
       if (event.kind !== 'released' && !(event.kind === 'rumor' && event.isNew)) return;
       slowest = Math.max(slowest, network.now - (publishedAt.get(event.rumor.text) as number));
@@ -101,7 +106,12 @@ function slowestText(links: Links, lie: Lie, seed: number): number {
     nodes.push(node);
   }
   const victims = neighbors(hostile);
-  const honestAtFirst = network.spawn({ name: 'hostile', index: hostile, peers: victims, rule: SPREADING_RULES.tree });
+  const honestAtFirst = network.spawn({
+    name: 'hostile',
+    index: hostile,
+    peers: victims,
+    strategy: BUILT_IN_STRATEGIES.tree,
+  });
   network.run(1_000);
   const texts = 20 * nodes.length;
   for (let text = 0; text < texts; text++) {

@@ -68,7 +68,7 @@ test('Compose has a service for each node', () => {
   expect(Object.keys(services)).toEqual(['ann', 'bob', 'bob-2']);
   expect(services['bob-2']).toMatchObject({
     image: 'peerster',
-    command: ['node', '-name=Bob', '-allow-attach', '-spreading=tree', expect.stringMatching(/^-set=/)],
+    command: ['node', '-name=Bob', '-allow-attach', '-strategy=tree', expect.stringMatching(/^-set=/)],
     environment: { PEERSTER_DATA: '' },
     ports: ['127.0.0.1:20003:10000'],
     volumes: ['tls:/data/tls'],
@@ -137,7 +137,7 @@ describe('every platform', () => {
     (_, render) => {
       const refused = {
         programs: 'programs: { node: "gossiper {gossip} {name} {peers}" }',
-        spreading: 'spreading: ./my-rule.ts',
+        strategy: 'strategy: ./my-strategy.ts',
         storage: 'storage: { powerLoss: 50% }',
         pcap: 'pcap: captures',
         churn: 'churn: { joins: { every: 1 s, uptime: 2 s }, until: 3 s }',
@@ -184,10 +184,10 @@ function flagOf(set: Manifest, name: string): string | undefined {
     ?.slice(name.length + 2);
 }
 
-test('nodes start with all settings of the file, also with those of a rule that only others have', () => {
-  const [set] = setsOf('nodes: 2\ntopology: line\nspreading: tree\nsettings: { coin: 0.8 }\n');
+test('nodes start with all settings of the file, also with those of a strategy that only others have', () => {
+  const [set] = setsOf('nodes: 2\ntopology: line\nstrategy: tree\nsettings: { coin: 0.8 }\n');
   const values = parseFlags(NODE_FLAGS, containerOf(set).args.slice(1), {});
-  expect(parseNodeArguments(values)).toMatchObject({ spreading: 'tree', settings: { coin: 0.8 }, allowsAttach: true });
+  expect(parseNodeArguments(values)).toMatchObject({ strategy: 'tree', settings: { coin: 0.8 }, allowsAttach: true });
 });
 
 test('equal nodes are one StatefulSet, whose pods have their numbers', () => {
@@ -209,14 +209,14 @@ test('nodes that differ in more than their names are sets of their own', () => {
 nodes: 6
 topology: ring
 settings: { antiEntropy: 2 s }
-overrides: { nodes: n3, settings: { coin: 0.2 }, spreading: mongering }
+overrides: { nodes: n3, settings: { coin: 0.2 }, strategy: mongering }
 `);
   expect(sets.map(({ metadata, spec }) => [metadata.name, spec.replicas])).toEqual([
     ['lab-n', 2],
     ['lab-n3', 1],
     ['lab-n4', 3],
   ]);
-  expect(sets.map((set) => flagOf(set, 'spreading'))).toEqual(['tree', 'mongering', 'tree']);
+  expect(sets.map((set) => flagOf(set, 'strategy'))).toEqual(['tree', 'mongering', 'tree']);
   expect(flagOf(sets[1], 'set')?.split(',')).toEqual(expect.arrayContaining(['antiEntropy=2000', 'coin=0.2']));
   expect(flagOf(sets[1], 'name')).toBe('n3');
   expect(sets[2].spec.ordinals).toEqual({ start: 4 });

@@ -259,8 +259,8 @@ export function settingStatements(open: OpenEngine): void {
   test('nodes in simple mode talk to one another', async () => {
     const engine = await openTestEngine(open, { nodes: 1, topology: 'line' });
     const [a, b] = [
-      await engine.add({ name: 'a', spreading: 'simple' }),
-      await engine.add({ name: 'b', spreading: 'simple' }),
+      await engine.add({ name: 'a', strategy: 'simple' }),
+      await engine.add({ name: 'b', strategy: 'simple' }),
     ];
     await engine.link(a, b);
     const received: string[] = [];

@@ -22,7 +22,7 @@ test('a value holds until the next one, and counts from the time on at which it 
   expect(curve.at(-1)).toMatchObject({ ms: 12, variance: 2 });
 });
 
-test('however often a rule records, and however long, between 40 and 201 samples are kept, at round steps', () => {
+test('however often a strategy records, and however long, between 40 and 201 samples are kept, at round steps', () => {
   const { measures, clock } = begin();
   const counts = new Set<number>();
   for (; clock.now < 5_000; clock.now++) {

@@ -87,8 +87,8 @@ describe('what a recorder tells of a run', () => {
       { kind: 'rumor', packets: 2, bytes: 140 },
       { kind: 'status', packets: 1, bytes: 20 },
     ]);
-    const rule = { packets: 1, bytes: 70, bytesWithHeaders: 98 };
-    expect(perDelivery).toEqual({ rumors: 1, packets: 1.5, bytes: 80, bytesWithHeaders: 80 + 1.5 * 28, rule });
+    const strategy = { packets: 1, bytes: 70, bytesWithHeaders: 98 };
+    expect(perDelivery).toEqual({ rumors: 1, packets: 1.5, bytes: 80, bytesWithHeaders: 80 + 1.5 * 28, strategy });
   });
 
   test('redundant is what arrived with rumors and brought nothing new; what was lost is not', () => {
@@ -192,7 +192,7 @@ describe('what a recorder tells of a run', () => {
     const { redundancy, perDelivery } = reportOf(recorder, setting([0, 1]));
     expect({ redundancy, perDelivery }).toEqual({
       redundancy: Infinity,
-      perDelivery: { rumors: Infinity, ...costs, rule: costs },
+      perDelivery: { rumors: Infinity, ...costs, strategy: costs },
     });
   });
 });

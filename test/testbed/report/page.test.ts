@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import { mean } from '../../../src/testbed/recording/statistics.js';
 import { type ChartData, collectChartData } from '../../../src/testbed/report/chart-data.js';
-import { compareRules, type RuleRuns } from '../../../src/testbed/report/comparison.js';
+import { compareStrategies, type StrategyRuns } from '../../../src/testbed/report/comparison.js';
 import { comparisonToJson, csvRowsOf } from '../../../src/testbed/report/exports.js';
 import { comparisonPage } from '../../../src/testbed/report/html/comparison-page.js';
 import { reportPage } from '../../../src/testbed/report/html/sections.js';
@@ -53,21 +53,26 @@ const SILENT: Partial<Scenario> = {
   end: { kind: 'at', ms: 3_000 },
 };
 
-async function playRule(spreading: string, changes: Partial<Scenario> = {}, seed = 1, runs = 2): Promise<RuleRuns> {
-  const scenario = { ...COMPARED, spreading, ...changes };
+async function playStrategy(
+  strategy: string,
+  changes: Partial<Scenario> = {},
+  seed = 1,
+  runs = 2,
+): Promise<StrategyRuns> {
+  const scenario = { ...COMPARED, strategy, ...changes };
   const gathered: ChartData[] = [];
   const onRunEnd = (network: RecordedNetwork) => void gathered.push(collectChartData(network));
   const played = await runAll(scenario, { engine: 'emulated', seed, runs, onRunEnd });
-  return { title: spreading, scenario, ...played, chartData: gathered[0], samples: [] };
+  return { title: strategy, scenario, ...played, chartData: gathered[0], samples: [] };
 }
 
-const play = (scenario: Scenario, runs = 1): Promise<RuleRuns> => playRule('tree', scenario, 7, runs);
+const play = (scenario: Scenario, runs = 1): Promise<StrategyRuns> => playStrategy('tree', scenario, 7, runs);
 
-const pageOf = (rule: RuleRuns): string =>
-  reportPage(rule, provenanceOf('', rule.scenario, [['ring <7>.yaml', Buffer.from('topology: ring # <all>')]]));
+const pageOf = (strategy: StrategyRuns): string =>
+  reportPage(strategy, provenanceOf('', strategy.scenario, [['ring <7>.yaml', Buffer.from('topology: ring # <all>')]]));
 
 /** What most tests look at. */
-const [RING, TREE, MONGERING] = [await play(SCENARIO), await playRule('tree'), await playRule('mongering')];
+const [RING, TREE, MONGERING] = [await play(SCENARIO), await playStrategy('tree'), await playStrategy('mongering')];
 
 const pictures = (html: string): string[] =>
   [...html.matchAll(/<svg [^>]*aria-label="([^"]*)"/g)].map(([, label]) => label as string);
@@ -114,17 +119,17 @@ test('a run in which nothing was published has a page too', async () => {
 });
 
 test('the better value is the smaller one, and of equal ones none', () => {
-  const best = (rules: Parameters<typeof compareRules>[0]) =>
-    compareRules(rules).map(({ values }) => values.map(({ isBest }) => isBest));
+  const best = (strategies: Parameters<typeof compareStrategies>[0]) =>
+    compareStrategies(strategies).map(({ values }) => values.map(({ isBest }) => isBest));
   const byName = new Map(
-    compareRules([TREE, MONGERING]).map((row) => [row.measure.name, row.values.map(({ isBest }) => isBest)]),
+    compareStrategies([TREE, MONGERING]).map((row) => [row.measure.name, row.values.map(({ isBest }) => isBest)]),
   );
   expect(byName.get('rumors per delivery')).toEqual([true, false]);
   expect(best([TREE, TREE]).flat()).not.toContain(true);
 });
 
-test('a rule by which some never have everything is worse than any that takes long', async () => {
-  const rows = compareRules([await playRule('tree', SILENT), MONGERING]);
+test('a strategy by which some never have everything is worse than any that takes long', async () => {
+  const rows = compareStrategies([await playStrategy('tree', SILENT), MONGERING]);
   expect(rows.find(({ measure }) => measure.name === 'time to 100 %')?.values).toMatchObject([
     { text: 'never', isBest: false },
     { isBest: true },
@@ -132,8 +137,8 @@ test('a rule by which some never have everything is worse than any that takes lo
 });
 
 test('a median says how many runs never have everything', async () => {
-  const silent = await playRule('tree', SILENT);
-  const row = compareRules([{ ...TREE, runs: [...TREE.runs, silent.runs[0]] }]).find(
+  const silent = await playStrategy('tree', SILENT);
+  const row = compareStrategies([{ ...TREE, runs: [...TREE.runs, silent.runs[0]] }]).find(
     ({ measure }) => measure.name === 'time to 100 %',
   );
   expect(row?.values[0]?.text).toMatch(/^[\d,]+ ms \(1 never\)$/);
@@ -141,7 +146,7 @@ test('a median says how many runs never have everything', async () => {
   expect(timeTo100).toMatchObject({ median: Number.POSITIVE_INFINITY, runs: 1 });
 });
 
-test('the page has a curve and an infection tree of each rule, and needs no other file', () => {
+test('the page has a curve and an infection tree of each strategy, and needs no other file', () => {
   const html = comparisonPage([TREE, { ...MONGERING, title: './<own>.ts' }], provenanceOf('', COMPARED, []));
   const curves = html.matchAll(/<g (?=[^>]*data-mark="line")[^>]* stroke="([^"]*)"/g);
   expect(Array.from(curves, ([, stroke]) => stroke)).toEqual(['var(--ink)', 'var(--leaf)']);
@@ -158,7 +163,7 @@ test('a node that lacks something is marked on the map, and a row of CSV has the
   const rows = [...csvRowsOf(network, { seed: 7 } as ScenarioRun, true)];
   expect(rows).toHaveLength(1 + 12);
   expect(rows[0]).toMatch(
-    /^# peerster .*\nseed,engine,spreading,origin,id,node,from,published_ms,accepted_ms,age_ms,hops\n$/,
+    /^# peerster .*\nseed,engine,strategy,origin,id,node,from,published_ms,accepted_ms,age_ms,hops\n$/,
   );
   expect(rows.slice(1, 4)).toEqual([
     '7,emulated,tree,n1,1,n1,,1000,1000,0,0\n',
@@ -200,17 +205,17 @@ test('the numbers of a run have its times, and a run that is over early keeps wh
   expect(curveOf([{ report }, { report: immediate }]).mean[0]).toBeGreaterThanOrEqual(0.5);
 });
 
-test('a comparison fails if one of its rules does', async () => {
+test('a comparison fails if one of its strategies does', async () => {
   const assertions: Scenario['assertions'] = [{ kind: 'noneLost' }];
-  const rules = [
-    await playRule('tree', { assertions }),
-    await playRule('mongering', { ...SILENT, assertions }),
+  const strategies = [
+    await playStrategy('tree', { assertions }),
+    await playStrategy('mongering', { ...SILENT, assertions }),
   ] as const;
-  expect(JSON.parse(comparisonToJson(rules, provenanceOf('peerster', SCENARIO, [])))).toMatchObject({
+  expect(JSON.parse(comparisonToJson(strategies, provenanceOf('peerster', SCENARIO, [])))).toMatchObject({
     outcome: 'FAIL',
-    rules: [
-      { spreading: { rule: 'tree' }, outcome: 'PASS' },
-      { spreading: { rule: 'mongering' }, outcome: 'FAIL' },
+    strategies: [
+      { strategy: { module: 'tree' }, outcome: 'PASS' },
+      { strategy: { module: 'mongering' }, outcome: 'FAIL' },
     ],
   });
 });

@@ -2,7 +2,7 @@ import { expect, test } from 'vitest';
 import { formatResults } from '../../../src/cli/network/run/reports.js';
 import type { Result, Violation } from '../../../src/testbed/checker/result.js';
 import type { NetworkReport } from '../../../src/testbed/recording/network-report.js';
-import type { RuleRuns } from '../../../src/testbed/report/comparison.js';
+import type { StrategyRuns } from '../../../src/testbed/report/comparison.js';
 import { runsToJunit } from '../../../src/testbed/report/exports.js';
 import { requirementsSection } from '../../../src/testbed/report/html/sections.js';
 import { outcomeOf, passRateOf, type ScenarioRun, trafficPerDelivery } from '../../../src/testbed/report/results.js';
@@ -33,22 +33,22 @@ const result: Result = {
   machine: undefined,
 };
 const run = { seed: 1, seconds: 1, assertionResults: [], result } as unknown as ScenarioRun;
-const rule = {
+const strategy = {
   scenario: EMPTY_SCENARIO,
   engine: 'processes',
   runs: [run],
   rate: passRateOf(['FAIL']),
-} as unknown as RuleRuns;
+} as unknown as StrategyRuns;
 
 test('a failure is shown in whatever words', () => {
   const failures = ['G5: n2 has failed in its own words'];
   const reasons = [...failures, ...result.reasons.slice(1)];
-  const failed: RuleRuns = { ...rule, runs: [{ ...run, result: { ...result, failures, reasons } }] };
+  const failed: StrategyRuns = { ...strategy, runs: [{ ...run, result: { ...result, failures, reasons } }] };
   expect(formatResults(failed)).toContain(`  ${failures[0]}`);
 });
 
 test('the table shows of the first node that broke a requirement what it got and printed', () => {
-  expect(formatResults(rule)).toEqual([
+  expect(formatResults(strategy)).toEqual([
     'outcome  FAIL',
     '  requirements kept, by times seen: G5 7',
     '  n4 has ended:\n      panic',
@@ -63,14 +63,16 @@ test('the table shows of the first node that broke a requirement what it got and
 
 test('JUnit XML has a case for programs that run to the end', () => {
   const scenario = { ...EMPTY_SCENARIO, programs: [{ nodes: ['*'], program: PEERSTER_AS_EXTERNAL }] };
-  expect(runsToJunit({ ...rule, scenario })).toMatch(
+  expect(runsToJunit({ ...strategy, scenario })).toMatch(
     /name="the programs run to the end"[^>]*>\s*<failure message="n4 has ended:">n4 has ended:\n {2}panic<\/failure>/,
   );
-  expect(runsToJunit({ ...rule, runs: [{ ...run, result: { ...result, failures: [] } }] })).not.toContain('to the end');
+  expect(runsToJunit({ ...strategy, runs: [{ ...run, result: { ...result, failures: [] } }] })).not.toContain(
+    'to the end',
+  );
 });
 
 test('JUnit XML and the page show it of all', () => {
-  const shown = [runsToJunit(rule), requirementsSection(rule)?.content];
+  const shown = [runsToJunit(strategy), requirementsSection(strategy)?.content];
   for (const text of shown)
     for (const node of ['n2', 'n3'])
       expect(text).toMatch(new RegExp(`1\\.401 s.*${node} printed.*RUMOR, says ${node}`));
@@ -78,7 +80,7 @@ test('JUnit XML and the page show it of all', () => {
 
 test('JUnit XML has an error and no failure where the machine was not fit to decide', () => {
   const invalid = { ...run, result: { ...result, outcome: 'INVALID' as const } };
-  expect(runsToJunit({ ...rule, runs: [invalid] })).toContain('tests="1" failures="0" errors="1"');
+  expect(runsToJunit({ ...strategy, runs: [invalid] })).toContain('tests="1" failures="0" errors="1"');
 });
 
 test('a rate has the interval of Wilson, which also few runs and all or none have', () => {
@@ -102,11 +104,11 @@ test('a rate has the interval of Wilson, which also few runs and all or none hav
   ]);
 });
 
-test('what the spreading rule costs stands apart from what nodes send by themselves; each datagram has 28 bytes of headers', () => {
-  const traffic = ['rumor', 'rule_message', 'status'].map((kind) => ({ kind, packets: 6, bytes: 600 }));
+test('what the dissemination strategy costs stands apart from what nodes send by themselves; each datagram has 28 bytes of headers', () => {
+  const traffic = ['rumor', 'strategy_message', 'status'].map((kind) => ({ kind, packets: 6, bytes: 600 }));
   const report = { traffic, deliveries: 2 } as unknown as NetworkReport;
   expect(trafficPerDelivery([{ report }]).slice(-3)).toEqual([
-    { kind: 'of the rule', packets: 6, bytes: 600, bytesWithHeaders: 768 },
+    { kind: 'of the strategy', packets: 6, bytes: 600, bytesWithHeaders: 768 },
     { kind: 'of the node', packets: 3, bytes: 300, bytesWithHeaders: 384 },
     { kind: 'all', packets: 9, bytes: 900, bytesWithHeaders: 1_152 },
   ]);

@@ -122,7 +122,7 @@ test.each([
   expect(right.length).toBeGreaterThan(90);
 });
 
-const PARAMETERS = { loss: ['0', '5%', '20%'], spreading: ['tree', 'mongering'], topology: ['ring', 'line'] };
+const PARAMETERS = { loss: ['0', '5%', '20%'], strategy: ['tree', 'mongering'], topology: ['ring', 'line'] };
 const pageOf = (...sweep: Parameters<typeof sweepOf>): string => sweepPage(mediansOf(sweepOf(...sweep)));
 const count = (text: string, part: RegExp): number => text.match(part)?.length ?? 0;
 
@@ -135,7 +135,7 @@ test('a measure has a picture for each value of a third parameter, with a line f
 });
 
 test('a page needs no other file, and shows names as they are', () => {
-  const page = pageOf({ spreading: ['tree', './<own>.ts'] }, (_, run) => runOf(run));
+  const page = pageOf({ strategy: ['tree', './<own>.ts'] }, (_, run) => runOf(run));
   expect(
     page.replace(/<script>.*<\/script>/s, '').match(/(src|href)=|url\(|@import|<own>|<sweep>|NaN|Infinity|undefined/),
   ).toBeNull();
@@ -177,7 +177,7 @@ test('the medians are a table with the columns of the runs, and the bounds of ea
   expect(others).toHaveLength(3 * 2 * 2 - 1);
   expect(row).toMatchObject({
     loss: '0',
-    spreading: 'tree',
+    strategy: 'tree',
     topology: 'ring',
     runs: '20',
     passed: '20',

@@ -176,9 +176,9 @@ timeline: [{at: 500 ms, crash: n1}, {at: 1.5 s, restart: n1}]
   });
 });
 
-const scenarioOf = (topology: string, spreading = 'simple') =>
+const scenarioOf = (topology: string, strategy = 'simple') =>
   read(
-    `nodes: [a, b, c, d, e]\ntopology: ${topology}\nspreading: ${spreading}\nworkload: {from: a, once: 0}\nend: 1 s\n`,
+    `nodes: [a, b, c, d, e]\ntopology: ${topology}\nstrategy: ${strategy}\nworkload: {from: a, once: 0}\nend: 1 s\n`,
   );
 
 test.each(['line', 'star', 'ring', 'tree', '[[a, b], [b, c], [c, a], [d, e]]'])(
@@ -205,7 +205,7 @@ test.each([
 const FILE = `
 nodes: [a1, a2, a3, b1, b2, b3, b4]
 topology: [[a1, a2], [a2, a3], [b1, b2], [b2, b3], [b3, b4], [b4, b1]]
-spreading: mongering
+strategy: mongering
 links:
   - { loss: 30%, on: [a2] }
   - { loss: 10%, duplication: 5%, corruption: 2% }

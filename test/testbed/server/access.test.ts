@@ -17,11 +17,14 @@ const tokenFile = write('tokens', 'write of-a-student\nadmin of-the-teacher\n');
 const as = (token: string) => ({ metadata: Metadata({ authorization: `Bearer ${token}` }) });
 
 test('only the scope admin runs code of its own on the machine of a server', async () => {
-  const { networks } = await startTestServer({ tokenFile, programs: { allowsPrograms: true, allowsRules: true } });
+  const { networks } = await startTestServer({ tokenFile, programs: { allowsPrograms: true, allowsStrategies: true } });
   await networks.createNetwork(networkRequest('line', 2, { name: 'mine' }), as('of-a-student'));
   const program = { node: '/none/Peerster -UIPort={ui} -gossipAddr={gossip} -name={name} -peers={peers}' };
-  const files = { 'flood.ts': readFileSync(join(ROOT, 'examples/rules/flood.ts')) };
-  const ruled = { shape: { $case: 'file' as const, value: 'nodes: 2\ntopology: line\nspreading: flood.ts\n' }, files };
+  const files = { 'flood.ts': readFileSync(join(ROOT, 'examples/strategies/flood.ts')) };
+  const withStrategy = {
+    shape: { $case: 'file' as const, value: 'nodes: 2\ntopology: line\nstrategy: flood.ts\n' },
+    files,
+  };
   const listed = { $case: 'file' as const, value: `nodes: 2\ntopology: line\nprograms: { node: "${program.node}" }\n` };
   for (const call of [
     (token: string) =>
@@ -31,11 +34,11 @@ test('only the scope admin runs code of its own on the machine of a server', asy
       ),
     (token: string) => networks.createNetwork({ shape: listed }, as(token)),
     (token: string) => networks.addNodes({ network: 'mine', nodes: [{ name: 'n9', program }] }, as(token)),
-    (token: string) => networks.createNetwork({ ...ruled, name: `of ${token}` }, as(token)),
+    (token: string) => networks.createNetwork({ ...withStrategy, name: `of ${token}` }, as(token)),
   ]) {
     expect(await callError(call('of-a-student'))).toMatchObject({
       message: expect.stringMatching(
-        /^(starting a program|running a spreading rule of your own) needs the scope admin, and yours is write$/,
+        /^(starting a program|running a dissemination strategy of your own) needs the scope admin, and yours is write$/,
       ),
       code: Status.PERMISSION_DENIED,
     });

@@ -33,14 +33,14 @@ test.each<[string, Partial<CreateNetworkRequest>, string]>([
   ['an unknown setting', networkRequest('ring', 5, { settings: { antEntropy: 1 } }), 'antiEntropy'],
   ['an impossible setting', networkRequest('ring', 5, { settings: { coin: 2 } }), 'coin'],
   [
-    'a setting of another rule',
+    'a setting of another strategy',
     networkRequest('ring', 5, { settings: { coin: 0.3 } }),
     'coin is a setting of mongering',
   ],
   [
-    'a rule that does not exist',
-    networkRequest('ring', 5, { spreading: 'treee' }),
-    'there is no spreading rule "treee"; did you mean tree?',
+    'a strategy that does not exist',
+    networkRequest('ring', 5, { strategy: 'treee' }),
+    'there is no dissemination strategy "treee"; did you mean tree?',
   ],
   ['two nodes of one name', networkRequest('ring', 3, { names: ['a', 'a'] }), '"a"'],
   [

@@ -17,9 +17,9 @@ async function timeOf({ networks }: TestServer): Promise<number> {
 
 test.each(['tree', 'mongering'])(
   'with %s, a text with copies is answered once so many nodes hold it, which takes no Status of anti-entropy',
-  async (spreading) => {
+  async (strategy) => {
     const server = await startTestNetwork('complete', 5, {
-      spreading,
+      strategy,
       links: { delay: { distribution: { $case: 'constant', value: toDuration(10) } }, loss: 0 },
     });
     const { node } = server;

@@ -4,7 +4,7 @@ import { expect, onTestFinished, test, vi } from 'vitest';
 import { toDuration } from '../../../clients/typescript/src/durations.js';
 import { NetworkEventKind, NodeMemory } from '../../../src/gen/peerster/v1alpha/network.js';
 import { EMPTY_SCENARIO } from '../../../src/testbed/scenario/scenario.js';
-import { writeSentRules } from '../../../src/testbed/server/sent-rules.js';
+import { writeSentStrategies } from '../../../src/testbed/server/sent-strategies.js';
 import { callError } from '../../api/test-server.js';
 import { ROOT } from '../../architecture/sources.js';
 import { makeTestFolder } from '../../support/test-folder.js';
@@ -312,22 +312,22 @@ const fileRequest = (more: string) => ({
 
 test.each([
   ['unless told otherwise', networkRequest('ring', 4), 'tree'],
-  ['as asked for', networkRequest('ring', 4, { spreading: 'mongering' }), 'mongering'],
-  ['as the file says', fileRequest('spreading: mongering'), 'mongering'],
-  ['as asked for, whatever the file says', { ...fileRequest('spreading: mongering'), spreading: 'simple' }, 'simple'],
-])('nodes spread rumors %s', async (_how, request, rule) => {
+  ['as asked for', networkRequest('ring', 4, { strategy: 'mongering' }), 'mongering'],
+  ['as the file says', fileRequest('strategy: mongering'), 'mongering'],
+  ['as asked for, whatever the file says', { ...fileRequest('strategy: mongering'), strategy: 'simple' }, 'simple'],
+])('nodes spread rumors %s', async (_how, request, strategy) => {
   const { networks } = await startTestServer();
-  expect((await networks.createNetwork(request)).network?.spreading).toBe(rule);
+  expect((await networks.createNetwork(request)).network?.strategy).toBe(strategy);
 });
 
-test('a node may have a rule of its own, also one that is added', async () => {
+test('a node may have a strategy of its own, also one that is added', async () => {
   const { networks, node } = await startTestServer();
-  await networks.createNetwork({ ...networkRequest('ring', 3), nodes: [{ name: 'n2', spreading: 'simple' }] });
-  await networks.addNodes({ nodes: [{ name: 'late', spreading: 'simple' }, { name: 'usual' }] });
-  const rules = await Promise.all(
-    ['n1', 'n2', 'late', 'usual'].map(async (name) => (await node(name).getNode({})).node?.spreading),
+  await networks.createNetwork({ ...networkRequest('ring', 3), nodes: [{ name: 'n2', strategy: 'simple' }] });
+  await networks.addNodes({ nodes: [{ name: 'late', strategy: 'simple' }, { name: 'usual' }] });
+  const strategies = await Promise.all(
+    ['n1', 'n2', 'late', 'usual'].map(async (name) => (await node(name).getNode({})).node?.strategy),
   );
-  expect(rules).toEqual(['tree', 'simple', 'simple', 'tree']);
+  expect(strategies).toEqual(['tree', 'simple', 'simple', 'tree']);
 });
 
 test('an added node has no setting that would do nothing', async () => {
@@ -335,43 +335,43 @@ test('an added node has no setting that would do nothing', async () => {
   const refused = await callError(networks.addNodes({ nodes: [{ name: 'late', settings: { fanOut: 2 } }] }));
   expect(refused).toMatchObject({
     reason: 'INVALID_SETTING',
-    message: expect.stringContaining('add spreading: mongering'),
+    message: expect.stringContaining('add strategy: mongering'),
   });
-  await networks.addNodes({ nodes: [{ name: 'late', settings: { fanOut: 2 }, spreading: 'mongering' }] });
+  await networks.addNodes({ nodes: [{ name: 'late', settings: { fanOut: 2 }, strategy: 'mongering' }] });
 });
 
 test.each([
-  ['of a request', networkRequest('ring', 3, { spreading: './my-rule.ts' })],
-  ['of one node of it', { ...networkRequest('ring', 3), nodes: [{ name: 'n1', spreading: './my-rule.ts' }] }],
-  ['of a file', fileRequest('spreading: ./my-rule.ts')],
-  ['of some nodes of a file', fileRequest('overrides: {nodes: n1, spreading: ./my-rule.ts}')],
-])("a server does not load a user's own rule %s", async (_whose, request) => {
+  ['of a request', networkRequest('ring', 3, { strategy: './my-strategy.ts' })],
+  ['of one node of it', { ...networkRequest('ring', 3), nodes: [{ name: 'n1', strategy: './my-strategy.ts' }] }],
+  ['of a file', fileRequest('strategy: ./my-strategy.ts')],
+  ['of some nodes of a file', fileRequest('overrides: {nodes: n1, strategy: ./my-strategy.ts}')],
+])("a server does not load a user's own strategy %s", async (_whose, request) => {
   const { networks } = await startTestServer();
   expect(await callError(networks.createNetwork(request))).toMatchObject({
     reason: 'UNSUPPORTED',
     message: expect.stringMatching(
-      /my-rule\.ts is a rule of your own: .* play it from a network file with peerster network run/,
+      /my-strategy\.ts is a strategy of your own: .* play it from a network file with peerster network run/,
     ),
   });
   expect((await networks.listNetworks({})).networks).toEqual([]);
 });
 
 const { path: folder } = makeTestFolder();
-const FILE = 'nodes: 6\ntopology: ring\nsettings: { antiEntropy: 0 }\nspreading: ../rules/flood.ts\n';
-const FLOOD = readFileSync(join(ROOT, 'examples/rules/flood.ts'));
-const request = { shape: { $case: 'file' as const, value: FILE }, files: { '../rules/flood.ts': FLOOD } };
+const FILE = 'nodes: 6\ntopology: ring\nsettings: { antiEntropy: 0 }\nstrategy: ../strategies/flood.ts\n';
+const FLOOD = readFileSync(join(ROOT, 'examples/strategies/flood.ts'));
+const request = { shape: { $case: 'file' as const, value: FILE }, files: { '../strategies/flood.ts': FLOOD } };
 
-test('a rule comes with the network file, spreads what is sent to a served node, and leaves nothing on the disk', async () => {
+test('a strategy comes with the network file, spreads what is sent to a served node, and leaves nothing on the disk', async () => {
   vi.stubEnv('TMPDIR', folder);
   onTestFinished(() => void vi.unstubAllEnvs());
-  const { networks, node } = await startTestServer({ programs: { allowsPrograms: false, allowsRules: true } });
-  expect((await networks.createNetwork(request)).network?.spreading).toBe('../rules/flood.ts');
+  const { networks, node } = await startTestServer({ programs: { allowsPrograms: false, allowsStrategies: true } });
+  expect((await networks.createNetwork(request)).network?.strategy).toBe('../strategies/flood.ts');
   await node('n1').sendMessage({ text: 'hi' });
   await networks.runUntil({ condition: { $case: 'converged', value: true } });
   expect((await node('n4').listMessages({})).messages.map(({ text }) => text)).toEqual(['hi']);
   expect(await callError(networks.createNetwork({ ...request, name: 'second', files: {} }))).toMatchObject({
     reason: 'INVALID_REQUEST',
-    message: 'the rule ../rules/flood.ts is missing: send its content in "files", under this name',
+    message: 'the strategy ../strategies/flood.ts is missing: send its content in "files", under this name',
   });
   const sent = () => readdirSync(folder).filter((name) => name.startsWith('peerster-sent-'));
   expect(sent()).toHaveLength(1);
@@ -379,9 +379,9 @@ test('a rule comes with the network file, spreads what is sent to a served node,
   expect(sent()).toEqual([]);
 });
 
-test('Explain names what did not come, and not what follows it, where the rule takes any order', async () => {
-  const { networks, node } = await startTestServer({ programs: { allowsPrograms: false, allowsRules: true } });
-  const files = { '../rules/flood.ts': Buffer.from(`export const order = 'any';\n${FLOOD.toString()}`) };
+test('Explain names what did not come, and not what follows it, where the strategy takes any order', async () => {
+  const { networks, node } = await startTestServer({ programs: { allowsPrograms: false, allowsStrategies: true } });
+  const files = { '../strategies/flood.ts': Buffer.from(`export const order = 'any';\n${FLOOD.toString()}`) };
   await networks.createNetwork({
     shape: { $case: 'file', value: FILE.replace('6', '2').replace('ring', 'line') },
     files,
@@ -403,10 +403,13 @@ test('Explain names what did not come, and not what follows it, where the rule t
 
 test('sent files stay in a folder of their own, however many folders up their names lead, and go with the network', () => {
   const text = new TextEncoder().encode('1');
-  const files = { 'a/../../../rule.ts': text, '../../../../other.ts': text, '/etc/peerster': text };
-  const { scenario, remove } = writeSentRules({ ...EMPTY_SCENARIO, spreading: 'a/../../../rule.ts?k=1' }, files);
-  expect(scenario.spreading).toMatch(/peerster-sent-\w+\/.*rule\.ts\?k=1$/);
-  const path = (scenario.spreading as string).slice(0, -'?k=1'.length);
+  const files = { 'a/../../../strategy.ts': text, '../../../../other.ts': text, '/etc/peerster': text };
+  const { scenario, remove } = writeSentStrategies(
+    { ...EMPTY_SCENARIO, strategy: 'a/../../../strategy.ts?k=1' },
+    files,
+  );
+  expect(scenario.strategy).toMatch(/peerster-sent-\w+\/.*strategy\.ts\?k=1$/);
+  const path = (scenario.strategy as string).slice(0, -'?k=1'.length);
   expect([existsSync(path), existsSync('/etc/peerster')]).toEqual([true, false]);
   remove();
   expect(existsSync(path)).toBe(false);

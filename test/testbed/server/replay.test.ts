@@ -49,7 +49,7 @@ function command({ networks, node }: TestServer, random: Random): Promise<unknow
   const added = {
     name: pick('late', 'later'),
     neighbors: [b],
-    spreading: pick('', 'mongering'),
+    strategy: pick('', 'mongering'),
     settings: pick({}, { fanOut: 2 }),
   };
   const plan =

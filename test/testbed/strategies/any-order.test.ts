@@ -37,7 +37,7 @@ function makeArrivals(): { readonly ids: readonly Set<number>[]; readonly observ
 }
 
 /** A node publishes 1,000 texts in ten seconds; three tenths of all datagrams are lost, and nothing repairs that. */
-async function playStream(rule: string) {
+async function playStream(strategy: string) {
   const scenario = read(`
 nodes: ${NODES}
 topology: regular:4
@@ -47,7 +47,7 @@ workload: { from: n1, every: 10 ms, messages: ${TEXTS} }
 end: 15 s
 `);
   const { ids, observer } = makeArrivals();
-  const network = await openScenario({ ...scenario, spreading: rule }, { seed: 1, observers: [observer] });
+  const network = await openScenario({ ...scenario, strategy }, { seed: 1, observers: [observer] });
   const { report } = await network.run();
   const given = report.measures['given']?.values.reduce((sum, each) => sum + each, 0);
   const logs = network.engine.names.map((_, node) => network.engine.nextId(node, 'n1') - 1);
@@ -66,7 +66,7 @@ function countInOrder(ids: ReadonlySet<number>): number {
 
 const sum = (numbers: readonly number[]): number => numbers.reduce((total, each) => total + each, 0);
 
-test('a stream from one node counts up to the first loss, where the rule takes rumors in order', async () => {
+test('a stream from one node counts up to the first loss, where the strategy takes rumors in order', async () => {
   const { report, given, logs, others } = await playStream(write('in-order.ts', FLOOD));
   const expected = sum(others.map(countInOrder));
   expect([report.order, report.deliveries, given, sum(logs)]).toEqual([
@@ -77,7 +77,7 @@ test('a stream from one node counts up to the first loss, where the rule takes r
   ]);
 });
 
-test('it counts in full where the rule takes any order: each text that came, once', async () => {
+test('it counts in full where the strategy takes any order: each text that came, once', async () => {
   const { report, given, logs, others, missing, obstacles } = await playStream(
     write('any-order.ts', `export const order = 'any';${FLOOD}`),
   );

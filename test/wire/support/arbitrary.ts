@@ -7,7 +7,6 @@ import {
   LISTED_ORIGINS,
   type Packet,
   privateMessage,
-  ruleMessage,
   rumor,
   type Scope,
   type Status,
@@ -16,6 +15,7 @@ import {
   searchResult,
   simple,
   status,
+  strategyMessage,
   treeStatus,
   want,
 } from '../../../src/core/protocol/packet.js';
@@ -116,6 +116,6 @@ export const anyPacket: fc.Arbitrary<Packet | Bundle> = fc.oneof(
   extendedReply,
   bundle,
   tree,
-  fc.tuple(uint32, bytes, fc.option(extendedStatus, { nil: undefined })).map((fields) => ruleMessage(...fields)),
+  fc.tuple(uint32, bytes, fc.option(extendedStatus, { nil: undefined })).map((fields) => strategyMessage(...fields)),
 );
 export const dialect = fc.constantFrom('course' as const, 'reference' as const);

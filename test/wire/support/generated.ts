@@ -45,13 +45,13 @@ export function generatedOf(packet: Packet | Bundle, dialect: Dialect): GossipPa
       };
     case 'tree':
       return { ...empty, tree: treeOf(packet) };
-    case 'ruleMessage':
+    case 'strategyMessage':
       return packet.greeting === undefined
-        ? { ...empty, ruleMessage: { rule: packet.rule, content: packet.content } }
+        ? { ...empty, strategyMessage: { strategy: packet.strategy, content: packet.content } }
         : {
             ...empty,
             status: statusOf(packet.greeting),
-            greetedRuleMessage: { rule: packet.rule, content: packet.content },
+            greetedStrategyMessage: { strategy: packet.strategy, content: packet.content },
           };
     case 'bundle':
     default:

@@ -45,7 +45,7 @@ class NetworkOptions(TypedDict, total=False):
     engine: Engine | None
     seed: int | None
     settings: Mapping[str, float] | None
-    spreading: str | None
+    strategy: str | None
     delay: Seconds | None
     loss: float
     keep_lines: int
@@ -65,7 +65,7 @@ def creation(
     engine: Engine | None,
     seed: int | None,
     settings: Mapping[str, float] | None,
-    spreading: str | None,
+    strategy: str | None,
     delay: Seconds | None,
     loss: float,
     keep_lines: int,
@@ -77,7 +77,7 @@ def creation(
     if engine not in ENGINES:
         raise ValueError(f'engine is "{engine}"; it must be one of {", ".join(filter(None, ENGINES))}')
     program = _program(external, interface)
-    request = pb.CreateNetworkRequest(engine=ENGINES[engine], seed=seed, keep_lines=keep_lines, program=program, spreading=spreading or "", storage=storage)
+    request = pb.CreateNetworkRequest(engine=ENGINES[engine], seed=seed, keep_lines=keep_lines, program=program, strategy=strategy or "", storage=storage)
     if file is not None:
         request.file = Path(file).read_text(encoding="utf-8")
         for path in files:

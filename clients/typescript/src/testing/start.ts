@@ -13,10 +13,10 @@ export interface StartNodeOptions {
   /** Nodes to gossip with, or their gossip addresses. */
   readonly peers?: readonly (string | Node)[];
   /**
-   * How it spreads rumors: `tree` unless told otherwise, by which messages arrive soonest, `mongering`, `simple`, or the path of a rule of your own
-   * (docs/rules.md).
+   * How it spreads rumors: `tree` unless told otherwise, by which messages arrive soonest, `mongering`, `simple`, or the path of a strategy of your own
+   * (docs/strategies.md).
    */
-  readonly spreading?: string;
+  readonly strategy?: string;
   /** The folder in which it keeps its log, so that the next node started with it goes on from there. */
   readonly data?: string;
   /** Speaks TLS, with the certificates of this folder; they are made where they are missing. */
@@ -32,7 +32,7 @@ export type Started<Driver> = Driver & { readonly program: Program };
 export async function startNode({
   name,
   peers = [],
-  spreading,
+  strategy,
   data,
   tls,
   flags = [],
@@ -42,7 +42,7 @@ export async function startNode({
     peers.map(async (peer) => (typeof peer === 'string' ? peer : (await peer.info()).gossipAddress)),
   );
   const known = addresses.length === 0 ? [] : [`-peers=${addresses.join(',')}`];
-  const chosen = spreading === undefined ? [] : [`-spreading=${spreading}`];
+  const chosen = strategy === undefined ? [] : [`-strategy=${strategy}`];
   const kept = data === undefined ? [] : [`-data=${data}`];
   const folder = makeFolder();
   const files = [`-shared=${join(folder, '_SharedFiles')}`, `-downloads=${join(folder, '_Downloads')}`];
@@ -60,7 +60,7 @@ export async function startNode({
     ...kept,
     ...flags,
   ];
-  const program = new Program(argv, { folder, cwd: process.cwd(), defaults: { PEERSTER_SPREADING: 'tree' } });
+  const program = new Program(argv, { folder, cwd: process.cwd(), defaults: { PEERSTER_STRATEGY: 'tree' } });
   const ready = await program.ready();
   return Object.assign(Node.over(await connectTo(program, ready['uiAddress'] as string, ready)), { program });
 }

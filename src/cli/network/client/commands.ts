@@ -101,7 +101,7 @@ interface CreateFlags {
   readonly storage?: boolean;
   readonly attach?: string;
   readonly seed?: number;
-  readonly spreading?: string;
+  readonly strategy?: string;
 }
 
 /** Creates a network from a file or a topology by name, with the name of `--network`. */
@@ -109,7 +109,7 @@ export async function create(
   { networks, network, flags, io }: Context<CreateFlags>,
   [file]: readonly string[],
 ): Promise<Answer> {
-  const { engine = 'unspecified', topology, nodes, seed, spreading = '' } = flags;
+  const { engine = 'unspecified', topology, nodes, seed, strategy = '' } = flags;
   if ((file === undefined) === (topology === undefined))
     throw new UsageError('give a network file, or --topology and --nodes');
   if (file !== undefined && nodes !== undefined)
@@ -120,7 +120,7 @@ export async function create(
     name: network,
     engine: toEnum(api.NetworkEngine, engine),
     ...(seed !== undefined && { seed: BigInt(seed) }),
-    spreading,
+    strategy,
     storage: flags.storage ?? false,
     attached: readAttachedNodes(flags).map(toAttachedMessage),
     ...(file === undefined
@@ -326,7 +326,7 @@ export async function get({ networks, network, flags, io }: Context<{ readonly n
   const answer = await networks.getNetwork({ network });
   const summary = answer.network as api.Network;
   const lines = [
-    `${summary.name}: ${toWord(api.NetworkEngine, summary.engine)}, spreading by ${summary.spreading}, seed ${summary.seed}, ${formatMs(summary.time)} old${formatSpeed(summary.speed)}`,
+    `${summary.name}: ${toWord(api.NetworkEngine, summary.engine)}, strategy ${summary.strategy}, seed ${summary.seed}, ${formatMs(summary.time)} old${formatSpeed(summary.speed)}`,
     `${formatNumber(summary.nodesUp)} of ${formatCount(summary.nodes, 'node')} up, ${formatCount(Number(summary.links), 'link')}, ${formatCount(summary.planned, 'command')} planned`,
     ...(summary.failure === '' ? [] : [`failed: ${summary.failure}`]),
     ...answer.faults.map((fault) => `fault ${fault.id}: ${fault.text}`),

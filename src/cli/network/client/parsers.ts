@@ -3,7 +3,7 @@ import { FAULT_NAMES } from '../../../testbed/scenario/faults/fault.js';
 import { ENGINE_KINDS } from '../../../testbed/scenario/scenario-node.js';
 import { addCredentialOptions, addressOption, ConnectionOption, integerParser } from '../../commander-command.js';
 import type { Io } from '../../io.js';
-import { attachOption, spreadingOption } from '../options.js';
+import { attachOption, strategyOption } from '../options.js';
 import type { Handler, NetworkClientFlags } from './commands.js';
 
 /** A command for a served network. Its handler is loaded only when it runs. */
@@ -43,7 +43,7 @@ const COMMANDS: readonly CommandDefinition[] = [
       new Option('--seed <number>', "seed of all random choices (default: the file's, or a random one)").argParser(
         integerParser(0, Number.MAX_SAFE_INTEGER),
       ),
-      spreadingOption(', which takes a server with --rules (default: as the file says, or tree)'),
+      strategyOption(', which takes a server with --allow-strategies (default: as the file says, or tree)'),
     ],
     examples: [
       'create examples/networks/broadcast.yaml --seed 7',

@@ -9,10 +9,10 @@ import type { NetworkReport } from '../../../testbed/recording/network-report.js
 import {
   boundOf,
   type ComparisonRow,
-  compareRules,
+  compareStrategies,
   curveEnd,
   formatMeasure,
-  type RuleRuns,
+  type StrategyRuns,
 } from '../../../testbed/report/comparison.js';
 import {
   comparisonToJson,
@@ -45,30 +45,35 @@ import { brokenAssertions } from '../../../testbed/runner/run-all.js';
 import { MAELSTROM } from '../../../testbed/scenario/courses/maelstrom.js';
 import { courseOfAll } from '../../../testbed/scenario/programs/external-program.js';
 import type { Scenario } from '../../../testbed/scenario/scenario.js';
-import { notesOf } from '../../../testbed/scenario/spreading.js';
+import { notesOf } from '../../../testbed/scenario/strategy.js';
 import { type Io, writeOutput } from '../../io.js';
 import { formatCurve, formatDecimal, formatWhole } from '../../output/format-values.js';
 import { formatColumns } from '../../output/table.js';
 import type { RunFlags } from '../read-network-file.js';
 
-type AllRules = readonly [RuleRuns, ...RuleRuns[]];
+type AllStrategies = readonly [StrategyRuns, ...StrategyRuns[]];
 
-/** Writes the formats that the flags ask for: the runs by one spreading rule, or with --compare those of several side by side. */
-export async function writeReports(rules: AllRules, provenance: Provenance, flags: RunFlags, io: Io): Promise<void> {
+/** Writes the formats that the flags ask for: the runs by one dissemination strategy, or with --compare those of several side by side. */
+export async function writeReports(
+  strategies: AllStrategies,
+  provenance: Provenance,
+  flags: RunFlags,
+  io: Io,
+): Promise<void> {
   const { json, junit, html, compare } = flags;
-  const [first] = rules;
+  const [first] = strategies;
   const isOne = compare === undefined;
-  if (json !== '-') io.out(isOne ? formatRuns(first, provenance) : formatComparison(rules, provenance));
+  if (json !== '-') io.out(isOne ? formatRuns(first, provenance) : formatComparison(strategies, provenance));
   if (json !== undefined)
-    writeOutput(json, isOne ? runsToJson(first, provenance) : comparisonToJson(rules, provenance), io);
-  if (junit !== undefined) writeOutput(junit, isOne ? runsToJunit(first) : comparisonToJunit(rules), io);
-  if (html !== undefined) writeOutput(html, await formatPage(rules, provenance, isOne), io);
+    writeOutput(json, isOne ? runsToJson(first, provenance) : comparisonToJson(strategies, provenance), io);
+  if (junit !== undefined) writeOutput(junit, isOne ? runsToJunit(first) : comparisonToJunit(strategies), io);
+  if (html !== undefined) writeOutput(html, await formatPage(strategies, provenance, isOne), io);
 }
 
-async function formatPage(rules: AllRules, provenance: Provenance, isOne: boolean): Promise<string> {
+async function formatPage(strategies: AllStrategies, provenance: Provenance, isOne: boolean): Promise<string> {
   if (!isOne)
-    return (await import('../../../testbed/report/html/comparison-page.js')).comparisonPage(rules, provenance);
-  return (await import('../../../testbed/report/html/sections.js')).reportPage(rules[0], provenance);
+    return (await import('../../../testbed/report/html/comparison-page.js')).comparisonPage(strategies, provenance);
+  return (await import('../../../testbed/report/html/sections.js')).reportPage(strategies[0], provenance);
 }
 
 /** The same for external programs that do not build or start. */
@@ -90,33 +95,33 @@ type FormatValue = (value: number) => string;
 const formatMs: FormatValue = (value) => `${formatNumber(value)} ms`;
 
 /** The results of runs as text: medians, means and percentiles where there are several runs, and theoretical lower bounds. */
-function formatRuns(rule: RuleRuns, provenance: Provenance): string {
-  const { scenario, runs } = rule;
+function formatRuns(strategy: StrategyRuns, provenance: Provenance): string {
+  const { scenario, runs } = strategy;
   const deliveries = [
-    ...formatNumbers(rule),
+    ...formatNumbers(strategy),
     '',
-    ...formatTraffic(rule),
+    ...formatTraffic(strategy),
     '',
     ...(courseOfAll(scenario.programs) === MAELSTROM && runs.every(({ report }) => report.rumors > 0)
-      ? formatMaelstromNumbers(rule)
+      ? formatMaelstromNumbers(strategy)
       : []),
-    formatCoverage(rule),
-    ...formatClocks(rule),
+    formatCoverage(strategy),
+    ...formatClocks(strategy),
     ...remarksOnOrder(runs),
     '',
   ];
   const lines = [
-    formatTitle(rule),
+    formatTitle(strategy),
     '',
-    ...formatMeasures(rule),
-    ...(hasOnlyMeasures(rule) ? [] : deliveries),
-    ...formatOutcome(rule),
+    ...formatMeasures(strategy),
+    ...(hasOnlyMeasures(strategy) ? [] : deliveries),
+    ...formatOutcome(strategy),
     ...notesOf(scenario).map((note) => `note: ${note}`),
   ];
   return [...lines, provenanceInWords(provenance), ''].join('\n');
 }
 
-function formatTitle({ scenario: { name, nodes, topology }, engine, runs }: RuleRuns): string {
+function formatTitle({ scenario: { name, nodes, topology }, engine, runs }: StrategyRuns): string {
   const graph = typeof topology === 'string' ? topology : formatCount(topology.length, 'link');
   return `${name}: ${formatCount(nodes.length, 'node')}, ${graph}, ${engine}, ${runs.length === 1 ? 'one run' : `${runs.length} runs`}`;
 }
@@ -126,8 +131,8 @@ function formatMeasures({ runs }: ScenarioRuns): string[] {
   return table.length === 1 ? [] : [...formatColumns(table), ''];
 }
 
-function formatNumbers(rule: ScenarioRuns): string[] {
-  const hasSeveralRuns = rule.runs.length > 1;
+function formatNumbers(strategy: ScenarioRuns): string[] {
+  const hasSeveralRuns = strategy.runs.length > 1;
   const heads = hasSeveralRuns ? ['median', 'mean', '10 %', '90 %', 'lower bound'] : ['', 'lower bound'];
   const lines: readonly [string, SummaryNumber, FormatValue, SummaryNumber | 1 | undefined][] = [
     ['time to 50 %', 'timeTo50', formatMs, undefined],
@@ -145,7 +150,7 @@ function formatNumbers(rule: ScenarioRuns): string[] {
   return [
     formatRow('', heads),
     ...lines.map(([name, quantity, format, bound]) =>
-      formatRow(name, formatCells(rule, quantity, format, boundOf(bound, rule))),
+      formatRow(name, formatCells(strategy, quantity, format, boundOf(bound, strategy))),
     ),
   ];
 }
@@ -319,22 +324,22 @@ export function formatViolation(violation: Violation, isDetailed: boolean): stri
 /** Stands behind the better value. */
 const BEST = ' *';
 
-/** Spreading rules side by side as text: a column for each rule, then the results of each. */
-function formatComparison(rules: AllRules, provenance: Provenance): string {
-  const [first] = rules;
-  const rows = compareRules(rules);
-  const heads = ['', ...rules.map(({ title }) => `${title}  `), 'lower bound'];
+/** Dissemination strategies side by side as text: a column for each strategy, then the results of each. */
+function formatComparison(strategies: AllStrategies, provenance: Provenance): string {
+  const [first] = strategies;
+  const rows = compareStrategies(strategies);
+  const heads = ['', ...strategies.map(({ title }) => `${title}  `), 'lower bound'];
   const lines = [
-    `${formatTitle(first)} of each rule with the same ${first.runs.length === 1 ? 'seed' : 'seeds'}`,
+    `${formatTitle(first)} of each strategy with the same ${first.runs.length === 1 ? 'seed' : 'seeds'}`,
     '',
     ...formatColumns([heads, ...rows.map(toCells)]),
     `${BEST.trim()} the better value${first.runs.length === 1 ? '' : ', by the median of the runs'}`,
     '',
-    ...formatCurves(rules),
-    ...rules.flatMap(({ title, runs }) => remarksOnOrder(runs).map((remark) => `${title}: ${remark}`)),
+    ...formatCurves(strategies),
+    ...strategies.flatMap(({ title, runs }) => remarksOnOrder(runs).map((remark) => `${title}: ${remark}`)),
     '',
-    ...rules.flatMap(formatRule),
-    ...notesOf(...rules.map(({ scenario }) => scenario)).map((note) => `note: ${note}`),
+    ...strategies.flatMap(formatStrategy),
+    ...notesOf(...strategies.map(({ scenario }) => scenario)).map((note) => `note: ${note}`),
   ];
   return [...lines, provenanceInWords(provenance), ''].join('\n');
 }
@@ -344,20 +349,20 @@ function toCells({ measure, values, bound }: ComparisonRow): string[] {
   return [measure.name, ...shown, bound === undefined ? '' : formatMeasure(measure, bound)];
 }
 
-/** The curves of all rules to the same scale. */
-function formatCurves(rules: readonly RuleRuns[]): string[] {
-  const end = curveEnd(rules);
-  if (end === 0) return [explainNoCurve(rules.flatMap(({ runs }) => runs))];
-  const lines = rules.map(({ title, runs }) => `${formatCurve(curveOf(runs, end).mean)}  ${title}`);
+/** The curves of all strategies to the same scale. */
+function formatCurves(strategies: readonly StrategyRuns[]): string[] {
+  const end = curveEnd(strategies);
+  if (end === 0) return [explainNoCurve(strategies.flatMap(({ runs }) => runs))];
+  const lines = strategies.map(({ title, runs }) => `${formatCurve(curveOf(runs, end).mean)}  ${title}`);
   return [...lines, `coverage in ${formatWhole(end)} ms after publication`];
 }
 
-function formatRule(rule: RuleRuns): string[] {
-  return [`${rule.title}:`, ...formatMeasures(rule), ...formatOutcome(rule)];
+function formatStrategy(strategy: StrategyRuns): string[] {
+  return [`${strategy.title}:`, ...formatMeasures(strategy), ...formatOutcome(strategy)];
 }
 
-function formatOutcome(rule: RuleRuns): string[] {
-  return [...formatAssertions(rule), ...formatResults(rule), ...formatDigests(rule)];
+function formatOutcome(strategy: StrategyRuns): string[] {
+  return [...formatAssertions(strategy), ...formatResults(strategy), ...formatDigests(strategy)];
 }
 
 /** The operations of Maelstrom's broadcast workload for each broadcast: every second one is a read. */

@@ -1,10 +1,10 @@
-// `peerster network run`: reads a network file with its flags, plays it as often as they say, by one spreading rule or by several, writes the reports that
+// `peerster network run`: reads a network file with its flags, plays it as often as they say, by one dissemination strategy or by several, writes the reports that
 // are asked for, and ends with the outcome: PASS, FAIL with the first broken run and how to see and shrink it, or INVALID. With --sandbox this process only
 // builds the programs, and an isolated one plays them.
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { toDuration } from '../../../../clients/typescript/src/durations.js';
-import { isRuleName } from '../../../core/dissemination/spreading-rules.js';
+import { isStrategyName } from '../../../core/dissemination/built-in-strategies.js';
 import { formatCount, formatNumber } from '../../../core/format.js';
 import { PeersterError } from '../../../core/protocol/errors.js';
 import { Random } from '../../../core/protocol/random.js';
@@ -12,7 +12,7 @@ import { type CreateNetworkRequest, NetworkEngine, Replay } from '../../../gen/p
 import type { RunObserverFactory } from '../../../testbed/engines/network-observer.js';
 import type { ClockLog } from '../../../testbed/recording/capture/clock-log.js';
 import { type ChartData, collectChartData } from '../../../testbed/report/chart-data.js';
-import type { RuleRuns } from '../../../testbed/report/comparison.js';
+import type { StrategyRuns } from '../../../testbed/report/comparison.js';
 import { csvRowsOf, measuresCsv } from '../../../testbed/report/exports.js';
 import { provenanceOf } from '../../../testbed/report/provenance.js';
 import { measureTable, outcomeOf, type ScenarioRun, type ScenarioRuns } from '../../../testbed/report/results.js';
@@ -22,7 +22,7 @@ import { brokenAssertions, runAll } from '../../../testbed/runner/run-all.js';
 import { decodeText } from '../../../testbed/scenario/decode-text.js';
 import type { ProgramAssignment } from '../../../testbed/scenario/programs/external-program.js';
 import type { Scenario } from '../../../testbed/scenario/scenario.js';
-import { notesOf, rulesOf } from '../../../testbed/scenario/spreading.js';
+import { notesOf, strategiesOf } from '../../../testbed/scenario/strategy.js';
 import { findComponents } from '../../../testbed/scenario/topology/measures.js';
 import { resolveLinks } from '../../../testbed/scenario/topology/resolve-links.js';
 import { encodeReplay } from '../../../web/network/replay.js';
@@ -60,30 +60,30 @@ export async function runFile(file: string, given: RunFlags, io: Io): Promise<vo
   for (const out of [flags.json, flags.junit, flags.deliveries, flags.customMetrics, flags.html])
     if (out !== undefined && out !== '-') createEmptyFile(out);
   const provenance = provenanceOf(formatCommand(file, flags), scenario, source.sources);
-  let rules: readonly [RuleRuns, ...RuleRuns[]];
+  let strategies: readonly [StrategyRuns, ...StrategyRuns[]];
   try {
     if (flags.sandbox === true && readIsolated(io) === undefined) return await runWithWalls(scenario, source, io);
-    rules = await playAll(variants, flags, io);
+    strategies = await playAll(variants, flags, io);
   } catch (error) {
     if (error instanceof PeersterError && error.code === 'PROGRAM_FAILED')
       writeUnstarted(scenario, error.message, provenance, flags, io);
     throw error;
   }
-  await writeReports(rules, provenance, flags, io);
+  await writeReports(strategies, provenance, flags, io);
   if (flags.customMetrics !== undefined) {
-    writeOutput(flags.customMetrics, measuresCsv(rules), io);
-    if (rules.every((rule) => measureTable(rule.runs).length === 1))
-      io.err('no measures: no spreading rule has recorded any (docs/rules.md)\n');
+    writeOutput(flags.customMetrics, measuresCsv(strategies), io);
+    if (strategies.every((strategy) => measureTable(strategy.runs).length === 1))
+      io.err('no measures: no dissemination strategy has recorded any (docs/strategies.md)\n');
   }
-  await checkOutcome(rules, flags, source, io);
+  await checkOutcome(strategies, flags, source, io);
 }
 
-/** Plays the scenario by each rule. */
+/** Plays the scenario by each strategy. */
 async function playAll(
   variants: Variants,
   flags: ResolvedRunFlags,
   io: Io,
-): Promise<readonly [RuleRuns, ...RuleRuns[]]> {
+): Promise<readonly [StrategyRuns, ...StrategyRuns[]]> {
   const [first, ...others] = variants;
   const rows: string[] = [];
   const trafficFiles = await openTrafficFiles(first.scenario, flags);
@@ -91,9 +91,9 @@ async function playAll(
     const programs = showRecipes(first.scenario.programs, io);
     const play = ({ title, scenario }: Variant) =>
       playRuns({ title, scenario: { ...scenario, programs } }, flags, rows, trafficFiles, io);
-    const rules: [RuleRuns, ...RuleRuns[]] = [await play(first)];
-    for (const variant of others) rules.push(await play(variant));
-    return rules;
+    const strategies: [StrategyRuns, ...StrategyRuns[]] = [await play(first)];
+    for (const variant of others) strategies.push(await play(variant));
+    return strategies;
   } finally {
     trafficFiles.close();
     if (flags.deliveries !== undefined) writeOutput(flags.deliveries, rows.join(''), io);
@@ -116,10 +116,10 @@ async function playRuns(
   rows: string[],
   trafficFiles: TrafficFiles,
   io: Io,
-): Promise<RuleRuns> {
+): Promise<StrategyRuns> {
   const progressLine = new ProgressLine(io);
   const gathered: ChartData[] = [];
-  const samples: RuleRuns['samples'][number][] = [];
+  const samples: StrategyRuns['samples'][number][] = [];
   const subject = flags.compare === undefined ? scenario.name : `${scenario.name} by ${title}`;
   const show = (run: number, formatStep: () => string): void => {
     if (progressLine.isDue()) progressLine.show(`${subject}, run ${run + 1} of ${flags.runs}: ${formatStep()}`);
@@ -156,16 +156,16 @@ function formatProgress({ ms, limit, rumors, deliveries }: RunProgress): string 
 /** The exit status of an INVALID run. */
 const INVALID_STATUS = 3;
 
-/** Throws an Error of one line if the runs by any of the rules have the outcome FAIL, else ExitError if some are INVALID. */
+/** Throws an Error of one line if the runs by any of the strategies have the outcome FAIL, else ExitError if some are INVALID. */
 export async function checkOutcome(
-  rules: readonly RuleRuns[],
+  strategies: readonly StrategyRuns[],
   flags: ResolvedRunFlags,
   { file, sources }: Omit<NetworkFileText, 'text'>,
   io: Io,
 ): Promise<void> {
-  const nameOf = ({ title, scenario }: RuleRuns): string =>
+  const nameOf = ({ title, scenario }: StrategyRuns): string =>
     flags.compare === undefined ? scenario.name : `${scenario.name} by ${title}`;
-  const failed = rules.filter(({ rate }) => outcomeOf(rate) === 'FAIL');
+  const failed = strategies.filter(({ rate }) => outcomeOf(rate) === 'FAIL');
   const [first] = failed;
   if (first !== undefined) {
     const failures = failed.map((each) => `${nameOf(each)}: ${describeFailure(each)}`);
@@ -176,7 +176,7 @@ export async function checkOutcome(
     ];
     throw new ExplainedError(message, explanation.filter((line) => line !== '').join('\n'));
   }
-  const invalid = rules.find(({ rate }) => outcomeOf(rate) === 'INVALID');
+  const invalid = strategies.find(({ rate }) => outcomeOf(rate) === 'INVALID');
   if (invalid === undefined) return;
   const isUnfit = invalid.runs.some(({ result }) => (result.machine?.unfit.length ?? 0) > 0);
   const why = isUnfit
@@ -187,11 +187,12 @@ export async function checkOutcome(
 }
 
 /** Where the first failed run is shown. Empty if no page can play it. */
-async function explainFailure(rule: RuleRuns, sources: readonly ReadFile[]): Promise<string> {
+async function explainFailure(strategy: StrategyRuns, sources: readonly ReadFile[]): Promise<string> {
   const page = findPlayground();
-  const link = page === undefined ? undefined : await linkToReplay(page, rule.scenario, sources, firstFailed(rule));
+  const link =
+    page === undefined ? undefined : await linkToReplay(page, strategy.scenario, sources, firstFailed(strategy));
   if (link === undefined) return '';
-  return rule.engine === 'emulated' ? `see why: ${link}` : `see the same network in virtual time: ${link}`;
+  return strategy.engine === 'emulated' ? `see why: ${link}` : `see the same network in virtual time: ${link}`;
 }
 
 /** For a program that failed only in a later run: a reusable one is the same process there, and the command for one seed starts another. */
@@ -201,22 +202,22 @@ const IF_IT_PASSES =
 /** The command that finds the smallest case of the first failed run. Empty where it cannot: only virtual time goes the same way again, and it has no walls. */
 function adviseToShrink(
   file: string,
-  rule: RuleRuns,
+  strategy: StrategyRuns,
   { engine, compare, sandbox, ...flags }: ResolvedRunFlags,
 ): string {
   if (engine !== 'emulated' || sandbox === true || file === '-') return '';
-  const isLater = rule.runs[0] !== firstFailed(rule);
+  const isLater = strategy.runs[0] !== firstFailed(strategy);
   if (flags.sameSeed && isLater) return ''; // a program does not do the same again
-  const spreading = compare === undefined ? flags.spreading : rule.title;
-  const advice = `find the smallest case that fails in the same way: ${formatShrinkCommand(file, firstFailed(rule).seed, { ...flags, spreading })}`;
-  return isLater && rule.scenario.programs.length > 0 ? `${advice}\n${IF_IT_PASSES}` : advice;
+  const chosen = compare === undefined ? flags.strategy : strategy.title;
+  const advice = `find the smallest case that fails in the same way: ${formatShrinkCommand(file, firstFailed(strategy).seed, { ...flags, strategy: chosen })}`;
+  return isLater && strategy.scenario.programs.length > 0 ? `${advice}\n${IF_IT_PASSES}` : advice;
 }
 
 function firstFailed({ runs }: ScenarioRuns): ScenarioRun {
   return runs.find(({ result }) => result.outcome === 'FAIL') as ScenarioRun;
 }
 
-function describeFailure({ scenario, runs }: RuleRuns): string {
+function describeFailure({ scenario, runs }: StrategyRuns): string {
   const failed = brokenAssertions(runs).length;
   const requirements = [
     ...new Set(
@@ -232,9 +233,9 @@ function describeFailure({ scenario, runs }: RuleRuns): string {
   ].join('; ');
 }
 
-function formatReplayCommand(file: string, rule: RuleRuns, flags: ResolvedRunFlags): string {
-  const { seed } = firstFailed(rule);
-  const alone = flags.compare === undefined ? flags : { ...flags, compare: undefined, spreading: rule.title };
+function formatReplayCommand(file: string, strategy: StrategyRuns, flags: ResolvedRunFlags): string {
+  const { seed } = firstFailed(strategy);
+  const alone = flags.compare === undefined ? flags : { ...flags, compare: undefined, strategy: strategy.title };
   return `the first is broken with: ${formatRunCommand(file, seed, alone)}`;
 }
 
@@ -251,7 +252,7 @@ export function adviseAfterInvalid({ runs }: Pick<ScenarioRuns, 'runs'>): string
 const LONGEST_LINK = 100_000;
 
 /**
- * The address at which a page plays a run again, in virtual time. Undefined where it cannot: it has neither programs nor rules of a user, and a link
+ * The address at which a page plays a run again, in virtual time. Undefined where it cannot: it has neither programs nor strategies of a user, and a link
  * cannot be of any length. `page`: its address. `files`: the network file, and those that it names.
  */
 export async function linkToReplay(
@@ -261,7 +262,7 @@ export async function linkToReplay(
   run: ScenarioRun,
 ): Promise<string | undefined> {
   const { programs, pcap, warmUp } = scenario;
-  if (programs.length > 0 || !rulesOf(scenario).every(isRuleName) || pcap !== undefined) return undefined;
+  if (programs.length > 0 || !strategiesOf(scenario).every(isStrategyName) || pcap !== undefined) return undefined;
   const end = toDuration(warmUp + run.report.ms);
   const replay = Replay.fromPartial({ network: toRequest(scenario, files, run), end, digest: run.digest ?? '' });
   const link = `${page}${await encodeReplay(Replay.encode(replay).finish())}`;
@@ -269,7 +270,7 @@ export async function linkToReplay(
 }
 
 function toRequest(
-  { name, spreading }: Scenario,
+  { name, strategy }: Scenario,
   files: readonly ReadFile[],
   { seed, digest }: ScenarioRun,
 ): Partial<CreateNetworkRequest> {
@@ -278,7 +279,7 @@ function toRequest(
     name,
     engine: NetworkEngine.NETWORK_ENGINE_EMULATED,
     seed: BigInt(seed),
-    ...(spreading !== undefined && { spreading }),
+    ...(strategy !== undefined && { strategy }),
     shape: { $case: 'file', value: decodeText(file) },
     files: Object.fromEntries(named),
     digest: digest !== undefined,
@@ -339,8 +340,8 @@ const MOST_LOGGED_NODES = 1_000;
 
 /** The files that are written while runs last: captures, and a log for ShiViz. */
 interface TrafficFiles {
-  /** The writers for a run. `rule`: the spreading rule as the user writes it; `number`: of the run, from 0. */
-  observersOf(rule: string, number: number): readonly RunObserverFactory[];
+  /** The writers for a run. `strategy`: the dissemination strategy as the user writes it; `number`: of the run, from 0. */
+  observersOf(strategy: string, number: number): readonly RunObserverFactory[];
   close(): void;
 }
 
@@ -352,20 +353,20 @@ async function openTrafficFiles(
   const capture =
     folder === undefined ? undefined : await import('../../../testbed/recording/capture/traffic-capture.js');
   const clockLog = shiviz === undefined ? undefined : await openClockLog(shiviz, nodes.length);
-  const capturesOf = (rule: string, number: number): RunObserverFactory[] => {
+  const capturesOf = (strategy: string, number: number): RunObserverFactory[] => {
     if (capture === undefined || folder === undefined) return [];
-    const path = compare === undefined ? folder : join(folder, encodeURIComponent(rule)); // all rules have the same seeds
+    const path = compare === undefined ? folder : join(folder, encodeURIComponent(strategy)); // all strategies have the same seeds
     const file = `${toFileName(name)}-${seed}${runs > 1 ? `-run${number + 1}` : ''}`;
     return [(observed) => new capture.TrafficCapture(path, file, observed)];
   };
-  const titleOf = (rule: string, number: number): string => {
+  const titleOf = (strategy: string, number: number): string => {
     const run = sameSeed ? `seed ${seed}, run ${number + 1}` : `seed ${seed + number}`;
-    return compare === undefined ? run : `${rule}, ${run}`;
+    return compare === undefined ? run : `${strategy}, ${run}`;
   };
   return {
-    observersOf: (rule, number) => [
-      ...capturesOf(rule, number),
-      ...(clockLog === undefined ? [] : [clockLog.observerOf(titleOf(rule, number))]),
+    observersOf: (strategy, number) => [
+      ...capturesOf(strategy, number),
+      ...(clockLog === undefined ? [] : [clockLog.observerOf(titleOf(strategy, number))]),
     ],
     close: () => clockLog?.close(),
   };

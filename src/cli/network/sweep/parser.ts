@@ -10,7 +10,7 @@ import type { SweepFlags } from './sweep.js';
 const EXAMPLES = `
 What can be varied: settings (coin, fanOut, ackTimeout: docs/settings.md), what links
 do (loss, delay, duplication), and keys of the network file (nodes, topology,
-spreading), with dots for what is inside: workload.every. Values are written as in a
+strategy), with dots for what is inside: workload.every. Values are written as in a
 network file; one with a comma in it stands in brackets or quotes.
 
 Examples:

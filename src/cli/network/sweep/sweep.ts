@@ -43,7 +43,7 @@ import {
 import { formatOptions, formatShellWord } from '../../../testbed/scenario/programs/commands.js';
 import type { Scenario } from '../../../testbed/scenario/scenario.js';
 import type { EngineKind } from '../../../testbed/scenario/scenario-node.js';
-import { notesOf } from '../../../testbed/scenario/spreading.js';
+import { notesOf } from '../../../testbed/scenario/strategy.js';
 import { formatChange } from '../../../testbed/scenario/yaml/changes/parse-changed-file.js';
 import { findRunningProgram } from '../../../testbed/supervisor/built-program.js';
 import { ExplainedError, type Io, UsageError, withUsageErrors } from '../../io.js';

@@ -18,7 +18,7 @@ export const protobufFileName = "peerster/v1/gossip.proto";
  * Scalars are `optional` because the Go codec writes zeros and the presence of a field matters (StatusPacket.route).
  */
 
-/** Exactly one field is set, but for greeted_rule_message. Zero or several: not a packet. */
+/** Exactly one field is set, but for greeted_strategy_message. Zero or several: not a packet. */
 export interface GossipPacket {
   simple: SimpleMessage | undefined;
   rumor: RumorMessage | undefined;
@@ -38,12 +38,12 @@ export interface GossipPacket {
   tree:
     | TreeStatus
     | undefined;
-  /** Extension: what a user's own spreading rule says to the same rule at a peer; only to one whose Status announced the number of the rule. */
-  ruleMessage:
-    | RuleMessage
+  /** Extension: what a user's own dissemination strategy says to the same strategy at a peer; only to one whose Status announced the number of the strategy. */
+  strategyMessage:
+    | StrategyMessage
     | undefined;
   /** Extension: the same after a Status in `status`, to a peer that has not announced anything yet. */
-  greetedRuleMessage: RuleMessage | undefined;
+  greetedStrategyMessage: StrategyMessage | undefined;
 }
 
 /** Simple mode's message. */
@@ -120,10 +120,10 @@ export interface TreeEntry {
   hops?: number | undefined;
 }
 
-/** Extension: up to 1,024 bytes between spreading rules of users. docs/rules.md. */
-export interface RuleMessage {
-  /** A hash of the rule. Nodes with another rule drop the message. */
-  rule?: number | undefined;
+/** Extension: up to 1,024 bytes between dissemination strategies of users. docs/strategies.md. */
+export interface StrategyMessage {
+  /** A hash of the strategy. Nodes with another strategy drop the message. */
+  strategy?: number | undefined;
   content?: Uint8Array | undefined;
 }
 
@@ -142,7 +142,7 @@ export interface StatusPacket {
     | undefined;
   /**
    * Extension: bits of what the sender understands. 1: bundles, ranges, differences and fingerprints; 2: trees; 4: it checks signatures. Bits 9
-   * to 23: the number of its spreading rule, if that is a user's own.
+   * to 23: the number of its dissemination strategy, if that is a user's own.
    */
   abilities?:
     | number
@@ -276,8 +276,8 @@ function createBaseGossipPacket(): GossipPacket {
     searchReply: undefined,
     bundle: undefined,
     tree: undefined,
-    ruleMessage: undefined,
-    greetedRuleMessage: undefined,
+    strategyMessage: undefined,
+    greetedStrategyMessage: undefined,
   };
 }
 
@@ -313,11 +313,11 @@ export const GossipPacket: MessageFns<GossipPacket> = {
     if (message.tree !== undefined) {
       TreeStatus.encode(message.tree, writer.uint32(138).fork()).join();
     }
-    if (message.ruleMessage !== undefined) {
-      RuleMessage.encode(message.ruleMessage, writer.uint32(162).fork()).join();
+    if (message.strategyMessage !== undefined) {
+      StrategyMessage.encode(message.strategyMessage, writer.uint32(162).fork()).join();
     }
-    if (message.greetedRuleMessage !== undefined) {
-      RuleMessage.encode(message.greetedRuleMessage, writer.uint32(170).fork()).join();
+    if (message.greetedStrategyMessage !== undefined) {
+      StrategyMessage.encode(message.greetedStrategyMessage, writer.uint32(170).fork()).join();
     }
     return writer;
   },
@@ -420,7 +420,7 @@ export const GossipPacket: MessageFns<GossipPacket> = {
               break;
             }
 
-            message.ruleMessage = RuleMessage.decode(reader, reader.uint32());
+            message.strategyMessage = StrategyMessage.decode(reader, reader.uint32());
             continue;
           }
           case 21: {
@@ -428,7 +428,7 @@ export const GossipPacket: MessageFns<GossipPacket> = {
               break;
             }
 
-            message.greetedRuleMessage = RuleMessage.decode(reader, reader.uint32());
+            message.greetedStrategyMessage = StrategyMessage.decode(reader, reader.uint32());
             continue;
           }
         }
@@ -471,15 +471,15 @@ export const GossipPacket: MessageFns<GossipPacket> = {
         : undefined,
       bundle: isSet(object.bundle) ? RumorBundle.fromJSON(object.bundle) : undefined,
       tree: isSet(object.tree) ? TreeStatus.fromJSON(object.tree) : undefined,
-      ruleMessage: isSet(object.ruleMessage)
-        ? RuleMessage.fromJSON(object.ruleMessage)
-        : isSet(object.rule_message)
-        ? RuleMessage.fromJSON(object.rule_message)
+      strategyMessage: isSet(object.strategyMessage)
+        ? StrategyMessage.fromJSON(object.strategyMessage)
+        : isSet(object.strategy_message)
+        ? StrategyMessage.fromJSON(object.strategy_message)
         : undefined,
-      greetedRuleMessage: isSet(object.greetedRuleMessage)
-        ? RuleMessage.fromJSON(object.greetedRuleMessage)
-        : isSet(object.greeted_rule_message)
-        ? RuleMessage.fromJSON(object.greeted_rule_message)
+      greetedStrategyMessage: isSet(object.greetedStrategyMessage)
+        ? StrategyMessage.fromJSON(object.greetedStrategyMessage)
+        : isSet(object.greeted_strategy_message)
+        ? StrategyMessage.fromJSON(object.greeted_strategy_message)
         : undefined,
     };
   },
@@ -516,11 +516,11 @@ export const GossipPacket: MessageFns<GossipPacket> = {
     if (message.tree !== undefined) {
       obj.tree = TreeStatus.toJSON(message.tree);
     }
-    if (message.ruleMessage !== undefined) {
-      obj.ruleMessage = RuleMessage.toJSON(message.ruleMessage);
+    if (message.strategyMessage !== undefined) {
+      obj.strategyMessage = StrategyMessage.toJSON(message.strategyMessage);
     }
-    if (message.greetedRuleMessage !== undefined) {
-      obj.greetedRuleMessage = RuleMessage.toJSON(message.greetedRuleMessage);
+    if (message.greetedStrategyMessage !== undefined) {
+      obj.greetedStrategyMessage = StrategyMessage.toJSON(message.greetedStrategyMessage);
     }
     return obj;
   },
@@ -560,12 +560,13 @@ export const GossipPacket: MessageFns<GossipPacket> = {
     message.tree = (object.tree !== undefined && object.tree !== null)
       ? TreeStatus.fromPartial(object.tree)
       : undefined;
-    message.ruleMessage = (object.ruleMessage !== undefined && object.ruleMessage !== null)
-      ? RuleMessage.fromPartial(object.ruleMessage)
+    message.strategyMessage = (object.strategyMessage !== undefined && object.strategyMessage !== null)
+      ? StrategyMessage.fromPartial(object.strategyMessage)
       : undefined;
-    message.greetedRuleMessage = (object.greetedRuleMessage !== undefined && object.greetedRuleMessage !== null)
-      ? RuleMessage.fromPartial(object.greetedRuleMessage)
-      : undefined;
+    message.greetedStrategyMessage =
+      (object.greetedStrategyMessage !== undefined && object.greetedStrategyMessage !== null)
+        ? StrategyMessage.fromPartial(object.greetedStrategyMessage)
+        : undefined;
     return message;
   },
 };
@@ -1195,14 +1196,14 @@ export const TreeEntry: MessageFns<TreeEntry> = {
   },
 };
 
-function createBaseRuleMessage(): RuleMessage {
-  return { rule: undefined, content: undefined };
+function createBaseStrategyMessage(): StrategyMessage {
+  return { strategy: undefined, content: undefined };
 }
 
-export const RuleMessage: MessageFns<RuleMessage> = {
-  encode(message: RuleMessage, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
-    if (message.rule !== undefined) {
-      writer.uint32(8).uint32(message.rule);
+export const StrategyMessage: MessageFns<StrategyMessage> = {
+  encode(message: StrategyMessage, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.strategy !== undefined) {
+      writer.uint32(8).uint32(message.strategy);
     }
     if (message.content !== undefined) {
       writer.uint32(18).bytes(message.content);
@@ -1210,7 +1211,7 @@ export const RuleMessage: MessageFns<RuleMessage> = {
     return writer;
   },
 
-  decode(input: BinaryReader | Uint8Array, length?: number): RuleMessage {
+  decode(input: BinaryReader | Uint8Array, length?: number): StrategyMessage {
     const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
     const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
     if (previousRecursionDepth >= 100) {
@@ -1219,7 +1220,7 @@ export const RuleMessage: MessageFns<RuleMessage> = {
     (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
     try {
       const end = length === undefined ? reader.len : reader.pos + length;
-      const message = createBaseRuleMessage();
+      const message = createBaseStrategyMessage();
       while (reader.pos < end) {
         const tag = reader.uint32();
         switch (tag >>> 3) {
@@ -1228,7 +1229,7 @@ export const RuleMessage: MessageFns<RuleMessage> = {
               break;
             }
 
-            message.rule = reader.uint32();
+            message.strategy = reader.uint32();
             continue;
           }
           case 2: {
@@ -1251,17 +1252,17 @@ export const RuleMessage: MessageFns<RuleMessage> = {
     }
   },
 
-  fromJSON(object: any): RuleMessage {
+  fromJSON(object: any): StrategyMessage {
     return {
-      rule: isSet(object.rule) ? globalThis.Number(object.rule) : undefined,
+      strategy: isSet(object.strategy) ? globalThis.Number(object.strategy) : undefined,
       content: isSet(object.content) ? bytesFromBase64(object.content) : undefined,
     };
   },
 
-  toJSON(message: RuleMessage): unknown {
+  toJSON(message: StrategyMessage): unknown {
     const obj: any = {};
-    if (message.rule !== undefined) {
-      obj.rule = Math.round(message.rule);
+    if (message.strategy !== undefined) {
+      obj.strategy = Math.round(message.strategy);
     }
     if (message.content !== undefined) {
       obj.content = base64FromBytes(message.content);
@@ -1269,12 +1270,12 @@ export const RuleMessage: MessageFns<RuleMessage> = {
     return obj;
   },
 
-  create(base?: DeepPartial<RuleMessage>): RuleMessage {
-    return RuleMessage.fromPartial(base ?? {});
+  create(base?: DeepPartial<StrategyMessage>): StrategyMessage {
+    return StrategyMessage.fromPartial(base ?? {});
   },
-  fromPartial(object: DeepPartial<RuleMessage>): RuleMessage {
-    const message = createBaseRuleMessage();
-    message.rule = object.rule ?? undefined;
+  fromPartial(object: DeepPartial<StrategyMessage>): StrategyMessage {
+    const message = createBaseStrategyMessage();
+    message.strategy = object.strategy ?? undefined;
     message.content = object.content ?? undefined;
     return message;
   },

@@ -25,7 +25,7 @@ export const protobufFileName = "peerster/v1/node.proto";
  * - OUT_OF_RANGE: POSITION_GONE (metadata: oldest)
  * - RESOURCE_EXHAUSTED: TOO_MANY_PEERS, IDS_EXHAUSTED, TOO_MANY_FILES, TOO_MANY_SEARCHES
  * - FAILED_PRECONDITION: UNREADABLE_FILE, WRONG_STATE, TOO_FEW_PEERS (metadata: peers), DISK_FAILED, PROGRAM_FAILED (the node is an external program)
- * - ABORTED: FILE_CHANGED, DOWNLOAD_CANCELLED
+ * - ABORTED: FILE_CHANGED, DOWNLOAD_CANCELED
  * - DATA_LOSS: CORRUPT_FILE
  * - DEADLINE_EXCEEDED: TIMED_OUT (metadata: missing, missingOrigins; of SendMessage: copies, id), SOURCES_SILENT
  * - UNIMPLEMENTED: UNSUPPORTED
@@ -191,8 +191,8 @@ export enum SearchEndReason {
   SEARCH_END_REASON_FOUND = 1,
   /** SEARCH_END_REASON_EXHAUSTED - Nobody answers any more, and there are not. */
   SEARCH_END_REASON_EXHAUSTED = 2,
-  /** SEARCH_END_REASON_CANCELLED - CancelSearch ended it. */
-  SEARCH_END_REASON_CANCELLED = 3,
+  /** SEARCH_END_REASON_CANCELED - CancelSearch ended it. */
+  SEARCH_END_REASON_CANCELED = 3,
   UNRECOGNIZED = -1,
 }
 
@@ -208,8 +208,8 @@ export function searchEndReasonFromJSON(object: any): SearchEndReason {
     case "SEARCH_END_REASON_EXHAUSTED":
       return SearchEndReason.SEARCH_END_REASON_EXHAUSTED;
     case 3:
-    case "SEARCH_END_REASON_CANCELLED":
-      return SearchEndReason.SEARCH_END_REASON_CANCELLED;
+    case "SEARCH_END_REASON_CANCELED":
+      return SearchEndReason.SEARCH_END_REASON_CANCELED;
     case -1:
     case "UNRECOGNIZED":
     default:
@@ -225,8 +225,8 @@ export function searchEndReasonToJSON(object: SearchEndReason): string {
       return "SEARCH_END_REASON_FOUND";
     case SearchEndReason.SEARCH_END_REASON_EXHAUSTED:
       return "SEARCH_END_REASON_EXHAUSTED";
-    case SearchEndReason.SEARCH_END_REASON_CANCELLED:
-      return "SEARCH_END_REASON_CANCELLED";
+    case SearchEndReason.SEARCH_END_REASON_CANCELED:
+      return "SEARCH_END_REASON_CANCELED";
     case SearchEndReason.UNRECOGNIZED:
     default:
       return "UNRECOGNIZED";
@@ -526,8 +526,8 @@ export interface Node {
   uiAddress: string;
   /** Of the program. */
   version: string;
-  /** How it spreads texts: `tree`, `mongering`, `simple`, or the path of a rule of its user's own. Empty: by a function of the program that it is part of. */
-  spreading: string;
+  /** How it spreads texts: `tree`, `mongering`, `simple`, or the path of a strategy of its user's own. Empty: by a function of the program that it is part of. */
+  strategy: string;
   /** Every protocol constant in force. */
   settings: Setting[];
   /** When it started. */
@@ -2040,7 +2040,7 @@ function createBaseNode(): Node {
     gossipAddress: "",
     uiAddress: "",
     version: "",
-    spreading: "",
+    strategy: "",
     settings: [],
     startTime: undefined,
     counters: undefined,
@@ -2068,8 +2068,8 @@ export const Node: MessageFns<Node> = {
     if (message.version !== "") {
       writer.uint32(42).string(message.version);
     }
-    if (message.spreading !== "") {
-      writer.uint32(50).string(message.spreading);
+    if (message.strategy !== "") {
+      writer.uint32(50).string(message.strategy);
     }
     for (const v of message.settings) {
       Setting.encode(v!, writer.uint32(58).fork()).join();
@@ -2156,7 +2156,7 @@ export const Node: MessageFns<Node> = {
               break;
             }
 
-            message.spreading = reader.string();
+            message.strategy = reader.string();
             continue;
           }
           case 7: {
@@ -2242,7 +2242,7 @@ export const Node: MessageFns<Node> = {
         ? globalThis.String(object.ui_address)
         : "",
       version: isSet(object.version) ? globalThis.String(object.version) : "",
-      spreading: isSet(object.spreading) ? globalThis.String(object.spreading) : "",
+      strategy: isSet(object.strategy) ? globalThis.String(object.strategy) : "",
       settings: globalThis.Array.isArray(object?.settings) ? object.settings.map((e: any) => Setting.fromJSON(e)) : [],
       startTime: isSet(object.startTime)
         ? fromJsonTimestamp(object.startTime)
@@ -2278,8 +2278,8 @@ export const Node: MessageFns<Node> = {
     if (message.version !== "") {
       obj.version = message.version;
     }
-    if (message.spreading !== "") {
-      obj.spreading = message.spreading;
+    if (message.strategy !== "") {
+      obj.strategy = message.strategy;
     }
     if (message.settings?.length) {
       obj.settings = message.settings.map((e) => Setting.toJSON(e));
@@ -2315,7 +2315,7 @@ export const Node: MessageFns<Node> = {
     message.gossipAddress = object.gossipAddress ?? "";
     message.uiAddress = object.uiAddress ?? "";
     message.version = object.version ?? "";
-    message.spreading = object.spreading ?? "";
+    message.strategy = object.strategy ?? "";
     message.settings = object.settings?.map((e) => Setting.fromPartial(e)) || [];
     message.startTime = (object.startTime !== undefined && object.startTime !== null)
       ? Timestamp.fromPartial(object.startTime)

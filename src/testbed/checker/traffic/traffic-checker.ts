@@ -25,7 +25,7 @@ import {
 import { AcknowledgmentCheck, AntiEntropyCheck, CoinCheck, IdleStatusCheck, StatusLoopCheck } from './status-checks.js';
 
 interface TrafficCheckerOptions extends NodeDirectory {
-  /** Rumors spread by mongering, not by another rule. */
+  /** Rumors spread by mongering, not by another strategy. */
   readonly mongers: boolean;
   /** Nodes answer Statuses as under mongering, whatever brings rumors to them first. */
   readonly repairs: boolean;

@@ -117,11 +117,11 @@ export class AttachedNetwork extends RealNetwork<AttachedLinks> {
   }
 
   /** Throws CallError for credentials that cannot be used. */
-  private createAttachment({ node, settings, rule }: NodeInit, place: AttachedNode): NodeAttachment {
+  private createAttachment({ node, settings, strategy }: NodeInit, place: AttachedNode): NodeAttachment {
     const { seed, storage } = this.options;
     const asked = {
       settings: { ...settings },
-      spreading: rule.name,
+      strategy: strategy.name,
       storage: storage !== undefined,
       seed: BigInt(seed),
     };

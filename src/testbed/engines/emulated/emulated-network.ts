@@ -20,7 +20,7 @@ import type {
   ObservedNodes,
   PacketObserver,
 } from '../network-observer.js';
-import { forkForNode, ruleOf } from '../options.js';
+import { forkForNode, strategyOfNode } from '../options.js';
 import { EVENT_LOOP } from '../time-slicing.js';
 import { MemoryDisk } from './disks.js';
 import type { Step } from './emulated-node.js';
@@ -172,14 +172,14 @@ export class EmulatedNetwork extends Simulator implements Engine, VirtualNodeHos
     const node = this.nodes.at(index);
     const { scenarioNode, settings, instance } = node;
     const { name } = scenarioNode;
-    const rule = ruleOf(scenarioNode, this.options);
+    const strategy = strategyOfNode(scenarioNode, this.options);
     const storage = this.programOf(index) === undefined ? this.logDisks?.start(index, name) : undefined;
     const options: NodeOptions = {
       name,
       settings,
-      rule,
+      strategy,
       storage,
-      simple: rule.isSimple === true,
+      simple: strategy.isSimple === true,
       address: `virtual:${index}`,
       now: this.now,
       random: forkForNode(this.seeds, name, instance),
@@ -188,8 +188,8 @@ export class EmulatedNetwork extends Simulator implements Engine, VirtualNodeHos
       outbox: this,
       fileHost: this.openFileDisk,
       signing: instance === 0 && storage !== undefined ? this.signatures.openNew : this.signatures.open,
-      abilitiesOf: rule.isMadeAtStart === true ? this.abilitiesOf : undefined,
-      connections: rule.isMadeAtStart === true ? this.connectionsOf(index) : undefined,
+      abilitiesOf: strategy.isMadeAtStart === true ? this.abilitiesOf : undefined,
+      connections: strategy.isMadeAtStart === true ? this.connectionsOf(index) : undefined,
     };
     this.current = index;
     if (this.options.hasCallers !== false && this.options.nodes.length <= MOST_COUNTED)
@@ -290,13 +290,13 @@ export class EmulatedNetwork extends Simulator implements Engine, VirtualNodeHos
     if (this.areLinked(index, other) && !isKnown) this.removeLink(index, other, isCut);
   }
 
-  /** Where the rules of two nodes had let one another go, they have no link any more. */
+  /** Where the strategies of two nodes had let one another go, they have no link any more. */
   protected onPeerLearnt(index: number, peer: Peer): void {
     const other = this.nodeOf(peer);
     if (other !== undefined && !this.areLinked(index, other)) this.addLink(index, other);
   }
 
-  /** A link for each neighbor that a rule has chosen, as for a peer that is added over the API. */
+  /** A link for each neighbor that a strategy has chosen, as for a peer that is added over the API. */
   private connectionsOf(index: number): Connections {
     return connectionsIn(this, index, {
       link: (other) => {
@@ -311,11 +311,11 @@ export class EmulatedNetwork extends Simulator implements Engine, VirtualNodeHos
   /** One function for all nodes: only the one whose turn it is asks. */
   private readonly isCurrent = ({ port }: Peer): boolean => port === this.current;
 
-  /** Known here, so that a rule of the user begins without a greeting: its round trips would be in the rule's own figures. */
+  /** Known here, so that a strategy of the user begins without a greeting: its round trips would be in the strategy's own figures. */
   private readonly abilitiesOf = ({ port }: Peer): number | undefined => {
     if (this.programOf(port) !== undefined) return undefined;
     const { scenarioNode, settings } = this.nodes.at(port);
-    return settings.extensions === 0 ? 0 : (ruleOf(scenarioNode, this.options).abilities ?? 0);
+    return settings.extensions === 0 ? 0 : (strategyOfNode(scenarioNode, this.options).abilities ?? 0);
   };
 
   get counts(): NetworkCounts {
@@ -435,7 +435,7 @@ export class EmulatedNetwork extends Simulator implements Engine, VirtualNodeHos
     const nodes: ObservedNodes = {
       nameOf: (node) => this.names[node] ?? '',
       settingsOf: (node) => this.nodes.at(node).settings,
-      isSimple: (node) => ruleOf(this.nodes.at(node).scenarioNode, this.options).isSimple === true,
+      isSimple: (node) => strategyOfNode(this.nodes.at(node).scenarioNode, this.options).isSimple === true,
       wall: (at) => this.time.wall(at),
       addressOf: (node) => this.addresses.of(node),
     };

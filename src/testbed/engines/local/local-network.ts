@@ -32,7 +32,7 @@ export class LocalNetwork extends RealNetwork {
   }
 
   protected async startNode(init: NodeInit): Promise<NodeInstance> {
-    const { name, peers, rule, settings, seed, data } = init;
+    const { name, peers, strategy, settings, seed, data } = init;
     const uiPort = this.uiPortOf(init.node);
     const memory = processMemory() / Math.max(1, this.options.links.nodes);
     const signing = { key: this.folders.keyOf(init) };
@@ -43,7 +43,7 @@ export class LocalNetwork extends RealNetwork {
       seed,
       memory,
       signing,
-      spreading: rule,
+      strategy,
       gossipAddress: '127.0.0.1:0',
       folders: { data },
       forgetsPeers: true,

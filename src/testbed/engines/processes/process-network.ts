@@ -92,7 +92,7 @@ export class ProcessNetwork extends RealNetwork {
 
 /** The arguments of `peerster node` for a new node. `keyFile`: where a node that signs has its private key. `tokenFile`: for a node that asks who calls. */
 export function nodeFlags(
-  { name, peers, seed, rule, data, settings: requested }: NodeInit,
+  { name, peers, seed, strategy, data, settings: requested }: NodeInit,
   keyFile: string | undefined,
   tokenFile: string | undefined,
 ): readonly string[] {
@@ -104,7 +104,7 @@ export function nodeFlags(
     `-seed=${seed}`,
     `-set=${formatChangedSettings(requested)}`,
     '-ready',
-    `-spreading=${rule.name}`,
+    `-strategy=${strategy.name}`,
     ...(keyFile === undefined ? [] : [`-sign-key=${keyFile}`]),
     ...(tokenFile === undefined ? [] : [`-token-file=${tokenFile}`]),
     ...(data === undefined ? [] : [`-data=${data}`, '-forget-peers']),

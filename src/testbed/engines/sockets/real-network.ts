@@ -20,7 +20,7 @@ import { type Engine, lostMemory, type Neighbors } from '../engine.js';
 import type { ExternalNode } from '../external-node.js';
 import { TrafficInference } from '../inference/traffic-inference.js';
 import { type NetworkObserver, NetworkObservers, type NodeChange, type ObservedNodes } from '../network-observer.js';
-import { type EngineOptions, resolveNode, ruleOf, settingsOf } from '../options.js';
+import { type EngineOptions, resolveNode, settingsOf, strategyOfNode } from '../options.js';
 import {
   closeOnFailure,
   NodeCommandQueue,
@@ -451,7 +451,7 @@ export abstract class RealNetwork<Links extends SocketLinks = SocketLinks> imple
     return {
       nameOf: (node) => this.names[node] ?? '',
       settingsOf: (node) => settingsOf(this.slotOf(node).scenarioNode, options.settings),
-      isSimple: (node) => ruleOf(this.slotOf(node).scenarioNode, options).isSimple === true,
+      isSimple: (node) => strategyOfNode(this.slotOf(node).scenarioNode, options).isSimple === true,
       wall: (at) => time.wall(at),
       addressOf: (node) => socketLinks.nodeAddress(node),
     };

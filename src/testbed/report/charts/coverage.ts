@@ -36,9 +36,9 @@ export function coverageChart(curve: CoverageCurve, lowerBound: number, events: 
   return renderCoverage('Share of the deliveries over time', [curve], lowerBound, events);
 }
 
-/** Renders several coverage curves with the same times. Each curve has the color of `ruleClass` for its index. */
+/** Renders several coverage curves with the same times. Each curve has the color of `seriesClass` for its index. */
 export function coverageComparison(curves: readonly CoverageCurve[], lowerBound: number): string {
-  return renderCoverage('Share of the deliveries over time, by rule', curves, lowerBound, []);
+  return renderCoverage('Share of the deliveries over time, by strategy', curves, lowerBound, []);
 }
 
 /** Renders a measure over the duration of a run. */

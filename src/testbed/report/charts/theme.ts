@@ -43,9 +43,9 @@ export function seriesStyle(index: number): SeriesStyle {
   return SERIES_STYLES[index % MAX_SERIES] as SeriesStyle;
 }
 
-/** Returns the CSS class that sets `--rule` to the color of a series, for HTML legends and bars in tables. */
-export function ruleClass(index: number): string {
-  return `rule${index % MAX_SERIES}`;
+/** Returns the CSS class that sets `--series` to the color of a series, for HTML legends and bars in tables. */
+export function seriesClass(index: number): string {
+  return `series${index % MAX_SERIES}`;
 }
 
 function declareColors(scheme: 'light' | 'dark'): string {
@@ -54,7 +54,7 @@ function declareColors(scheme: 'light' | 'dark'): string {
     .join(';');
 }
 
-/** CSS that defines the variables behind `color` and the classes behind `ruleClass`. */
+/** CSS that defines the variables behind `color` and the classes behind `seriesClass`. */
 export const THEME_STYLE = `:root{color-scheme:light dark;${declareColors('light')}}
 @media(prefers-color-scheme:dark){:root{${declareColors('dark')}}}
-${SERIES_STYLES.map((style, index) => `.${ruleClass(index)}{--rule:${style.color}}`).join('')}`;
+${SERIES_STYLES.map((style, index) => `.${seriesClass(index)}{--series:${style.color}}`).join('')}`;

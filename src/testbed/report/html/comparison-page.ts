@@ -1,8 +1,8 @@
 import { formatCount } from '../../../core/format.js';
 import { coverageComparison } from '../charts/coverage.js';
 import { infectionTree } from '../charts/graphs.js';
-import { ruleClass } from '../charts/theme.js';
-import { type ComparisonRow, compareRules, curveEnd, formatMeasure, type RuleRuns } from '../comparison.js';
+import { seriesClass } from '../charts/theme.js';
+import { type ComparisonRow, compareStrategies, curveEnd, formatMeasure, type StrategyRuns } from '../comparison.js';
 import { escapeMarkup } from '../format.js';
 import { type Provenance, provenanceInWords } from '../provenance.js';
 import { hasOnlyMeasures, outcomeOf, remarksOnOrder } from '../results.js';
@@ -18,40 +18,44 @@ import {
   runsSection,
 } from './sections.js';
 
-type Rules = readonly [RuleRuns, ...RuleRuns[]];
+type Strategies = readonly [StrategyRuns, ...StrategyRuns[]];
 
-/** Spreading rules side by side as one HTML file, which loads nothing else. */
-export function comparisonPage(rules: Rules, provenance: Provenance): string {
-  const [first] = rules;
+/** Dissemination strategies side by side as one HTML file, which loads nothing else. */
+export function comparisonPage(strategies: Strategies, provenance: Provenance): string {
+  const [first] = strategies;
   const sections = [
-    measuresSection(rules),
-    rules.every(hasOnlyMeasures) ? undefined : coverageSection(rules),
-    infectionSection(rules),
-    ...rules.flatMap(resultSections),
+    measuresSection(strategies),
+    strategies.every(hasOnlyMeasures) ? undefined : coverageSection(strategies),
+    infectionSection(strategies),
+    ...strategies.flatMap(resultSections),
     graphSection(first),
     filesSection(first, provenance),
   ];
-  return htmlPage(first.scenario.name, leadMarkup(rules) + provenanceMarkup(provenanceInWords(provenance)), sections);
+  return htmlPage(
+    first.scenario.name,
+    leadMarkup(strategies) + provenanceMarkup(provenanceInWords(provenance)),
+    sections,
+  );
 }
 
-function leadMarkup(rules: Rules): string {
-  const [{ runs }] = rules;
+function leadMarkup(strategies: Strategies): string {
+  const [{ runs }] = strategies;
   const { nodes, rumors, engine } = runs[0].report;
-  const facts = `${formatCount(nodes, 'node')}, ${formatCount(rumors, 'rumor')}, on the engine ${engine}. ${formatCount(runs.length, 'run')} of each spreading rule, with the same ${runs.length === 1 ? 'seed' : 'seeds'}.`;
-  return `${rules.map(outcomeMarkup).join('')}<p>${facts}</p>`;
+  const facts = `${formatCount(nodes, 'node')}, ${formatCount(rumors, 'rumor')}, on the engine ${engine}. ${formatCount(runs.length, 'run')} of each dissemination strategy, with the same ${runs.length === 1 ? 'seed' : 'seeds'}.`;
+  return `${strategies.map(outcomeMarkup).join('')}<p>${facts}</p>`;
 }
 
-function outcomeMarkup({ title, rate, runs }: RuleRuns): string {
+function outcomeMarkup({ title, rate, runs }: StrategyRuns): string {
   const outcome = outcomeOf(rate);
   const remarks = remarksOnOrder(runs).map((remark) => `<p>${remark}</p>`);
   return `<p class="outcome ${outcome === 'PASS' ? 'kept' : 'broken'}">${escapeMarkup(title)}: ${outcome}</p>${remarks.join('')}`;
 }
 
-function measuresSection(rules: Rules): Section {
-  const heads = rules.map((rule, place) => `<th scope="col">${keyMarkup(rule, place)}</th>`).join('');
-  const rows = compareRules(rules).map(measureMarkup).join('');
+function measuresSection(strategies: Strategies): Section {
+  const heads = strategies.map((strategy, place) => `<th scope="col">${keyMarkup(strategy, place)}</th>`).join('');
+  const rows = compareStrategies(strategies).map(measureMarkup).join('');
   const several =
-    rules[0].runs.length > 1
+    strategies[0].runs.length > 1
       ? ' Medians of the runs, and below them the range without the lowest and the highest tenth.'
       : '';
   return {
@@ -61,14 +65,14 @@ function measuresSection(rules: Rules): Section {
   };
 }
 
-function keyMarkup({ title }: RuleRuns, place: number): string {
-  return `<span class="${ruleClass(place)} key">${escapeMarkup(title)}</span>`;
+function keyMarkup({ title }: StrategyRuns, place: number): string {
+  return `<span class="${seriesClass(place)} key">${escapeMarkup(title)}</span>`;
 }
 
 /** In rem: columns differ in width, and bars are to be compared. */
 const LONGEST_BAR = 7;
 
-/** A row with a bar for each rule: the longest is that of the largest value. */
+/** A row with a bar for each strategy: the longest is that of the largest value. */
 function measureMarkup({ measure, values, bound }: ComparisonRow): string {
   const most = Math.max(...values.map(({ over: { median } }) => (Number.isFinite(median) ? median : 0)));
   const cells = values.map(({ over, text, isBest }, place) => {
@@ -77,18 +81,18 @@ function measureMarkup({ measure, values, bound }: ComparisonRow): string {
         ? ''
         : `<span class="quiet">${formatMeasure(measure, over.p10)} to ${formatMeasure(measure, over.p90)}</span>`;
     const share = Number.isFinite(over.median) ? over.median / (most || 1) : 1;
-    const bar = `<span class="${ruleClass(place)} amount" style="width:${(LONGEST_BAR * share).toFixed(2)}rem"></span>`;
+    const bar = `<span class="${seriesClass(place)} amount" style="width:${(LONGEST_BAR * share).toFixed(2)}rem"></span>`;
     return `<td><span${isBest ? ' class="best"' : ''}>${text}</span>${bar}${range}</td>`;
   });
   const last = bound === undefined ? '' : formatMeasure(measure, bound);
   return `<tr><td>${measure.name}</td>${cells.join('')}<td class="bound">${last}</td></tr>`;
 }
 
-function coverageSection(rules: Rules): Section {
-  const end = curveEnd(rules);
-  const curves = rules.map(({ runs }) => curveOver(runs, end));
-  const [{ runs, summary }] = rules;
-  const keys = rules.map(keyMarkup).join(' &ensp; ');
+function coverageSection(strategies: Strategies): Section {
+  const end = curveEnd(strategies);
+  const curves = strategies.map(({ runs }) => curveOver(runs, end));
+  const [{ runs, summary }] = strategies;
+  const keys = strategies.map(keyMarkup).join(' &ensp; ');
   const band = runs.length > 1 ? ' Means of the runs; the bands are where four fifths of them lie.' : '';
   return {
     heading: 'Coverage',
@@ -97,13 +101,13 @@ function coverageSection(rules: Rules): Section {
   };
 }
 
-/** The way of the first rumor, which all rules got from the same node. */
-function infectionSection(rules: Rules): Section | undefined {
-  const trees = rules.flatMap((rule, place) => {
-    const infection = rule.chartData?.infection;
+/** The way of the first rumor, which all strategies got from the same node. */
+function infectionSection(strategies: Strategies): Section | undefined {
+  const trees = strategies.flatMap((strategy, place) => {
+    const infection = strategy.chartData?.infection;
     return infection === undefined
       ? []
-      : [`<figure>${keyMarkup(rule, place)}${infectionTree(infection.tree)}</figure>`];
+      : [`<figure>${keyMarkup(strategy, place)}${infectionTree(infection.tree)}</figure>`];
   });
   if (trees.length === 0) return undefined;
   const caption =
@@ -111,10 +115,10 @@ function infectionSection(rules: Rules): Section | undefined {
   return { heading: 'Infection trees', caption, content: `<div class="beside">${trees.join('')}</div>` };
 }
 
-/** What one rule has recorded, its assertions, requirements and runs, as on a page of its own. */
-function resultSections(rule: RuleRuns): Section[] {
+/** What one strategy has recorded, its assertions, requirements and runs, as on a page of its own. */
+function resultSections(strategy: StrategyRuns): Section[] {
   return [recordedSection, assertionsSection, requirementsSection, machineSection, runsSection].flatMap((make) => {
-    const section = make(rule);
-    return section === undefined ? [] : [{ ...section, heading: `${section.heading}: ${rule.title}` }];
+    const section = make(strategy);
+    return section === undefined ? [] : [{ ...section, heading: `${section.heading}: ${strategy.title}` }];
   });
 }

@@ -68,8 +68,8 @@ figure{margin:.6rem 0}svg{width:100%;height:auto;font:12px system-ui,sans-serif}
 .node{fill:color-mix(in srgb,var(--ink) var(--age),var(--late));stroke:var(--ink);stroke-width:.5}
 .source{fill:var(--warm)}.missed{fill:none;stroke:var(--bad);stroke-width:2}
 .symbol{white-space:nowrap;margin-right:1em}.symbol svg{width:.95em;height:.95em;margin-right:.35em;vertical-align:-.1em}
-.key{white-space:nowrap}.key::before{content:"";display:inline-block;width:1.4em;height:.25em;margin-right:.4em;vertical-align:middle;background:var(--rule)}
-.amount{display:block;height:.35em;min-width:1px;margin:.15em 0 .1em auto;border-radius:2px;background:var(--rule)}
+.key{white-space:nowrap}.key::before{content:"";display:inline-block;width:1.4em;height:.25em;margin-right:.4em;vertical-align:middle;background:var(--series)}
+.amount{display:block;height:.35em;min-width:1px;margin:.15em 0 .1em auto;border-radius:2px;background:var(--series)}
 .beside figure{margin:0}.best{font-weight:600}td:has(.amount){white-space:nowrap}.best::before{content:"✓ ";color:var(--good)}td .quiet{display:block}
 .beside{display:grid;grid-template-columns:repeat(auto-fill,minmax(min(20rem,100%),1fr));gap:1rem}
 .words :is(th,td){text-align:left;vertical-align:top}.words td:not(:last-child){white-space:nowrap}

@@ -4,13 +4,13 @@ import { formatCount, formatNumber, formatPercent } from '../../../core/format.j
 import { formatSeconds } from '../../checker/format.js';
 import { type EvidenceItem, evidenceItems, type Violation } from '../../checker/result.js';
 import { percentile } from '../../recording/statistics.js';
-import { notesOf } from '../../scenario/spreading.js';
+import { notesOf } from '../../scenario/strategy.js';
 import type { Measure } from '../../scenario/topology/measures.js';
 import { TRAFFIC_REQUIREMENTS, type TrafficRequirement } from '../../scenario/traffic-requirements.js';
 import { barChart, histogramChart } from '../charts/bars.js';
 import { type ChartEvent, type CoverageCurve, coverageChart, measureChart } from '../charts/coverage.js';
 import { infectionTree, networkMap } from '../charts/graphs.js';
-import type { RuleRuns } from '../comparison.js';
+import type { StrategyRuns } from '../comparison.js';
 import { escapeMarkup, formatValue } from '../format.js';
 import { type Provenance, provenanceInWords, type SourceFile } from '../provenance.js';
 import {
@@ -30,12 +30,12 @@ import { htmlPage, htmlTable, provenanceMarkup, type Section } from './page.js';
 const MOST_REASONS = 20;
 
 /** The report of one or more runs as one HTML file, which loads nothing else. */
-export function reportPage(rule: RuleRuns, provenance: Provenance): string {
+export function reportPage(strategy: StrategyRuns, provenance: Provenance): string {
   const sections = [
     assertionsSection,
     requirementsSection,
     recordedSection,
-    ...(hasOnlyMeasures(rule) ? [] : [coverageSection, trafficSection]),
+    ...(hasOnlyMeasures(strategy) ? [] : [coverageSection, trafficSection]),
     loadSection,
     hopsSection,
     infectionSection,
@@ -43,19 +43,19 @@ export function reportPage(rule: RuleRuns, provenance: Provenance): string {
     graphSection,
     machineSection,
     runsSection,
-  ].map((make) => make(rule));
-  const lead = leadMarkup(rule) + provenanceMarkup(provenanceInWords(provenance));
-  return htmlPage(rule.scenario.name, lead, [...sections, filesSection(rule, provenance)]);
+  ].map((make) => make(strategy));
+  const lead = leadMarkup(strategy) + provenanceMarkup(provenanceInWords(provenance));
+  return htmlPage(strategy.scenario.name, lead, [...sections, filesSection(strategy, provenance)]);
 }
 
-function leadMarkup(rule: RuleRuns): string {
-  const { nodes, rumors, deliveries, engine } = rule.runs[0].report;
+function leadMarkup(strategy: StrategyRuns): string {
+  const { nodes, rumors, deliveries, engine } = strategy.runs[0].report;
   const facts = `${formatCount(nodes, 'node')}, ${formatCount(rumors, 'rumor')}, ${formatNumber(deliveries)} deliveries, on the engine ${engine}.`;
-  return outcomeMarkup(rule) + [facts, ...remarksOnOrder(rule.runs)].map((line) => `<p>${line}</p>`).join('');
+  return outcomeMarkup(strategy) + [facts, ...remarksOnOrder(strategy.runs)].map((line) => `<p>${line}</p>`).join('');
 }
 
 /** Empty for a network of which nothing was judged: an emulated one without assertions. */
-function outcomeMarkup({ runs, rate }: RuleRuns): string {
+function outcomeMarkup({ runs, rate }: StrategyRuns): string {
   const { assertionResults, result } = runs[0];
   const isJudged = assertionResults.length > 0 || result.reasons.length > 0 || Object.keys(result.checked).length > 0;
   if (!isJudged) return '';
@@ -73,7 +73,7 @@ function outcomeMarkup({ runs, rate }: RuleRuns): string {
   return `<p class="outcome ${outcome === 'PASS' ? 'kept' : 'broken'}">${words[outcome]}${remark}</p>${list}`;
 }
 
-export function assertionsSection({ runs }: RuleRuns): Section | undefined {
+export function assertionsSection({ runs }: StrategyRuns): Section | undefined {
   const [first] = runs;
   if (first.assertionResults.length === 0) return undefined;
   const rows = first.assertionResults.map(({ assertion, measured }, at) => {
@@ -87,7 +87,7 @@ export function assertionsSection({ runs }: RuleRuns): Section | undefined {
 }
 
 /** The requirements that were checked, and the nodes that broke them. */
-export function requirementsSection({ runs }: RuleRuns): Section | undefined {
+export function requirementsSection({ runs }: StrategyRuns): Section | undefined {
   const results = runs.map(({ result }) => result);
   const ids = [...new Set(results.flatMap(({ checked }) => Object.keys(checked) as TrafficRequirement[]))].sort();
   if (ids.length === 0) return undefined;
@@ -114,7 +114,7 @@ export function requirementsSection({ runs }: RuleRuns): Section | undefined {
 }
 
 /** The load of the machine in the first run. */
-export function machineSection({ runs }: RuleRuns): Section | undefined {
+export function machineSection({ runs }: StrategyRuns): Section | undefined {
   const report = runs[0].result.machine;
   if (report === undefined) return undefined;
   const lost = report.drops.proxy + Object.values(report.drops.nodes).reduce((sum, each) => sum + each, 0);
@@ -144,8 +144,8 @@ function violationMarkup(violation: Violation): string {
   return `<h3>${escapeMarkup(title)}</h3>${evidenceTable(evidenceItems(violation))}`;
 }
 
-/** What the spreading rule has recorded. */
-export function recordedSection({ runs }: RuleRuns): Section | undefined {
+/** What the dissemination strategy has recorded. */
+export function recordedSection({ runs }: StrategyRuns): Section | undefined {
   const [heads = [], ...rows] = measureTable(runs);
   if (rows.length === 0) return undefined;
   const charts = rows.map(([name = '']) => {
@@ -154,10 +154,14 @@ export function recordedSection({ runs }: RuleRuns): Section | undefined {
     return `<figure>${measureChart(name, curve)}</figure><figure>${variance}</figure>`;
   });
   const caption = `The mean of the nodes, with a band where four fifths of them lie, and their variance${runs.length > 1 ? ': means of the runs' : ''}.`;
-  return { heading: 'Recorded by the spreading rule', caption, content: `${charts.join('')}${htmlTable(heads, rows)}` };
+  return {
+    heading: 'Recorded by the dissemination strategy',
+    caption,
+    content: `${charts.join('')}${htmlTable(heads, rows)}`,
+  };
 }
 
-function coverageSection({ runs }: RuleRuns): Section {
+function coverageSection({ runs }: StrategyRuns): Section {
   const { rumors, actions } = runs[0].report;
   const events: ChartEvent[] = rumors === 1 ? actions.slice(0, 12).map(({ at, what }) => ({ at, label: what })) : [];
   const bound = meanOf(runs, ({ lowerBounds }) => lowerBounds.ms);
@@ -169,7 +173,7 @@ function coverageSection({ runs }: RuleRuns): Section {
   };
 }
 
-function coverageTable(runs: RuleRuns['runs'], bound: number): string {
+function coverageTable(runs: StrategyRuns['runs'], bound: number): string {
   const times = runs[0].report.coverage.map(({ share }, at) => {
     const ms = runs.map(({ report }) => report.coverage[at]?.ms ?? Number.POSITIVE_INFINITY).toSorted((a, b) => a - b);
     return [formatPercent(share), ...[0.1, 0.5, 0.9].map((part) => formatValue(percentile(ms, part), ' ms'))];
@@ -184,7 +188,7 @@ export function curveOver(runs: Reports, end?: number): CoverageCurve {
   return runs.length === 1 ? curve : { ...curve, low: [0, ...p10], high: [0, ...p90] };
 }
 
-function trafficSection({ runs, summary }: RuleRuns): Section {
+function trafficSection({ runs, summary }: StrategyRuns): Section {
   const traffic = trafficPerDelivery(runs);
   const rows = traffic.map(({ kind, ...amounts }) => [
     kind,
@@ -201,13 +205,13 @@ function trafficSection({ runs, summary }: RuleRuns): Section {
   return { heading, caption, content: `<figure>${barChart(heading, bars)}</figure>${table}` };
 }
 
-function loadSection({ chartData }: RuleRuns): Section | undefined {
+function loadSection({ chartData }: StrategyRuns): Section | undefined {
   if (chartData === undefined) return undefined;
   const chart = histogramChart('How many nodes sent how many datagrams', 'datagrams sent by a node', chartData.load);
   return { heading: 'Load per node', caption: 'Of the first run.', content: `<figure>${chart}</figure>` };
 }
 
-function hopsSection({ chartData }: RuleRuns): Section | undefined {
+function hopsSection({ chartData }: StrategyRuns): Section | undefined {
   if (chartData === undefined || chartData.hops.length === 0) return undefined;
   const chart = histogramChart(
     'How many deliveries were so many links from the source',
@@ -217,14 +221,14 @@ function hopsSection({ chartData }: RuleRuns): Section | undefined {
   return { heading: 'Delivery hops', caption: 'Of the first run.', content: `<figure>${chart}</figure>` };
 }
 
-function infectionSection({ chartData }: RuleRuns): Section | undefined {
+function infectionSection({ chartData }: StrategyRuns): Section | undefined {
   if (chartData?.infection === undefined) return undefined;
   const { rumor, tree } = chartData.infection;
   const caption = `Who got ${escapeMarkup(rumor)} from whom in the first run: its source in the middle, a ring for each hop, the later the paler.`;
   return { heading: 'Infection tree', caption, content: `<figure>${infectionTree(tree)}</figure>` };
 }
 
-function mapSection({ chartData }: RuleRuns): Section | undefined {
+function mapSection({ chartData }: StrategyRuns): Section | undefined {
   if (chartData?.map === undefined) return undefined;
   const caption =
     'At the end of the first run; the later a node had everything the paler, a red ring where something is missing.';
@@ -235,7 +239,7 @@ function mapSection({ chartData }: RuleRuns): Section | undefined {
   };
 }
 
-export function graphSection({ runs: [run] }: RuleRuns): Section {
+export function graphSection({ runs: [run] }: StrategyRuns): Section {
   const { nodes, links, degree, components, largestComponent, diameter, radius, meanDistance, clustering } =
     run.report.graph;
   const rows = [
@@ -257,7 +261,7 @@ function formatMeasure({ value, isExact }: Measure, qualifier: string): string {
   return `${isExact ? '' : qualifier}${formatNumber(value)}`;
 }
 
-export function runsSection({ runs: all }: RuleRuns): Section | undefined {
+export function runsSection({ runs: all }: StrategyRuns): Section | undefined {
   if (all.length === 1) return undefined;
   const rows = all.map(({ report: { seed, coverage: shares, residue, perDelivery, maxHops }, result }) => [
     String(seed),
@@ -274,7 +278,7 @@ export function runsSection({ runs: all }: RuleRuns): Section | undefined {
 }
 
 /** The files that the runs were made from, so that they can be repeated. */
-export function filesSection({ scenario }: RuleRuns, { files }: Provenance): Section | undefined {
+export function filesSection({ scenario }: StrategyRuns, { files }: Provenance): Section | undefined {
   if (files.length === 0) return undefined;
   const remarks = notesOf(scenario)
     .map((note) => `<li>${escapeMarkup(note)}</li>`)

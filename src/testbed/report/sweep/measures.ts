@@ -33,14 +33,14 @@ export const SWEEP_MEASURES = [
     number: 'bytesWithHeadersPerDelivery',
   },
   {
-    column: 'rule_datagrams_per_delivery',
-    title: 'datagrams of the rule per delivery',
-    number: 'rulePacketsPerDelivery',
+    column: 'strategy_datagrams_per_delivery',
+    title: 'datagrams of the strategy per delivery',
+    number: 'strategyPacketsPerDelivery',
   },
   {
-    column: 'rule_bytes_with_headers_per_delivery',
-    title: 'bytes of the rule per delivery, with headers',
-    number: 'ruleBytesWithHeadersPerDelivery',
+    column: 'strategy_bytes_with_headers_per_delivery',
+    title: 'bytes of the strategy per delivery, with headers',
+    number: 'strategyBytesWithHeadersPerDelivery',
   },
   { column: 'busiest_node_datagrams', title: 'datagrams sent by the busiest node', number: 'mostPacketsOfANode' },
 ] as const satisfies readonly SweepMeasure[];
@@ -50,7 +50,7 @@ type MeasureColumn = (typeof SWEEP_MEASURES)[number]['column'];
 type ByColumn<Value> = Readonly<Record<MeasureColumn, Value> & Record<string, Value>>;
 type MeasureNames = Omit<SweepMeasure, 'number'>;
 
-/** What the spreading rule has recorded in any run, by the columns that only such runs have. */
+/** What the dissemination strategy has recorded in any run, by the columns that only such runs have. */
 export function recordedMeasures(combinations: readonly SweepCombination[]): readonly MeasureNames[] {
   const columns = new Set(combinations.flatMap(({ runs }) => runs.flatMap(({ measures }) => Object.keys(measures))));
   for (const { column } of SWEEP_MEASURES) columns.delete(column);

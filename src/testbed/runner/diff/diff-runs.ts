@@ -15,7 +15,7 @@ import {
 } from '../../recording/capture/clock-log.js';
 import type { ScenarioRun } from '../../report/results.js';
 import type { Scenario } from '../../scenario/scenario.js';
-import { spreadingOf } from '../../scenario/spreading.js';
+import { strategyOf } from '../../scenario/strategy.js';
 import type { Network, RunProgress } from '../network.js';
 import { openNetwork, withProgramPool } from '../open-network.js';
 
@@ -71,7 +71,7 @@ class PairOfRuns {
     private readonly programStarter?: ProgramPool,
   ) {
     const [a, b] = plans;
-    const isSameNode = spreadingOf(a.scenario) === spreadingOf(b.scenario);
+    const isSameNode = strategyOf(a.scenario) === strategyOf(b.scenario);
     this.comparison = new HistoryComparison(isSameNode ? isSameEntry : isSameForProtocol);
   }
 
@@ -174,7 +174,7 @@ export function isSameEntry(a: NodeHistoryEntry, b: NodeHistoryEntry): boolean {
   return isAlike(a, b, areEqual);
 }
 
-/** The same for nodes of two spreading rules: what they announce and add beyond the protocol of the course makes no difference. */
+/** The same for nodes of two dissemination strategies: what they announce and add beyond the protocol of the course makes no difference. */
 export function isSameForProtocol(a: NodeHistoryEntry, b: NodeHistoryEntry): boolean {
   return isAlike(a, b, (one, other) => areEqual(one, other) || standardPartOf(one) === standardPartOf(other));
 }

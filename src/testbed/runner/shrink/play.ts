@@ -224,7 +224,7 @@ function brokenRequirements({ violations }: RecordedRun): readonly Assertion[] {
   return violations.map(({ requirement }) => ({ kind: 'conforms', requirement }));
 }
 
-/** An error of a node: a broken invariant, or what a user's spreading rule throws. Of that there is only the text: it is the same but for its numbers. */
+/** An error of a node: a broken invariant, or what a user's dissemination strategy throws. Of that there is only the text: it is the same but for its numbers. */
 function failureOfError(error: Error): FailureOfRun {
   const { message } = error;
   const manner =

@@ -8,7 +8,7 @@ import { definitionOf, type Fault, type LinkFault } from '../../scenario/faults/
 import { type LinkSelector, selectionDefinition } from '../../scenario/faults/link-selector.js';
 import type { NodePatterns } from '../../scenario/node-patterns.js';
 import { addedNodes, hasExternalNodes, latestEnd, type Scenario } from '../../scenario/scenario.js';
-import { spreadingOf } from '../../scenario/spreading.js';
+import { strategyOf } from '../../scenario/strategy.js';
 import { playableEntries } from '../../scenario/timeline/plan-timeline.js';
 import type { TimelineAction, TimelineEntry } from '../../scenario/timeline/timeline-entry.js';
 import { runToCompletion } from '../../scenario/topology/incremental.js';
@@ -412,7 +412,7 @@ export class ShrinkSearch {
     const own = {
       ...scenario,
       programs: [],
-      spreading: spreadingOf(scenario),
+      strategy: strategyOf(scenario),
       settings: { ...scenario.settings, ...PLAIN },
     };
     const failures = await Promise.all(seeds.map((seed) => playScenario(own, { ...this.options, seed }).catch(String)));

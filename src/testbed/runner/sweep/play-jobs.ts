@@ -92,7 +92,7 @@ export function runSweepWorker(): Promise<never> {
 }
 
 /**
- * Plays runs in a process of its own, which ends with this one. (In threads, an endless loop in a user's rule would not be found: only the first thread of a process
+ * Plays runs in a process of its own, which ends with this one. (In threads, an endless loop in a user's strategy would not be found: only the first thread of a process
  * is watched.) Where the system kills it, for want of memory, the next run gets another one. `program`: the built program, which can run as a worker.
  */
 export function processPlayer(program: string, requestOf: (run: PlannedRun) => SweepRunRequest): RunPlayer {
@@ -136,7 +136,7 @@ async function ask({ child, ended }: Worker, request: SweepRunRequest): Promise<
   }
 }
 
-/** Errors after which a combination is given up if none of its runs was ever played: its rule has a mistake, or it needs more memory than there is. */
+/** Errors after which a combination is given up if none of its runs was ever played: its strategy has a mistake, or it needs more memory than there is. */
 const MOST_ERRORS = 3;
 
 /** The errors of runs that could not be played, or whose process was killed. The other runs do not suffer from them. */
@@ -163,7 +163,7 @@ export class RunErrors {
   }
 }
 
-/** Of a measure that a rule records. The table of medians has a column as `residue_mean` for each of the sweep's own, too. */
+/** Of a measure that a strategy records. The table of medians has a column as `residue_mean` for each of the sweep's own, too. */
 function columnOf(name: string): string {
   return SWEEP_MEASURES.some(({ column }) => column === name.replace(/^(recorded_)+/, '')) ? `recorded_${name}` : name;
 }

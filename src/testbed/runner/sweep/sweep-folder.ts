@@ -373,7 +373,7 @@ export interface SweepProvenance extends SweepPlan, Provenance {
 /** What decides the result of a run, in words. Folders and commands do not, nor does the number of runs. */
 const CONDITIONS: readonly (readonly [what: string, valueOf: (sweep: SweepProvenance) => unknown])[] = [
   ['version of Peerster', ({ version }) => version],
-  ['network file, graph, trace or rule', ({ files }) => files.map(({ sha256 }) => sha256)],
+  ['network file, graph, trace or strategy', ({ files }) => files.map(({ sha256 }) => sha256)],
   ['list of varied values', ({ parameters }) => parameters.map(({ name, values }) => [name, values])],
   ['engine', ({ engine }) => engine],
   ['first seed', ({ seed }) => seed],

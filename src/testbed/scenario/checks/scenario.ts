@@ -18,7 +18,7 @@ import { courseOf, courseOfAll, needsRecipe, programFor } from '../programs/exte
 import { checkEngine, checkProgram, ONE_PROTOCOL } from '../programs/program-check.js';
 import { addedNodes, latestEnd, type Scenario } from '../scenario.js';
 import type { EngineKind } from '../scenario-node.js';
-import { checkSettingsOfNodes, isOfCourse, settingsWithoutRule, spreadingOf } from '../spreading.js';
+import { checkSettingsOfNodes, isOfCourse, settingsWithoutStrategy, strategyOf } from '../strategy.js';
 import type { AddNote } from '../text-rows.js';
 import { type InitialState, planTimeline } from '../timeline/plan-timeline.js';
 import type { TimelineEntry } from '../timeline/timeline-entry.js';
@@ -34,12 +34,12 @@ const MOST_CHECKED_NODES = 20_000;
 
 /**
  * All problems of a scenario, so that they can be corrected at once. An empty list: it can be opened and played; then notes say what has no effect.
- * `isRuleReplaced`: options choose the spreading rule, or bring programs or attached nodes, so settings need not fit that of the scenario.
+ * `isStrategyReplaced`: options choose the dissemination strategy, or bring programs or attached nodes, so settings need not fit that of the scenario.
  */
 export function* checkScenario(
   scenario: Scenario,
   addNote: AddNote = () => {},
-  isRuleReplaced = false,
+  isStrategyReplaced = false,
 ): Incremental<ScenarioProblem[]> {
   const sizeError = sizeProblem(scenario.engine, scenario.nodes.length) ?? effortProblem(scenario);
   if (sizeError !== undefined) return [{ where: scenario.nodes, message: sizeError }];
@@ -49,7 +49,7 @@ export function* checkScenario(
   const possibleLinks = scenario.links.filter(({ fault }) => !faultProblems.some(({ where }) => where === fault));
   const problems = [
     ...nodeProblems(scenario),
-    ...(isRuleReplaced ? [] : idleSettingProblems(scenario)),
+    ...(isStrategyReplaced ? [] : idleSettingProblems(scenario)),
     ...programProblems(scenario),
     ...faultProblems,
     ...topologyProblems,
@@ -139,8 +139,8 @@ function linkProblems({ links, nodes }: Scenario): readonly ScenarioProblem[] {
 }
 
 function* idleSettingProblems(scenario: Scenario): Generator<ScenarioProblem> {
-  for (const each of settingsWithoutRule(scenario))
-    yield* problemOf(each, () => checkSettingsOfNodes(each, spreadingOf(scenario)));
+  for (const each of settingsWithoutStrategy(scenario))
+    yield* problemOf(each, () => checkSettingsOfNodes(each, strategyOf(scenario)));
 }
 
 /** Problems of the nodes: invalid or repeated names, invalid settings, overrides of unknown nodes. */
@@ -155,7 +155,7 @@ function* nodeProblems(scenario: Scenario): Generator<ScenarioProblem> {
   }
   yield* problemOf(scenario.settings, () => settings(scenario.settings));
   for (const part of [scenario, ...overrides])
-    if ((part.spreading ?? spreadingOf(scenario)) === 'simple')
+    if ((part.strategy ?? strategyOf(scenario)) === 'simple')
       yield* problemOf(part, () => checkSettingsOfSimpleMode({ ...scenario.settings, ...part.settings }));
   for (const override of overrides) yield* assignmentProblems(override, nodes, () => settings(override.settings));
 }
@@ -333,13 +333,13 @@ function linkChanges(action: Action): readonly string[] {
 
 /** Problems of external programs: invalid ones, those of unknown nodes, and engines that cannot run them. */
 function* programProblems(scenario: Scenario): Generator<ScenarioProblem> {
-  const { programs, nodes, engine, spreading } = scenario;
+  const { programs, nodes, engine, strategy } = scenario;
   const [first] = programs;
   if (first === undefined) return;
   for (const choice of programs) yield* assignmentProblems(choice, nodes, () => checkProgram(choice.program));
   yield* programs.flatMap((choice) => problemOf(choice, () => checkEngine(choice.program, engine))).slice(0, 1);
-  if (spreading !== undefined && !isOfCourse(spreading) && !hasOwnNodes(scenario))
-    yield { where: first, message: 'no node is ours, so nobody spreads by this rule: leave out "spreading"' };
+  if (strategy !== undefined && !isOfCourse(strategy) && !hasOwnNodes(scenario))
+    yield { where: first, message: 'no node is ours, so nobody spreads by this strategy: leave out "strategy"' };
   yield* problemOf(first, () => checkProtocols(scenario));
 }
 

@@ -52,10 +52,10 @@ for (const [kind, field] of Object.entries(FIELD_OF) as [keyof typeof FIELD_OF, 
 /** What a datagram carries, as counters name it, without decoding it; `unknown` for what no node would understand. */
 export function datagramKind(datagram: Uint8Array): CountedKind | 'unknown' {
   const kind = BY_FIRST_BYTE[datagram[0] ?? 0] ?? 'unknown';
-  return kind === 'status' && isGreeting(datagram) ? 'rule_message' : kind;
+  return kind === 'status' && isGreeting(datagram) ? 'strategy_message' : kind;
 }
 
-/** Whether something follows the Status at the beginning of a datagram: a message of a rule. */
+/** Whether something follows the Status at the beginning of a datagram: a message of a strategy. */
 function isGreeting(datagram: Uint8Array): boolean {
   let length = 0;
   let at = 1;

@@ -55,7 +55,7 @@ export const ACTION_KINDS = {
       name: { unit: 'name', about: 'that no node has or had' },
       neighbors: { unit: 'nodes', about: 'whom it is linked with', default: [] },
       settings: { unit: 'settings', about: 'over those of the network', isOptional: true },
-      spreading: { unit: 'spreading', about: 'how it spreads rumors, if not as the network', isOptional: true },
+      strategy: { unit: 'strategy', about: 'how it spreads rumors, if not as the network', isOptional: true },
     },
     about: 'a node that joins',
     inWords: ({ name }) => `${name} joined`,

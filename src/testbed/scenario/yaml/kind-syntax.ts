@@ -9,7 +9,7 @@ import {
   type UnitValues,
 } from '../kinds.js';
 import { nodeName, nodeNames, nodeSettings, pairOfNames, writeSettings } from './parts/names.js';
-import { spreading } from './parts/spreading.js';
+import { strategy } from './parts/strategy.js';
 import { checked, type Field, listOf, record, shortOr, transform } from './shape/compounds.js';
 import { choice, integer, literal, number, text } from './shape/scalars.js';
 import type { Shape } from './shape/shape.js';
@@ -85,7 +85,7 @@ const UNITS: { readonly [U in keyof UnitValues]: Syntax<UnitValues[U]> } = {
   },
   memory: { shape: choice('kept', 'lost') },
   settings: { shape: nodeSettings, write: writeSettings },
-  spreading: { shape: spreading },
+  strategy: { shape: strategy },
   text: { shape: text },
 };
 

@@ -28,7 +28,7 @@ export function* parseNetworkFileIncrementally(
 export function* readNetwork(
   contents: unknown,
   context: ParseContext,
-  isRuleReplaced = false,
+  isStrategyReplaced = false,
 ): Incremental<Scenario | undefined> {
   if (!isMap(contents)) {
     context.addProblemAt(0, 'a network file is a map with nodes and topology at least; see docs/network-file.md');
@@ -36,7 +36,9 @@ export function* readNetwork(
   }
   const scenario = network.read(contents, context);
   const problems =
-    scenario === undefined ? [] : yield* checkScenario(scenario, (note) => context.notes.push(note), isRuleReplaced);
+    scenario === undefined
+      ? []
+      : yield* checkScenario(scenario, (note) => context.notes.push(note), isStrategyReplaced);
   for (const { where, message } of problems) context.addProblemOf(where, message);
   return scenario;
 }

@@ -1,13 +1,13 @@
 import { type ApiSentence, apiError } from '../../../api/api-error.js';
 import { invalidRequest, PeersterError } from '../../../core/protocol/errors.js';
-import { settings as checkSettings, checkSettingsOfRule } from '../../../core/protocol/settings.js';
+import { settings as checkSettings, checkSettingsOfStrategy } from '../../../core/protocol/settings.js';
 import type * as api from '../../../gen/peerster/v1alpha/network.js';
 import type { Engine } from '../../engines/engine.js';
 import { readMemory } from '../../engines/fault-messages.js';
 import type { ExternalProgram } from '../../scenario/programs/external-program.js';
 import { checkCompany, checkEngine } from '../../scenario/programs/program-check.js';
 import type { NodeState, ScenarioNode } from '../../scenario/scenario-node.js';
-import { readSpreading, toCommand, toNodeMessage } from '../network-messages.js';
+import { readStrategy, toCommand, toNodeMessage } from '../network-messages.js';
 import { checkWalls, type ProgramPolicy, readProgram } from '../program-messages.js';
 import { drawNodes, nodeNumber, selectNodes } from '../select-nodes.js';
 import type { ServedNetwork } from '../served-network.js';
@@ -29,9 +29,9 @@ export function addNodes(
     }
     await checkWalls(programs);
     const added = new Set(names);
-    requests.forEach(({ settings, spreading, neighbors }, at) => {
+    requests.forEach(({ settings, strategy, neighbors }, at) => {
       checkSettings(settings);
-      if (readSpreading(spreading) === undefined) checkSettingsOfRule(settings, served.spreading);
+      if (readStrategy(strategy) === undefined) checkSettingsOfStrategy(settings, served.strategy);
       for (const neighbor of neighbors) {
         checkLinkEnds(names[at] as string, neighbor);
         if (!added.has(neighbor)) nodeNumber(engine, neighbor);
@@ -61,12 +61,17 @@ async function link({ engine, commands }: ServedNetwork, a: number, b: number): 
 }
 
 export function readScenarioNode(
-  { settings = {}, spreading = '' }: Partial<Pick<api.NewNode, 'settings' | 'spreading'>>,
+  { settings = {}, strategy = '' }: Partial<Pick<api.NewNode, 'settings' | 'strategy'>>,
   name: string,
   program?: ExternalProgram,
 ): ScenarioNode {
-  const rule = readSpreading(spreading);
-  return { name, settings, ...(rule !== undefined && { spreading: rule }), ...(program !== undefined && { program }) };
+  const chosen = readStrategy(strategy);
+  return {
+    name,
+    settings,
+    ...(chosen !== undefined && { strategy: chosen }),
+    ...(program !== undefined && { program }),
+  };
 }
 
 /** The requested names; nodes without one get `n` and a number. */

@@ -1,7 +1,7 @@
 import type { CallContext } from 'nice-grpc';
 import { hasAccessControl } from '../../../api/access/scope.js';
 import { toWord } from '../../../api/messages/enums.js';
-import { isRuleName } from '../../../core/dissemination/spreading-rules.js';
+import { isStrategyName } from '../../../core/dissemination/built-in-strategies.js';
 import { invalidRequest, invalidSetting, PeersterError } from '../../../core/protocol/errors.js';
 import { CreateNetworkRequest, NetworkEngine } from '../../../gen/peerster/v1alpha/network.js';
 import { Digest } from '../../engines/digest.js';
@@ -18,8 +18,8 @@ import { ENGINE_FOR, type ExternalProgram, type ProgramAssignment } from '../../
 import { checkEngine } from '../../scenario/programs/program-check.js';
 import { EMPTY_SCENARIO, type Scenario } from '../../scenario/scenario.js';
 import type { EngineKind, ScenarioNode } from '../../scenario/scenario-node.js';
-import { rulesOf, spreadingOf } from '../../scenario/spreading.js';
 import { toSortedJson } from '../../scenario/stable-names.js';
+import { strategiesOf, strategyOf } from '../../scenario/strategy.js';
 import type { AddNote } from '../../scenario/text-rows.js';
 import { parseGraphmlIncrementally } from '../../scenario/topology/formats/graphml.js';
 import type { NamedGraph } from '../../scenario/topology/formats/named-graph.js';
@@ -27,7 +27,7 @@ import type { Incremental } from '../../scenario/topology/incremental.js';
 import { parseNetworkFileIncrementally } from '../../scenario/yaml/network-file.js';
 import { keepNetwork, returningFaults, saveNetwork, withSavedLinks } from '../kept-networks.js';
 import { NetworkFolder } from '../network-folder.js';
-import { checkServedRule, readAttachedMessage, readLinkSettings, readSpreading } from '../network-messages.js';
+import { checkServedStrategy, readAttachedMessage, readLinkSettings, readStrategy } from '../network-messages.js';
 import type { Networks } from '../networks.js';
 import {
   checkDirectory,
@@ -37,7 +37,7 @@ import {
   policyFor,
   readProgram,
 } from '../program-messages.js';
-import type { ScenarioWithFiles } from '../sent-rules.js';
+import type { ScenarioWithFiles } from '../sent-strategies.js';
 import { ServedNetwork } from '../served-network.js';
 import { addNodes, readScenarioNode } from './commands.js';
 
@@ -91,7 +91,7 @@ async function openServed(
 ): Promise<ServedNetwork> {
   const digest = request.digest && requested.engine === 'emulated' ? new Digest() : undefined;
   const audit = digest === undefined ? undefined : { digest, invariants: false };
-  const { scenario, remove } = await receiveRules(requested, request);
+  const { scenario, remove } = await receiveStrategies(requested, request);
   const hasPrivateNodes = hasAccessControl(call);
   const options = { setUp: { signal: call.signal }, audit, hasPrivateNodes, dataFolder: folder?.nodes, firstFaults };
   const network = await openNetwork(scenario, options).catch((error: unknown) => {
@@ -100,7 +100,7 @@ async function openServed(
   });
   const { programs } = networks;
   const served = new ServedNetwork(scenario.name, network, {
-    spreading: spreadingOf(requested),
+    strategy: strategyOf(requested),
     programs,
     digest,
     request,
@@ -187,15 +187,15 @@ export function notesOnOpening(
   ];
 }
 
-/** Makes the caller's own rules files of this machine, where there are any. What writes them is loaded only then. */
-async function receiveRules(scenario: Scenario, { files }: CreateNetworkRequest): Promise<ScenarioWithFiles> {
-  if (rulesOf(scenario).every(isRuleName)) return { scenario, remove: () => {} };
-  const { writeSentRules } = await import('../sent-rules.js');
-  return writeSentRules(scenario, files);
+/** Makes the caller's own strategies files of this machine, where there are any. What writes them is loaded only then. */
+async function receiveStrategies(scenario: Scenario, { files }: CreateNetworkRequest): Promise<ScenarioWithFiles> {
+  if (strategiesOf(scenario).every(isStrategyName)) return { scenario, remove: () => {} };
+  const { writeSentStrategies } = await import('../sent-strategies.js');
+  return writeSentStrategies(scenario, files);
 }
 
 function* readScenario(request: CreateNetworkRequest, name: string, policy: ProgramPolicy): Incremental<Scenario> {
-  const { settings, links, shape, spreading } = request;
+  const { settings, links, shape, strategy } = request;
   if (shape?.$case === 'file') return yield* scenarioFromFile(request, shape.value, name, policy);
   const program = readProgram(request.program, policy);
   const attached = readAttached(request, policy);
@@ -210,7 +210,7 @@ function* readScenario(request: CreateNetworkRequest, name: string, policy: Prog
     ...(yield* readGraph(request, engine, policy)),
     settings,
     links: readLinkSettings(links),
-    spreading: readSpreading(spreading, policy),
+    strategy: readStrategy(strategy, policy),
     programs: [...programs, ...programsToPrepare(request, engine, policy)],
     storage: request.storage ? RELIABLE_DISK : undefined,
     attached,
@@ -264,10 +264,10 @@ function* scenarioFromFile(
     Object.keys(settings).length > 0 ||
     links !== undefined
   )
-    throw invalidRequest('a file says everything but name, engine, seed and spreading; leave the rest out');
+    throw invalidRequest('a file says everything but name, engine, seed and strategy; leave the rest out');
   const scenario = yield* parseNetworkFileIncrementally(text, 'file', (path) => readSentFile(request, path));
-  const spreading = readSpreading(request.spreading, policy) ?? scenario.spreading;
-  for (const each of rulesOf({ ...scenario, spreading })) checkServedRule(each, policy);
+  const strategy = readStrategy(request.strategy, policy) ?? scenario.strategy;
+  for (const each of strategiesOf({ ...scenario, strategy })) checkServedStrategy(each, policy);
   if (scenario.programs.length > 0) checkProgramsAllowed(policy);
   if (scenario.pcap !== undefined)
     throw new PeersterError(
@@ -285,7 +285,7 @@ function* scenarioFromFile(
     name,
     engine,
     seed,
-    spreading,
+    strategy,
     storage: scenario.storage ?? (request.storage ? RELIABLE_DISK : undefined),
     programs: [...programChoices(engine, defaultProgramFor(engine, policy)), ...scenario.programs],
   };

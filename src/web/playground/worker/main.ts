@@ -1,9 +1,9 @@
-import { type RuleExports, serveJudge } from '../../rule-editor/judge.js';
+import { type StrategyExports, serveJudge } from '../../strategy-editor/judge.js';
 import { startEmulator } from './emulator.js';
 
-/** Stands before this program where it is to judge a rule: rule-editor/play-rule.ts. */
-declare const peersterRule: ((exports: RuleExports) => void) | undefined;
+/** Stands before this program where it is to judge a strategy: strategy-editor/play-strategy.ts. */
+declare const peersterStrategy: ((exports: StrategyExports) => void) | undefined;
 
 // The global object of a worker is its port to the page.
-if (typeof peersterRule === 'undefined') startEmulator(globalThis);
-else serveJudge(peersterRule);
+if (typeof peersterStrategy === 'undefined') startEmulator(globalThis);
+else serveJudge(peersterStrategy);

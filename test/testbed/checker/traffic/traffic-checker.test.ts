@@ -140,7 +140,7 @@ test('the source of a private message may take one off the hop limit, or none as
 
 test('a node of this process that is accused comes with the lines that it would have printed', async () => {
   const scenario = parseNetworkFile(
-    'nodes: 2\ntopology: line\nengine: local\nspreading: mongering\nsettings: { antiEntropy: 50 ms, ackTimeout: 1 s }\n',
+    'nodes: 2\ntopology: line\nengine: local\nstrategy: mongering\nsettings: { antiEntropy: 50 ms, ackTimeout: 1 s }\n',
     'file',
   );
   const network = await openScenario(scenario);

@@ -217,7 +217,7 @@ test('a node in a run has its neighbors as peers, and former ones no more', asyn
     holder: 'me',
     lease: 60_000,
     settings: settings({}),
-    spreading: 'tree',
+    strategy: 'tree',
     hasStorage: false,
     seed: 1,
   };

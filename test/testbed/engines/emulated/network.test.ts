@@ -1,5 +1,5 @@
 import { describe, expect, onTestFinished, test } from 'vitest';
-import { factoryOfFunction } from '../../../../src/core/dissemination/user-rule.js';
+import { factoryOfFunction } from '../../../../src/core/dissemination/custom-strategy.js';
 import { rumor } from '../../../../src/core/protocol/packet.js';
 import { Random } from '../../../../src/core/protocol/random.js';
 import { settings } from '../../../../src/core/protocol/settings.js';
@@ -278,13 +278,13 @@ test('packets and bytes are the same whether handed over or encoded, bundles inc
   expect(run(false).out.find(([kind]) => kind === 'bundle')?.[1]).toBeGreaterThan(0);
 });
 
-test('the first message of a rule to a peer goes at once, and is all that passes between them', async () => {
+test('the first message of a strategy to a peer goes at once, and is all that passes between them', async () => {
   const heard: number[] = [];
-  const rule = factoryOfFunction((node) => {
+  const strategy = factoryOfFunction((node) => {
     for (const peer of node.peers) node.sendMessage(Uint8Array.of(1), peer);
     return { onMessage: () => void heard.push(node.now) };
   });
-  const network = open({ rule: { name: 'greeting', ...rule } });
+  const network = open({ strategy: { name: 'greeting', ...strategy } });
   const others: string[] = [];
   network.observe({ onPacket: (_at, _from, _to, kind) => void others.push(kind) });
   await network.time.until(() => false, 1_000);

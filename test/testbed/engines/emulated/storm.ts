@@ -7,13 +7,13 @@ import type { VirtualNode } from '../../../../src/testbed/engines/emulated/virtu
 import type { DiskBehavior } from '../../../../src/testbed/scenario/disk-behavior.js';
 import { ActiveFaults } from '../../../../src/testbed/scenario/faults/active-faults.js';
 import type { Fault } from '../../../../src/testbed/scenario/faults/fault.js';
-import type { NamedSpreadingRule, NodeState } from '../../../../src/testbed/scenario/scenario-node.js';
+import type { NamedStrategy, NodeState } from '../../../../src/testbed/scenario/scenario-node.js';
 import { makeLinks } from '../../../../src/testbed/scenario/topology/registry.js';
 import { SavedLogs } from './saved-logs.js';
 
 interface StormOptions {
   /** Mongering unless told otherwise. */
-  readonly rule?: NamedSpreadingRule;
+  readonly strategy?: NamedStrategy;
   /** Whether the nodes sign. */
   readonly isSigned?: boolean;
   /** The disks of ten nodes with their logs; without them, a node that loses its memory has nothing. */
@@ -72,7 +72,7 @@ class Storm {
 
   constructor(
     private readonly seed: number,
-    { rule, isSigned = false, disks }: StormOptions,
+    { strategy, isSigned = false, disks }: StormOptions,
   ) {
     this.random = new Random(seed).fork('storm');
     const nodes = disks === undefined ? 6 + 2 * this.random.below(6) : 10;
@@ -89,7 +89,7 @@ class Storm {
       links: makeLinks(this.drawFrom(TOPOLOGIES), nodes, this.random.fork('topology')),
       behavior: this.faults,
       audit: { digest: this.digest, invariants: true },
-      rule,
+      strategy,
       storage: disks,
     });
     this.logs = disks && new SavedLogs(this.network);

@@ -184,7 +184,7 @@ test('the program of a node is told all that its network has settled for it', ()
     name: 'ann',
     peers: ['127.0.0.1:1', '127.0.0.1:2'],
     seed: 7,
-    rule: { name: 'tree' },
+    strategy: { name: 'tree' },
     data: '/data',
     settings: settings({ antiEntropy: 300, hopLimit: 5 }),
   } as unknown as NodeInit;
@@ -192,7 +192,7 @@ test('the program of a node is told all that its network has settled for it', ()
     name: 'ann',
     peers: ['127.0.0.1:1', '127.0.0.1:2'],
     seed: 7,
-    spreading: 'tree',
+    strategy: 'tree',
     folders: { data: '/data' },
     settings: { antiEntropy: 300, hopLimit: 5, signatures: 1 },
     signing: { key: '/key.pem' },

@@ -37,7 +37,7 @@ describe('the histories of two runs', () => {
     expect(comparison.size).toBe(2);
   });
 
-  test('have in common what run A tells of it, where two spreading rules say the same in other bytes', () => {
+  test('have in common what run A tells of it, where two dissemination strategies say the same in other bytes', () => {
     const comparison = new HistoryComparison((a, b) => a.at === b.at);
     play(comparison, 0, 'ann 1 ofA', 'ann 3 c');
     play(comparison, 1, 'ann 1 ofB', 'ann 4 d');

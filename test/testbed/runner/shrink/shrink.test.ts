@@ -27,7 +27,7 @@ import { read } from '../../scenario/yaml/files.js';
 const NETWORK = `
 nodes: 12
 topology: regular:3
-spreading: mongering
+strategy: mongering
 links: { delay: 10-40 ms }
 workload: { every: 200 ms, messages: 15 }
 `;
@@ -232,7 +232,7 @@ const SQUARE = `
 nodes: 4
 topology: ring
 links: { delay: 20 ms }
-spreading: mongering
+strategy: mongering
 end: 20 s
 assert: { delivered: { to: n3, by: 20 s } }
 `;

@@ -111,8 +111,8 @@ function finishedRun(number: number): SweepRun {
     rumors_per_delivery: 1,
     datagrams_per_delivery: 2,
     bytes_with_headers_per_delivery: 3,
-    rule_datagrams_per_delivery: 1,
-    rule_bytes_with_headers_per_delivery: 2,
+    strategy_datagrams_per_delivery: 1,
+    strategy_bytes_with_headers_per_delivery: 2,
     busiest_node_datagrams: 4,
   };
   return {

@@ -9,7 +9,7 @@ import {
 const FILE = `
 nodes: 8
 topology: ring
-spreading: mongering
+strategy: mongering
 links: { delay: 20 ms, burstLoss: { goodToBad: 2%, badToGood: 20% } }
 workload: { every: 100 ms, messages: 5 }`;
 
@@ -58,14 +58,11 @@ describe('a changed network file', () => {
     expect(timeline[0]?.action).toMatchObject({ fault: { fault: { bytesPerSecond: 20_000, queueBytes: 9 } } });
   });
 
-  test('gives a rule of one’s own other parameters, however the file names it', () => {
-    const changed = (spreading: string) =>
-      read(`${FILE}\nspreading: ${spreading}`.replace('spreading: mongering\n', ''), [
-        'spreading.parameters.fanOut',
-        '3',
-      ]);
-    for (const spreading of ['./rule.ts', './rule.ts?fanOut=1', '{ rule: ./rule.ts }'])
-      expect(changed(spreading).spreading).toBe('./rule.ts?fanOut=3');
+  test('gives a strategy of one’s own other parameters, however the file names it', () => {
+    const changed = (strategy: string) =>
+      read(`${FILE}\nstrategy: ${strategy}`.replace('strategy: mongering\n', ''), ['strategy.parameters.fanOut', '3']);
+    for (const strategy of ['./strategy.ts', './strategy.ts?fanOut=1', '{ module: ./strategy.ts }'])
+      expect(changed(strategy).strategy).toBe('./strategy.ts?fanOut=3');
   });
 
   test('is read with a value in brackets, and with the files that it names', () => {

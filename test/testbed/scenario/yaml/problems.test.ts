@@ -121,7 +121,7 @@ describe('what cannot be', () => {
     ],
     [
       'signatures without rumors',
-      'nodes: [ann, bob]\ntopology: line\nspreading: simple\nsettings: {signatures: 1}',
+      'nodes: [ann, bob]\ntopology: line\nstrategy: simple\nsettings: {signatures: 1}',
       '1: signatures is 1: simple mode has no rumors that could be signed',
     ],
     [
@@ -278,7 +278,7 @@ describe('what comes in', () => {
     ],
     [
       'settings of everybody for everybody',
-      `nodes: 300000\ntopology: ring\noverrides:\n${'  - {nodes: n1, spreading: simple}\n'.repeat(100)}`,
+      `nodes: 300000\ntopology: ring\noverrides:\n${'  - {nodes: n1, strategy: simple}\n'.repeat(100)}`,
       /^1: 100 settings, .* are too many for 300000 nodes/,
     ],
     [
@@ -305,5 +305,5 @@ describe('what comes in', () => {
 /** A list of a thousand names, repeated 600 times in few characters. */
 function billionNames(): string {
   const list = (name: string) => `[${Array.from({ length: 1_000 }, () => name).join(', ')}]`;
-  return `overrides:\n  - {nodes: &a ${list('n')}, spreading: simple}\nnodes: 3\ntopology: ring\ntimeline:\n${`  - {at: 0, crash: *a}\n`.repeat(600)}`;
+  return `overrides:\n  - {nodes: &a ${list('n')}, strategy: simple}\nnodes: 3\ntopology: ring\ntimeline:\n${`  - {at: 0, crash: *a}\n`.repeat(600)}`;
 }

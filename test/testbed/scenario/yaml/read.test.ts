@@ -1,6 +1,6 @@
 import { describe, expect, test } from 'vitest';
 import { DEFAULT_PROGRAM, DEFAULT_PROGRAM_LIMITS } from '../../../../src/testbed/scenario/programs/external-program.js';
-import { mapRules, notesOf, rulesOf, spreadingOf } from '../../../../src/testbed/scenario/spreading.js';
+import { mapStrategies, notesOf, strategiesOf, strategyOf } from '../../../../src/testbed/scenario/strategy.js';
 import { parseNetworkFile } from '../../../../src/testbed/scenario/yaml/network-file.js';
 import { problemsOf, read, SMALL } from './files.js';
 
@@ -49,11 +49,11 @@ assert: {coverage: {at: 1 s, atLeast: 1, to: [007]}}`);
     ]);
     expect(notes('links: {loss: 20%, on: {between: [ann, bob]}}')).toEqual([]);
     const own =
-      'spreading: mongering\noverrides: { nodes: ann, spreading: tree, settings: { fanOut: 3 } }\nsettings: { coin: 0.1 }';
+      'strategy: mongering\noverrides: { nodes: ann, strategy: tree, settings: { fanOut: 3 } }\nsettings: { coin: 0.1 }';
     expect(notesOf(read(`${SMALL}${own}`))).toEqual(['fanOut is a setting of mongering, and nodes spread by tree']);
-    const idle = (end: string) => notesOf(read(`nodes: 2\ntopology: line\nspreading: ./my-rule.ts\n${end}`));
+    const idle = (end: string) => notesOf(read(`nodes: 2\ntopology: line\nstrategy: ./my-strategy.ts\n${end}`));
     expect(idle('workload: { once: 0 }')).toEqual([
-      expect.stringContaining('and with it what the rule sends and records'),
+      expect.stringContaining('and with it what the strategy sends and records'),
     ]);
     expect([idle(''), idle('end: 10 s')]).toEqual([[expect.stringContaining('a run ends with its warm-up')], []]);
     const files: Record<string, string> = {
@@ -92,7 +92,7 @@ assert: {coverage: {at: 1 s, atLeast: 1, to: [007]}}`);
 
   test('settings take numbers, and durations where they are ms', () => {
     expect(
-      read(`${SMALL}spreading: mongering\nsettings: {antiEntropy: 2.5 s, coin: 0.75, ackTimeout: 300}`).settings,
+      read(`${SMALL}strategy: mongering\nsettings: {antiEntropy: 2.5 s, coin: 0.75, ackTimeout: 300}`).settings,
     ).toEqual({
       antiEntropy: 2_500,
       coin: 0.75,
@@ -303,35 +303,35 @@ const PROGRAMS = 'programs: {nodes: ann, node: "Peerster -gossipAddr={gossip} -n
 describe('how nodes spread rumors in a network file', () => {
   test.each([
     ['which says nothing', '', 'tree'],
-    ['which says it', 'spreading: simple\n', 'simple'],
+    ['which says it', 'strategy: simple\n', 'simple'],
     ['with external programs, which monger', PROGRAMS, 'mongering'],
     ['of a year of the course', 'profile: 2018\n', 'mongering'],
-    ['of a year of the course, which says something else', 'profile: 2018\nspreading: tree\n', 'tree'],
-  ])('%s', (_what, more, rule) => {
-    expect(spreadingOf(read(SMALL + more))).toBe(rule);
+    ['of a year of the course, which says something else', 'profile: 2018\nstrategy: tree\n', 'tree'],
+  ])('%s', (_what, more, strategy) => {
+    expect(strategyOf(read(SMALL + more))).toBe(strategy);
   });
 
   test('may differ for some nodes, also for one that joins', () => {
-    const scenario = read(`${SMALL}overrides: {nodes: ann, spreading: mongering}
+    const scenario = read(`${SMALL}overrides: {nodes: ann, strategy: mongering}
 timeline:
-  - {at: 1 s, add: {name: cid, neighbors: ann, spreading: ./my-rule.ts}}
+  - {at: 1 s, add: {name: cid, neighbors: ann, strategy: ./my-strategy.ts}}
 `);
-    expect(rulesOf(scenario)).toEqual(['tree', 'mongering', './my-rule.ts']);
-    expect(rulesOf(mapRules(scenario, (path) => `/rules/${path.slice(2)}`))).toEqual([
+    expect(strategiesOf(scenario)).toEqual(['tree', 'mongering', './my-strategy.ts']);
+    expect(strategiesOf(mapStrategies(scenario, (path) => `/strategies/${path.slice(2)}`))).toEqual([
       'tree',
       'mongering',
-      '/rules/my-rule.ts',
+      '/strategies/my-strategy.ts',
     ]);
   });
 
-  const ADVICE = 'is a setting of mongering, and nodes spread by tree unless told otherwise: add spreading: mongering';
+  const ADVICE = 'is a setting of mongering, and nodes spread by tree unless told otherwise: add strategy: mongering';
   test.each([
     [
-      'a rule that does not exist',
-      'spreading: mongring',
-      '6: there is no spreading rule "mongring"; did you mean mongering?',
+      'a strategy that does not exist',
+      'strategy: mongring',
+      '6: there is no dissemination strategy "mongring"; did you mean mongering?',
     ],
-    ['a setting that does nothing without its rule', 'settings: {coin: 0.8}', `6: coin ${ADVICE}`],
+    ['a setting that does nothing without its strategy', 'settings: {coin: 0.8}', `6: coin ${ADVICE}`],
     ['one of some nodes', 'overrides:\n  - nodes: ann\n    settings: {fanOut: 2}', `8: fanOut ${ADVICE}`],
     [
       'one of a node that joins',
@@ -342,44 +342,44 @@ timeline:
     expect(problemsOf(SMALL + more)).toEqual([problem]);
   });
 
-  test('settings of a rule are for the nodes that have it', () => {
-    const mixed = 'settings: {coin: 0.8}\noverrides: {nodes: ann, spreading: mongering, settings: {fanOut: 2}}\n';
+  test('settings of a strategy are for the nodes that have it', () => {
+    const mixed = 'settings: {coin: 0.8}\noverrides: {nodes: ann, strategy: mongering, settings: {fanOut: 2}}\n';
     expect(problemsOf(SMALL + mixed)).toEqual([]);
-    expect(problemsOf(`${SMALL}spreading: tree\nsettings: {coin: 0.8}\n`)).toEqual([]); // toward nodes that know no trees
+    expect(problemsOf(`${SMALL}strategy: tree\nsettings: {coin: 0.8}\n`)).toEqual([]); // toward nodes that know no trees
   });
 
-  test('a setting of mongering does nothing with a rule of one’s own, also where some nodes give that other parameters', () => {
-    const own = `${SMALL}spreading: ./my-rule.ts\noverrides: {nodes: ann, spreading: './my-rule.ts?fanOut=0'}\n`;
+  test('a setting of mongering does nothing with a strategy of one’s own, also where some nodes give that other parameters', () => {
+    const own = `${SMALL}strategy: ./my-strategy.ts\noverrides: {nodes: ann, strategy: './my-strategy.ts?fanOut=0'}\n`;
     expect(problemsOf(`${own}settings: {fanOut: 1}\n`)).toEqual([
       expect.stringMatching(
-        /^8: fanOut is a setting of mongering, and nodes spread by .\/my-rule.ts; .* spreading.parameters.fanOut/,
+        /^8: fanOut is a setting of mongering, and nodes spread by .\/my-strategy.ts; .* strategy.parameters.fanOut/,
       ),
     ]);
     expect(problemsOf(`${own}settings: {antiEntropy: 0}\n`)).toEqual([]);
   });
 });
 
-const written = (text: string): string | undefined => read(`${SMALL}spreading: ${text}\n`).spreading;
+const written = (text: string): string | undefined => read(`${SMALL}strategy: ${text}\n`).strategy;
 
-test('a spreading rule is a name or a module, which may have parameters', () => {
+test('a dissemination strategy is a name or a module, which may have parameters', () => {
   expect(written('tree')).toBe('tree');
-  expect(written('./my-rule.ts')).toBe('./my-rule.ts');
-  expect(written('{ rule: ./my-rule.ts }')).toBe('./my-rule.ts');
-  expect(written("{ rule: './my-rule.ts?fanOut=1&eager=true', parameters: { fanOut: 3 } }")).toBe(
-    './my-rule.ts?fanOut=3&eager=true',
+  expect(written('./my-strategy.ts')).toBe('./my-strategy.ts');
+  expect(written('{ module: ./my-strategy.ts }')).toBe('./my-strategy.ts');
+  expect(written("{ strategy: './my-strategy.ts?fanOut=1&eager=true', parameters: { fanOut: 3 } }")).toBe(
+    './my-strategy.ts?fanOut=3&eager=true',
   );
-  expect(written('{ rule: ./my-rule.ts, parameters: { fanOut: 3, eager: true, label: a b } }')).toBe(
-    './my-rule.ts?fanOut=3&eager=true&label=a+b',
+  expect(written('{ module: ./my-strategy.ts, parameters: { fanOut: 3, eager: true, label: a b } }')).toBe(
+    './my-strategy.ts?fanOut=3&eager=true&label=a+b',
   );
 });
 
 test.each([
-  ['{ parameters: { fanOut: 3 } }', /^6: a rule with parameters needs "rule"/],
-  ['{ rule: mongering, parameters: { fanOut: 3 } }', /^6: mongering has no parameters, but settings/],
-  ['{ rule: ./my-rule.ts, parameters: 3 }', /^6: 3 must be parameters by their names, as \{ fanOut: 3 \}/],
-  ['{ rule: ./my-rule.ts, parameters: { fanOut: [1, 2] } }', /^6: this must be a number, a text, true or false/],
+  ['{ parameters: { fanOut: 3 } }', /^6: a strategy with parameters needs "module"/],
+  ['{ module: mongering, parameters: { fanOut: 3 } }', /^6: mongering has no parameters, but settings/],
+  ['{ module: ./my-strategy.ts, parameters: 3 }', /^6: 3 must be parameters by their names, as \{ fanOut: 3 \}/],
+  ['{ module: ./my-strategy.ts, parameters: { fanOut: [1, 2] } }', /^6: this must be a number, a text, true or false/],
 ])('%s is refused', (text, problem) => {
-  const problems = problemsOf(`${SMALL}spreading: ${text}\n`);
+  const problems = problemsOf(`${SMALL}strategy: ${text}\n`);
   expect(problems).toHaveLength(1);
   expect(problems[0]).toMatch(problem);
 });
@@ -459,9 +459,9 @@ describe('external programs in a network file', () => {
       /^5: "5 Mb" must be a positive size/,
     ],
     [
-      'a rule that nobody takes',
-      `spreading: ./flood.ts\nprograms:\n  ${NODE}`,
-      /^5: no node is ours, so nobody spreads by this rule/,
+      'a strategy that nobody takes',
+      `strategy: ./flood.ts\nprograms:\n  ${NODE}`,
+      /^5: no node is ours, so nobody spreads by this strategy/,
     ],
   ])('%s is told with its line', (_what, more, problem) => {
     const problems = problemsOf(`${GRAPH}${more}\n`);

@@ -79,7 +79,7 @@ class Network:
         engine: Engine | None = None,
         seed: int | None = None,
         settings: Mapping[str, float] | None = None,
-        spreading: str | None = None,
+        strategy: str | None = None,
         delay: Seconds | None = None,
         loss: float = 0.0,
         keep_lines: int = 0,
@@ -95,7 +95,7 @@ class Network:
 
         ``files``: those that the network file names, by their paths there.
 
-        ``spreading``: how nodes spread rumors: ``tree``, ``mongering`` or ``simple`` (docs/rules.md). Unless told otherwise as the file says, or ``tree``,
+        ``strategy``: how nodes spread rumors: ``tree``, ``mongering`` or ``simple`` (docs/strategies.md). Unless told otherwise as the file says, or ``tree``,
         by which messages arrive soonest; ``mongering`` beside external programs.
 
         ``engine``: ``emulated`` unless a file or ``external`` asks for another. ``external``: an external program for all nodes
@@ -106,7 +106,7 @@ class Network:
         are made where they are missing.
         """
         shape = (topology, nodes, file, files)
-        request = creation(*shape, engine, seed, settings, spreading, delay, loss, keep_lines, external, interface, storage)
+        request = creation(*shape, engine, seed, settings, strategy, delay, loss, keep_lines, external, interface, storage)
         command = [*program(program_path), "network", "serve", "--port", "0", "--ready", *(["--allow-programs"] if external else [])]
         secured = [] if tls is None else ["--tls", os.path.abspath(tls)]
         attached = [] if attach is None else ["--attach", os.path.abspath(attach)]
@@ -131,7 +131,7 @@ class Network:
         engine: Engine | None = None,
         seed: int | None = None,
         settings: Mapping[str, float] | None = None,
-        spreading: str | None = None,
+        strategy: str | None = None,
         external: ExternalProgramOrFolder | None = None,
         storage: bool = False,
         tls: Folder | None = None,
@@ -143,7 +143,7 @@ class Network:
         file a new one has no nodes yet. It stays there until ``delete``. Networks of ``peerster network serve --data FOLDER`` with real sockets come back with their
         server, and with ``storage`` their nodes have all that they held.
         """
-        request = creation(topology, nodes, file, files, engine, seed, settings, spreading, None, 0.0, 0, external, None, storage)
+        request = creation(topology, nodes, file, files, engine, seed, settings, strategy, None, 0.0, 0, external, None, storage)
         request.name, request.open_existing = name, True
         network = await cls.create(address, request, tls=tls, token=token)
         try:
@@ -206,10 +206,10 @@ class Network:
         return await self._call(self._rpc.GetNetwork, pb.GetNetworkRequest(network=self.name))
 
     async def add_node(
-        self, name: str = "", *, neighbors: Sequence[str] = (), settings: Mapping[str, float] | None = None, spreading: str | None = None
+        self, name: str = "", *, neighbors: Sequence[str] = (), settings: Mapping[str, float] | None = None, strategy: str | None = None
     ) -> Node:
-        """A new node, linked with its neighbors. ``spreading``: how it spreads rumors, if not as its network."""
-        new = pb.NewNode(name=name, neighbors=neighbors, settings=settings or {}, spreading=spreading or "")
+        """A new node, linked with its neighbors. ``strategy``: how it spreads rumors, if not as its network."""
+        new = pb.NewNode(name=name, neighbors=neighbors, settings=settings or {}, strategy=strategy or "")
         added = await self._call(self._rpc.AddNodes, pb.AddNodesRequest(network=self.name, nodes=[new]))
         return self[added.nodes[0].name]
 

@@ -62,7 +62,7 @@ class Node:
         name: str | None = None,
         *,
         peers: str | Node | Sequence[str | Node] = (),
-        spreading: str | None = None,
+        strategy: str | None = None,
         data: str | Path | None = None,
         tls: Folder | None = None,
         flags: Sequence[str] = (),
@@ -70,8 +70,8 @@ class Node:
     ) -> Node:
         """Starts ``peerster node`` on ports that the system chooses. ``flags`` are added as they are, e.g. ``-antiEntropy=10``.
 
-        ``peers``: a node to gossip with or its gossip address, or several. ``spreading``: how it spreads rumors: ``tree`` unless told otherwise, by
-        which messages arrive soonest, ``mongering``, ``simple``, or the path of a rule of your own (docs/rules.md).
+        ``peers``: a node to gossip with or its gossip address, or several. ``strategy``: how it spreads rumors: ``tree`` unless told otherwise, by
+        which messages arrive soonest, ``mongering``, ``simple``, or the path of a strategy of your own (docs/strategies.md).
         ``data``: the folder in which it keeps its log, so that the next node started with it goes on from there.
         ``tls``: speaks TLS, with the certificates of this folder; they are made where they are missing.
         """
@@ -80,11 +80,11 @@ class Node:
         several = [peers] if isinstance(peers, (str, Node)) else peers
         addresses = [each if isinstance(each, str) else (await each.info()).gossip_address for each in several]
         known = [f"-peers={','.join(addresses)}"] if addresses else []
-        chosen = [] if spreading is None else [f"-spreading={spreading}"]
+        chosen = [] if strategy is None else [f"-strategy={strategy}"]
         kept = [] if data is None else [f"-data={data}"]
         secured = [] if tls is None else [f"-tls={os.fspath(tls)}"]
         argv = [*command, *named, *known, *chosen, *secured, *kept, *flags]
-        process, ready = await start_program(argv, defaults={"PEERSTER_SPREADING": "tree"})
+        process, ready = await start_program(argv, defaults={"PEERSTER_STRATEGY": "tree"})
         return cls(ready["uiAddress"], process=process)
 
     async def __aenter__(self) -> Node:

@@ -31,7 +31,7 @@ def sweep(
 ) -> DataFrame:
     """Plays every combination of values on all cores, and returns a data frame of pandas with a row for each run.
 
-    ``vary``: the values of each parameter, as ``{"loss": [0, "5%"], "spreading": ["tree", "mongering"]}``. ``runs``: of each combination, with a
+    ``vary``: the values of each parameter, as ``{"loss": [0, "5%"], "strategy": ["tree", "mongering"]}``. ``runs``: of each combination, with a
     seed each; 30 without it. ``until``: ends a combination once it is precise enough, as ``"ci=5%"``, and after ``runs`` at the latest; 1,000 without them.
     ``folder``: keeps the results there; the same sweep with the same folder plays only what is missing. ``progress``: shows it on standard error.
 

@@ -1,6 +1,6 @@
 import { rm } from 'node:fs/promises';
 import { join } from 'node:path';
-import { isRuleName } from '../../../../core/dissemination/spreading-rules.js';
+import { isStrategyName } from '../../../../core/dissemination/built-in-strategies.js';
 import { formatCount } from '../../../../core/format.js';
 import { formatAddress } from '../../../../core/protocol/address.js';
 import { type ErrorCode, PeersterError } from '../../../../core/protocol/errors.js';
@@ -12,8 +12,8 @@ import type { UdpPeer } from '../../../../node/udp/addresses/address-book.js';
 import type { UdpNodeOptions } from '../../../../node/udp/open-udp-node.js';
 import type { UdpNode } from '../../../../node/udp/udp-node.js';
 import { type DatagramPath, UdpSocket } from '../../../../node/udp/udp-socket.js';
-import { parseRuleReference } from '../../../scenario/rule-reference.js';
 import type { NodeState, RestartMemory } from '../../../scenario/scenario-node.js';
+import { parseStrategyReference } from '../../../scenario/strategy-reference.js';
 import { forkForNode } from '../../options.js';
 import { OwnLinks, type OwnView } from './own-links.js';
 
@@ -27,7 +27,7 @@ interface AttachmentOptions {
   readonly lease: number;
   readonly settings: Settings;
   /** A name, or the path of a module on this machine. */
-  readonly spreading: string;
+  readonly strategy: string;
   /** Whether it has a log on disk. */
   readonly hasStorage: boolean;
   /** Of the network. */
@@ -65,10 +65,10 @@ export class RunAttachment {
 
   /** How the next instance differs from how the node was started. */
   changesOf({ folders }: OwnOptions) {
-    const { settings, spreading, seed, hasStorage } = this.options;
+    const { settings, strategy, seed, hasStorage } = this.options;
     return {
       settings: { ...settings },
-      spreading,
+      strategy,
       seed: forkForNode(new Random(seed).fork('nodes'), this.name, this.instances).next(),
       peers: this.links.neighbors.map(({ peer }) => formatAddress(peer)),
       folders: { ...folders, data: hasStorage ? this.inFolder('data') : undefined },
@@ -166,8 +166,8 @@ export class AttachableNode {
   /** The configured peers that the node had before the run, ip:port each: those that were added by command are remembered nowhere else. */
   private ownPeers: readonly string[] = [];
 
-  /** `ownSpreading`: the rule with which it was started, a name or the path of a module. */
-  constructor(private readonly ownSpreading: string) {}
+  /** `ownStrategy`: the strategy with which it was started, a name or the path of a module. */
+  constructor(private readonly ownStrategy: string) {}
 
   /** Whether the next node is one of a run. */
   get isTaken(): boolean {
@@ -214,7 +214,7 @@ export class AttachableNode {
     this.checkHoldsNothing();
     const ownPeers = this.current.query((core) => core.listPeers().filter(({ configured }) => configured));
     const attachment = new RunAttachment(
-      { ...request, spreading: this.ruleFor(request.spreading) },
+      { ...request, strategy: this.strategyFor(request.strategy) },
       this.current.info.name,
       (bytes, to) => this.socket?.send(bytes, to),
       () => this.fail(new Error('it had not heard of it for too long')),
@@ -316,13 +316,17 @@ export class AttachableNode {
   }
 
   /** Modules of users are on this machine, maybe elsewhere than on that of the run. */
-  private ruleFor(spreading: string): string {
-    if (isRuleName(spreading)) return spreading;
-    const [own, wanted] = [this.ownSpreading, spreading].map((each) => fileNameOf(parseRuleReference(each).path));
-    const [, parameters = ''] = /(\?.*)$/.exec(spreading) ?? [];
-    if (own === wanted) return parseRuleReference(this.ownSpreading).path + parameters;
+  private strategyFor(strategy: string): string {
+    if (isStrategyName(strategy)) return strategy;
+    const [own, wanted] = [this.ownStrategy, strategy].map((each) => fileNameOf(parseStrategyReference(each).path));
+    const [, parameters = ''] = /(\?.*)$/.exec(strategy) ?? [];
+    if (own === wanted) return parseStrategyReference(this.ownStrategy).path + parameters;
     const { name } = this.current.info;
-    throw nodeError('INVALID_SETTING', name, `has no spreading rule ${wanted}: start it with -spreading=./${wanted}`);
+    throw nodeError(
+      'INVALID_SETTING',
+      name,
+      `has no dissemination strategy ${wanted}: start it with -strategy=./${wanted}`,
+    );
   }
 }
 

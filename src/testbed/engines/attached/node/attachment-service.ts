@@ -63,7 +63,7 @@ function attach(node: AttachableNode, request: AttachRequest) {
     holder: request.holder === '' ? 'somebody' : request.holder,
     lease,
     settings: settings(request.settings),
-    spreading: request.spreading,
+    strategy: request.strategy,
     hasStorage: request.storage,
     seed: Number(request.seed),
   });

@@ -18,12 +18,12 @@ export function parseChangedNetworkFile(
   file: string,
   changes: readonly FileChange[],
   load: (path: string) => string,
-  isRuleReplaced = false,
+  isStrategyReplaced = false,
 ): Scenario {
   const commented = [text, ...changes.map((change) => `# ${formatChange(change)}`)].join('\n'); // so a problem with a value has a line of its own
   const read = function* (contents: unknown, context: ParseContext): Incremental<Scenario | undefined> {
     if (isMap(contents) && changes.length > 0) applyChanges(contents, changes, text.length, context);
-    return yield* readNetwork(contents, context, isRuleReplaced);
+    return yield* readNetwork(contents, context, isStrategyReplaced);
   };
   const { value, notes } = runToCompletion(readYamlFile(commented, file, load, read));
   return { ...value, notes };
@@ -79,10 +79,10 @@ function setAt(parent: Node, [key, ...rest]: readonly string[], value: Node, con
   } else setChild(parent, key, value);
 }
 
-/** `10000` as `{ bytesPerSecond: 10000 }` where it is the value of `bandwidth`, a rule as `{ rule: ./my-rule.ts }`; anything else as it is. */
+/** `10000` as `{ bytesPerSecond: 10000 }` where it is the value of `bandwidth`, a strategy as `{ module: ./my-strategy.ts }`; anything else as it is. */
 function inLongForm(key: string, node: Node): Node {
   const { fields = {} } = (FAULT_KINDS as Readonly<Record<string, FaultDefinition>>)[key] ?? {};
-  const [first, ...others] = key === 'spreading' ? ['rule', 'parameters'] : Object.keys(fields);
+  const [first, ...others] = key === 'strategy' ? ['module', 'parameters'] : Object.keys(fields);
   if (first === undefined || others.length === 0 || !isScalar(node)) return node;
   const map = placed(new YAMLMap(), node);
   setChild(map, first, node);
@@ -151,7 +151,7 @@ export function findPath(name: string): readonly string[] {
   const near = suggestSpelling(first, [...SETTING_NAMES, ...FAULT_NAMES, ...KEYS]);
   const advice =
     near === undefined
-      ? `take a setting (docs/settings.md), what links do, or a key of a network file (docs/network-file.md); one of your own rule is spreading.parameters.${first}`
+      ? `take a setting (docs/settings.md), what links do, or a key of a network file (docs/network-file.md); one of your own strategy is strategy.parameters.${first}`
       : `did you mean ${near}?`;
   throw invalidRequest(`there is no parameter "${first}"; ${advice}`);
 }

@@ -60,8 +60,8 @@ export const nodeSettings: Shape<Partial<Settings>> = record(
 ) as Shape<Partial<Settings>>;
 
 function fieldOf(name: SettingName): Field<number> {
-  const { unit, description, default: value, spreading }: SettingDefinition = SETTING_DEFINITIONS[name];
-  const more = spreading === undefined ? '' : `; with spreading: ${spreading}`;
+  const { unit, description, default: value, strategy }: SettingDefinition = SETTING_DEFINITIONS[name];
+  const more = strategy === undefined ? '' : `; with strategy: ${strategy}`;
   return { shape: settingValue(name), about: `${description} (${unit}; default ${value}${more})` };
 }
 

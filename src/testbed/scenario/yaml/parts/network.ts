@@ -25,7 +25,7 @@ import { byteRange, duration } from '../shape/units.js';
 import { variant } from '../shape/variant.js';
 import { readAlone } from '../yaml-file.js';
 import { nodeName, nodeNames, nodeSettings, pairOfNames, profile } from './names.js';
-import { spreading } from './spreading.js';
+import { strategy } from './strategy.js';
 import { assertions, churn, links, mobility, timeline } from './timeline.js';
 
 const address: Shape<string> = scalar(
@@ -131,15 +131,12 @@ function numberedNodes(many: number, prefix: string): readonly ScenarioNode[] {
 const override = record('an override', {
   nodes: { shape: nodeNames, about: 'which nodes', required: true },
   settings: { shape: nodeSettings, about: 'over those of the network' },
-  spreading: { shape: spreading, about: 'how they spread rumors, if not as the network' },
+  strategy: { shape: strategy, about: 'how they spread rumors, if not as the network' },
 });
 
 /** Settings of some nodes. */
 const overrides: Shape<readonly NodeOverride[]> = listOf(
-  transform(
-    override,
-    ({ nodes, settings = {}, spreading: rule }): NodeOverride => ({ nodes, settings, spreading: rule }),
-  ),
+  transform(override, ({ nodes, settings = {}, strategy }): NodeOverride => ({ nodes, settings, strategy })),
   'settings of some nodes',
 );
 
@@ -342,17 +339,17 @@ const fields = record('a network', {
   profile: {
     shape: profile,
     about:
-      'a year of the course, for its timeouts: 2018 (acknowledgment and anti-entropy 1 s), 2019 (10 s each) or 2021 (3 s and 1 s), and its mongering; settings and spreading win over it',
+      'a year of the course, for its timeouts: 2018 (acknowledgment and anti-entropy 1 s), 2019 (10 s each) or 2021 (3 s and 1 s), and its mongering; settings and strategy win over it',
   },
   overrides: { shape: overrides, about: 'settings of some nodes, over those of all; later entries win' },
   programs: {
     shape: programs,
     about: 'external programs as nodes: the commands that build, start and control them; see docs/external-nodes.md',
   },
-  spreading: {
-    shape: spreading,
+  strategy: {
+    shape: strategy,
     about:
-      'how nodes spread rumors (docs/rules.md): tree, mongering, simple, or a module with a rule of your own, as ./my-rule.ts or { rule: ./my-rule.ts, parameters: { fanOut: 3 } }; tree unless told otherwise, mongering where there are programs',
+      'how nodes spread rumors (docs/strategies.md): tree, mongering, simple, or a module with a strategy of your own, as ./my-strategy.ts or { strategy: ./my-strategy.ts, parameters: { fanOut: 3 } }; tree unless told otherwise, mongering where there are programs',
   },
   links: { shape: links, about: 'what links do from the beginning on' },
   warmUp: {
@@ -374,7 +371,7 @@ const fields = record('a network', {
   assert: { shape: assertions, about: 'what every run is to keep' },
 });
 
-/** A whole network file. A spreading rule is as written; the name may be empty. */
+/** A whole network file. A dissemination strategy is as written; the name may be empty. */
 export const network: Shape<Scenario> = transform(fields, toScenario);
 
 /** What a file does not say is as in an empty scenario. */
@@ -401,7 +398,7 @@ function toScenario(parsed: NonNullable<ReturnType<typeof fields.read>>): Scenar
     describedLinks: graph?.describedLinks ?? [],
     end: end === undefined ? { kind: 'converged', timeout: timeout ?? DEFAULT_LIMIT } : { kind: 'at', ms: end },
     assertions,
-    spreading: given.spreading ?? (year && 'mongering'),
+    strategy: given.strategy ?? (year && 'mongering'),
     attached: attached ?? [],
   };
 }

@@ -91,7 +91,7 @@ function writeNetwork(scenario: Scenario): readonly Readonly<Record<string, unkn
     topology,
     settings,
     overrides,
-    spreading,
+    strategy,
     links,
     storage,
     pcap,
@@ -105,7 +105,7 @@ function writeNetwork(scenario: Scenario): readonly Readonly<Record<string, unkn
     {
       nodes: writeNodeNames(scenario.nodes, typeof topology === 'string'),
       topology: typeof topology === 'string' ? topology : writeLinkList(scenario),
-      spreading,
+      strategy,
       settings: writeSettings(settings),
       overrides: writeList(overrides.map(writeOverride)),
       programs: writeList(programs.map(writeProgram)),
@@ -148,8 +148,8 @@ function writeLinkList({ topology, describedLinks }: Scenario): readonly unknown
   });
 }
 
-function writeOverride({ nodes, settings, spreading }: NodeOverride): object {
-  return { nodes: writeList(nodes), settings: writeSettings(settings), spreading };
+function writeOverride({ nodes, settings, strategy }: NodeOverride): object {
+  return { nodes: writeList(nodes), settings: writeSettings(settings), strategy };
 }
 
 function writeDisks(disks: DiskBehavior): unknown {

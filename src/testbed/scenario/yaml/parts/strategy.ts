@@ -1,0 +1,63 @@
+import { isMap, type Node, type Pair } from 'yaml';
+import { checkStrategyName, isStrategyName } from '../../../../core/dissemination/built-in-strategies.js';
+import type { StrategyParameters } from '../../../../core/dissemination/strategy.js';
+import { errorOf } from '../../checks/problem.js';
+import { formatStrategyReference, parseStrategyReference } from '../../strategy-reference.js';
+import { checked, keyOf, record, shortOr, transform } from '../shape/compounds.js';
+import { formatNode, scalar, text } from '../shape/scalars.js';
+import type { Shape } from '../shape/shape.js';
+
+/** The name of a strategy, or the path of a module as it is written. */
+const strategyName: Shape<string> = {
+  title: 'tree, mongering, simple, or the path of a strategy of your own',
+  schema: text.schema,
+  read(node, context) {
+    const name = text.read(node, context);
+    const error = name === undefined ? undefined : errorOf(() => checkStrategyName(name));
+    return error === undefined ? name : context.addProblem(node, error.message);
+  },
+};
+
+const parameter = scalar('a number, a text, true or false', { type: ['number', 'string', 'boolean'] }, (value) =>
+  typeof value === 'number' || typeof value === 'string' || typeof value === 'boolean' ? value : undefined,
+);
+
+/** Values by names that only the strategy knows. */
+const parameters: Shape<StrategyParameters> = {
+  title: 'parameters by their names, as { fanOut: 3 }',
+  schema: { type: 'object', additionalProperties: parameter.schema },
+  read(node, context) {
+    if (!isMap(node)) return context.addProblem(node, `${formatNode(node)} must be ${this.title}`);
+    const values: Record<string, string | number | boolean> = {};
+    for (const pair of node.items as Pair<Node, Node | null>[]) {
+      const written = context.resolve(pair.value);
+      const value =
+        written === undefined
+          ? context.addProblem(pair, `"${keyOf(pair)}" has no value`)
+          : parameter.read(written, context);
+      if (value === undefined) return undefined;
+      values[keyOf(pair)] = value;
+    }
+    return values;
+  },
+};
+
+const strategyWithParameters = record('a strategy with parameters', {
+  module: { shape: strategyName, about: 'the module, as ./my-strategy.ts', required: true },
+  parameters: { shape: parameters, about: 'what the strategy finds in `node.parameters`, as { fanOut: 3 }' },
+});
+
+const ownStrategy = checked(strategyWithParameters, ({ module, parameters: chosen }) =>
+  isStrategyName(module) && chosen !== undefined
+    ? `${module} has no parameters, but settings: docs/settings.md`
+    : undefined,
+);
+
+/** How nodes spread rumors: the name of a strategy, or a reference to a module. */
+export const strategy: Shape<string> = shortOr(
+  strategyName,
+  transform(ownStrategy, (written) => {
+    const { path, parameters: own } = parseStrategyReference(written.module);
+    return formatStrategyReference(path, { ...own, ...written.parameters });
+  }),
+);

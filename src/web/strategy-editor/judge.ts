@@ -1,0 +1,229 @@
+// Plays a dissemination strategy in the network of a challenge, beside the built-in strategies, and finds its first wrong step. It runs in a worker that reaches nothing.
+
+import { BUILT_IN_STRATEGIES } from '../../core/dissemination/built-in-strategies.js';
+import { checkStrategy, customStrategyFactory } from '../../core/dissemination/custom-strategy.js';
+import type {
+  Strategy,
+  StrategyContext,
+  StrategyFactory,
+  StrategyParameters,
+} from '../../core/dissemination/strategy.js';
+import type { Rumor } from '../../core/protocol/packet.js';
+import type { Engine } from '../../testbed/engines/engine.js';
+import type { NetworkObserver } from '../../testbed/engines/network-observer.js';
+import type { NetworkReport } from '../../testbed/recording/network-report.js';
+import type { RumorRecord } from '../../testbed/recording/recorder.js';
+import type { Network } from '../../testbed/runner/network.js';
+import { openNetwork } from '../../testbed/runner/open-network.js';
+import { DROP } from '../../testbed/scenario/links/link-rule.js';
+import type { NamedStrategy } from '../../testbed/scenario/scenario-node.js';
+import { parseNetworkFile } from '../../testbed/scenario/yaml/network-file.js';
+import { type Challenge, datagramsOf } from './challenges.js';
+
+/** What a module with a strategy exports: docs/strategies.md. */
+export interface StrategyExports {
+  default?: StrategyFactory;
+  parameters?: StrategyParameters;
+}
+
+export interface Judgment {
+  /** Of the user's strategy, then of `tree` and `mongering`. */
+  readonly reports: readonly [NetworkReport, NetworkReport, NetworkReport];
+  /** Undefined: the goal is reached. */
+  readonly wrong: WrongStep | undefined;
+}
+
+/** The first step by which a strategy misses its goal, in words, and the datagrams of these nodes that had the same message: a line each. */
+interface WrongStep {
+  readonly text: string;
+  readonly datagrams: readonly string[];
+}
+
+/** Why a strategy could not be played. */
+export interface StrategyMistake {
+  readonly message: string;
+  /** From 1; undefined: it belongs to none. */
+  readonly line?: number | undefined;
+}
+
+/** What the page gets from the worker: signs of life, and then one of the others. */
+export type StrategyAnswer = 'going on' | Judgment | StrategyMistake;
+
+/** Judges the strategy that stands at the beginning of this worker's program, for the page that sends a challenge. `load`: runs its module. */
+export function serveJudge(load: (exports: StrategyExports) => void): void {
+  addEventListener('message', ({ data: challenge, ports: [port] }) => {
+    const answer = (message: StrategyAnswer): void => port?.postMessage(message);
+    const run = async (): Promise<Judgment> => {
+      answer('going on');
+      const module: StrategyExports = {};
+      load(module);
+      return judge(module, challenge, () => answer('going on'));
+    };
+    run().then(answer, (error) => answer(describeMistake(error, load.toString().split('\n').length)));
+  });
+}
+
+/** `lines`: of the strategy, with which the program begins. */
+function describeMistake(error: unknown, lines: number): StrategyMistake {
+  const places = [...((error as Error | undefined)?.stack ?? '').matchAll(/:(\d+):\d+\)?$/gm)].map(([, line]) =>
+    Number(line),
+  );
+  return { message: String(error).replace(/^(Peerster)?Error: /, ''), line: places.find((line) => line <= lines) };
+}
+
+/** Throws what the strategy throws. `goOn`: called again and again while calls of the strategy return. */
+export async function judge(
+  module: StrategyExports,
+  challenge: Challenge,
+  goOn: () => void = () => {},
+): Promise<Judgment> {
+  const log = new SendLog();
+  const own = await play(challenge, strategyOf(module, log), goOn, log);
+  const tree = await play(challenge, BUILT_IN_STRATEGIES.tree, goOn);
+  const mongering = await play(challenge, BUILT_IN_STRATEGIES.mongering, goOn);
+  return { reports: [own.report(), tree.report(), mongering.report()], wrong: findWrongStep(own, log.sent, challenge) };
+}
+
+/** Plays the network of a challenge to its end. What was recorded can be read afterward. */
+async function play(
+  { file }: Challenge,
+  strategy: NamedStrategy,
+  goOn: () => void,
+  observer: NetworkObserver = {},
+): Promise<Network> {
+  const network = await openNetwork(parseNetworkFile(file, 'challenge'), { strategy });
+  network.engine.observe(observer);
+  await network.play(() => goOn() === undefined && false);
+  if (network.failure !== undefined) throw network.failure;
+  return network;
+}
+
+function strategyOf({ default: create, parameters = {} }: StrategyExports, log: SendLog): NamedStrategy {
+  if (typeof create !== 'function')
+    throw new Error('there is no strategy: write "export default (node) => ({ onRumor(rumor, from) { … } })"');
+  const run = (act: () => unknown): void => {
+    if (act() instanceof Promise)
+      throw new Error('a function of the strategy is async: write it with node.after for what comes later');
+  };
+  const createWatched = (node: StrategyContext): Strategy => checkStrategy(create(log.watch(node)), 'the strategy');
+  return {
+    name: 'yours',
+    ...customStrategyFactory({ create: createWatched, hash: 1, parameters, takesAnyOrder: true, run }),
+  };
+}
+
+/** A datagram with a rumor. Nodes are numbers, times ms of the network; the delay DROP says that it was lost. */
+interface Sent {
+  readonly rumor: Rumor;
+  readonly at: number;
+  readonly from: number;
+  readonly to: number;
+  readonly delay: number;
+}
+
+/** Datagrams after which a strategy is ended: one that answers each with several others would never come to rest. */
+const MOST_SENT = 50_000;
+
+/** Every rumor that the strategy has sent. */
+class SendLog implements NetworkObserver {
+  readonly sent: Sent[] = [];
+  /** Their datagrams leave at the end of the node's step, in this order. */
+  private readonly leaving: Rumor[] = [];
+
+  /** Changes the node that a strategy gets, so that its calls are seen. It keeps its neighbors. */
+  watch(node: StrategyContext): StrategyContext {
+    const send = node.send.bind(node);
+    const sendNoted: typeof send = (rumor, to) => {
+      if (this.sent.length >= MOST_SENT)
+        throw new Error(`more than ${MOST_SENT / 1_000},000 datagrams: does the strategy answer each with others?`);
+      const isSent = send(rumor, to);
+      if (isSent) this.leaving.push(rumor);
+      return isSent;
+    };
+    return Object.assign(node, { send: sendNoted, connect: undefined });
+  }
+
+  onPacket(at: number, from: number, to: number, _kind: string, _bytes: number, delay: number, rumors: number): void {
+    for (const rumor of this.leaving.splice(0, rumors)) this.sent.push({ rumor, at, from, to, delay });
+  }
+}
+
+/** ms between two neighbors that are more than the way between them takes. */
+const LATE = 101;
+
+function findWrongStep(network: Network, sent: readonly Sent[], { limits }: Challenge): WrongStep | undefined {
+  const ways = network.recorder.deliveryTable.published.map((rumor) => new Way(network.engine, rumor, sent));
+  const first = (find: (way: Way) => WrongStep | undefined) => ways.flatMap((way) => find(way) ?? [])[0];
+  const report = network.report();
+  if (report.residue > 0) return first((way) => way.findGap(Number.POSITIVE_INFINITY));
+  if (limits === undefined) return undefined;
+  if ((report.coverage.at(-1)?.ms ?? 0) > limits.time) return first((way) => way.findGap(LATE));
+  return datagramsOf(report) > limits.datagrams ? first((way) => way.findNeedless()) : undefined;
+}
+
+/** Datagrams that a wrong step shows. */
+const MOST_SHOWN = 8;
+
+/** The way of one message through the network. Ages are ms since its publication; Infinity: never. */
+class Way {
+  private readonly sent: readonly Sent[];
+
+  constructor(
+    private readonly engine: Engine,
+    private readonly message: RumorRecord,
+    sent: readonly Sent[],
+  ) {
+    this.sent = sent.filter(({ rumor: { origin, id } }) => origin === message.origin && id === message.id);
+  }
+
+  /** The first node whose neighbor got it so many ms later, or never. */
+  findGap(least: number): WrongStep | undefined {
+    for (const from of [...this.engine.names.keys()].sort((a, b) => this.ageAt(a) - this.ageAt(b)))
+      for (const to of this.engine.neighbors(from))
+        if (this.ageAt(to) - this.ageAt(from) >= least) return this.describeGap(from, to);
+    return undefined;
+  }
+
+  private describeGap(from: number, to: number): WrongStep {
+    const tries = this.sent.filter((each) => each.from === from && each.to === to);
+    const arrived = tries.find(({ delay }) => delay !== DROP);
+    const late = arrived && `sent it there only after ${this.age(arrived.at)} ms`;
+    const did =
+      late ?? (tries.length === 0 ? 'did not send it there' : 'sent it there, but it was lost, and not sent again');
+    const got = this.message.holds(to) ? `got ${this.title} too late` : `never got ${this.title}`;
+    return this.step({ from, to }, (neighbor, node) => `${node} ${got}. Its neighbor ${neighbor} had it, and ${did}.`);
+  }
+
+  /** The first datagram to a node that got the message from another one. */
+  findNeedless(): WrongStep | undefined {
+    const needless = this.sent.find(({ from, to, delay }) => delay !== DROP && this.message.deliveredBy(to) !== from);
+    return (
+      needless &&
+      this.step(needless, (from, to) => `${from} sent ${this.title} to ${to}, which got it from another node.`)
+    );
+  }
+
+  private get title(): string {
+    return `message ${this.message.id} of ${this.message.origin}`;
+  }
+
+  private step({ from, to }: Pick<Sent, 'from' | 'to'>, describe: (from?: string, to?: string) => string): WrongStep {
+    const { names } = this.engine;
+    const near = this.sent
+      .filter((each) => each.to === from || each.from === from || each.to === to)
+      .slice(0, MOST_SHOWN);
+    const datagrams = near.map(
+      (each) =>
+        `${this.age(each.at)} ms: ${names[each.from]} → ${names[each.to]}${each.delay === DROP ? ', lost' : ''}`,
+    );
+    return { text: describe(names[from], names[to]), datagrams };
+  }
+
+  private ageAt(node: number): number {
+    return this.message.holds(node) ? this.age(this.message.acceptedAt(node)) : Number.POSITIVE_INFINITY;
+  }
+
+  private age(at: number): number {
+    return at - this.message.publishedAt;
+  }
+}

@@ -1,0 +1,250 @@
+// The page on which one writes a dissemination strategy of one's own, plays it beside the built-in ones, and hands it on as a link.
+import { useSignal } from '@preact/signals';
+import type { ComponentChildren, TargetedKeyboardEvent } from 'preact';
+import { useEffect, useRef } from 'preact/hooks';
+import { formatNumber, formatPercent } from '../../core/format.js';
+import type { NetworkReport } from '../../testbed/recording/network-report.js';
+import { formatValue } from '../../testbed/report/format.js';
+import { decodeReplay, encodeReplay } from '../network/replay.js';
+import { CHART_EDGE, CHART_SIZE, CoverageAxes, curvePath } from '../network/spread-panel.js';
+import { createScale } from '../ui/chart.js';
+import { CommandForm, CopyButton, Details, Table } from '../ui/controls.js';
+import { useTitle } from '../ui/hooks.js';
+import { CHALLENGES, type Challenge, datagramsOf } from './challenges.js';
+import type { Judgment, StrategyAnswer } from './judge.js';
+import { playStrategy } from './play-strategy.js';
+
+/** How the address of this page ends; `#strategy=…` has a strategy and its challenge. */
+export const STRATEGY_FRAGMENT = '#strategy';
+
+/** The smallest strategy. It does not reach everybody. */
+const FIRST_STRATEGY = `export default (node) => ({
+  onRumor(rumor, from) {
+    node.send(rumor, node.randomPeer(from));
+  },
+});
+`;
+
+export function StrategyEditor({ fragment }: { readonly fragment: string }) {
+  useTitle('Your own strategy');
+  const { isGiven, place, source, answer, field, play } = useStrategy(fragment);
+  return (
+    <>
+      <header>
+        <a href={document.querySelector<HTMLMetaElement>('meta[name="services"]')?.content === '' ? '#/' : './'}>
+          Peerster
+        </a>
+      </header>
+      <main class="strategy">
+        <div onInput={() => (answer.value = undefined)}>
+          <h1>Your own strategy</h1>
+          <p>
+            25 nodes have four neighbors each. This strategy runs at every node, and decides to whom a message goes.{' '}
+            {isGiven
+              ? 'It came with the link, and runs when you press Play, in this page only.'
+              : 'Change it, and press Play.'}
+          </p>
+          <CommandForm class="fields" label="Play" onCommand={play}>
+            <label>
+              The goal
+              <select
+                value={CHALLENGES[place.value]?.title}
+                onChange={({ currentTarget }) => (place.value = currentTarget.selectedIndex)}
+              >
+                {CHALLENGES.map(({ title }) => (
+                  <option key={title}>{title}</option>
+                ))}
+              </select>
+            </label>
+            <CodeField source={source} field={field} />
+          </CommandForm>
+          <Details title="What a strategy can use">
+            <dl>
+              {Object.entries(WORDS).map(([word, meaning]) => [
+                <dt key={word}>{word}</dt>,
+                <dd key={meaning}>{meaning}</dd>,
+              ])}
+            </dl>
+          </Details>
+        </div>
+        <section aria-live="polite">
+          {answer.value && <AnswerView answer={answer.value} next={<NextGoal place={place} play={play} />} />}
+        </section>
+      </main>
+    </>
+  );
+}
+
+/** A strategy while it is written and played. That of a link is read first. */
+function useStrategy(fragment: string) {
+  const isGiven = fragment.includes('=');
+  const place = useSignal(0); // of the challenge
+  const source = useSignal(FIRST_STRATEGY);
+  const answer = useSignal<StrategyAnswer | undefined>(undefined);
+  const field = useRef<HTMLTextAreaElement>(null);
+  useEffect(() => {
+    const show = (bytes: Uint8Array): void => {
+      const text = new TextDecoder().decode(bytes);
+      [place.value, source.value] = [Math.min(Number(text[0]) || 0, CHALLENGES.length - 1), text.slice(1)];
+    };
+    if (isGiven) decodeReplay(fragment).then(show, ({ message }: Error) => (answer.value = { message }));
+  }, [fragment]);
+  const play = async (goal = place.value): Promise<void> => {
+    const { value: text } = source;
+    place.value = goal;
+    answer.value = 'going on';
+    const result = await playStrategy(text, CHALLENGES[goal] as Challenge);
+    const link = await encodeReplay(new TextEncoder().encode(`${goal}${text}`), `${STRATEGY_FRAGMENT}=`);
+    if (source.value !== text || place.value !== goal) return; // it is about what stands there no more
+    history.replaceState(null, '', link);
+    answer.value = result;
+    if ('message' in result && result.line !== undefined) selectLine(field.current, result.line);
+  };
+  return { isGiven, place, source, answer, field, play };
+}
+
+/** `line`: from 1. */
+function selectLine(field: HTMLTextAreaElement | null, line: number): void {
+  const before = field?.value.split('\n', line - 1).map((each) => `${each}\n`);
+  const start = before?.join('').length ?? 0;
+  field?.focus();
+  field?.setSelectionRange(start, field.value.indexOf('\n', start));
+}
+
+/** The text of the strategy. Tab indents, and after Escape it leads on. */
+function CodeField({ source: text, field }: Pick<ReturnType<typeof useStrategy>, 'source' | 'field'>) {
+  const isLeaving = useRef(false);
+  const onKeyDown = (event: TargetedKeyboardEvent<HTMLTextAreaElement>): void => {
+    const { key, shiftKey, ctrlKey, metaKey, currentTarget } = event;
+    if (key === 'Enter' && (ctrlKey || metaKey)) currentTarget.form?.requestSubmit();
+    if (key === 'Tab' && !shiftKey && !isLeaving.current) {
+      event.preventDefault();
+      document.execCommand('insertText', false, '  '); // the one way that can be undone
+    }
+    isLeaving.current = key === 'Escape';
+  };
+  return (
+    <textarea
+      ref={field}
+      aria-label="The strategy, in JavaScript. Tab indents, and leads on after Escape."
+      rows={12}
+      wrap="off"
+      spellcheck={false}
+      value={text}
+      onInput={({ currentTarget }) => (text.value = currentTarget.value)}
+      onKeyDown={onKeyDown}
+    />
+  );
+}
+
+function NextGoal({ place: { value: place }, play }: Pick<ReturnType<typeof useStrategy>, 'place' | 'play'>) {
+  const next = CHALLENGES[place + 1];
+  return next === undefined ? null : (
+    <button type="button" onClick={() => void play(place + 1)}>
+      Play it for the next goal: {next.title}
+    </button>
+  );
+}
+
+/** The part of docs/strategies.md that the goals need. */
+const WORDS = {
+  'onRumor(rumor, from)': 'a message is new here; from is undefined where it was published',
+  'onDuplicate(rumor, from)': 'a neighbor has sent one that is here already',
+  'onMessage(bytes, from)': 'a neighbor has sent this by node.sendMessage',
+  'node.send(rumor, peer)': 'sends a message to a neighbor',
+  'node.sendMessage(bytes, peer)': 'sends up to 1,024 bytes to the strategy of a neighbor',
+  'node.peers': 'the neighbors; node.randomPeer(except) is one of them',
+  'node.after(ms, action)': 'calls action later; node.every does so again and again',
+  rumor: 'has origin, id and text',
+};
+
+/** What the strategy did, beside the built-in strategies and what none can do without. */
+function AnswerView({ answer, next }: { readonly answer: StrategyAnswer; readonly next: ComponentChildren }) {
+  if (answer === 'going on') return <p>Playing …</p>;
+  if ('message' in answer)
+    return (
+      <>
+        <h2 class="failure">{answer.line === undefined ? 'The strategy does not run' : `Line ${answer.line}`}</h2>
+        <p>{answer.message}</p>
+        {/SyntaxError/.test(answer.message) && <p>A strategy is plain JavaScript here: leave out imports and types.</p>}
+      </>
+    );
+  const { reports, wrong } = answer;
+  return (
+    <>
+      <h2 class={wrong === undefined ? 'done' : ''}>{wrong === undefined ? '✓ The goal is reached' : 'Not yet'}</h2>
+      <Curves reports={reports} />
+      <FigureTable reports={reports} />
+      <p class="quiet">
+        Nodes have the strategies tree and mongering built in. The dashed line is the least possible time.
+      </p>
+      {wrong === undefined && next}
+      {wrong !== undefined && (
+        <>
+          <h3>The first wrong step</h3>
+          <p>
+            {wrong.text} {wrong.datagrams.length > 0 && 'Datagrams with it, near these two nodes:'}
+          </p>
+          <ol>
+            {wrong.datagrams.map((datagram) => (
+              <li key={datagram}>{datagram}</li>
+            ))}
+          </ol>
+        </>
+      )}
+      <p>
+        <CopyButton text={location.href} what="a link to this strategy" /> a link to this strategy: its reader decides
+        whether it is played.
+      </p>
+    </>
+  );
+}
+
+function FigureTable({ reports }: Pick<Judgment, 'reports'>) {
+  const rows = reports.map((report, place) => {
+    const arrived =
+      report.residue > 0
+        ? `never: ${formatPercent(1 - report.residue)} arrive`
+        : formatValue(report.coverage.at(-1)?.ms ?? 0, ' ms');
+    return [['yours', 'tree', 'mongering'][place], arrived, formatNumber(datagramsOf(report))];
+  });
+  const [{ lowerBounds, rumors }] = reports;
+  const least = ['the least possible', formatValue(lowerBounds.ms, ' ms'), formatNumber(lowerBounds.payloads / rumors)];
+  return (
+    <Table columns={['Strategy', 'Everybody after', 'Datagrams a message']}>
+      {[...rows, least].map(([name, ...figures], place) => (
+        <tr key={name}>
+          <th scope="row" class={`strategy-${place}`}>
+            {name}
+          </th>
+          {figures.map((figure, column) => (
+            <td key={column}>{figure}</td>
+          ))}
+        </tr>
+      ))}
+    </Table>
+  );
+}
+
+/** The share of deliveries over time, by each strategy. */
+function Curves({ reports }: Pick<Judgment, 'reports'>) {
+  const end = Math.max(...reports.map(({ curve }) => curve.step * curve.shares.length));
+  const x = createScale(end, CHART_EDGE.left, CHART_SIZE.width - CHART_EDGE.right);
+  const y = createScale(1, CHART_SIZE.height - CHART_EDGE.bottom, CHART_EDGE.top);
+  const pathOf = ({ step, shares }: NetworkReport['curve']): string =>
+    curvePath({ times: shares.map((_, at) => (at + 1) * step), mean: shares }, x, y, end);
+  return (
+    <svg
+      class="chart"
+      viewBox={`0 0 ${CHART_SIZE.width} ${CHART_SIZE.height}`}
+      role="img"
+      aria-label="Share of the deliveries over time"
+    >
+      <CoverageAxes x={x} y={y} />
+      <path class="bound" d={`M${x(reports[0].lowerBounds.ms)},${y(0)}V${y(1)}`} />
+      {reports.map(({ curve }, place) => (
+        <path key={place} class={`curve strategy-${place}`} d={pathOf(curve)} />
+      ))}
+    </svg>
+  );
+}

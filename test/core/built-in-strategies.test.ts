@@ -1,0 +1,437 @@
+import { describe, expect, test } from 'vitest';
+import {
+  customStrategyFactory,
+  factoryOfFunction,
+  strategyHash,
+} from '../../src/core/dissemination/custom-strategy.js';
+import type { Strategy, StrategyContext, StrategyFactory } from '../../src/core/dissemination/strategy.js';
+import type { Peer } from '../../src/core/protocol/context.js';
+import type { NodeEvent } from '../../src/core/protocol/events.js';
+import { HEADER_BYTES, LIMITS } from '../../src/core/protocol/limits.js';
+import {
+  Ability,
+  abilitiesOfStrategy,
+  addressCheck,
+  type Rumor,
+  rumor,
+  type Status,
+  simple,
+  strategyMessage,
+} from '../../src/core/protocol/packet.js';
+import type { Settings } from '../../src/core/protocol/settings.js';
+import { datagramKind } from '../../src/testbed/scenario/courses/peerster.js';
+import { encode, encodedSize } from '../../src/wire/codec.js';
+import { MemoryNetwork, type MemoryNode, type MemoryPeer } from '../support/memory-network.js';
+import { dropsOf, NodeHarness, peers, vector } from './node-harness.js';
+
+describe('simple mode', () => {
+  const [a, b, c] = peers(3) as [ReturnType<typeof peers>[0], ReturnType<typeof peers>[0], ReturnType<typeof peers>[0]];
+  const simpleHarness = (settings = {}) => new NodeHarness({ simple: true, peers: [a, b, c], settings });
+
+  test('a text goes to all peers with our name and our address', () => {
+    const sent = simpleHarness().publish('hi').takePackets('simple');
+    expect(sent.map(({ to }) => to)).toEqual([a, b, c]);
+    expect(sent.map((one) => one.packet)).toEqual(Array(3).fill(simple('Me', '10.0.0.1:5000', 'hi')));
+  });
+
+  test('a message that comes is relayed to all but its sender, with our address as the relay', () => {
+    const sent = simpleHarness()
+      .receive(b, simple('Ann', '10.0.0.1:9', 'hi'))
+      .takePackets('simple');
+    expect(sent.map(({ to }) => to)).toEqual([a, c]);
+    expect(sent.map((one) => one.packet)).toEqual(Array(2).fill(simple('Ann', '10.0.0.1:5000', 'hi')));
+  });
+
+  test('our own message that comes back is told, relayed no further and not logged twice', () => {
+    const node = simpleHarness().publish('hi');
+    node.skip();
+    node.receive(b, simple('Me', '10.0.0.1:2', 'hi'));
+    expect(node.takeSent()).toEqual([]);
+    expect(node.takeEvents('simple')).toHaveLength(1);
+    expect(node.log).toEqual(['Me 0 hi']);
+  });
+
+  test('no Status is sent, whatever comes and however long one waits', () => {
+    const node = simpleHarness({ antiEntropy: 100 });
+    node
+      .receive(b, rumor('Ann', 1, 'x'))
+      .receive(b, vector('Ann', 5))
+      .publish('hi');
+    expect(node.wait(10_000).takeStatuses()).toEqual([]);
+  });
+
+  test('rumors and Statuses are dropped and counted, and a gossiping node drops SimpleMessages', () => {
+    expect(dropsOf(simpleHarness().receive(b, rumor('Ann', 1, 'x'), vector()))).toEqual(['not-in-mode', 'not-in-mode']);
+    const gossiping = new NodeHarness({ peers: [a] }).receive(a, simple('Ann', '10.0.0.1:9', 'hi'));
+    expect(dropsOf(gossiping)).toEqual(['not-in-mode']);
+    expect(gossiping.takeSent()).toEqual([]);
+    expect(gossiping.log).toEqual([]);
+  });
+});
+
+const BYTES = Uint8Array.of(1, 2, 3);
+const TEXT = rumor('n0', 1, 'hello');
+
+/** A strategy that spreads nothing. */
+const idle: StrategyFactory = () => ({});
+
+/** Every new rumor goes to every other neighbor, once. */
+const flood: StrategyFactory = (node) => ({
+  onRumor(each, from) {
+    for (const peer of node.peers) if (peer !== from) node.send(each, peer);
+  },
+});
+
+interface Opened {
+  readonly network: MemoryNetwork;
+  readonly nodes: readonly MemoryNode[];
+}
+
+/** A ring of nodes, each with the strategy of its place; undefined: it mongers. */
+function openRing(strategies: readonly (StrategyFactory | undefined)[], settings: Partial<Settings> = {}): Opened {
+  const network = new MemoryNetwork(1);
+  const size = strategies.length;
+  const nodes = strategies.map((create, index) =>
+    network.spawn({
+      name: `n${index}`,
+      index,
+      peers: [...new Set([(index + 1) % size, (index + size - 1) % size])],
+      settings: { idRecoveryTimeout: 0, ...settings },
+      ...(create !== undefined && { strategy: factoryOfFunction(create) }),
+    }),
+  );
+  return { network, nodes };
+}
+
+/** A strategy that hands over its node and notes what happens. */
+function spy(): { readonly create: StrategyFactory; readonly views: StrategyContext[]; readonly calls: unknown[][] } {
+  const [views, calls]: [StrategyContext[], unknown[][]] = [[], []];
+  const create = (node: StrategyContext): Strategy => {
+    views.push(node);
+    const note =
+      (name: string) =>
+      (...values: unknown[]): void =>
+        void calls.push([node.name, name, ...values]);
+    return {
+      onRumor: note('rumor'),
+      onDuplicate: note('duplicate'),
+      onMessage: note('message'),
+      onPeerRemoved: note('removed'),
+    };
+  };
+  return { create, views, calls };
+}
+
+const textsOf = ({ nodes }: Opened): readonly (readonly string[])[] => nodes.map((node) => node.texts());
+const sent = ({ nodes }: Opened, kind: 'rumor' | 'strategy_message' | 'status'): number =>
+  nodes.reduce((sum, { counters }) => sum + counters.byKind[kind].packetsOut, 0);
+
+describe('a strategy of the user', () => {
+  test('exists before any rumor: its timers run from the start of the node, in rounds', () => {
+    const ticks: [string, number][] = [];
+    const create: StrategyFactory = (node) => {
+      node.every(100, () => ticks.push([node.name, node.now]));
+      return {};
+    };
+    openRing([create, create]).network.run(250);
+    expect(ticks).toEqual([
+      ['n0', 100],
+      ['n1', 100],
+      ['n0', 200],
+      ['n1', 200],
+    ]);
+  });
+
+  test('that spreads nothing loses nothing: the node repairs by anti-entropy', () => {
+    const ring = openRing([idle, idle, idle, idle]);
+    ring.nodes[0]?.publish('hi');
+    ring.nodes[0]?.publish('there');
+    ring.network.run(20_000);
+    expect(textsOf(ring)).toEqual(ring.nodes.map(() => ['hi', 'there']));
+  });
+
+  test('is alone without anti-entropy: what it does not send comes nowhere, though acknowledgments show what is missing', () => {
+    const second: StrategyFactory = (node) => ({
+      onRumor: (each) => {
+        if (each.id > 1) for (const peer of node.peers) node.send(each, peer);
+      },
+    });
+    const ring = openRing([second, second, second], { antiEntropy: 0 });
+    ring.nodes[0]?.publish('hi');
+    ring.nodes[0]?.publish('there');
+    ring.network.run(20_000);
+    expect(textsOf(ring)).toEqual([['hi', 'there'], [], []]);
+  });
+
+  test('learns of rumors, of duplicates and of peers that leave, and its state of these goes with them', () => {
+    const { create, views, calls } = spy();
+    const { network, nodes } = openRing([create, create]);
+    const [first, second] = views as [StrategyContext, StrategyContext];
+    const [peer] = first.peers as Iterable<Peer> as [Peer];
+    const counts = first.perPeer(() => 0);
+    counts.set(peer, 7);
+    nodes[0]?.publish('hi');
+    nodes[0]?.command(() => [first.send(rumor('n0', 1, 'hi'), peer), first.send(rumor('n0', 1, 'hi'), peer)]);
+    network.run(10);
+    expect(calls.map((call) => call.slice(0, 2))).toEqual([
+      ['n0', 'rumor'],
+      ['n1', 'rumor'],
+      ['n1', 'duplicate'],
+    ]);
+    expect([counts.get(peer), second.rumor('n0', 1)?.text, second.rumor('n0', 2)]).toEqual([7, 'hi', undefined]);
+    nodes[0]?.command((node) => node.removePeer(peer));
+    expect([counts.get(peer), calls.at(-1)]).toEqual([0, ['n0', 'removed', peer]]);
+  });
+
+  test('that takes any order gets each rumor once, when it arrives; the log has them in their order', () => {
+    const { create, views, calls } = spy();
+    const [a, b] = peers(2) as [Peer, Peer];
+    const strategy = customStrategyFactory({
+      create,
+      hash: 1,
+      parameters: {},
+      takesAnyOrder: true,
+      run: (act) => act(),
+    });
+    const harness = new NodeHarness({ peers: [a, b], strategy });
+    const [first, second, last] = [1, 2, LIMITS.reorderWindow + 9].map((id) => rumor('Ann', id, `text ${id}`)) as [
+      Rumor,
+      Rumor,
+      Rumor,
+    ];
+    harness.receive(a, last, second).receive(b, last).wait(5_000);
+    expect([harness.log, views[0]?.rumor('Ann', 2)]).toEqual([[], second]);
+    harness.receive(b, first, second);
+    expect(harness.log).toEqual(['Ann 1 text 1', 'Ann 2 text 2']);
+    expect(calls.map(([, ...call]) => call)).toEqual([
+      ['rumor', last, a],
+      ['rumor', second, a],
+      ['duplicate', last, b],
+      ['rumor', first, b],
+      ['duplicate', second, b],
+    ]);
+  });
+
+  test.each([
+    [
+      'a missing peer',
+      (node: StrategyContext) => node.send(TEXT, node.randomPeer(node.peers.at(0)) as Peer),
+      /randomPeer returns undefined where/,
+    ],
+    [
+      'the name of a peer',
+      (node: StrategyContext) => node.send(TEXT, 'n1' as unknown as Peer),
+      /one of node\.peers.*the text "n1"$/,
+    ],
+    [
+      'the text of a rumor',
+      (node: StrategyContext) => node.send(TEXT.text as unknown as Rumor, node.peers.at(0) as Peer),
+      /takes a rumor.*"hello"$/,
+    ],
+    [
+      'a text as message',
+      (node: StrategyContext) => node.sendMessage('hi' as unknown as Uint8Array, node.peers.at(0) as Peer),
+      /takes a Uint8Array/,
+    ],
+  ])('that hands over %s learns it in that call, not when packets are sent', (_, act, message) => {
+    const { create, views } = spy();
+    openRing([create, idle]);
+    expect(() => act(views[0] as StrategyContext)).toThrow(message);
+  });
+
+  test('sees no more of a peer that has left, not even while it hears of that, and cannot keep anything of it', () => {
+    const [views, seen]: [StrategyContext[], unknown[]] = [[], []];
+    const create: StrategyFactory = (node) => {
+      const values = node.perPeer(() => 0);
+      views.push(node);
+      return {
+        onPeerRemoved(peer) {
+          values.set(peer, 7);
+          seen.push(
+            node.peers.length,
+            values.get(peer),
+            node.send(rumor('n0', 1, 'hi'), peer),
+            node.sendMessage(BYTES, peer),
+          );
+        },
+      };
+    };
+    const { nodes } = openRing([create, create]);
+    nodes[0]?.publish('hi');
+    const peer = views[0]?.peers.at(0) as Peer;
+    nodes[0]?.command((node) => [node.removePeer(peer), node.removePeer(peer)]);
+    expect(seen).toEqual([0, 0, false, false]);
+  });
+
+  test('does not make up for the calls that it missed while its node was paused', () => {
+    const calls: number[] = [];
+    const create: StrategyFactory = (strategy) => {
+      strategy.every(100, () => calls.push(strategy.now));
+      return {};
+    };
+    const node = new NodeHarness({ strategy: factoryOfFunction(create) });
+    node.now = 1_050;
+    node.run(() => {});
+    node.wait(100);
+    expect(calls).toEqual([1_050, 1_100]);
+  });
+
+  test('can cancel its timers', () => {
+    const { create, views } = spy();
+    const { network, nodes } = openRing([create]);
+    const fired: string[] = [];
+    nodes[0]?.command(() => {
+      const [node] = views as [StrategyContext];
+      node.after(20, () => fired.push('once'));
+      node.after(10, () => fired.push('never'))();
+      const stop = node.every(30, () => fired.push('twice') && node.now >= 60 && stop());
+    });
+    network.run(1_000);
+    expect(fired).toEqual(['once', 'twice', 'twice']);
+    expect(() => views[0]?.after(Number.NaN, () => {})).toThrow('a timer takes a number of ms, 0 or more; it is NaN');
+  });
+});
+
+describe('a flood', () => {
+  test('tells every neighbor but the sender, once', () => {
+    const ring = openRing(Array.from({ length: 6 }, () => flood));
+    ring.nodes[0]?.publish('hi');
+    ring.network.run(5_000);
+    expect(textsOf(ring)).toEqual(ring.nodes.map(() => ['hi']));
+    expect(sent(ring, 'rumor'), 'two from the origin, one from each other node').toBe(7);
+  });
+
+  test.each([0, 1])('beside nodes that monger grows into no storm (extensions: %i)', (extensions) => {
+    const ring = openRing([flood, flood, flood, undefined, undefined, undefined], { extensions });
+    ring.nodes[0]?.publish('hi');
+    ring.nodes[4]?.publish('there');
+    ring.network.run(10_000);
+    expect(textsOf(ring).map((texts) => texts.toSorted())).toEqual(ring.nodes.map(() => ['hi', 'there']));
+    expect(sent(ring, 'rumor'), 'two texts over six links, each way at the most').toBeLessThanOrEqual(24);
+  });
+});
+
+describe('messages between strategies', () => {
+  test('take no round trip and no datagram more to a peer of which nothing was heard yet', () => {
+    const { create, views, calls } = spy();
+    const ring = openRing([create, create], { startupStatusPeers: 0, antiEntropy: 0 });
+    const [first] = views as [StrategyContext];
+    ring.nodes[0]?.command(() => first.sendMessage(BYTES, first.peers.at(0) as Peer));
+    ring.network.run(10);
+    expect(calls).toEqual([['n1', 'message', BYTES, ring.nodes[0]?.address]]);
+    expect([sent(ring, 'strategy_message'), sent(ring, 'status')], 'the other one answers with its abilities').toEqual([
+      1, 1,
+    ]);
+  });
+
+  test('after the first one wait for the abilities of such a peer', () => {
+    const { create, views, calls } = spy();
+    const { network, nodes } = openRing([create, create], { startupStatusPeers: 0, antiEntropy: 0 });
+    const [first] = views as [StrategyContext];
+    nodes[0]?.command(() => {
+      const content = Buffer.from(BYTES);
+      for (let count = 0; count < 1_000; count++)
+        expect(first.sendMessage(content, first.peers.at(0) as Peer)).toBe(true);
+      content.fill(0); // the strategy may use it again
+    });
+    network.run(10);
+    const message = ['n1', 'message', BYTES, nodes[0]?.address];
+    expect(calls).toEqual(Array.from({ length: 1 + LIMITS.pendingStrategyMessages }, () => message));
+  });
+
+  test('go to no other strategy, and not to nodes without one', () => {
+    const { create, views, calls } = spy();
+    const other: StrategyFactory = () => ({ onMessage: () => void calls.push(['other']) });
+    const ring = openRing([create, other, undefined]);
+    ring.network.run(100);
+    const [first] = views as [StrategyContext];
+    ring.nodes[0]?.command(() =>
+      expect(Array.from(first.peers, (peer) => first.sendMessage(BYTES, peer))).toEqual([false, false]),
+    );
+    ring.network.run(100);
+    expect([calls, sent(ring, 'strategy_message')]).toEqual([[], 0]);
+  });
+
+  test(`have at most ${LIMITS.strategyMessageBytes} bytes`, () => {
+    const { create, views } = spy();
+    openRing([create, create]);
+    const [first] = views as [StrategyContext];
+    const send = (bytes: number) => () => first.sendMessage(new Uint8Array(bytes), first.peers.at(0) as Peer);
+    expect(send(1_024)).not.toThrow();
+    expect(send(1_025)).toThrow('a message of a strategy has at most 1024 bytes; this one has 1025');
+  });
+
+  test.each([
+    ['for another strategy', strategyMessage(1, BYTES), 'not-in-mode'],
+    ['that are too long', strategyMessage(1, new Uint8Array(1_025)), 'oversize'],
+  ])('%s are dropped', (_, message, reason) => {
+    const { create, calls } = spy();
+    const { network, nodes } = openRing([create, undefined]);
+    const drops: NodeEvent[] = [];
+    for (const node of nodes) node.onEvent = (event) => event.kind === 'dropped' && drops.push(event);
+    for (const { address } of nodes) network.send(encode(message, 'course'), network.peer(9), address);
+    network.run(10);
+    expect([calls, drops]).toMatchObject([[], [{ reason }, { reason }]]);
+  });
+
+  test('from a forged address draw no more there than was sent, and none of a strategy', () => {
+    const answer: StrategyFactory = (node) => ({
+      onMessage(content, from) {
+        const held = node.rumor('n0', 1);
+        if (held !== undefined) node.send(held, from);
+        for (let copy = 0; copy < 10; copy++) node.sendMessage(content, from);
+      },
+    });
+    const { network, nodes } = openRing([answer]);
+    nodes[0]?.publish('x'.repeat(1_000));
+    const victim = network.peer(9);
+    const received: string[] = [];
+    network.attach(victim, (bytes) => received.push(datagramKind(bytes)));
+    const message = encode(strategyMessage(strategyHash(answer.toString()), BYTES), 'course');
+    for (let time = 0; time < 100; time++) {
+      network.send(message, victim, nodes[0]?.address as MemoryPeer);
+      network.run(10);
+    }
+    expect(received.length).toBeGreaterThan(0);
+    expect(received).not.toContain('strategy_message');
+    expect(received.length).toBeLessThanOrEqual(100);
+  });
+
+  test('to peers of which the strategy was only told wait for an answer to 100 bytes, which go to a few of them a second', () => {
+    const { create, views } = spy();
+    const node = new NodeHarness({
+      strategy: factoryOfFunction(create),
+      settings: { extensions: 1, amplificationLimit: 3 },
+    });
+    const [strategy] = views as [StrategyContext];
+    const victims = peers(1_000).map(({ port }) => `${port}`);
+    const tell = () =>
+      [...victims, ...victims].forEach((victim) =>
+        strategy.sendMessage(new Uint8Array(1_000), strategy.connect(victim) as Peer),
+      );
+    node.run(tell);
+    const greetings = node.takeSent();
+    expect(greetings).toHaveLength(LIMITS.unvalidatedGreetingRate);
+    for (const { packet } of greetings) expect(encodedSize(packet) + HEADER_BYTES).toBeLessThanOrEqual(100);
+    const [{ packet, to }] = greetings as [{ packet: Status; to: Peer }];
+    node.receive(
+      to,
+      addressCheck(undefined, packet.challenge, abilitiesOfStrategy(strategyHash(create.toString())) | Ability.bundles),
+    );
+    expect(node.takeSent().map((each) => [each.packet.kind, each.to])).toContainEqual(['strategyMessage', to]);
+  });
+
+  test('that were invented for a peer that never answers are not kept', () => {
+    const { create, views } = spy();
+    const ring = openRing([create, undefined], { antiEntropy: 0, startupStatusPeers: 0 });
+    ring.nodes[1]?.stop();
+    const [first] = views as [StrategyContext];
+    for (let round = 0; round < 5; round++) {
+      ring.nodes[0]?.command(() => first.sendMessage(BYTES, first.peers.at(0) as Peer));
+      ring.network.run(100);
+    }
+    expect([sent(ring, 'status'), sent(ring, 'strategy_message')], 'one question a second, with a message').toEqual([
+      0, 1,
+    ]);
+  });
+});

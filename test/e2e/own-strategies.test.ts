@@ -1,0 +1,100 @@
+import { readFileSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { afterEach, expect, test } from 'vitest';
+import { runCommand } from '../support/run-command.js';
+import { makeTestFolder } from '../support/test-folder.js';
+import { thoroughly } from '../support/thorough.js';
+import { TestProcesses } from './test-processes.js';
+
+const { path: folder } = makeTestFolder();
+const programs = new TestProcesses();
+afterEach(() => programs.killAll());
+
+const ENDLESS = `export default (node) => ({
+  onRumor(rumor) {
+    let rounds = 0;
+    while (rumor.id > 0) rounds++;
+  },
+});
+`;
+
+function writeNetwork(strategy: string, more = ''): string {
+  writeFileSync(join(folder, 'my-strategy.ts'), strategy);
+  const file = join(folder, 'network.yaml');
+  writeFileSync(file, `nodes: 2\ntopology: line\nstrategy: ./my-strategy.ts\nworkload: { from: n1, once: 0 }\n${more}`);
+  return file;
+}
+
+// Each loop takes three seconds of the processor.
+thoroughly(() =>
+  test.each([
+    ['in a strategy', ENDLESS, 4],
+    ['before the strategy is exported', '\nwhile (true);\nexport default () => ({});\n', 2],
+  ])('an endless loop %s ends the program, which names the line', async (_place, strategy, line) => {
+    const program = programs.start(['network', 'run', writeNetwork(strategy), '--engine', 'local']);
+    expect(await program.exited).toBe(1);
+    expect(program.stderr).toMatch(
+      new RegExp(
+        `^peerster: \\S*my-strategy\\.ts:${line}: a call of the strategy does not return: it has taken 3 s$`,
+        'm',
+      ),
+    );
+  }),
+);
+
+test('a node in a process of its own has the parameters of the network file, and its errors end the run', async () => {
+  const strategy = `export const parameters = { fanOut: 2 };
+export default (node) => ({
+  onRumor() {
+    throw new Error('fan-out ' + node.parameters.fanOut);
+  },
+});
+`;
+  const file = writeNetwork(strategy);
+  writeFileSync(
+    file,
+    readFileSync(file, 'utf8').replace('./my-strategy.ts', '{ module: ./my-strategy.ts, parameters: { fanOut: 7 } }'),
+  );
+  const { status, lines, complaints } = await runCommand('network', 'run', file, '--engine', 'processes');
+  expect([status, [...lines, ...complaints].join('\n')]).toEqual([
+    1,
+    expect.stringMatching(/my-strategy\.ts:4: Error: fan-out 7/),
+  ]);
+});
+
+test('a node whose own strategy is refused ends without having said that it is ready', async () => {
+  writeNetwork('export default () => ({ onRumour() {} });\n');
+  const refused = programs.localNode(`-strategy=${join(folder, 'my-strategy.ts')}`);
+  await expect(refused).rejects.toThrow(
+    /^it has ended: peerster node: .*nothing calls "onRumour" of a strategy; did you mean onRumor\?$/m,
+  );
+});
+
+test('a node says that a setting of mongering does nothing with its own strategy, and how a parameter is written', async () => {
+  writeNetwork('export default () => ({ onRumor() {} });\n');
+  const node = await programs.localNode(`-strategy=${join(folder, 'my-strategy.ts')}`, '-set=fanOut=3,ackTimeout=500');
+  await expect.poll(() => node.stderr).toContain('fanOut is a setting of mongering');
+  expect(node.stderr).toContain(`-strategy='${join(folder, 'my-strategy.ts')}?fanOut=3'`);
+  expect(node.stderr).not.toContain('ackTimeout');
+});
+
+test('so does a node in simple mode', async () => {
+  const simple = await programs.localNode('-simple', '-set=fanOut=3');
+  await expect.poll(() => simple.stderr).toContain('fanOut is a setting of mongering, and nodes spread by simple');
+});
+
+test('the reports have the strategy with its parameters, its text and what it imports', async () => {
+  writeFileSync(join(folder, 'helper.ts'), 'export const factor = 2;\n');
+  const strategy = `import { factor } from './helper.js';
+export const parameters = { fanOut: 2 };
+export default (node) => ({ onRumor: (rumor) => void [...node.peers].slice(0, factor * node.parameters.fanOut).map((peer) => node.send(rumor, peer)) });
+`;
+  const { lines } = await runCommand('network', 'run', writeNetwork(strategy), '--json', '-');
+  const { strategy: reported, provenance } = JSON.parse(lines.join('\n')) as {
+    strategy: object;
+    provenance: { files: readonly { path: string; text: string }[] };
+  };
+  expect(reported).toEqual({ module: join(folder, 'my-strategy.ts'), parameters: {} });
+  expect(provenance.files.map(({ path }) => path).slice(1)).toEqual(['./my-strategy.ts', 'helper.ts']);
+  expect(provenance.files[1]?.text).toBe(strategy);
+});

@@ -1,0 +1,114 @@
+import { createServer } from 'node:http';
+import type { AddressInfo } from 'node:net';
+import type { Page } from 'playwright-core';
+import { expect } from 'vitest';
+import { test } from './browser.js';
+import { callApi } from './call-api.js';
+
+const FLOOD = `export default (node) => ({
+  onRumor(rumor, from) {
+    for (const peer of node.peers) if (peer !== from) node.send(rumor, peer);
+  },
+});`;
+
+/** Plays a strategy, and waits for a heading of its result. */
+async function play(page: Page, strategy: string, result: string): Promise<void> {
+  await page.getByRole('textbox', { name: 'The strategy' }).fill(strategy);
+  await page.getByRole('button', { name: 'Play' }).click();
+  await page.getByRole('heading', { name: result }).waitFor();
+}
+
+test('from the first page of a server, four actions lead to the result of an own strategy; its link shows the strategy, and does not play it', async ({
+  server,
+  pages,
+}) => {
+  const page = await pages.open({ hasTools: false });
+  await page.goto(server.url);
+  await page.getByRole('button', { name: 'Tools' }).click();
+  await page.getByRole('link', { name: 'a strategy of your own', exact: true }).click();
+  await play(page, FLOOD, 'The goal is reached');
+  expect(
+    await page
+      .getByRole('row', { name: /^yours/ })
+      .getByRole('cell')
+      .allTextContents(),
+  ).toEqual(['400 ms', '76']);
+  expect(await page.getByRole('button', { name: 'Copy a link to this strategy' }).getAttribute('title')).toBe(
+    page.url(),
+  );
+  const reader = await pages.open();
+  await reader.goto(page.url());
+  await expect.poll(() => reader.getByRole('textbox', { name: 'The strategy' }).inputValue()).toBe(FLOOD);
+  expect(await reader.locator('section').textContent()).toBe('');
+  await page.getByRole('button', { name: 'Play it for the next goal' }).click();
+  await page.getByRole('heading', { name: 'Not yet' }).waitFor();
+});
+
+test('a mistake is shown at its line, be it one of writing or of running, and a strategy that does not return is ended', async ({
+  server,
+  page,
+}) => {
+  await page.goto(`${server.url}playground.html#strategy`);
+  await play(page, FLOOD.replace('peer of', 'peer off'), 'Line 3');
+  await page.getByText('SyntaxError').waitFor();
+  await page.getByText('leave out imports and types').waitFor();
+  await play(page, FLOOD.replace('node.peers', 'node.friends'), 'Line 3');
+  await page.getByText('TypeError: node.friends is not iterable').waitFor();
+  await play(page, FLOOD.replace('for (const', 'for (;;); for (const'), 'The strategy does not run');
+  await expect.poll(() => page.workers().length).toBe(1); // the emulator of the page
+});
+
+test('a strategy that is changed while it plays stays as it is written, without an answer to what it was', async ({
+  server,
+  page,
+}) => {
+  await page.goto(`${server.url}playground.html#strategy`);
+  const field = page.getByRole('textbox', { name: 'The strategy' });
+  await field.fill('for (;;);');
+  await field.press('Control+Enter');
+  await page.getByText('Playing …').waitFor();
+  await field.press('x');
+  await page.locator('button:enabled', { hasText: 'Play' }).waitFor();
+  expect([await field.inputValue(), await page.locator('section').textContent()]).toEqual(['for (;;);x', '']);
+});
+
+/** Tries everything by which a script reaches something outside of itself. `own`: the server of the page; `other`: another one. */
+const reachOut = (own: string, other: string): string => `for (const attempt of [
+  () => fetch('${own}peerster.v1alpha.NetworkService/DeleteNetwork', { method: 'POST', headers: { 'content-type': 'application/json' }, body: '{}' }),
+  () => fetch('${other}', { mode: 'no-cors' }),
+  () => new WebSocket('${other.replace('http', 'ws')}'),
+  () => new EventSource('${other}'),
+  () => new Worker('${other}'),
+  () => import('${other}'),
+  () => importScripts('${other}'),
+  () => new BroadcastChannel('strategy').postMessage('reached'),
+  () => postMessage('reached'),
+  () => indexedDB.open('strategy'),
+]) try { Promise.resolve(attempt()).catch(() => {}); } catch {}`;
+
+test('a strategy reaches neither the network nor the API nor the page', async ({ server, page, pages }) => {
+  const reached: string[] = [];
+  const other = createServer((_, response) => void (reached.push('another server'), response.end()));
+  await new Promise<void>((resolve) => other.listen(0, '127.0.0.1', resolve));
+  pages.expected.push(/Content Security Policy|ERR_/);
+  await page.exposeFunction('note', (what: unknown) => what === 'reached' && reached.push('the page'));
+  await callApi(server.url, 'NetworkService/CreateNetwork', { name: 'kept' });
+  await page.goto(`${server.url}playground.html#strategy`);
+  await page.evaluate(
+    `for (const each of [window, new BroadcastChannel('strategy')]) each.addEventListener('message', ({ data }) => note(data))`,
+  );
+  const attempt = reachOut(server.url, `http://127.0.0.1:${(other.address() as AddressInfo).port}/`);
+  const lateToo = FLOOD.replace('({', "{ if (node.name === 'n1') reachOut(); return {").replace('});', '}};');
+  await play(page, `${attempt}\n${lateToo}\nfunction reachOut() { ${attempt} }`, 'The goal is reached');
+  const { networks } = await callApi<{ networks: { name: string }[] }>(server.url, 'NetworkService/ListNetworks', {});
+  expect([networks.map(({ name }) => name), reached, await page.evaluate(() => indexedDB.databases())]).toEqual([
+    ['kept'],
+    [],
+    [],
+  ]);
+
+  await page.evaluate(attempt); // the page itself gets that far
+  await expect.poll(() => callApi(server.url, 'NetworkService/ListNetworks', {})).toEqual({});
+  await expect.poll(() => reached).toContain('the page');
+  other.close();
+});

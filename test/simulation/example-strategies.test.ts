@@ -1,0 +1,160 @@
+import { join } from 'node:path';
+import { describe, expect, test } from 'vitest';
+import type { DisseminationFactory } from '../../src/core/dissemination/built-in-strategies.js';
+import { Random } from '../../src/core/protocol/random.js';
+import { settings } from '../../src/core/protocol/settings.js';
+import { runToCompletion } from '../../src/testbed/scenario/topology/incremental.js';
+import { regular } from '../../src/testbed/scenario/topology/random-graphs.js';
+import { meanOf } from '../../studies/theory/mongering.js';
+import { exampleStrategy, type SpreadInRounds, spreadInRounds } from '../../studies/theory/own-strategies.js';
+import { DEMERS_COUNTER, pushPullRounds } from '../../studies/theory/published.js';
+import { ROOT } from '../architecture/sources.js';
+import { runCommand } from '../support/run-command.js';
+import { openSimulator, type Simulator } from '../support/simulator.js';
+import { thoroughly } from '../support/thorough.js';
+
+/** The means over so many seeds. */
+function meansOf(strategy: DisseminationFactory, nodes: number, seeds: number, quietRounds: number): SpreadInRounds {
+  const runs = Array.from({ length: seeds }, (_, index) => spreadInRounds(strategy, nodes, index + 1, quietRounds));
+  const of = (name: keyof SpreadInRounds): number => meanOf(runs.map((run) => run[name])).mean;
+  return { residue: of('residue'), traffic: of('traffic'), last: of('last') };
+}
+
+describe('push-pull', () => {
+  test('reaches all nodes in log3 n + log2 ln n rounds, give or take one', async () => {
+    const { residue, last } = meansOf(await exampleStrategy('push-pull.ts'), 100, 5, 3);
+    expect(residue).toBe(0);
+    expect(Math.abs(last - pushPullRounds(100))).toBeLessThan(1);
+  });
+});
+
+// Bounds of at least two standard deviations of a mean of so few runs, whose seeds are fixed.
+thoroughly(() =>
+  test.each(DEMERS_COUNTER.slice(1, 2))(
+    'feedback and a counter have the residue, the traffic and the duration of table 1 with k = $k',
+    async ({ k, ...published }) => {
+      const measured = meansOf(await exampleStrategy(`counter.ts?k=${k}`), 1_000, 5, 12);
+      expect(Math.abs(measured.residue - published.residue)).toBeLessThan(0.01);
+      expect(Math.abs(measured.traffic - published.traffic)).toBeLessThan(0.15);
+      expect(Math.abs(measured.last - published.last)).toBeLessThan(1.5);
+    },
+  ),
+);
+
+/** A random graph of Plumtree nodes, of which the first one publishes. */
+class PlumtreeNetwork {
+  private readonly simulator: Simulator;
+  private copies = 0;
+
+  constructor(nodes: number, strategyFactory: DisseminationFactory) {
+    this.simulator = openSimulator({
+      links: runToCompletion(regular(nodes, 5, new Random(1))),
+      seed: 1,
+      settings: settings({ antiEntropy: 0, idRecoveryTimeout: 0 }),
+      strategyFactory,
+      linkRule: () => 20,
+      observer: { wants: (kind) => kind === 'rumor', onEvent: () => this.copies++ },
+    });
+    this.simulator.run(1_000);
+  }
+
+  crash(node: number): void {
+    this.simulator.stopNode(node);
+  }
+
+  /** How many nodes get the next rumor, and how many more copies arrive for each: the relative message redundancy of Leitão et al. */
+  publish(): { readonly reached: number; readonly redundancy: number } {
+    const [copies, accepted] = [this.copies, this.simulator.accepted];
+    this.simulator.publish(0, 'text');
+    this.simulator.run(5_000);
+    const reached = this.simulator.accepted - accepted - 1;
+    return { reached, redundancy: (this.copies - copies) / reached - 1 };
+  }
+}
+
+interface PlayedNetwork {
+  readonly numbers: Readonly<Record<'residue' | 'rumorsPerDelivery', number>>;
+  /** What the strategy has recorded, over all nodes at the end. */
+  readonly measures: Readonly<
+    Record<string, { readonly mean: number; readonly median: number; readonly variance: number }>
+  >;
+}
+
+/** Plays a file of examples/networks with changes, as `nodes=200` or, of the strategy, `.k=2`. */
+async function play(name: string, ...changes: readonly string[]): Promise<PlayedNetwork> {
+  const options = changes.flatMap((change) => ['--set', change.replace(/^\./, 'strategy.parameters.')]);
+  const { lines } = await runCommand(
+    'network',
+    'run',
+    join(ROOT, 'examples/networks', name),
+    '--json',
+    '-',
+    ...options,
+  );
+  const { numbers, measures } = JSON.parse(lines.join('\n')).summary;
+  const means = Object.entries(numbers as Record<string, { mean: number }>).map(([key, { mean }]) => [key, mean]);
+  return { numbers: Object.fromEntries(means), measures };
+}
+
+describe('pull with a counter', () => {
+  test('gives the same figures with rounds of 70 ms and of 1,000 ms: nothing but the strategy is in them', async () => {
+    const [short, long] = await Promise.all(
+      [70, 1_000].map((cycle) =>
+        play('pull.yaml', 'nodes=300', '.k=2', `.cycle=${cycle}`, `warmUp=${14 * cycle}ms`, `end=${30 * cycle}ms`),
+      ),
+    );
+    const [ofShort = 0, ofLong = 0] = [short, long].map((played) => played?.numbers.rumorsPerDelivery);
+    expect(Math.abs(ofShort / ofLong - 1)).toBeLessThan(0.02);
+    expect(short?.numbers.residue).toBe(long?.numbers.residue);
+  });
+});
+
+describe('HyParView', () => {
+  test('gives nearly every node five neighbors that know it, and a full passive view', async () => {
+    const { measures, numbers } = await play('hyparview.yaml', 'nodes=300', 'timeline=[]');
+    expect(measures['in_degree']).toMatchObject({ median: 5 });
+    expect(measures['in_degree']?.mean).toBeGreaterThan(4.8);
+    expect(measures['passive']?.mean).toBeGreaterThan(29.9);
+    expect(numbers.residue).toBe(0);
+  });
+
+  test('reaches all that are left when half of the nodes have crashed', async () => {
+    const { numbers } = await play('hyparview.yaml', 'nodes=300');
+    expect(numbers.residue).toBe(0);
+  });
+});
+
+describe('the peer sampling service', () => {
+  test('has in-degrees that differ as little as in a random graph where it swaps, and far more where it neither swaps nor heals', async () => {
+    const [swapper, neither] = await Promise.all(
+      [15, 0].map((swapper) => play('peer-sampling.yaml', 'nodes=200', 'end=30s', `.swapper=${swapper}`)),
+    );
+    const ofRandomGraph = 30 * (1 - 30 / 199);
+    expect(swapper?.measures['in_degree']?.mean).toBeGreaterThan(29);
+    expect(swapper?.measures['in_degree']?.variance).toBeLessThan(1.2 * ofRandomGraph);
+    expect(neither?.measures['in_degree']?.variance).toBeGreaterThan(3 * ofRandomGraph);
+  });
+
+  test('gives way to a few attackers that know one another: honest nodes lose a quarter of their places in the views', async () => {
+    const liars =
+      'overrides=[{ nodes: ["*5"], strategy: { module: ../strategies/peer-sampling.ts, parameters: { liar: true } } }]';
+    const { measures } = await play('peer-sampling.yaml', 'nodes=200', 'end=30s', liars);
+    expect(measures['in_degree']?.mean).toBeLessThan(23);
+  });
+});
+
+describe('Plumtree', () => {
+  test('sends no rumor twice once the tree has formed, which the first one makes', async () => {
+    const network = new PlumtreeNetwork(1_000, await exampleStrategy('plumtree.ts'));
+    expect(network.publish().redundancy, 'a flood over the other four links of each node').toBeCloseTo(3, 1);
+    for (let rumor = 2; rumor <= 5; rumor++) expect(network.publish()).toEqual({ reached: 999, redundancy: 0 });
+  });
+
+  test('mends its tree by its own messages when a tenth of the nodes has crashed', async () => {
+    const network = new PlumtreeNetwork(200, await exampleStrategy('plumtree.ts'));
+    network.publish();
+    for (let node = 1; node <= 20; node++) network.crash(node);
+    expect(network.publish().reached).toBe(179);
+    expect(network.publish()).toEqual({ reached: 179, redundancy: 0 });
+  });
+});

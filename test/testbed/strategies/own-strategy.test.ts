@@ -1,0 +1,214 @@
+import { readFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { describe, expect, test } from 'vitest';
+import type { CheckedReport } from '../../../src/testbed/report/results.js';
+import type { Scenario } from '../../../src/testbed/scenario/scenario.js';
+import { formatStrategyReference, parseStrategyReference } from '../../../src/testbed/scenario/strategy-reference.js';
+import { chooseParameters, loadStrategy } from '../../../src/testbed/strategies/load-strategy.js';
+import { ROOT } from '../../architecture/sources.js';
+import { refusal } from '../../support/refusal.js';
+import { playOnce } from '../../support/scenarios.js';
+import { makeTestFolder } from '../../support/test-folder.js';
+import { read } from '../scenario/yaml/files.js';
+
+const { path: folder, write } = makeTestFolder();
+const FLOOD = join(ROOT, 'examples/strategies/flood.ts');
+
+/** Every node sends all addresses that it knows to all its peers. Once it has heard from everybody it lets them go, and begins anew with one. */
+const MEET = `export default (node) => {
+  const met = new Set();
+  node.every(50, () => {
+    const peers = [...node.peers];
+    const addresses = [node.address, ...peers.map((peer) => node.addressOf(peer))];
+    for (const peer of peers) node.sendMessage(new TextEncoder().encode(addresses.join()), peer);
+    if (met.size < 11) return;
+    for (const peer of peers) node.disconnect(peer);
+    node.record('left', peers.length - node.peers.length);
+    met.clear();
+    node.connect(addresses[1]);
+  });
+  return {
+    onMessage(content, from) {
+      const addresses = new TextDecoder().decode(content).split(',');
+      if (addresses[0] !== node.addressOf(from)) throw new Error('names differ');
+      if (node.connect(node.address) ?? node.connect('nobody:1')) throw new Error('that is nobody');
+      for (const address of addresses) node.connect(address);
+      met.add(from);
+      if (met.size === 11) node.record('met', 11);
+    },
+  };
+};
+`;
+
+async function run(strategy: string, changes: Partial<Scenario> = {}): Promise<CheckedReport> {
+  const scenario = read(`
+nodes: 12
+topology: ring
+settings: {antiEntropy: 0}
+links: {delay: 20 ms}
+workload: {from: n1, once: 0}
+timeout: 5 s
+`);
+  return playOnce({ ...scenario, strategy, ...changes }, { seed: 1 });
+}
+
+describe("a strategy of the user's own", () => {
+  test('spreads in place of mongering: the flood of four lines takes the shortest ways and 2 (links) − (nodes − 1) payloads', async () => {
+    const { report } = await run(FLOOD);
+    expect(report.coverage.at(-1)).toEqual({ share: 1, ms: 6 * 20 });
+    expect(report.maxHops).toBe(6);
+    expect(report.traffic.find(({ kind }) => kind === 'rumor')?.packets).toBeLessThanOrEqual(2 * 12 - 11);
+  });
+
+  test('is not accused on real sockets of what only mongering does, and of the rest it is asked', async () => {
+    const { result } = await run(FLOOD, {
+      engine: 'local',
+      settings: { antiEntropy: 200 },
+      end: { kind: 'at', ms: 1_000 },
+    });
+    expect([result.outcome, result.reasons]).toEqual(['PASS', []]);
+    expect(Object.keys(result.checked)).toEqual(expect.arrayContaining(['G1', 'G2', 'G5', 'A1']));
+    expect(result.checked).not.toHaveProperty('G13');
+  });
+
+  test.each(['emulated', 'local'] as const)(
+    'on the engine %s names its peers to others, which reach them, and lets go of them',
+    async (engine) => {
+      const { report } = await run(write('meet.ts', MEET), { engine, end: { kind: 'at', ms: 5_000 }, workload: [] });
+      expect(report.measures).toMatchObject({
+        met: { values: Array(12).fill(11) },
+        left: { values: Array(12).fill(11) },
+      });
+    },
+  );
+
+  test.each([
+    [
+      'throws',
+      'export default (node) => ({\n  onRumor() {\n    node.nothing.at++;\n  },\n});\n',
+      /throws\.ts:3: TypeError: Cannot read properties of undefined \(reading 'at'\)$/,
+    ],
+    [
+      'throws in a timer',
+      'export default (node) => {\n  node.every(10, () => {\n    throw new Error("too late");\n  });\n  return {};\n};\n',
+      /timer\.ts:3: Error: too late$/,
+    ],
+    [
+      'throws when it is made',
+      '\nexport default () => {\n  throw new Error("not today");\n};\n',
+      /made\.ts:3: Error: not today$/,
+    ],
+    [
+      'has a packet for no peer',
+      'export default (node) => ({\n  onRumor(rumor) {\n    node.send(rumor, undefined);\n  },\n});\n',
+      /peer\.ts:3: TypeError: a peer is one of node\.peers/,
+    ],
+    [
+      'connects to a peer',
+      'export default (node) => {\n  node.connect(node.peers.at(0));\n};\n',
+      /peer\.ts:2: TypeError: node\.connect takes the text of an address/,
+    ],
+    [
+      'has a misspelt method',
+      'export default () => ({ onRumour() {} });\n',
+      /method\.ts: nothing calls "onRumour" of a strategy; did you mean onRumor\?$/,
+    ],
+    [
+      'is of a class with another method',
+      'class Strategy { onSomething() {} }\nexport default () => new Strategy();\n',
+      /method\.ts: nothing calls "onSomething" of a strategy; there are: onRumor, onDuplicate, /,
+    ],
+    [
+      'is undefined',
+      'export default () => {};\n',
+      /undefined\.ts: the strategy must be an object, as \{ onRumor\(rumor, from\) \{ … \} \}; it is undefined$/,
+    ],
+  ])('that %s ends the run, with the line of its source', async (what, text, message) => {
+    await expect(run(write(`${what.split(' ').at(-1)}.ts`, text))).rejects.toThrow(message);
+  });
+
+  test.each([
+    ['method.ts', 'export default () => ({ async onRumor() { throw new Error("lost"); } });\n'],
+    ['whole.ts', 'export default async () => ({});\n'],
+    ['async-timer.ts', 'export default (node) => {\n  node.after(10, async () => {});\n  return {};\n};\n'],
+  ])('an async function is refused, for nobody would catch what it throws: %s', async (name, text) => {
+    const path = write(name, text);
+    await expect(run(path)).rejects.toThrow(/\.ts: a function of the strategy is async; write it without promises/);
+  });
+
+  test.each([
+    ['syntax.ts', 'export default (parts => {\n  const x = ;\n});\n', /syntax\.ts:2:13: Unexpected ";"/],
+    ['nothing.ts', 'export const strategy = 1;\n', /nothing\.ts has no strategy: write "export default/],
+    [
+      'order.ts',
+      "export const order = 'newest';\nexport default () => ({});\n",
+      /order\.ts: "order" can only be 'any'; without it/,
+    ],
+    ['thrown.ts', '\nthrow new Error("at once");\n', /thrown\.ts:2: Error: at once/],
+    ['imports.ts', 'import "./not-there.js";\n', /imports\.ts:1:8: Could not resolve "\.\/not-there\.js"/],
+  ])('%s is refused before anything is started', async (name, text, message) => {
+    const path = write(name, text);
+    expect((await refusal(loadStrategy(path))).message).toMatch(message);
+  });
+
+  test('has the hash of its sources, wherever they are, and another one when they change', async () => {
+    const flood = readFileSync(FLOOD, 'utf8');
+    const copies = [
+      write('one.ts', flood),
+      write('two.ts', flood),
+      write('three.ts', flood.replace('// A flood', '// A deluge')),
+    ];
+    const [one, two, three] = await Promise.all(copies.map(async (copy) => (await loadStrategy(copy)).abilities));
+    expect([one === two, one === three]).toEqual([true, false]);
+  });
+
+  test('a file that is not there is refused', async () => {
+    expect((await refusal(loadStrategy(join(folder, 'none.ts')))).message).toMatch(/Could not resolve/);
+  });
+});
+
+const DEFAULTS = { fanOut: 2, eager: false, label: '' };
+const choose = (query: string, exported: unknown = DEFAULTS) =>
+  chooseParameters('my-strategy.ts', exported, parseStrategyReference(`my-strategy.ts?${query}`).parameters);
+
+test('a reference holds a path and any parameters', () => {
+  const parameters = { fanOut: 3, eager: true, label: 'a&b=c?d ü' };
+  const reference = formatStrategyReference('../my strategy.ts', parameters);
+  expect(parseStrategyReference(reference)).toEqual({
+    path: '../my strategy.ts',
+    parameters: { fanOut: '3', eager: 'true', label: 'a&b=c?d ü' },
+  });
+  expect([formatStrategyReference('tree', {}), parseStrategyReference('tree')]).toEqual([
+    'tree',
+    { path: 'tree', parameters: {} },
+  ]);
+});
+
+test('parameters have the types of those that the module exports, and are these unless told otherwise', () => {
+  expect(choose('fanOut=3&label=12')).toEqual({ fanOut: 3, eager: false, label: '12' });
+  expect(choose('')).toEqual(DEFAULTS);
+});
+
+test('a module that exports none takes any', () => {
+  expect(chooseParameters('my-strategy.ts', undefined, { a: '1.5', b: 'true', c: 'x', d: '' })).toEqual({
+    a: 1.5,
+    b: true,
+    c: 'x',
+    d: '',
+  });
+});
+
+test.each([
+  ['fanout=3', 'my-strategy.ts has no parameter "fanout"; did you mean fanOut?'],
+  ['speed=3', 'my-strategy.ts has no parameter "speed"; it has: fanOut, eager, label'],
+  ['fanOut=many', 'my-strategy.ts: the parameter fanOut is "many"; it must be a number'],
+  ['eager=3', 'my-strategy.ts: the parameter eager is "3"; it must be true or false'],
+])('%s is refused', (query, message) => {
+  expect(() => choose(query)).toThrow(message);
+});
+
+test('what is exported as parameters must be values by names', () => {
+  expect(() => choose('', { fanOut: [3] })).toThrow(
+    'my-strategy.ts: "parameters" must be an object of numbers, texts, true and false, as { fanOut: 3 }',
+  );
+});
