@@ -51,7 +51,7 @@ export async function startNetworkServer(): Promise<{ readonly url: string; stop
   const child = spawn(process.execPath, program('network', 'serve', '--port=0', '--ready'), {
     stdio: ['ignore', 'pipe', 'inherit'],
   });
-  const { page } = JSON.parse(await firstLine(child, child.stdout)) as { readonly page: string };
+  const { webUrl: page } = JSON.parse(await firstLine(child, child.stdout)) as { readonly webUrl: string };
   return { url: `${page}/`, stop: () => stop(child) };
 }
 

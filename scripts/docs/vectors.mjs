@@ -27,15 +27,15 @@ function rows(field, bytes, depth) {
   return [row, ...inside.flatMap((one) => rows(one, bytes, depth + 1))];
 }
 
-function verdictOf({ dropped, reason, why, kind }) {
+function verdictOf({ dropped, reason, message, kind }) {
   if (!dropped) return `read as: ${kind}`;
-  return reason === 'unknown-kind' ? `read; ${why}` : `dropped: ${reason}, ${why}`;
+  return reason === 'unknown-kind' ? `read; ${message}` : `dropped: ${reason}, ${message}`;
 }
 
 function section({ name, hex, dialect, note }, explain) {
   const bytes = Buffer.from(hex, 'hex');
-  const { fields, verdict } = explain(new Uint8Array(bytes), dialect === 'reference' ? 'reference' : 'course');
-  const listing = [...fields.flatMap((field) => rows(field, bytes, 0)), verdictOf(verdict)].join('\n');
+  const { fields, disposition } = explain(new Uint8Array(bytes), dialect === 'reference' ? 'reference' : 'course');
+  const listing = [...fields.flatMap((field) => rows(field, bytes, 0)), verdictOf(disposition)].join('\n');
   return `### ${name}\n\n${note === undefined ? '' : `${note}.\n\n`}\`\`\`text\n${hex === '' ? '(no bytes)' : hex}\n\n${listing}\n\`\`\`\n`;
 }
 

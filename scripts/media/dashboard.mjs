@@ -118,7 +118,7 @@ async function startNodes(relay) {
 
 async function startPrometheus(nodes) {
   const targets = nodes.map(
-    ({ name, metrics }) => `{ targets: ['${new URL(metrics).host}'], labels: { instance: ${name} } }`,
+    ({ name, metricsUrl }) => `{ targets: ['${new URL(metricsUrl).host}'], labels: { instance: ${name} } }`,
   );
   const job = `{ job_name: peerster, static_configs: [${targets}] }`;
   writeFileSync(join(folder, 'prometheus.yml'), `global: { scrape_interval: 1s }\nscrape_configs: [${job}]\n`);
@@ -136,7 +136,7 @@ async function startPrometheus(nodes) {
 function publish(nodes) {
   let count = 0;
   const send = () => {
-    const { page } = nodes[count % nodes.length];
+    const { webUrl: page } = nodes[count % nodes.length];
     const body = JSON.stringify({ text: `message ${count++}` });
     void fetch(`${page}/peerster.v1.NodeService/SendMessage`, {
       method: 'POST',

@@ -82,7 +82,7 @@ async function conform(name, nodeFlag, ...flags) {
     `${NODE}/Peerster`,
     nodeFlag,
   ]);
-  const broken = requirements.filter(({ state }) => state === 'broken').map(({ requirement }) => requirement);
+  const broken = requirements.filter(({ state }) => state === 'failed').map(({ requirement }) => requirement);
   return [...failures.map((failure) => failure.split('\n', 1)[0]), ...broken];
 }
 

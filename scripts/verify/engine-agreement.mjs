@@ -76,9 +76,9 @@ async function measure(file, engine) {
   loads.push(Math.round(loadavg()[0]));
   const { summary } = JSON.parse(text);
   console.error(
-    `${file}, ${engine}: ${CHECKED_NUMBERS.map(([what]) => `${what} ${summary.numbers[what]?.median}`).join(', ')}`,
+    `${file}, ${engine}: ${CHECKED_NUMBERS.map(([what]) => `${what} ${summary.metrics[what]?.median}`).join(', ')}`,
   );
-  found.set(`${file} ${engine}`, { numbers: summary.numbers, broken: broken !== '' });
+  found.set(`${file} ${engine}`, { numbers: summary.metrics, broken: broken !== '' });
 }
 
 function report() {

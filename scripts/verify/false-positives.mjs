@@ -88,10 +88,10 @@ async function play(load, seed, count) {
 function machineOf({ runs: all }) {
   const machines = all.map(({ result }) => result.machine);
   const most = (pick) => Math.max(...machines.map(pick));
-  const pressure = machines.map(({ pressure: share }) => share ?? Number.NaN).toSorted((a, b) => a - b)[
+  const pressure = machines.map(({ cpuPressure }) => cpuPressure ?? Number.NaN).toSorted((a, b) => a - b)[
     Math.floor(machines.length / 2)
   ];
-  return `late by ${Math.round(most(({ late }) => late.most))} ms at most, work up to ${most(({ slowdown }) => slowdown.p90).toFixed(1)} times its best, others kept a processor from nodes for up to ${Math.round(100 * most(({ starved }) => starved))} % of the time, somebody waited ${Math.round(100 * pressure)} % of the time`;
+  return `late by ${Math.round(most(({ timerLag }) => timerLag.max))} ms at most, work up to ${most(({ slowdown }) => slowdown.p90).toFixed(1)} times its best, others kept a processor from nodes for up to ${Math.round(100 * most(({ cpuStarvation }) => cpuStarvation))} % of the time, somebody waited ${Math.round(100 * pressure)} % of the time`;
 }
 
 let isBad = false;

@@ -1,7 +1,7 @@
-// Plays 10,000 runs of bursts.yaml twice: undisturbed, and in 20 parts that are killed at random moments and completed later. Fails unless both tables are the
+// Plays 10,000 runs of bursts.yaml twice: undisturbed, and in 20 shards that are killed at random moments and completed later. Fails unless both tables are the
 // same, byte for byte. Takes minutes.
 //
-//   node scripts/verify/sweep-resume.mjs [--runs 10000] [--parts 20]
+//   node scripts/verify/sweep-resume.mjs [--runs 10000] [--shards 20]
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
@@ -14,10 +14,10 @@ import { requirePositiveInteger } from '../lib/arguments.mjs';
 
 process.chdir(fileURLToPath(new URL('../..', import.meta.url)));
 const { values } = parseArgs({
-  options: { runs: { type: 'string', default: '10000' }, parts: { type: 'string', default: '20' } },
+  options: { runs: { type: 'string', default: '10000' }, shards: { type: 'string', default: '20' } },
 });
 for (const [flag, value] of Object.entries(values)) requirePositiveInteger(`--${flag}`, value);
-const parts = Number(values.parts);
+const shards = Number(values.shards);
 const SWEEP = ['network', 'sweep', 'examples/networks/bursts.yaml', '--runs', values.runs];
 
 const folder = mkdtempSync(join(tmpdir(), 'peerster-sweeps-'));
@@ -25,9 +25,9 @@ try {
   const [whole, killed] = [join(folder, 'whole'), join(folder, 'killed')];
   const seconds = await playAll(whole);
   console.log(`undisturbed: ${values.runs} runs in ${seconds.toFixed(0)} s`);
-  for (let part = 1; part <= parts; part++) await playAndKill(killed, part, (1.5 * seconds) / parts);
-  const commands = await missingParts(killed);
-  console.log(`${commands.length} of ${parts} parts were killed before their end`);
+  for (let shard = 1; shard <= shards; shard++) await playAndKill(killed, shard, (1.5 * seconds) / shards);
+  const commands = await missingShards(killed);
+  console.log(`${commands.length} of ${shards} shards were killed before their end`);
   for (const command of commands) await peerster(command.split(' ').slice(1));
   const isSame = readFileSync(join(whole, 'runs.csv')).equals(readFileSync(join(killed, 'runs.csv')));
   console.log(isSame ? 'the tables are the same' : `the tables differ: ${folder}`);
@@ -42,11 +42,11 @@ async function playAll(to) {
   return (performance.now() - startedAt) / 1_000;
 }
 
-/** Kills a part after up to so many seconds, unless it is complete before. */
-async function playAndKill(to, part, seconds) {
+/** Kills a shard after up to so many seconds, unless it is complete before. */
+async function playAndKill(to, shard, seconds) {
   const child = spawn(
     process.execPath,
-    ['dist/peerster.cjs', ...SWEEP, '--output-dir', to, '--shard', `${part}/${parts}`],
+    ['dist/peerster.cjs', ...SWEEP, '--output-dir', to, '--shard', `${shard}/${shards}`],
     {
       stdio: 'ignore',
     },
@@ -57,7 +57,7 @@ async function playAndKill(to, part, seconds) {
 }
 
 /** The commands that `sweep merge` names. */
-async function missingParts(to) {
+async function missingShards(to) {
   const { said } = await run(process.execPath, ['dist/peerster.cjs', 'network', 'sweep', 'merge', to]);
   return said.split('\n').filter((line) => line.startsWith('peerster network sweep '));
 }

@@ -163,7 +163,7 @@ export class EmbeddedNode implements AsyncDisposable {
   }
 
   /** Calls `listener` with the lines that `peerster node` prints, as they come, each with its line end. Returns the way to stop it. */
-  onLines(listener: (lines: string) => void): () => void {
+  onOutput(listener: (lines: string) => void): () => void {
     const lines = new LineFormatter(() => this.udp.query((node) => node.neighbors));
     return this.udp.onEvent(PRINTED_KINDS, (event) => {
       const text = lines.format(event);

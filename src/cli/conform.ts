@@ -134,12 +134,12 @@ async function check(command: readonly string[], program: ExternalProgram, flags
     for (const line of conformanceReport(results, flags.verbose === true)) io.out(`${format(line)}\n`);
   if (flags.json !== undefined) writeOutput(flags.json, conformanceToJson(command, results), io);
   if (flags.junit !== undefined) writeOutput(flags.junit, conformanceToJunit(command, results), io);
-  const broken = results.requirements.flatMap(({ requirement, state }) => (state === 'broken' ? [requirement] : []));
+  const broken = results.requirements.flatMap(({ requirement, state }) => (state === 'failed' ? [requirement] : []));
   const count = broken.length === 1 ? 'one requirement is' : `${broken.length} requirements are`;
   const reasons = results.failures.slice(0, 1).map((failure) => splitFailure(failure).title);
   if (broken.length > 0) reasons.push(`${count} broken: ${broken.join(', ')}`);
   if (reasons.length > 0) throw new Error(reasons.join('; '));
-  if (results.requirements.every(({ state }) => state === 'not-judged'))
+  if (results.requirements.every(({ state }) => state === 'skipped'))
     throw new Error(`nothing could be judged: ${results.requirements[0]?.note ?? 'nothing was asked'}`);
 }
 

@@ -156,7 +156,7 @@ function explainDatagram(
 ): ExplainedDatagram {
   const { from, to } = datagram;
   const explanation = explain(datagram.payload, dialects.get(from) ?? fallback);
-  if (explanation.shows !== null) dialects.set(from, explanation.shows);
+  if (explanation.senderDialect !== null) dialects.set(from, explanation.senderDialect);
   return { source: { time: frame.time, from, to }, explanation, signatures: checkSignatures(datagram.payload) };
 }
 

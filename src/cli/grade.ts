@@ -323,7 +323,7 @@ async function gradeAll(
   const candidates = await findCandidates(submissions, store, grader, regrade);
   const results = new Map<string, SubmissionResult>();
   for (const { known } of candidates)
-    if (known !== undefined && known.isLate !== true) results.set(known.submission, known);
+    if (known !== undefined && known.isTimedOut !== true) results.set(known.submission, known);
   const judged = () => judgeTogether(submissions, results, grader.grading);
   const before = judged();
   const remaining = candidates
@@ -339,7 +339,7 @@ async function gradeAll(
     grade: (candidate, before) => gradeSubmission(candidate, before, grader),
     onResult: (result, isFinal) => {
       store.write(result);
-      if (result.isLate !== true) results.set(result.submission, result);
+      if (result.isTimedOut !== true) results.set(result.submission, result);
       writeTexts(to, grades(), result.submission);
       if (isFinal) display.showResult(grades(), result.submission);
     },

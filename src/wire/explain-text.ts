@@ -14,10 +14,10 @@ export function describeDatagram(bytes: Uint8Array): string {
 const SHOWN = 40;
 
 /** A datagram in one line: `rumor { origin "A", id 1, text "Hello" }`, and why it is dropped where it is. */
-function formatDatagramSummary({ fields, verdict }: Explanation): string {
+function formatDatagramSummary({ fields, disposition }: Explanation): string {
   const text = fields.map(fieldSummary).join(', ');
-  if (!verdict.dropped) return text;
-  return `${text === '' ? '' : `${text}; `}${verdict.reason}: ${verdict.why}`;
+  if (!disposition.dropped) return text;
+  return `${text === '' ? '' : `${text}; `}${disposition.reason}: ${disposition.message}`;
 }
 
 function fieldSummary({ name, number, value }: ExplainedField): string {
@@ -77,14 +77,16 @@ function formatValue(value: FieldValue): string {
   return 'hex' in value ? value.hex || '(empty)' : value.message;
 }
 
-function dialectLine({ shows, abilities, readAs }: Explanation): string {
-  if (shows === 'reference') return 'dialect: reference (its Status has field 2)';
-  if (shows === null) return `dialect: not told by this datagram; read as ${readAs}`;
+function dialectLine({ senderDialect, abilities, dialect }: Explanation): string {
+  if (senderDialect === 'reference') return 'dialect: reference (its Status has field 2)';
+  if (senderDialect === null) return `dialect: not told by this datagram; read as ${dialect}`;
   return abilities === 0
     ? 'dialect: course (its Status has no field 2)'
     : `dialect: course, with extensions (abilities ${abilities})`;
 }
 
-function dispositionLine({ verdict }: Explanation): string {
-  return verdict.dropped ? `dropped: ${verdict.reason}: ${verdict.why}` : `accepted: ${verdict.kind}`;
+function dispositionLine({ disposition }: Explanation): string {
+  return disposition.dropped
+    ? `dropped: ${disposition.reason}: ${disposition.message}`
+    : `accepted: ${disposition.kind}`;
 }

@@ -14,12 +14,12 @@ export interface Explanation {
   /** Up to the end, or up to the byte where reading had to stop. */
   readonly fields: readonly ExplainedField[];
   /** How it was read where the two families of Go nodes differ. */
-  readonly readAs: Dialect;
+  readonly dialect: Dialect;
   /** What a Status shows of its sender; null: this datagram does not tell. */
-  readonly shows: Dialect | null;
+  readonly senderDialect: Dialect | null;
   /** Bits of what the sender announces; 0: nothing, or no Status. */
   readonly abilities: number;
-  readonly verdict: Disposition;
+  readonly disposition: Disposition;
   /** A packet of the course since 2021, which is no datagram of this protocol. */
   readonly json?: JsonPacket;
 }
@@ -27,7 +27,7 @@ export interface Explanation {
 /** What a node does with it, as far as the datagram alone decides. */
 type Disposition =
   | { readonly dropped: false; readonly kind: (Packet | Bundle)['kind'] }
-  | { readonly dropped: true; readonly reason: DropReason; readonly why: string };
+  | { readonly dropped: true; readonly reason: DropReason; readonly message: string };
 
 /** Explains any bytes; never throws. `dialect`: how a PrivateMessage is read. */
 export function explain(bytes: Uint8Array, dialect: Dialect): Explanation {
@@ -40,10 +40,10 @@ export function explain(bytes: Uint8Array, dialect: Dialect): Explanation {
   return {
     bytes: bytes.length,
     fields,
-    readAs: dialect,
-    shows: status === undefined ? null : status.route === undefined ? 'course' : 'reference',
+    dialect: dialect,
+    senderDialect: status === undefined ? null : status.route === undefined ? 'course' : 'reference',
     abilities: status?.abilities ?? 0,
-    verdict: dispositionOf(packet, fields, parser, bytes.length),
+    disposition: dispositionOf(packet, fields, parser, bytes.length),
     ...(json !== undefined && { json }),
   };
 }
@@ -56,10 +56,10 @@ function dispositionOf(
 ): Disposition {
   const where = parser.failure === undefined ? '' : `at byte ${parser.failure.offset}: ${parser.failure.what}`;
   if (typeof packet === 'string')
-    return { dropped: true, reason: packet, why: whyUnread(packet, fields, where, bytes) };
+    return { dropped: true, reason: packet, message: whyUnread(packet, fields, where, bytes) };
   const fault = packet.kind === 'bundle' ? undefined : validatePacket(packet);
   if (fault === undefined) return { dropped: false, kind: packet.kind };
-  return { dropped: true, reason: fault, why: WHY_REFUSED[fault] ?? '' };
+  return { dropped: true, reason: fault, message: WHY_REFUSED[fault] ?? '' };
 }
 
 const WHY_REFUSED: Partial<Record<DropReason, string>> = {

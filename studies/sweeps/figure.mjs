@@ -12,7 +12,7 @@ export function drawFigure(combinations) {
     topology: row.topology,
     loss: Number(row.loss),
     strategy: row.fanOut === undefined ? 'tree' : `mongering, fan-out ${row.fanOut}`,
-    cost: readEstimate(row, 'datagrams_per_delivery', 1),
+    cost: readEstimate(row, 'packets_per_delivery', 1),
     time: readEstimate(row, 'time_to_100_ms', 1_000),
   }));
   const distinct = (key) => [...new Set(points.map((point) => point[key]))];

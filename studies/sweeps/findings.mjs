@@ -1,6 +1,6 @@
 // What the study shows, in sentences. Each has the condition under which it is true, and is checked each time.
 
-const [TIME, COST] = ['time_to_100_ms', 'datagrams_per_delivery'];
+const [TIME, COST] = ['time_to_100_ms', 'packets_per_delivery'];
 
 /** Sentences for the page. `combinations`: rows of medians.csv. Throws an Error for one that the figures contradict. */
 export function findingsOf(combinations) {

@@ -64,7 +64,7 @@ function formatRow({ topology, loss }, combinations) {
     const found = combinations.find((each) =>
       Object.entries(wanted).every(([column, value]) => each[column] === value),
     );
-    return [formatMedian(found, 'time_to_100_ms', 0), formatMedian(found, 'datagrams_per_delivery', 1)];
+    return [formatMedian(found, 'time_to_100_ms', 0), formatMedian(found, 'packets_per_delivery', 1)];
   });
   return `| \`${topology}\` | ${Number(loss) * 100} % | ${cells.join(' | ')} |`;
 }

@@ -55,7 +55,7 @@ export function playProtocols(runs) {
 /** The network of the paper, which takes a minute or more. */
 function playLargeHyparview() {
   const [report] = play('hyparview.yaml', 1, 'nodes=10000', '.joining=100000', 'warmUp=110s', 'timeline=[]');
-  return { distance: report.meanDelay, maxHops: report.maxHops, inDegrees: report.measures.in_degree.values };
+  return { distance: report.meanDelay, maxHops: report.maxHops, inDegrees: report.customMetrics.in_degree.values };
 }
 
 /** The reports of the runs of a file of examples/networks with changes; `.k=2` is one of its strategy. */

@@ -143,7 +143,7 @@ describe('peerster decode with a capture', () => {
     const file = store(createCapture({ ...plain, linkType }, [at(frame)]));
     const [explained, ...others] = await runJson(['--pcap', file]);
     expect(others).toEqual([]);
-    expect(explained).toMatchObject({ from: `${host}:5000`, bytes: 14, verdict: { kind: 'rumor' } });
+    expect(explained).toMatchObject({ from: `${host}:5000`, bytes: 14, disposition: { kind: 'rumor' } });
   });
 
   test.each([
@@ -195,7 +195,7 @@ describe('peerster decode with a capture', () => {
     );
     const other = at(ethernet(ipv4(udp(6_000, 5_001, bytesOf(PRIVATE)))));
     const file = store(createCapture(plain, [...said.slice(0, 3), other, ...said.slice(3)]));
-    const forms = (await runJson(['--pcap', file])).map((one) => one['readAs']);
+    const forms = (await runJson(['--pcap', file])).map((one) => one['dialect']);
     expect(forms).toEqual(['course', 'course', 'reference', 'course', 'reference', 'course']);
   });
 

@@ -187,7 +187,7 @@ describe('peerster network run --compare', () => {
       `nodes: 2\ntopology: line\n${strategies}\nsettings: { antiEntropy: &time 1 s }\nend: *time`,
     );
     const { io } = await run(network, '--set', 'antiEntropy=2 s', '--set', 'strategy.parameters.a=7', '--json', '-');
-    const { values, curve } = JSON.parse(io.stdout).runs[0].report.measures.a;
+    const { values, curve } = JSON.parse(io.stdout).runs[0].report.customMetrics.a;
     expect([values, curve.at(-1).ms]).toEqual([[7, 7], 2_000]);
   });
 
@@ -232,7 +232,7 @@ describe('peerster network run --compare', () => {
       html,
     );
     const [, head, ...cells] = readFileSync(rows, 'utf8').trim().split('\n');
-    expect(head).toBe('seed,engine,strategy,origin,id,node,from,published_ms,accepted_ms,age_ms,hops');
+    expect(head).toBe('seed,engine,strategy,origin,id,node,from,published_ms,accepted_ms,latency_ms,hops');
     const by = (strategy: string) => cells.filter((row) => row.startsWith(`1,emulated,${strategy},`)).length;
     expect([by('tree'), by('mongering')]).toEqual([30 * 16, 30 * 16]);
     for (const strategy of ['tree', 'mongering'])

@@ -31,7 +31,7 @@ test('push-sum brings every estimate to the mean, and their variance to half of 
   const { runs } = JSON.parse(readFileSync(json, 'utf8')) as {
     readonly runs: readonly { readonly report: NetworkReport }[];
   };
-  const estimates = runs.map(({ report }) => report.measures['estimate'] as MeasureReport);
+  const estimates = runs.map(({ report }) => report.customMetrics['estimate'] as MeasureReport);
   for (const value of estimates.flatMap(({ values }) => values)) expect(Math.abs(value - 50.5)).toBeLessThan(0.01);
   const varianceAt = ({ curve }: MeasureReport, ms: number): number =>
     curve.find((point) => point.ms === ms)?.variance ?? Number.NaN;
@@ -67,12 +67,12 @@ describe('what a dissemination strategy records', () => {
     );
     expect(io.stdout).not.toContain('never');
     expect(JSON.parse(readFileSync(json, 'utf8'))).toMatchObject({
-      summary: { measures: { estimate: { mean: 3, variance: 0.8 } } },
-      runs: [{ report: { measures: { estimate: { values: [2, 3, 4] } } } }, {}],
+      summary: { customMetrics: { estimate: { mean: 3, variance: 0.8 } } },
+      runs: [{ report: { customMetrics: { estimate: { values: [2, 3, 4] } } } }, {}],
     });
     expect(readFileSync(html, 'utf8')).toContain('aria-label="variance of estimate over time"');
     const [heads, ...rows] = readFileSync(csv, 'utf8').trim().split('\n');
-    expect(heads).toBe('seed,engine,strategy,ms,node,estimate');
+    expect(heads).toBe('seed,engine,strategy,time_ms,node,estimate');
     expect([rows[0], rows.at(-1)]).toEqual([
       expect.stringMatching(/^1,emulated,.*numbers.ts,0,n1,1$/),
       expect.stringMatching(/^2,emulated,.*numbers.ts,1000,n3,4$/),

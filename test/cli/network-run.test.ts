@@ -86,7 +86,7 @@ describe('peerster network run', () => {
     expect(provenance.settings).toMatchObject({ coin: 0.25, antiEntropy: 300, antiEntropyJitter: 0.2 });
     expect(provenance.command).toMatch(/ --set antiEntropy=300 --set antiEntropyJitter=20%$/);
     const plain = await network('run', path, '--json', '-');
-    expect(summary.numbers).not.toEqual(JSON.parse(plain.io.stdout).summary.numbers);
+    expect(summary.metrics).not.toEqual(JSON.parse(plain.io.stdout).summary.metrics);
   });
 
   test.each([

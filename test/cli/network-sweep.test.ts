@@ -40,7 +40,7 @@ test('a row stands for each run, with the varied values, its outcome and what it
   expect(io.stdout).toMatch(/time to 100 % +residue +datagrams per delivery/);
   const [head, ...rows] = table();
   expect(head).toBe(
-    'loss,nodes,seed,outcome,broken,time_to_50_ms,time_to_95_ms,time_to_100_ms,mean_delay_ms,last_delivery_ms,residue,rumors_per_delivery,datagrams_per_delivery,bytes_with_headers_per_delivery,strategy_datagrams_per_delivery,strategy_bytes_with_headers_per_delivery,busiest_node_datagrams',
+    'loss,nodes,seed,outcome,failures,time_to_50_ms,time_to_95_ms,time_to_100_ms,mean_delay_ms,last_delivery_ms,residue,rumors_per_delivery,packets_per_delivery,bytes_with_headers_per_delivery,strategy_packets_per_delivery,strategy_bytes_with_headers_per_delivery,max_packets_per_node',
   );
   expect(rows.map((row) => row.split(',').slice(0, 5).join())).toEqual([
     ...['0,3,1,PASS,', '0,3,2,PASS,', '0,4,1,PASS,', '0,4,2,PASS,'],
@@ -77,7 +77,7 @@ test('a run is the same as by peerster network run with the same values', async 
     '--json',
     '-',
   );
-  const { numbers } = JSON.parse(io.stdout).summary;
+  const { metrics } = JSON.parse(io.stdout).summary;
   const row = (table()[1] as string).split(',');
   expect(row.slice(-5).map(Number)).toEqual(
     [
@@ -85,21 +85,21 @@ test('a run is the same as by peerster network run with the same values', async 
       'bytesWithHeadersPerDelivery',
       'strategyPacketsPerDelivery',
       'strategyBytesWithHeadersPerDelivery',
-      'mostPacketsOfANode',
-    ].map((name) => numbers[name].median),
+      'maxPacketsPerNode',
+    ].map((name) => metrics[name].median),
   );
 });
 
-test('parts bring their runs together, from 0 or from 1, and merge says which are missing', async () => {
+test('shards bring their runs together, from 0 or from 1, and merge says which are missing', async () => {
   const flags = [file, '--vary', 'loss=0,5%', '--runs', '3', '--output-dir', results()];
   expect((await sweep(...flags, '--shard', '1/3')).io.stdout).toContain(
-    'lab, part 1 of 3: complete; missing: 4 runs of parts 2, 3 of 3',
+    'lab, shard 1 of 3: complete; missing: 4 runs of shards 2, 3 of 3',
   );
   expect((await sweep(...flags, '--shard', '0/3')).status).toBe(0);
   const incomplete = await sweep('merge', results());
   expect(incomplete.status).toBe(1);
   const [message, command, ...rest] = incomplete.io.stderr.trimEnd().split('\n');
-  expect(message).toBe('peerster network: missing: 2 runs of part 2 of 3');
+  expect(message).toBe('peerster network: missing: 2 runs of shard 2 of 3');
   expect([command, rest]).toEqual([`peerster network sweep ${flags.join(' ')} --shard 2/3`, []]);
   expect(table()).toHaveLength(5);
   const last = await sweep(...(command as string).split(' ').slice(3));
@@ -118,7 +118,7 @@ test('the same command again plays nothing that is there', async () => {
   expect(table()).toHaveLength(5);
 });
 
-test('the tables, the last line and merge are about the runs that the last command names, more or fewer, in parts or not', async () => {
+test('the tables, the last line and merge are about the runs that the last command names, more or fewer, in shards or not', async () => {
   const play = async (...flags: readonly string[]) => {
     const { status, io } = await sweep(file, '--output-dir', results(), ...flags);
     return [
@@ -132,7 +132,7 @@ test('the tables, the last line and merge are about the runs that the last comma
   const complete = (runs: number) => [0, `${results()}/runs.csv: ${runs} runs`];
   expect(await play('--runs', '9', '--shard', '1/3')).toEqual([
     0,
-    'lab, part 1 of 3: complete; missing: 6 runs of parts 2, 3 of 3',
+    'lab, shard 1 of 3: complete; missing: 6 runs of shards 2, 3 of 3',
   ]);
   expect(await play('--runs', '2')).toEqual(complete(2));
   expect((await sweep('merge', results())).status).toBe(0);
@@ -140,7 +140,7 @@ test('the tables, the last line and merge are about the runs that the last comma
   expect(await play('--runs', '3', '--shard', '2/2')).toEqual(complete(3));
   expect(await play('--runs', '9', '--shard', '1/3')).toEqual([
     0,
-    expect.stringMatching(/complete; missing: \d runs? of parts? /),
+    expect.stringMatching(/complete; missing: \d runs? of shards? /),
   ]);
   for (const other of [
     ['--seed', '2'],
@@ -155,7 +155,7 @@ test('provenance.json has all that is needed to repeat it', async () => {
   const provenance = JSON.parse(readFileSync(join(results(), 'provenance.json'), 'utf8'));
   expect(provenance).toMatchObject({
     title: 'lab',
-    node: process.version,
+    nodeVersion: process.version,
     command: `peerster network sweep ${file} --vary loss=0,5% --runs 1`,
     parameters: [{ name: 'loss', column: 'loss', values: ['0', '5%'] }],
     files: [{ path: file, text: readFileSync(file, 'utf8') }],
@@ -185,7 +185,7 @@ test.each([
   [['--vary', 'topology=ring,regular:9'], 'with topology=regular:9 has a problem'],
   [['--vary', 'coin=0.3'], 'coin is a setting of mongering'],
   [['--vary', 'coin=0,1', '--runs', '5000001'], 'these are 10,000,002 runs'],
-  [['--shard', '4/3'], 'Write it as PART/PARTS'],
+  [['--shard', '4/3'], 'Write it as INDEX/COUNT'],
   [['--engine', 'attached'], 'Allowed choices are emulated, local, processes'],
   [['--engine', 'local', '--jobs', '2'], "take each other's time"],
 ])('%j is refused before anything runs', async (flags, message) => {
@@ -231,7 +231,7 @@ test('--until has runs enough to decide, and refuses fewer', async () => {
   expect(table()).toHaveLength(1 + 32);
 });
 
-test('--until plays as many runs as the precision takes, whatever the number of players and parts', async () => {
+test('--until plays as many runs as the precision takes, whatever the number of players and shards', async () => {
   const flags = [
     file,
     '--vary',
@@ -245,10 +245,10 @@ test('--until plays as many runs as the precision takes, whatever the number of 
   const whole = table();
   expect(whole.filter((row) => row.startsWith('20 ms,'))).toHaveLength(32);
   expect(whole.length).toBeLessThan(1 + 32 + 200);
-  const parts = join(folder, 'parts');
-  for (const part of ['1/3', '2/3', '3/3'])
-    await sweep(...flags, '--output-dir', parts, '--shard', part, '--jobs', '1');
-  expect(readFileSync(join(parts, 'runs.csv'), 'utf8').trimEnd().split('\n')).toEqual(whole);
+  const shards = join(folder, 'shards');
+  for (const shard of ['1/3', '2/3', '3/3'])
+    await sweep(...flags, '--output-dir', shards, '--shard', shard, '--jobs', '1');
+  expect(readFileSync(join(shards, 'runs.csv'), 'utf8').trimEnd().split('\n')).toEqual(whole);
 });
 
 test('runs that are there already and are not needed for the precision are left out of the tables', async () => {

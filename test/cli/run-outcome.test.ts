@@ -56,7 +56,7 @@ test('there is no link that a browser would cut off', async () => {
 
 function runWith(...requirements: readonly string[]): ScenarioRun {
   const violations = requirements.map((requirement) => ({ requirement }));
-  return { result: { violations, machine: { unfit: ['busy'] } } } as unknown as ScenarioRun;
+  return { result: { violations, machine: { overloadReasons: ['busy'] } } } as unknown as ScenarioRun;
 }
 
 test('a program that does not do the same again fails with all runs of its seed, and is not to be shrunk', async () => {
@@ -65,7 +65,7 @@ test('a program that does not do the same again fails with all runs of its seed,
     result: { outcome, violations: [], failures: ['n1 answered otherwise'] },
   }));
   const scenario = { name: 'lab', assertions: [], programs: [{}] };
-  const strategy = { engine: 'emulated', scenario, rate: { failed: 1 }, runs } as unknown as StrategyRuns;
+  const strategy = { engine: 'emulated', scenario, passRate: { failed: 1 }, runs } as unknown as StrategyRuns;
   const flags = { engine: 'emulated', seed: 7, runs: 2, repeat: 2, sameSeed: true } as const;
   await expect(checkOutcome([strategy], flags, { file: 'lab.yaml', sources: [] }, new FakeIo())).rejects.toMatchObject({
     message: expect.stringMatching(
@@ -78,7 +78,7 @@ test('a program that does not do the same again fails with all runs of its seed,
 test('runs on a machine that was not fit to decide end with the status 3', async () => {
   const invalid = {
     scenario: { name: 'lab' },
-    rate: { failed: 0, invalid: 1 },
+    passRate: { failed: 0, invalid: 1 },
     runs: [runWith()],
   } as unknown as StrategyRuns;
   const io = new FakeIo();

@@ -153,7 +153,7 @@ test('the port of its metrics, which the system has chosen, and the peers that w
     await expect
       .poll(async () => (await own.node.listPeers({}).catch(() => ({ peers: [] }))).peers)
       .toMatchObject([{ address: n2.gossip, configured: true }]);
-    await expect.poll(async () => (await fetch(is.metrics as string).catch(() => undefined))?.ok).toBe(true);
+    await expect.poll(async () => (await fetch(is.metricsUrl as string).catch(() => undefined))?.ok).toBe(true);
   }
   own.close();
 });

@@ -48,7 +48,7 @@ describe('peerster conform', () => {
       expect.stringMatching(/^next +judge the whole node/),
     ]);
     expect(JSON.parse(readFileSync(json, 'utf8'))).toMatchObject({
-      counts: { kept: 2, broken: 0 },
+      counts: { passed: 2, failed: 0 },
       requirements: [{ requirement: 'G1' }, { requirement: 'G2' }],
     });
     expect(readFileSync(junit, 'utf8')).toContain('tests="2" failures="0"');

@@ -27,7 +27,7 @@ test('what a node by lines sends to itself, or to nobody, is lost', async () => 
     harnessOptionsFor(program, { ack: 1_000, antiEntropy: 1_000 }),
     options,
   );
-  expect([failures, requirements.map(({ state }) => state)]).toEqual([[], ['broken']]);
+  expect([failures, requirements.map(({ state }) => state)]).toEqual([[], ['failed']]);
 });
 
 describe('a node in Go that answers by lines, judged in virtual time', requires('go'), () => {
@@ -44,8 +44,8 @@ describe('a node in Go that answers by lines, judged in virtual time', requires(
 
   test.each(VARIANTS)('is accused of nothing, written as it may be: %s', async (variant) => {
     const { failures, requirements } = await judge(`-variant=${variant}`);
-    expect([failures, requirements.filter(({ state }) => state === 'broken')]).toEqual([[], []]);
-    expect(requirements.filter(({ state }) => state === 'kept').length).toBeGreaterThan(65);
+    expect([failures, requirements.filter(({ state }) => state === 'failed')]).toEqual([[], []]);
+    expect(requirements.filter(({ state }) => state === 'passed').length).toBeGreaterThan(65);
   });
 
   describe('that stalls for 1.8 s on its first packet while anti-entropy keeps running', () => {
@@ -59,7 +59,7 @@ describe('a node in Go that answers by lines, judged in virtual time', requires(
       const options = { only: only && new Set([only]), jobs: 1, attempts: 1 };
       const result = await runConformance(harnessOptionsFor(program, { ack: 400, antiEntropy }), options);
       expect(result.failures).toEqual([]);
-      return result.requirements.filter(({ state }) => state === 'broken').map(({ requirement }) => requirement);
+      return result.requirements.filter(({ state }) => state === 'failed').map(({ requirement }) => requirement);
     }
 
     test.each(INTERVALS_MS)('passes every check with anti-entropy every %i ms', async (interval) => {
@@ -77,7 +77,7 @@ describe('a node in Go that answers by lines, judged in virtual time', requires(
 
   test('gets the same result again, to the last line of evidence', async () => {
     const [first, again] = [await judge('-mutant=coin-always-heads'), await judge('-mutant=coin-always-heads')];
-    expect(first.requirements.filter(({ state }) => state === 'broken').map(({ requirement }) => requirement)).toEqual([
+    expect(first.requirements.filter(({ state }) => state === 'failed').map(({ requirement }) => requirement)).toEqual([
       'G12',
     ]);
     expect(again).toEqual(first);
@@ -86,13 +86,13 @@ describe('a node in Go that answers by lines, judged in virtual time', requires(
   test('is judged on sockets, too, by what only they show, where it has a client', async () => {
     const states = async (requirement: Requirement, client?: string) =>
       (await judge('-mutant=sends-from-another-port', requirement, client)).requirements.map(({ state }) => state);
-    expect([await states('P1'), await states('P1', `${folder}/client`)]).toEqual([['kept'], ['broken']]);
-    expect([await states('F2'), await states('F2', `${folder}/client`)]).toEqual([['not-judged'], ['kept']]);
+    expect([await states('P1'), await states('P1', `${folder}/client`)]).toEqual([['passed'], ['failed']]);
+    expect([await states('F2'), await states('F2', `${folder}/client`)]).toEqual([['skipped'], ['passed']]);
   });
 
   test.each(FAULTS)('with the fault %s breaks %s', async (mutant, requirement) => {
     const { failures, requirements } = await judge(`-mutant=${mutant}`, requirement);
-    expect(requirements.map(({ state, note }) => [state, note])).toEqual([['broken', '']]);
+    expect(requirements.map(({ state, note }) => [state, note])).toEqual([['failed', '']]);
     expect(failures.join().includes('panic')).toBe(mutant.startsWith('crashes'));
   });
 });

@@ -29,7 +29,7 @@ function checkNode(node: string, client: string, options: Options = {}): Promise
 /** What is broken, with its evidence, and the programs that failed. */
 function broken({ failures, requirements }: ConformanceResult): readonly string[] {
   const violations = requirements.flatMap(({ requirement, state, evidence }) =>
-    state !== 'broken' || evidence === undefined
+    state !== 'failed' || evidence === undefined
       ? []
       : [[requirement, ...evidenceLines(requirement, evidence)].join('\n')],
   );
@@ -38,7 +38,7 @@ function broken({ failures, requirements }: ConformanceResult): readonly string[
 
 /** Requirements that this many checks and habits have judged. */
 function kept({ requirements }: ConformanceResult): number {
-  return requirements.filter(({ state }) => state === 'kept').length;
+  return requirements.filter(({ state }) => state === 'passed').length;
 }
 
 /** One of what each of the last chapters of the guide asks for, and the form: each start of a node takes a third of a second of the processor. */
@@ -58,7 +58,7 @@ test.concurrent('a node of this program keeps what is judged', async ({ expect }
 test.concurrent('a node that also logs what it prints has found nothing twice', async ({ expect }) => {
   const logged = `sh -c '"$@" | sed -u "p; s/^/2018-11-20 10:00:00 /"' sh ${process.execPath} ${PROGRAM} node`;
   const { requirements } = await checkNode(logged, '', { only: new Set<Requirement>(['Q7']), attempts: 1 });
-  expect(requirements).toMatchObject([{ requirement: 'Q7', state: 'kept' }]);
+  expect(requirements).toMatchObject([{ requirement: 'Q7', state: 'passed' }]);
 });
 
 test.concurrent('a node is not judged by what the command of its client cannot ask for', async ({ expect }) => {
@@ -71,11 +71,11 @@ test.concurrent('a node is not judged by what the command of its client cannot a
   expect(requirements).toMatchObject([
     {
       requirement: 'M8',
-      state: 'not-judged',
+      state: 'skipped',
       note: 'the command of the client has no {dest}',
       reason: { kind: 'no-placeholder' },
     },
-    { requirement: 'C4', state: 'kept' },
+    { requirement: 'C4', state: 'passed' },
   ]);
 });
 
@@ -100,13 +100,13 @@ describe.concurrent('a node in Go', requires('go'), () => {
   test('that takes long for its first packet is given time', async ({ expect }) => {
     const only = new Set<Requirement>(['S2', 'G5', 'G11', 'I5']);
     const { requirements } = await judgeGo('-variant=slow-start', { only, attempts: 1 });
-    expect(requirements.map(({ state }) => state)).toEqual(['kept', 'kept', 'kept', 'kept']);
+    expect(requirements.map(({ state }) => state)).toEqual(['passed', 'passed', 'passed', 'passed']);
   });
 
   test('that answers no rumor is not convicted of what it shows in other ways', async ({ expect }) => {
     const only = new Set<Requirement>(['G2', 'G5', 'B1']);
     const { requirements } = await judgeGo('-mutant=no-acknowledgment', { only, attempts: 1 });
-    const convicted = requirements.filter(({ state }) => state === 'broken');
+    const convicted = requirements.filter(({ state }) => state === 'failed');
     expect(convicted.map(({ requirement }) => requirement)).toEqual(['G5']);
   });
 
@@ -121,7 +121,7 @@ describe.concurrent('a node in Go', requires('go'), () => {
         soon: 1_000,
       });
       expect(requirements.map(({ requirement, state, note }) => [requirement, state, note])).toEqual([
-        [requirement, 'broken', ''],
+        [requirement, 'failed', ''],
       ]);
       expect(failures.join().includes('panic')).toBe(mutant.startsWith('crashes'));
     });

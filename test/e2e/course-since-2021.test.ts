@@ -21,7 +21,7 @@ async function play(fault: string, network: string, nodes = '"*"'): Promise<read
   const { runs } = await runAll(scenario, { engine: 'processes', seed: 1, runs: 1 });
   return runs.flatMap(({ assertionResults, result }) => [
     ...result.failures,
-    ...assertionResults.flatMap(({ assertion, isKept }) => (isKept ? [] : assertion)),
+    ...assertionResults.flatMap(({ assertion, passed }) => (passed ? [] : assertion)),
   ]);
 }
 

@@ -441,8 +441,8 @@ describe('external programs that fail', () => {
       programs: [{ nodes: ['n2'], program: silent }],
     });
     expect(result.violations).toMatchObject([
-      { requirement: 'A1', node: 'n2', printed: [{ text: 'I, n2, keep silent' }] },
+      { requirement: 'A1', node: 'n2', outputLines: [{ text: 'I, n2, keep silent' }] },
     ]);
-    expect(result.violations[0]?.printed[0]?.at).toBeLessThan(result.violations[0]?.at ?? 0);
+    expect(result.violations[0]?.outputLines[0]?.at).toBeLessThan(result.violations[0]?.at ?? 0);
   });
 });

@@ -209,10 +209,10 @@ async function gradeProgram(
 }
 
 test('a build that speaks of a full disk has failed by itself where the disk has room', async () => {
-  const { failure, isOwnFailure } = await gradeProgram({
+  const { failure, isGraderFailure } = await gradeProgram({
     build: ['echo "write main.o: no space left on device"; exit 1'],
   });
-  expect([failure, isOwnFailure]).toEqual([expect.stringMatching(/^the build of/), undefined]);
+  expect([failure, isGraderFailure]).toEqual([expect.stringMatching(/^the build of/), undefined]);
 });
 
 test('a machine that lacks a tool, or what the trial of a recipe needs, says nothing about a submission', async () => {
@@ -224,12 +224,12 @@ test('a machine that lacks a tool, or what the trial of a recipe needs, says not
   expect((await gradeProgram({ client: 'pythn send.py' })).failure).toContain('this machine has no pythn');
   const fetch = ['echo no network; exit 1'];
   const offline = await gradeProgram({ fetch });
-  expect([offline.failure, offline.isOwnFailure]).toEqual([
+  expect([offline.failure, offline.isGraderFailure]).toEqual([
     expect.stringMatching(/not to blame: the dependencies of .*: no network/),
     true,
   ]);
-  expect(await gradeProgram({ fetch, fetchTrial: ['exit 1'] })).toMatchObject({ isOwnFailure: true });
-  expect(await gradeProgram({ fetch, fetchTrial: ['true'] })).not.toHaveProperty('isOwnFailure');
+  expect(await gradeProgram({ fetch, fetchTrial: ['exit 1'] })).toMatchObject({ isGraderFailure: true });
+  expect(await gradeProgram({ fetch, fetchTrial: ['true'] })).not.toHaveProperty('isGraderFailure');
 });
 
 test('a build that lacks what was not to be handed in says nothing about a submission', async () => {
@@ -241,8 +241,8 @@ test('a build that lacks what was not to be handed in says nothing about a submi
     'ld: cannot find -lportaudio',
     "Package 'portaudio', required by 'virtual:world', not found",
   ]) {
-    const { failure, isOwnFailure } = await buildFails(output);
-    expect([failure, isOwnFailure]).toEqual([
+    const { failure, isGraderFailure } = await buildFails(output);
+    expect([failure, isGraderFailure]).toEqual([
       expect.stringMatching(/not to blame: the build finds no portaudio/),
       true,
     ]);
@@ -253,9 +253,9 @@ test('a build that lacks what was not to be handed in says nothing about a submi
   );
   expect(
     await buildFails(`${shell}\n./main.go:3:5: undefined: x\nmake: *** [Makefile:2: all] Error 1`),
-  ).not.toHaveProperty('isOwnFailure');
-  expect(await buildFails(header, files({ 'include/portaudio.h': '' }))).not.toHaveProperty('isOwnFailure');
-  expect(await buildFails(header.replace('<portaudio.h>', '"portaudio.h"'))).not.toHaveProperty('isOwnFailure');
+  ).not.toHaveProperty('isGraderFailure');
+  expect(await buildFails(header, files({ 'include/portaudio.h': '' }))).not.toHaveProperty('isGraderFailure');
+  expect(await buildFails(header.replace('<portaudio.h>', '"portaudio.h"'))).not.toHaveProperty('isGraderFailure');
 });
 
 test("a program that the teacher names is built by the submission's Makefile, and where it is missing nobody but the teacher hears of it", async () => {
@@ -272,7 +272,7 @@ test("a program that the teacher names is built by the submission's Makefile, an
   const script = 'python3 client/send.py {text}';
   for (const changes of [{ client }, { client, build: ['true'] }, { client: script }, { build: ['./build.sh'] }]) {
     const result = await gradeProgram(changes, undefined, folder);
-    expect([result.failure, result.isOwnFailure, deservesRepetition(result)]).toEqual([
+    expect([result.failure, result.isGraderFailure, deservesRepetition(result)]).toEqual([
       expect.stringMatching(/^your commands do not fit this submission: .*\/(?:send|build\.sh)/),
       true,
       false,
@@ -289,7 +289,7 @@ test('where nothing shows how a node is built, or nobody knows which one is mean
     [two, 'there is more than one Python file with -gossipAddr: a.py, b.py'],
   ] as const) {
     const result = await gradeProgram({ node: '' }, undefined, handIn);
-    expect([result.failure, result.isOwnFailure, deservesRepetition(result)]).toEqual([
+    expect([result.failure, result.isGraderFailure, deservesRepetition(result)]).toEqual([
       `${reason}: ${asked}`,
       true,
       false,
@@ -314,7 +314,7 @@ test('where nothing shows how a client is built, the teacher is asked, and nobod
   const result = await gradeProgram({}, undefined, handIn, GRADING);
   const unknown =
     /^nothing shows how its client is built, client\/client\.c: .*programs: \{ student: "ann", client: \.\/client\/client \}/;
-  expect([result.failure, result.isOwnFailure, deservesRepetition(result)]).toEqual([
+  expect([result.failure, result.isGraderFailure, deservesRepetition(result)]).toEqual([
     expect.stringMatching(unknown),
     true,
     false,
@@ -330,7 +330,7 @@ test('packages that only run code could install are asked of the teacher, too', 
     'requirements.txt': '-e .\n',
   });
   const result = await gradeProgram({ node: '' }, undefined, handIn);
-  expect([result.failure, result.isOwnFailure]).toEqual([
+  expect([result.failure, result.isGraderFailure]).toEqual([
     expect.stringMatching(/^requirements\.txt asks for -e \., /),
     true,
   ]);
@@ -388,8 +388,8 @@ test("a teacher's build inside walls has the dependencies of a submission", requ
 });
 
 test('a node of another year of the course is not held to the requirements of this one', async () => {
-  const { failure, isOwnFailure } = await gradeProgram({ interface: 'http', node: './peer', client: undefined });
-  expect([failure, isOwnFailure]).toEqual([expect.stringContaining('--profile 2021 grades it'), true]);
+  const { failure, isGraderFailure } = await gradeProgram({ interface: 'http', node: './peer', client: undefined });
+  expect([failure, isGraderFailure]).toEqual([expect.stringContaining('--profile 2021 grades it'), true]);
 });
 
 test('a network that does not answer is waited for once, and not for each submission', async () => {
@@ -397,5 +397,5 @@ test('a network that does not answer is waited for once, and not for each submis
   const limits = { ...DEFAULT_PROGRAM_LIMITS, build: 200 };
   const first = await gradeProgram({ fetch: ['sleep 60'], fetchTrial: ['sleep 60'], limits }, outage);
   const second = await gradeProgram({ fetch: ['touch fetched; exit 1'], fetchTrial: ['true'] }, outage);
-  expect([first.isOwnFailure, second.isOwnFailure, second.failure]).toEqual([true, true, first.failure]);
+  expect([first.isGraderFailure, second.isGraderFailure, second.failure]).toEqual([true, true, first.failure]);
 });

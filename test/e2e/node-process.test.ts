@@ -42,7 +42,7 @@ describe('a node as a process', () => {
     '%s ends it with status 0 although it and its page are watched, and its ports are free',
     async (signal) => {
       const node = await programs.node('-name=alice', '-GUIPort=0');
-      const { uiAddress, gossipAddress, page } = node.is;
+      const { uiAddress, gossipAddress, webUrl: page } = node.is;
       const request = { method: 'POST', headers: { 'content-type': 'application/json' }, body: '{}' };
       const watch = await fetch(`${page}/peerster.v1.NodeService/WatchRumors`, request);
       const connection = connect(uiAddress);

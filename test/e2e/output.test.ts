@@ -76,7 +76,9 @@ test('a server of networks writes JSON, too, and serves metrics', async () => {
   await server.until(({ lines }) => lines.length > 0);
   const [ready] = parseAll(server);
   expect(ready).toMatchObject({ ...COMMON, ready: true, message: 'ready' });
-  expect(readExposition(await (await fetch(ready?.['metrics'] as string)).text()).has('peerster_networks')).toBe(true);
+  expect(readExposition(await (await fetch(ready?.['metricsUrl'] as string)).text()).has('peerster_networks')).toBe(
+    true,
+  );
   const second = programs.start([
     'network',
     'serve',

@@ -32,7 +32,7 @@ test.each(CONNECTIONS)(
   async (connection) => {
     const run = await play('foca', connection);
     // Three have joined, and three have failed; whom members met in the warm-up does not count.
-    expect(run).toMatchObject({ report: { rumors: 6, residue: 0 }, assertionResults: [{ isKept: true }] });
+    expect(run).toMatchObject({ report: { rumors: 6, residue: 0 }, assertionResults: [{ passed: true }] });
     expect(run?.report.lastDelivery).toBeGreaterThan(7_000); // a member that is silent is suspected for 4 s
   },
 );
@@ -44,7 +44,7 @@ thoroughly(() =>
   }, async () => {
     expect(await play('iroh-gossip', 'lines')).toMatchObject({
       report: { rumors: 200, residue: 0 },
-      assertionResults: [{ isKept: true }],
+      assertionResults: [{ passed: true }],
     });
   }),
 );

@@ -18,7 +18,7 @@ const THIRD_TASKS: Readonly<Record<string, () => string>> = {
     return ['peerster', ...args.map((word) => word.replace('$(JOB_COMPLETION_INDEX)', '3'))].join(' ');
   },
   'GitHub Actions': () => {
-    const { steps } = parse(read('github-actions.yaml')).jobs.part as { steps: readonly { run?: string }[] };
+    const { steps } = parse(read('github-actions.yaml')).jobs.shard as { steps: readonly { run?: string }[] };
     const play = steps.map(({ run = '' }) => run).find((run) => run.includes('network sweep')) as string;
     return play.replace('${{ matrix.shard }}', '3');
   },
@@ -29,19 +29,22 @@ const THIRD_TASKS: Readonly<Record<string, () => string>> = {
 const TASK =
   'network sweep bursts.yaml --vary fanOut=1,2,3 --vary coin=0.2,0.5,0.8 --runs 1000 --output-dir results --shard 3/20';
 
-test.each(Object.entries(THIRD_TASKS))('the example for %s gives each task a part of its own', (_engine, commandOf) => {
-  writeFileSync(join(folder, 'peerster'), '#!/bin/sh\necho "$@"\n', { mode: 0o755 });
-  const env = { ...process.env, PATH: `${folder}:${process.env['PATH']}` };
-  const { stdout } = spawnSync('sh', ['-c', commandOf()], { cwd: folder, env, encoding: 'utf8' });
-  expect(stdout.replace(/(\.\.|examples)\/networks\//, '')).toBe(`${TASK}\n`);
-});
+test.each(Object.entries(THIRD_TASKS))(
+  'the example for %s gives each task a shard of its own',
+  (_engine, commandOf) => {
+    writeFileSync(join(folder, 'peerster'), '#!/bin/sh\necho "$@"\n', { mode: 0o755 });
+    const env = { ...process.env, PATH: `${folder}:${process.env['PATH']}` };
+    const { stdout } = spawnSync('sh', ['-c', commandOf()], { cwd: folder, env, encoding: 'utf8' });
+    expect(stdout.replace(/(\.\.|examples)\/networks\//, '')).toBe(`${TASK}\n`);
+  },
+);
 
 test.each(['slurm.sh', 'parallel.sh'])('%s finds its network file from its own folder', (name) => {
   const [file = ''] = /\S+\.yaml/.exec(read(name)) ?? [];
   expect(existsSync(join(ROOT, 'examples/scale', file)), file).toBe(true);
 });
 
-test('what such a task runs plays that part', async () => {
+test('what such a task runs plays that shard', async () => {
   const file = write(
     'bursts.yaml',
     'name: bursts\nnodes: 3\ntopology: ring\nstrategy: mongering\nworkload: { from: n1, once: 0 }\n',
@@ -49,6 +52,6 @@ test('what such a task runs plays that part', async () => {
   const results = join(folder, 'results');
   const words = TASK.split(' ').map((word) => ({ 'bursts.yaml': file, results })[word] ?? word);
   const { status, complaints } = await runCommand(...words, '--runs', '5', '--jobs', '1');
-  expect([status, complaints.join()]).toEqual([0, expect.stringContaining('bursts, part 3 of 20: ')]);
-  expect(existsSync(join(results, 'parts/part-3-of-20.jsonl'))).toBe(true);
+  expect([status, complaints.join()]).toEqual([0, expect.stringContaining('bursts, shard 3 of 20: ')]);
+  expect(existsSync(join(results, 'shards/shard-3-of-20.jsonl'))).toBe(true);
 });

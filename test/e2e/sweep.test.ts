@@ -24,26 +24,26 @@ beforeEach(() => {
 });
 afterEach(() => programs.killAll());
 
-const PARTS = 2;
+const SHARDS = 2;
 const RUNS = 10;
 
-/** The runs that a part has saved. */
-function countSaved(to: string, part: number): number {
+/** The runs that a shard has saved. */
+function countSaved(to: string, shard: number): number {
   try {
-    return readFileSync(join(to, 'parts', `part-${part}-of-${PARTS}.jsonl`), 'utf8').split('\n').length - 2;
+    return readFileSync(join(to, 'shards', `shard-${shard}-of-${SHARDS}.jsonl`), 'utf8').split('\n').length - 2;
   } catch {
     return 0;
   }
 }
 
-// `make verify CHECK=sweep-resume` kills 20 parts of 10,000 runs.
-test('a part that is killed at a random moment and one that was never begun are completed later, and give the same table, byte for byte', async () => {
+// `make verify CHECK=sweep-resume` kills 20 shards of 10,000 runs.
+test('a shard that is killed at a random moment and one that was never begun are completed later, and give the same table, byte for byte', async () => {
   const [whole, killed] = [join(folder, 'whole'), join(folder, 'killed')];
   const flags = [...sweep, '--runs', String(RUNS), '--jobs', '1'];
   expect((await programs.runToEnd(...flags, '--output-dir', whole)).status).toBe(0);
   const seed = chooseDefaultSeed();
   const runs = 1 + new Random(seed).below(RUNS / 5);
-  const process = programs.start([...flags, '--output-dir', killed, '--shard', `1/${PARTS}`]);
+  const process = programs.start([...flags, '--output-dir', killed, '--shard', `1/${SHARDS}`]);
   await expect.poll(() => countSaved(killed, 1) >= runs || process.child.exitCode !== null, { interval: 5 }).toBe(true);
   await process.stop('SIGKILL');
   const merged = await runCommand('network', 'sweep', 'merge', killed);
@@ -65,7 +65,7 @@ test('Ctrl-C keeps every run that is over, and ends with status 1', async () => 
     '--output-dir',
     folder,
     '--shard',
-    `1/${PARTS}`,
+    `1/${SHARDS}`,
     '--jobs',
     '1',
   ]);
@@ -83,7 +83,7 @@ test('a worker that the system kills takes at most its own run with it', async (
     '--output-dir',
     folder,
     '--shard',
-    `1/${PARTS}`,
+    `1/${SHARDS}`,
     '--jobs',
     '1',
   ]);

@@ -14,9 +14,9 @@ export interface ReadyMessage {
   readonly gossipAddress: string;
   readonly uiAddress: string;
   /** URL of the web page; undefined: there is none. */
-  readonly page?: string;
+  readonly webUrl?: string;
   /** URL of the metrics; undefined: there are none. */
-  readonly metrics?: string;
+  readonly metricsUrl?: string;
   readonly incarnation: string;
   readonly pid: number;
 }

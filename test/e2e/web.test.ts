@@ -22,10 +22,11 @@ function call(url: string, method: string, request = {}): Promise<Response> {
 test('nodes with one GUIPort all start, and all but one warn that they have no page', async () => {
   const [guiPort] = await freePorts(1);
   const nodes = await Promise.all(Array.from({ length: 3 }, () => programs.localNode(`-GUIPort=${guiPort}`)));
-  const pages = nodes.flatMap(({ is }) => is.page ?? []);
+  const pages = nodes.flatMap(({ is }) => is.webUrl ?? []);
   expect(pages).toEqual([`http://127.0.0.1:${guiPort}`]);
   const warning = `there is no web page on GUIPort ${guiPort}: the port is in use`;
-  for (const node of nodes) if (node.is.page === undefined) await node.until(({ stderr }) => stderr.includes(warning));
+  for (const node of nodes)
+    if (node.is.webUrl === undefined) await node.until(({ stderr }) => stderr.includes(warning));
   expect(await (await call(pages[0] as string, 'NodeService/GetNode')).json()).toMatchObject({
     node: { name: expect.stringMatching(/^node-/) },
   });
@@ -36,7 +37,7 @@ test('a GUIPort that is the UIPort has the page, the API as JSON, and gRPC', asy
   const [port] = await freePorts(1);
   const { is } = await programs.localNode(`-UIPort=${port}`, `-GUIPort=${port}`, '-name=ann');
   expect(is).toMatchObject({ uiAddress: `127.0.0.1:${port}`, page: `http://127.0.0.1:${port}` });
-  expect((await call(is.page as string, 'NodeService/SendMessage', { text: 'over HTTP' })).status).toBe(200);
+  expect((await call(is.webUrl as string, 'NodeService/SendMessage', { text: 'over HTTP' })).status).toBe(200);
   expect((await runCommand('messages', '--address', is.uiAddress)).lines.join()).toContain('over HTTP');
 });
 
@@ -47,7 +48,7 @@ test('network serve has its page on the port of its API, and names it', async ()
   expect(url).toBe(`http://${address}`);
   expect(await (await call(url as string, 'NetworkService/ListNetworks')).json()).toEqual({});
   const ready = await programs.startLocally('network', 'serve', '--port', '0', '--ready').ready();
-  expect(ready.page).toMatch(/^http:\/\/127\.0\.0\.1:\d+$/);
+  expect(ready.webUrl).toMatch(/^http:\/\/127\.0\.0\.1:\d+$/);
 });
 
 test('network up names the page of its network from the beginning, and SIGTERM ends it with 0 in the middle of its demo', async () => {
@@ -71,7 +72,7 @@ describe('docs/api.md', requires('curl'), () => {
 
   test('shows calls and files with curl as they work', async () => {
     const { is } = await programs.localNode('-GUIPort=0', '-name=alice');
-    const script = `${calls}${files}`.replaceAll('http://127.0.0.1:10000', is.page as string).replace('-m 5', '-m 1');
+    const script = `${calls}${files}`.replaceAll('http://127.0.0.1:10000', is.webUrl as string).replace('-m 5', '-m 1');
     const { stdout, status } = await run(script);
     expect([status, stdout]).toEqual([0, expect.stringContaining('"subscribed"')]);
     expect(stdout.match(/"text":"hello"/g)).toHaveLength(2);
@@ -79,7 +80,7 @@ describe('docs/api.md', requires('curl'), () => {
   });
 
   test('shows how a network is cut and healed with curl', async () => {
-    const { page: address } = await programs.startLocally('network', 'serve', '--port', '0', '--ready').ready();
+    const { webUrl: address } = await programs.startLocally('network', 'serve', '--port', '0', '--ready').ready();
     const script = (network as string)
       .replace(/^peerster network serve.*$/m, '')
       .replaceAll('http://127.0.0.1:10100', address as string);

@@ -32,7 +32,7 @@ export const CLI = [
   [
     'private-messages-of-a-capture-are-read-in-one-way',
     'decode.ts',
-    'if (explanation.shows !== null) dialects.set(from, explanation.shows);',
+    'if (explanation.senderDialect !== null) dialects.set(from, explanation.senderDialect);',
     '',
   ],
   ['datagram-that-was-cut-short-is-explained', 'decode.ts', 'isWhole: here === end', 'isWhole: true'],
@@ -64,9 +64,9 @@ export const CLI = [
     '{ ...flags, compare: undefined }',
   ],
   [
-    'parts-of-a-sweep-play-all-runs-each',
+    'shards-of-a-sweep-play-all-runs-each',
     'network/sweep/sweep.ts',
-    '.filter((run) => partOfRun(read.sweep, run, parts) === part)',
+    '.filter((run) => shardOfRun(read.sweep, run, shards) === shard)',
     '',
   ],
   ['runs-that-differ-are-a-success', 'network/diff.ts', 'throw new ExitError(DIFFERENT);', 'return;'],

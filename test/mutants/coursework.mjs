@@ -46,7 +46,7 @@ export const COURSEWORK = [
   [
     'requirement-of-the-teacher-is-only-advice',
     'grader/grade-class.ts',
-    " || (check?.state === 'advice' && isOwn)",
+    " || (check?.state === 'warning' && isOwn)",
     '',
   ],
   [

@@ -11,14 +11,14 @@ export function submissionResult(submission: string, changes: Partial<Submission
 /** A machine that was not fit to decide. */
 export const UNFIT: MachineReport = {
   cores: 2,
-  late: { most: 900 },
+  timerLag: { max: 900 },
   slowdown: { p90: 1 },
-  pressure: undefined,
-  stolen: undefined,
-  starved: 0,
-  restless: [],
+  cpuPressure: undefined,
+  cpuSteal: undefined,
+  cpuStarvation: 0,
+  busyProcesses: [],
   drops: { proxy: 0, nodes: {} },
-  unfit: ['it stood still for 900 ms'],
+  overloadReasons: ['it stood still for 900 ms'],
 };
 
 /** A run of a network without assertions. */
@@ -28,8 +28,8 @@ export function gradedRun(outcome: Outcome): NetworkRun {
     reasons: [],
     failures: [],
     violations: [],
-    checked: {},
+    checkCounts: {},
     machine: outcome === 'INVALID' ? UNFIT : undefined,
   };
-  return { seed: 1, seconds: 1, assertionResults: [], result, arrivedShare: 1, deliveries: 1 };
+  return { seed: 1, seconds: 1, assertionResults: [], result, deliveredFraction: 1, deliveries: 1 };
 }

@@ -52,10 +52,10 @@ describe('an explanation', () => {
           },
         },
       ],
-      readAs: 'course',
-      shows: null,
+      dialect: 'course',
+      senderDialect: null,
       abilities: 0,
-      verdict: { dropped: false, kind: 'rumor' },
+      disposition: { dropped: false, kind: 'rumor' },
     });
   });
 
@@ -111,7 +111,10 @@ describe('a datagram that is dropped', () => {
   ])('%s says why', (hex, line) => expect(verdict(hex)).toBe(line));
 
   it('for its size is not read at all', () => {
-    expect(explain(new Uint8Array(65_508), 'course')).toMatchObject({ fields: [], verdict: { reason: 'oversize' } });
+    expect(explain(new Uint8Array(65_508), 'course')).toMatchObject({
+      fields: [],
+      disposition: { reason: 'oversize' },
+    });
   });
 });
 
@@ -127,7 +130,7 @@ describe('what a node does with it', () => {
       privateMessage('', 0, 'x', 'n', 3),
     ]) {
       const node = new NodeHarness({ name: 'n', settings: { extensions: 1 } }).receive(peer(1), packet);
-      const said = explain(encode(packet, 'course'), 'course').verdict;
+      const said = explain(encode(packet, 'course'), 'course').disposition;
       expect(said.dropped ? [said.reason] : []).toEqual(dropsOf(node));
     }
   });
@@ -138,8 +141,8 @@ describe('what a node does with it', () => {
     for (let i = 0; i < 5_000; i++) {
       const bytes = mutate(datagrams[random.below(datagrams.length)] as Uint8Array, random);
       const packet = decode(bytes, 'course');
-      const said = explain(bytes, 'course').verdict;
-      const placed = said.dropped && said.reason === 'malformed' && said.why.startsWith('at byte ');
+      const said = explain(bytes, 'course').disposition;
+      const placed = said.dropped && said.reason === 'malformed' && said.message.startsWith('at byte ');
       if (placed !== (packet === 'malformed')) contradictions.push(toHex(bytes));
     }
     expect(contradictions).toEqual([]);

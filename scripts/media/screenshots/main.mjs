@@ -39,7 +39,7 @@ async function film({ size, play }, colorScheme) {
   });
   try {
     const [line] = await once(createInterface({ input: server.stdout }), 'line');
-    const url = `${JSON.parse(line).page}/`;
+    const url = `${JSON.parse(line).webUrl}/`;
     const page = await browser.newPage({ viewport: size, colorScheme });
     const pictures = [];
     const delays = [];

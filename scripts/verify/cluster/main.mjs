@@ -31,7 +31,7 @@ const programs = join(folder, 'bin');
 const env = { PATH: `${programs}:${process.env.PATH}` };
 
 const STATEMENTS = {
-  'Slurm plays the parts of a sweep, and they merge to one table': async () => {
+  'Slurm plays the shards of a sweep, and they merge to one table': async () => {
     for (const name of ['networks', 'scale']) cpSync(`examples/${name}`, join(folder, name), { recursive: true });
     const cwd = join(folder, 'scale');
     await withSlurm((slurm) => must('sbatch', ['--wait', 'slurm.sh'], { cwd, env: { ...env, ...slurm } }));

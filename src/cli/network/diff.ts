@@ -295,7 +295,7 @@ function diffToJson(
 ): string {
   const [a, b] = runs;
   const result = {
-    same: a.digest === b.digest,
+    identical: a.digest === b.digest,
     nodes,
     differences: differences.map(({ node, at, before, after }) => ({
       node,

@@ -103,8 +103,8 @@ async function serveUntilStopped(
 
 function formatStart(server: NetworkServer, { ready = false, output, data }: ServeFlags): string {
   if (!ready && output !== 'json') return output === 'none' ? '' : formatWelcome(server, data !== undefined);
-  const { address, pageUrl: page, metricsUrl: metrics, access } = server;
-  const served = { page, metrics, tls: access?.tls, tokenFile: access?.tokenFile };
+  const { address, pageUrl, metricsUrl, access } = server;
+  const served = { webUrl: pageUrl, metricsUrl, tls: access?.tls, tokenFile: access?.tokenFile };
   const common = output === 'json' ? lineFields({ node: undefined, level: 'info', message: 'ready' }) : {};
   return `${JSON.stringify({ ready: true, address, ...served, pid: process.pid, ...common })}\n`;
 }

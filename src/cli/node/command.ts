@@ -217,7 +217,7 @@ class NodeProgram {
       lineWriter.write(
         formatReady(
           name,
-          { gossipAddress, uiAddress, page, metrics: metrics?.url, tls, tokenFile, incarnation },
+          { gossipAddress, uiAddress, webUrl: page, metricsUrl: metrics?.url, tls, tokenFile, incarnation },
           output,
         ),
       );
@@ -238,7 +238,7 @@ async function startNode(
     return await openUdpNode({
       ...options,
       strategy,
-      report: (level, message, facts) => logger.log(level, message, facts),
+      onDiagnostic: (level, message, facts) => logger.log(level, message, facts),
     });
   } catch (error) {
     throw error instanceof PeersterError ? toStartError(error) : error;

@@ -199,7 +199,7 @@ function parseLimit(flag: string, text: string | undefined, units: Units, exampl
 
 /** The arguments of `peerster node`, checked as far as possible without opening anything. */
 export interface NodeArguments
-  extends Omit<UdpNodeOptions, 'connections' | 'memory' | 'report' | 'strategy' | 'wrapSocket'> {
+  extends Omit<UdpNodeOptions, 'connections' | 'memoryLimitBytes' | 'onDiagnostic' | 'strategy' | 'wrapSocket'> {
   readonly defaultName: string;
   readonly peers: readonly string[];
   readonly settings: Readonly<Record<string, number>>;
@@ -236,7 +236,7 @@ export function parseNodeArguments(values: FlagValues): NodeArguments {
     defaultName: defaultName(values.text('gossipAddr') as string),
     gossipAddress: values.text('gossipAddr') as string,
     advertise: values.text('advertise'),
-    forgetsPeers: values.isOn('forget-peers'),
+    forgetPeers: values.isOn('forget-peers'),
     peers: (values.text('peers') ?? '').split(',').filter((peer) => peer.trim() !== ''),
     settings: {
       antiEntropy: parseSeconds('antiEntropy', values),

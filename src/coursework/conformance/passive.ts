@@ -77,13 +77,14 @@ export const WIRE_REQUIREMENTS: Readonly<Record<Requirement, string>> = {
 
 /** The requirements that a datagram breaks, each with the expected form. */
 export function wireViolations(bytes: Uint8Array): readonly (readonly [Requirement, string])[] {
-  const { fields, verdict } = explain(bytes, 'course');
-  if (verdict.dropped && verdict.reason === 'oversize') return [['W17', `at most ${LIMITS.datagramBytes} bytes`]];
-  if (verdict.dropped && verdict.reason === 'malformed') return [['W1', `a packet; ${verdict.why}`]];
+  const { fields, disposition } = explain(bytes, 'course');
+  if (disposition.dropped && disposition.reason === 'oversize')
+    return [['W17', `at most ${LIMITS.datagramBytes} bytes`]];
+  if (disposition.dropped && disposition.reason === 'malformed') return [['W1', `a packet; ${disposition.message}`]];
   // Packets of another year of the course, or of a student's project.
   if (fields.some(({ number }) => number === 9 || number === 10)) return [['W4', 'no field 9 or 10']];
-  if (verdict.dropped && verdict.reason === 'unknown-kind') return [];
-  if (verdict.dropped && verdict.reason === 'not-one-message') return [['W2', verdict.why]];
+  if (disposition.dropped && disposition.reason === 'unknown-kind') return [];
+  if (disposition.dropped && disposition.reason === 'not-one-message') return [['W2', disposition.message]];
   const order = outOfOrder(fields);
   if (order !== undefined) return [['W5', `fields in ascending order; ${order}`]];
   const absent = fields.flatMap(missingFields)[0];

@@ -46,8 +46,14 @@ function failureLines(failure: string): readonly Line[] {
   return [[span('FAILED  ', 'cut'), span(first, 'bold')], ...more.map((line): Line => [span(line)]), [span('')]];
 }
 
-function violationLines({ requirement, about, evidence }: RequirementResult, isVerbose: boolean): readonly Line[] {
-  const head: Line = [span('BROKEN  ', 'cut'), span(`${requirement}  ${about || sectionLink(requirement)}`, 'bold')];
+function violationLines(
+  { requirement, description, evidence }: RequirementResult,
+  isVerbose: boolean,
+): readonly Line[] {
+  const head: Line = [
+    span('BROKEN  ', 'cut'),
+    span(`${requirement}  ${description || sectionLink(requirement)}`, 'bold'),
+  ];
   const lines =
     evidence === undefined ? [] : evidenceLines(requirement, evidence, isVerbose ? Number.POSITIVE_INFINITY : SHOWN);
   return [head, ...lines.map((line): Line => [span(`  ${printable(line)}`)]), [span('')]];
@@ -56,12 +62,12 @@ function violationLines({ requirement, about, evidence }: RequirementResult, isV
 function countLine(results: readonly RequirementResult[]): Line {
   const counts = countStates(results);
   return [
-    span(`${counts.kept} kept`, 'held'),
+    span(`${counts.passed} kept`, 'held'),
     span(', '),
-    span(`${counts.broken} broken`, counts.broken > 0 ? 'cut' : 'plain'),
+    span(`${counts.failed} broken`, counts.failed > 0 ? 'cut' : 'plain'),
     span(', '),
-    ...(counts.advice === 0 ? [] : [span(`${counts.advice} otherwise than advised`), span(', ')]),
-    span(`${counts['not-judged']} not judged`, 'lack'),
+    ...(counts.warning === 0 ? [] : [span(`${counts.warning} otherwise than advised`), span(', ')]),
+    span(`${counts.skipped} not judged`, 'lack'),
   ];
 }
 
@@ -72,7 +78,7 @@ function hiddenEvidence(hidden: readonly RequirementResult[]): readonly Line[] {
 }
 
 function adviceLine(results: readonly RequirementResult[]): readonly Line[] {
-  const names = results.flatMap(({ requirement, state }) => (state === 'advice' ? requirement : [])).join(' ');
+  const names = results.flatMap(({ requirement, state }) => (state === 'warning' ? requirement : [])).join(' ');
   return names === ''
     ? []
     : [
@@ -86,7 +92,7 @@ function adviceLine(results: readonly RequirementResult[]): readonly Line[] {
 /** How many should have been judged, with what stood in the way of the first one, and how many decide nothing. */
 function notJudgedLine(results: readonly RequirementResult[]): readonly Line[] {
   const missed = missedResults(results);
-  const others = countStates(results)['not-judged'] - missed.length;
+  const others = countStates(results).skipped - missed.length;
   const [first] = missed;
   const parts = [
     ...(first === undefined
@@ -101,10 +107,10 @@ function notJudgedLine(results: readonly RequirementResult[]): readonly Line[] {
 
 /** How each state is called, and looks. */
 const STATES: Readonly<Record<RequirementState, readonly [name: string, style: Style]>> = {
-  broken: ['BROKEN', 'cut'],
-  kept: ['kept', 'held'],
-  advice: ['advice', 'plain'],
-  'not-judged': ['not judged', 'lack'],
+  failed: ['BROKEN', 'cut'],
+  passed: ['kept', 'held'],
+  warning: ['advice', 'plain'],
+  skipped: ['not judged', 'lack'],
 };
 
 /** A line for each requirement. Adjacent ones that are not judged for the same reason share a line. */
@@ -124,12 +130,12 @@ function inRuns<T>(items: readonly T[], isTogether: (one: T, next: T) => boolean
 }
 
 function isAlike(one: RequirementResult, other: RequirementResult): boolean {
-  if (one.state !== 'not-judged' || other.state !== 'not-judged') return false;
+  if (one.state !== 'skipped' || other.state !== 'skipped') return false;
   return one.note === other.note && isNext(one.requirement, other.requirement);
 }
 
-function row({ state, about, note }: RequirementResult, name: string): Line {
-  const text = state === 'not-judged' ? note : note === '' ? about : `${about} (${note})`;
+function row({ state, description, note }: RequirementResult, name: string): Line {
+  const text = state === 'skipped' ? note : note === '' ? description : `${description} (${note})`;
   const [word, style] = STATES[state];
   return [
     span(name.padEnd(9), 'bold'),
@@ -149,7 +155,7 @@ function topicLines(results: readonly RequirementResult[]): readonly Line[] {
 }
 
 function statesOf(results: readonly RequirementResult[]): Line {
-  const parts = (['broken', 'kept', 'advice'] as const).flatMap((state) => {
+  const parts = (['failed', 'passed', 'warning'] as const).flatMap((state) => {
     const requirements = results.flatMap((result) => (result.state === state ? result.requirement : []));
     const [name, style] = STATES[state];
     return requirements.length === 0 ? [] : [[span(name, style), span(` ${formatRequirements(requirements)}`)]];
@@ -176,7 +182,7 @@ function isNext(one: Requirement, other: Requirement): boolean {
 /** The numbers of requirements in each state. */
 function countStates(results: readonly RequirementResult[]): Readonly<Record<RequirementState, number>> {
   const count = (state: RequirementState) => results.filter((result) => result.state === state).length;
-  return { kept: count('kept'), broken: count('broken'), advice: count('advice'), 'not-judged': count('not-judged') };
+  return { passed: count('passed'), failed: count('failed'), warning: count('warning'), skipped: count('skipped') };
 }
 
 /** What the author of a node does best after these results. */
@@ -186,7 +192,7 @@ export function nextStep({ failures, requirements: results }: ConformanceResult)
   const [broken] = brokenResults(results);
   if (broken !== undefined)
     return `mend ${broken.requirement} first: ${pagesOf(broken.requirement)}${results.length === 1 ? '' : `; --only ${broken.requirement} judges it alone`}`;
-  const judged = new Set(results.flatMap(({ requirement, state }) => (state === 'not-judged' ? [] : requirement)));
+  const judged = new Set(results.flatMap(({ requirement, state }) => (state === 'skipped' ? [] : requirement)));
   if (judged.size === 0) return 'docs/conform.md shows how a node and its client are started';
   const [missed] = missedResults(results);
   if (missed !== undefined) return `${missed.requirement} is not judged yet: the line above says what that needs`;
@@ -202,13 +208,13 @@ export function nextStep({ failures, requirements: results }: ConformanceResult)
 
 /** The requirements that are broken. What others build upon comes first, as in the guide. */
 function brokenResults(results: readonly RequirementResult[]): readonly RequirementResult[] {
-  return inOrderOfGuide(results.filter(({ state }) => state === 'broken'));
+  return inOrderOfGuide(results.filter(({ state }) => state === 'failed'));
 }
 
 /** The requirements that decide, and were not judged because something stood in the way. */
 function missedResults(results: readonly RequirementResult[]): readonly RequirementResult[] {
   return inOrderOfGuide(
-    results.filter(({ requirement, state }) => state === 'not-judged' && COURSE_2018.asked.has(requirement)),
+    results.filter(({ requirement, state }) => state === 'skipped' && COURSE_2018.asked.has(requirement)),
   );
 }
 
@@ -246,7 +252,7 @@ export function decidingEntries(
 ): readonly EvidenceEntry[] {
   const rank = (entry: EvidenceEntry): number => {
     if (entry.kind === 'line') return requirement.startsWith('O') ? 0 : 2;
-    return entry.kind === 'got' && hex !== undefined && entry.hex?.slice(0, 2) !== hex.slice(0, 2) ? 1 : 0;
+    return entry.kind === 'received' && hex !== undefined && entry.hex?.slice(0, 2) !== hex.slice(0, 2) ? 1 : 0;
   };
   const sorted = entries.toReversed().toSorted((one, other) => rank(one) - rank(other));
   const deciding = new Set(sorted.slice(0, most));
@@ -255,21 +261,24 @@ export function decidingEntries(
 
 /** The evidence for a broken requirement, as lines: what was expected, then the datagrams and printed lines that decide, `most` of them. */
 export function evidenceLines(requirement: Requirement, evidence: CheckEvidence, most = SHOWN): readonly string[] {
-  const { expected, hex, words = '', seen, entries } = evidence;
-  const example = hex === undefined ? [] : [`          ${words}`, `          ${shortened(hex)}`];
-  const lines = [`expected  ${expected}`, ...example, ...(seen === '' ? [] : [`seen      ${seen}`])];
-  if (!entries.some(({ kind }) => kind === 'got')) lines.push('got       no datagram');
+  const { expected, hex, summary = '', actual, entries } = evidence;
+  const example = hex === undefined ? [] : [`          ${summary}`, `          ${shortened(hex)}`];
+  const lines = [`expected  ${expected}`, ...example, ...(actual === '' ? [] : [`seen      ${actual}`])];
+  if (!entries.some(({ kind }) => kind === 'received')) lines.push('got       no datagram');
   const left = entries.length - most;
   if (left > 0) lines.push(`          … ${left} others, which --verbose shows`);
   return [...lines, ...decidingEntries(requirement, evidence, most).flatMap(entryLines)].map(visible);
 }
 
-function entryLines({ kind, peer, text, words, hex = '', ...entry }: EvidenceEntry): readonly string[] {
+function entryLines({ kind, peer, text, summary, hex = '', ...entry }: EvidenceEntry): readonly string[] {
   const at = `+${formatSeconds(entry.at)}`;
   if (kind === 'line') return [`printed   ${at}  ${text}`];
   if (kind === 'client') return [`client    ${at}  ${text}`];
   const way = kind === 'sent' ? `from ${peer}` : `at ${peer}`;
-  return [`${kind.padEnd(10)}${at}  ${way}  ${words}`, `          ${' '.repeat(at.length)}  ${shortened(hex)}`];
+  return [
+    `${(kind === 'sent' ? 'sent' : 'got').padEnd(10)}${at}  ${way}  ${summary}`,
+    `          ${' '.repeat(at.length)}  ${shortened(hex)}`,
+  ];
 }
 
 function shortened(hex: string): string {
@@ -302,19 +311,19 @@ export function conformanceToJunit(command: readonly string[], { failures, requi
   const failed =
     failures.length === 0
       ? []
-      : [{ name: 'the node and its client do not fail', broken: brokenBy(failures.join('\n').split('\n')) }];
+      : [{ name: 'the node and its client do not fail', failure: brokenBy(failures.join('\n').split('\n')) }];
   const cases = [...failed, ...requirements.map(toCase)];
   return formatJunit('peerster conform', [{ name: command.join(' '), className: 'docs/protocol.md', cases }]);
 }
 
-function brokenBy(lines: readonly string[]): NonNullable<JunitCase['broken']> {
+function brokenBy(lines: readonly string[]): NonNullable<JunitCase['failure']> {
   return { message: lines[0] ?? '', details: lines.join('\n') };
 }
 
-function toCase({ requirement, state, about, note, evidence }: RequirementResult): JunitCase {
-  const name = `${requirement} ${about}`.trim();
-  if (state === 'kept') return { name };
-  return state === 'broken'
-    ? { name, broken: brokenBy(evidence === undefined ? [] : evidenceLines(requirement, evidence)) }
+function toCase({ requirement, state, description, note, evidence }: RequirementResult): JunitCase {
+  const name = `${requirement} ${description}`.trim();
+  if (state === 'passed') return { name };
+  return state === 'failed'
+    ? { name, failure: brokenBy(evidence === undefined ? [] : evidenceLines(requirement, evidence)) }
     : { name, skipped: note };
 }

@@ -41,7 +41,7 @@ export function timingViolation(
 
 /** Why a requirement was not judged, where grading depends on it. */
 export type UnjudgedReason =
-  | { readonly kind: 'hidden-by'; readonly requirement: Requirement }
+  | { readonly kind: 'blocked-by'; readonly requirement: Requirement }
   | { readonly kind: 'machine-busy' | 'no-placeholder' };
 
 /** A check that cannot decide whether a requirement is kept; the message has the reason for people. */
@@ -63,7 +63,7 @@ const BASIC_FLAWS = {
 } as const;
 
 export function hiddenBy(requirement: keyof typeof BASIC_FLAWS): InconclusiveError {
-  return new InconclusiveError(`${BASIC_FLAWS[requirement]} (${requirement})`, { kind: 'hidden-by', requirement });
+  return new InconclusiveError(`${BASIC_FLAWS[requirement]} (${requirement})`, { kind: 'blocked-by', requirement });
 }
 
 /** The sections of docs/protocol.md, in its order, by the letter of their requirements. */

@@ -133,22 +133,29 @@ function resultOf(requirement: Requirement, results: readonly CheckResult[], dec
     CHECKS.filter((check) => results.some((result) => result.check === check)),
   );
   const [evidence] = results.flatMap(({ violations }) => violations.get(requirement) ?? []);
-  if (evidence !== undefined && decides) return { requirement, state: 'broken', about, note: '', evidence };
+  if (evidence !== undefined && decides)
+    return { requirement, state: 'failed', description: about, note: '', evidence };
   if (evidence !== undefined)
-    return { requirement, state: 'advice', about, note: 'the node does otherwise; --strict counts that', evidence };
+    return {
+      requirement,
+      state: 'warning',
+      description: about,
+      note: 'the node does otherwise; --strict counts that',
+      evidence,
+    };
   if (results.some((result) => isLost(requirement, result)))
     return notJudged(requirement, about, { note: 'the node or its client failed before' });
   const checkedBy = results.filter(({ check, kept }) => requirement in check.requirements && kept.has(requirement));
   const note = results.some((result) => result.flaky.has(requirement)) ? 'not at the first attempt' : '';
   if (checkedBy.length > 0 || isPassivelyKept(requirement, results))
-    return { requirement, state: 'kept', about, note, evidence: undefined };
+    return { requirement, state: 'passed', description: about, note, evidence: undefined };
   return notJudged(requirement, about, whyUnchecked(requirement, results));
 }
 
 type Unchecked = NonNullable<Attempt['unchecked']>;
 
 function notJudged(requirement: Requirement, about: string, unchecked: Unchecked): RequirementResult {
-  return { requirement, state: 'not-judged', about, ...unchecked, evidence: undefined };
+  return { requirement, state: 'skipped', description: about, ...unchecked, evidence: undefined };
 }
 
 /** Whether a program failed before a check of the requirement was over: another check may have kept it only as far as it went. */
@@ -251,7 +258,7 @@ function attemptOf(
   const { transcript: entries, failures, hasStarted, lag } = harness;
   const passive = passiveViolations(entries, harness.address, setup?.hasUnusualInput === true);
   const violations = new Map(violation === undefined ? passive : [...passive, violation]);
-  const received = entries.flatMap((entry) => (entry.kind === 'got' ? [entry.bytes] : []));
+  const received = entries.flatMap((entry) => (entry.kind === 'received' ? [entry.bytes] : []));
   return {
     kept: new Set([...kept].filter((requirement) => !violations.has(requirement))),
     violations,
@@ -295,7 +302,7 @@ function violationsIn(
   hasUnusualInput: boolean,
 ): readonly (readonly [Requirement, string])[] {
   const broken = entry.kind === 'line' ? lineViolation(entry.text) : undefined;
-  if (entry.kind !== 'got') return broken === undefined ? [] : [broken];
+  if (entry.kind !== 'received') return broken === undefined ? [] : [broken];
   if (entry.source !== address)
     return [['P1', `a datagram from ${address}, the node's gossip address, and not from ${entry.source}`]];
   const packet = decode(entry.bytes, 'course');
@@ -393,14 +400,14 @@ function tooBusy(attempt: Attempt): Attempt {
   };
 }
 
-/** advice: the node does otherwise than a requirement says that nothing in the course asks for. */
-export type RequirementState = 'kept' | 'broken' | 'advice' | 'not-judged';
+/** warning: the node does otherwise than a requirement says that nothing in the course asks for. */
+export type RequirementState = 'passed' | 'failed' | 'warning' | 'skipped';
 
 export interface RequirementResult {
   readonly requirement: Requirement;
   readonly state: RequirementState;
   /** The observable part of the requirement, in words; '' if no check covers it. */
-  readonly about: string;
+  readonly description: string;
   /** Why it was not checked, or another remark. */
   readonly note: string;
   /** Where the node hides it or the machine was too busy; else undefined. */
@@ -419,14 +426,14 @@ export interface ConformanceResult {
 /** A datagram for people. */
 interface DescribedDatagram {
   readonly hex: string;
-  readonly words: string;
+  readonly summary: string;
 }
 
 /** The evidence of a violation. It has the expected datagram, if any, as a course node writes it. */
 export interface CheckEvidence extends Partial<DescribedDatagram> {
   readonly expected: string;
   /** What the node did, in words, where datagrams and lines do not show it. */
-  readonly seen: string;
+  readonly actual: string;
   /** The transcript up to the violation, oldest first. */
   readonly entries: readonly EvidenceEntry[];
 }
@@ -448,9 +455,9 @@ function evidenceOf(
     const at = Math.round(entry.at);
     return 'bytes' in entry ? { at, kind: entry.kind, peer: entry.peer, ...describe(entry.bytes) } : { ...entry, at };
   });
-  return { expected, ...(bytes && describe(bytes)), seen, entries: described };
+  return { expected, ...(bytes && describe(bytes)), actual: seen, entries: described };
 }
 
 function describe(datagram: Uint8Array): DescribedDatagram {
-  return { hex: Buffer.from(datagram).toString('hex'), words: describeDatagram(datagram) };
+  return { hex: Buffer.from(datagram).toString('hex'), summary: describeDatagram(datagram) };
 }

@@ -129,7 +129,7 @@ class SubmissionFinder {
       const whose = holders.length > 1 ? `${place.name}/${studentOf(stemOf(name))}` : place.name;
       found.push(...(await this.search(placeIn(place, name, whose))));
     }
-    if (found.every(({ folder, isOwnFailure = false }) => folder === undefined && !isOwnFailure)) {
+    if (found.every(({ folder, isGraderFailure = false }) => folder === undefined && !isGraderFailure)) {
       if (hasParts(file, names)) return [{ name: place.name, path, folder: file, problem: undefined }];
       if (found.length !== 1) return [withProblem(place, describeContent(names))];
     }
@@ -167,7 +167,7 @@ class SubmissionFinder {
     if (found.length === 1) return found;
     const programs = found.filter(({ folder }) => folder !== undefined);
     const nodes = programs.filter((each) => findSource(each.folder, isNode));
-    const unread = found.filter(({ isOwnFailure }) => isOwnFailure);
+    const unread = found.filter(({ isGraderFailure }) => isGraderFailure);
     const kept = [nodes, programs, unread.slice(0, 1), found.slice(0, 1)].find(({ length }) => length > 0) ?? [];
     if (isGroup && kept.length > 1) return found;
     const [node] = kept as [Submission];
@@ -218,7 +218,7 @@ function withProblem({ name, path }: Pick<Place, 'name' | 'path'>, problem: stri
 function withOwnFailure(place: Pick<Place, 'name' | 'path'>, error: unknown): Submission {
   return {
     ...withProblem(place, `${basename(place.path)} cannot be read here: ${(error as Error).message}`),
-    isOwnFailure: true,
+    isGraderFailure: true,
   };
 }
 
@@ -411,7 +411,7 @@ export interface Submission {
   /** Why there is none. */
   readonly problem: string | undefined;
   /** Only this machine or program cannot read it: there is no grade. */
-  readonly isOwnFailure?: boolean;
+  readonly isGraderFailure?: boolean;
 }
 
 /** A file or folder that is no submission. */

@@ -58,19 +58,19 @@ function gradeSubmission(
   const requirements = gradeRequirements(grading, result, free);
   const parts = scoreParts(grading, result, requirements);
   const flaws = programFlaws(grading, result);
-  if (result.isOwnFailure === true) {
+  if (result.isGraderFailure === true) {
     const nothing = parts.map((part) => ({ ...part, earned: 0, why: 'it was not graded' }));
-    return { result, parts: nothing, total: undefined, flaws: [], requirements: [], doubts: [result.failure ?? ''] };
+    return { result, parts: nothing, total: undefined, failures: [], requirements: [], doubts: [result.failure ?? ''] };
   }
   if (result.failure !== undefined) {
     const nothing = parts.map((part) => ({ ...part, earned: 0, why: 'it did not build or start' }));
-    return { result, parts: nothing, total: 0, flaws, requirements, doubts: [] };
+    return { result, parts: nothing, total: 0, failures: flaws, requirements, doubts: [] };
   }
   return {
     result,
     parts,
     total: totalOf(parts, grading),
-    flaws: [...flaws, ...requirementFlaws(grading, requirements), ...networkFlaws(grading, result)].toSorted(
+    failures: [...flaws, ...requirementFlaws(grading, requirements), ...networkFlaws(grading, result)].toSorted(
       (one, other) => Number(one.cost === 0) - Number(other.cost === 0),
     ),
     requirements,
@@ -99,9 +99,9 @@ function scoreRequirements(
   const requirements = all.filter(({ requirement }) => worths.has(requirement));
   const namesOf = (outcome: RequirementGrade['outcome']) =>
     requirements.flatMap((each) => (each.outcome === outcome ? each.requirement : [])).join(' ');
-  const [broken, missed, hidden] = [namesOf('broken'), namesOf('missed'), namesOf('hidden')];
+  const [broken, missed, hidden] = [namesOf('failed'), namesOf('missed'), namesOf('hidden')];
   const why = [
-    `${requirements.filter(({ outcome }) => outcome === 'kept' || outcome === 'excused').length} of ${requirements.length} requirements kept`,
+    `${requirements.filter(({ outcome }) => outcome === 'passed' || outcome === 'excused').length} of ${requirements.length} requirements kept`,
     ...(broken === '' ? [] : [`broken: ${broken}`]),
     ...(missed === '' ? [] : [`not shown: ${missed}`]),
     ...(hidden === '' ? [] : [`hidden by a basic flaw: ${hidden}`]),
@@ -154,7 +154,7 @@ export interface Grade {
   /** Rounded; undefined: there is no grade, through no flaw of the submission. */
   readonly total: number | undefined;
   /** What others build upon comes first, what costs nothing last. */
-  readonly flaws: readonly Flaw[];
+  readonly failures: readonly GradeFailure[];
   /** Those that have points or are broken. */
   readonly requirements: readonly RequirementGrade[];
   /** What could not be judged through no flaw of the submission, a line each: it counts as kept. */
@@ -164,7 +164,7 @@ export interface Grade {
 }
 
 /** Why a submission has not all points, in a line: its first flaw that costs some. '' where it has all, or no grade yet. */
-export function firstReason({ flaws: [flaw], total }: Pick<Grade, 'flaws' | 'total'>): string {
+export function firstReason({ failures: [flaw], total }: Pick<Grade, 'failures' | 'total'>): string {
   return total === undefined || flaw === undefined || flaw.cost === 0 ? '' : flaw.title;
 }
 
@@ -186,12 +186,12 @@ const LEAST_JUDGED = 5;
 export function findClassBreaches({ grading, grades }: ClassGrades): readonly ClassBreach[] {
   const all = grades.flatMap(({ requirements }) => requirements);
   const broken = new Map(
-    all.filter(({ outcome }) => outcome === 'broken').map(({ requirement, statement }) => [requirement, statement]),
+    all.filter(({ outcome }) => outcome === 'failed').map(({ requirement, statement }) => [requirement, statement]),
   );
   const breaches = [...broken].map(([requirement, statement]) => {
     const outcomes = all.filter((each) => each.requirement === requirement).map(({ outcome }) => outcome);
-    const breakers = outcomes.filter((outcome) => outcome === 'broken').length;
-    const judged = breakers + outcomes.filter((outcome) => outcome === 'kept').length;
+    const breakers = outcomes.filter((outcome) => outcome === 'failed').length;
+    const judged = breakers + outcomes.filter((outcome) => outcome === 'passed').length;
     const isAnswered = grading.required.has(requirement) || requirement in grading.requirements;
     return {
       requirement,
@@ -215,7 +215,7 @@ export function askTeacher(breaches: readonly ClassBreach[]): string | undefined
 }
 
 /** Something that a submission does wrong, as its author reads it. */
-export interface Flaw {
+export interface GradeFailure {
   /** In one line. */
   readonly title: string;
   /** Where and how often it showed, and the last lines of programs that failed. */
@@ -231,7 +231,7 @@ export interface Flaw {
 }
 
 /** Programs that did not build or start, or that ended by themselves. Of the same failure in several networks the first is shown. */
-function programFlaws(grading: Grading, result: SubmissionResult): readonly Flaw[] {
+function programFlaws(grading: Grading, result: SubmissionResult): readonly GradeFailure[] {
   const { failure, networks, conformance } = result;
   if (failure !== undefined) return [flawOf(failure, '', conformCommand(grading))];
   const unstarted = networks.flatMap(({ name, reasons = [] }) =>
@@ -250,13 +250,13 @@ function programFlaws(grading: Grading, result: SubmissionResult): readonly Flaw
   return withoutRepetitions([...unstarted, ...ended, ...alone]);
 }
 
-function flawOf(reason: string, where: string, command: string): Flaw {
+function flawOf(reason: string, where: string, command: string): GradeFailure {
   const { title, lines } = splitFailure(reason);
   return { title, details: [...(where === '' ? [] : [where]), ...lines], evidence: [], command };
 }
 
 /** Without those that say the same of another node or build. */
-function withoutRepetitions(flaws: readonly Flaw[]): readonly Flaw[] {
+function withoutRepetitions(flaws: readonly GradeFailure[]): readonly GradeFailure[] {
   const kinds = flaws.map(({ title }) => title.replace(/^\S+ /, ''));
   return flaws.filter((_, at) => kinds.indexOf(kinds[at] as string) === at);
 }
@@ -267,9 +267,9 @@ type Evidence = NonNullable<CheckedRequirement['evidence']>;
 const MOST_PLACES = 5;
 
 /** The broken requirements, each once, however many networks show it, then what was not seen. What others build upon comes first, as in docs/guide. */
-function requirementFlaws(grading: Grading, requirements: readonly RequirementGrade[]): readonly Flaw[] {
-  const broken = inOrderOfGuide(requirements.filter(({ outcome }) => outcome === 'broken'));
-  const flaws = broken.map(({ requirement, statement, points, earned, check, violations }): Flaw => {
+function requirementFlaws(grading: Grading, requirements: readonly RequirementGrade[]): readonly GradeFailure[] {
+  const broken = inOrderOfGuide(requirements.filter(({ outcome }) => outcome === 'failed'));
+  const flaws = broken.map(({ requirement, statement, points, earned, check, violations }): GradeFailure => {
     const [first] = violations;
     const places = violations.map(
       ({ network, seed, violation: { node, description, at } }) =>
@@ -294,8 +294,8 @@ function requirementFlaws(grading: Grading, requirements: readonly RequirementGr
 }
 
 /** One for each reason why nothing shows whether requirements are kept, with all that it costs. */
-function unseenFlaws(grading: Grading, requirements: readonly RequirementGrade[]): readonly Flaw[] {
-  const unseen = requirements.filter(({ outcome, points, earned }) => outcome !== 'broken' && earned < points);
+function unseenFlaws(grading: Grading, requirements: readonly RequirementGrade[]): readonly GradeFailure[] {
+  const unseen = requirements.filter(({ outcome, points, earned }) => outcome !== 'failed' && earned < points);
   return [...new Set(unseen.map(({ note }) => note))].map((why) => {
     const some = unseen.filter(({ note }) => note === why);
     const names = some.map(({ requirement }) => requirement);
@@ -316,29 +316,29 @@ function firstOf(places: readonly string[]): readonly string[] {
   return more <= 0 ? places : [...places.slice(0, MOST_PLACES), `… and ${more} more`];
 }
 
-function describeEvidence(requirement: Requirement, evidence: Evidence): Pick<Flaw, 'expected' | 'evidence'> {
-  const { expected, words, seen, entries } = evidence;
+function describeEvidence(requirement: Requirement, evidence: Evidence): Pick<GradeFailure, 'expected' | 'evidence'> {
+  const { expected, summary, actual, entries } = evidence;
   const last = entries.at(-1)?.at ?? 0;
   const shown = decidingEntries(requirement, evidence);
   const left = entries.length - shown.length;
   const others =
     left === 0 ? [] : [{ at: 0, who: '…', says: `${left} others, which the line below shows with --verbose` }];
-  const observed = seen === '' ? [] : [{ at: last, who: 'the node', says: seen }];
+  const observed = actual === '' ? [] : [{ at: last, who: 'the node', says: actual }];
   return {
-    expected: words === undefined ? expected : `${expected}: ${words}`,
+    expected: summary === undefined ? expected : `${expected}: ${summary}`,
     evidence: [...others, ...shown.map(describeEntry), ...observed],
   };
 }
 
-function describeEntry({ at, kind, peer = '', words, text = '', hex }: Evidence['entries'][number]): EvidenceItem {
+function describeEntry({ at, kind, peer = '', summary, text = '', hex }: Evidence['entries'][number]): EvidenceItem {
   if (kind === 'line' || kind === 'client')
     return { at, who: kind === 'line' ? 'the node printed' : 'the client was called', says: text };
   const who = kind === 'sent' ? `${peer} -> the node` : `the node -> ${peer}`;
-  return { at, who, says: words ?? '', ...(hex === undefined ? {} : { bytes: hex }) };
+  return { at, who, says: summary ?? '', ...(hex === undefined ? {} : { bytes: hex }) };
 }
 
 /** One for each network in which assertions were broken: the first of them, with what the network costs, and the others below it. */
-function networkFlaws(grading: Grading, result: SubmissionResult): readonly Flaw[] {
+function networkFlaws(grading: Grading, result: SubmissionResult): readonly GradeFailure[] {
   return grading.networks.flatMap((network) => {
     const { name } = network;
     const { deciding: runs } = playedIn(result, name);
@@ -391,13 +391,13 @@ export interface SubmissionResult {
   /** Why it did not build or start, with its last lines. Networks and conformance are empty then. */
   readonly failure: string | undefined;
   /** Its failure is that something took too long, which may be the machine's fault. */
-  readonly isLate?: boolean;
+  readonly isTimedOut?: boolean;
   /** Its failure is one of this machine or program, as a full disk or a missing compiler, and says nothing about the submission. */
-  readonly isOwnFailure?: boolean;
+  readonly isGraderFailure?: boolean;
   /** Another try would end in the same way: the teacher's commands name no program of it. */
-  readonly isSettled?: boolean;
+  readonly isPermanent?: boolean;
   /** Only the commands are missing by which it is built, started or called. */
-  readonly isUnclear?: boolean;
+  readonly needsCommands?: boolean;
   readonly networks: readonly NetworkResult[];
   /** The JSON of `peerster conform`; undefined: it was not run. */
   readonly conformance: ConformanceReport | undefined;
@@ -415,7 +415,7 @@ export interface NetworkResult {
 }
 
 export type NetworkRun = Pick<ScenarioRun, 'seed' | 'seconds' | 'assertionResults' | 'result'> &
-  Pick<Network, 'arrivedShare'> &
+  Pick<Network, 'deliveredFraction'> &
   Pick<ScenarioRun['report'], 'deliveries'>;
 
 /** A network, or requirements that share points. */
@@ -434,7 +434,7 @@ export function formatPoints(points: number): string {
 
 /** Whether the machine kept a run from being decided: another one may be. */
 export function isUndecided({ result: { outcome, machine } }: Pick<NetworkRun, 'result'>): boolean {
-  return outcome === 'INVALID' && (machine?.unfit.length ?? 0) > 0;
+  return outcome === 'INVALID' && (machine?.overloadReasons.length ?? 0) > 0;
 }
 
 /** What was played in a network. Runs on a machine that was not fit do not decide. An assertion counts as kept where nothing shows whether it was. `reasons`: why there are no more runs. */
@@ -444,7 +444,7 @@ function playedIn({ networks }: SubmissionResult, network: string) {
     .filter((run) => !isUndecided(run))
     .map((run) => ({
       ...run,
-      assertionResults: run.assertionResults.map((each) => (each.isUnknown ? { ...each, isKept: true } : each)),
+      assertionResults: run.assertionResults.map((each) => (each.isInconclusive ? { ...each, passed: true } : each)),
     }));
   return { reasons, all: runs.length, deciding };
 }
@@ -469,7 +469,9 @@ function networkDoubt(name: string, result: SubmissionResult): string | undefine
   const invalid = all - deciding.length;
   if (reasons.length > 0) return undefined;
   if (all === 0) return `${name} was not played, and counts as kept`;
-  const unknown = deciding.flatMap(({ assertionResults }) => assertionResults).find(({ isUnknown }) => isUnknown);
+  const unknown = deciding
+    .flatMap(({ assertionResults }) => assertionResults)
+    .find(({ isInconclusive }) => isInconclusive);
   if (invalid === 0) return unknown && `"${unknown.assertion}" counts as kept in ${name}: nothing shows whether it was`;
   if (invalid === all) return `${name} counts as kept: the machine was not fit to decide`;
   return `${invalid} of ${all} runs of ${name} do not count: the machine was not fit to decide`;
@@ -483,18 +485,18 @@ function networkDoubt(name: string, result: SubmissionResult): string | undefine
 function shareOf(run: NetworkRun, scenario: Scenario): number {
   const { assertionResults, result } = run;
   const crashes = result.failures.length > 0 ? 1 : 0;
-  if (crashes === 0 && assertionResults.every(({ isKept }) => isKept)) return 1;
+  if (crashes === 0 && assertionResults.every(({ passed }) => passed)) return 1;
   return (1 - (wrongIn(run, scenario).length + crashes) / (assertionResults.length + crashes)) * arrivedIn(run);
 }
 
 /** The broken assertions that cost something besides what was lost. */
 function wrongIn({ assertionResults }: NetworkRun, { assertions }: Scenario): NetworkRun['assertionResults'] {
-  return assertionResults.filter(({ isKept }, at) => !isKept && assertions[at]?.kind !== 'noneLost');
+  return assertionResults.filter(({ passed }, at) => !passed && assertions[at]?.kind !== 'noneLost');
 }
 
 /** What no other node has got has not arrived. */
-function arrivedIn({ deliveries, arrivedShare }: NetworkRun): number {
-  return deliveries === 0 ? 0 : arrivedShare;
+function arrivedIn({ deliveries, deliveredFraction }: NetworkRun): number {
+  return deliveries === 0 ? 0 : deliveredFraction;
 }
 
 function explainRuns(runs: readonly NetworkRun[], scenario: Scenario): string {
@@ -516,7 +518,7 @@ function explainRuns(runs: readonly NetworkRun[], scenario: Scenario): string {
  * kept; broken; missed: the node did not come so far as to show it; hidden: a basic requirement is broken, without which nobody can talk with the node
  * about this one; excused: the machine was too busy to judge it, or the teacher's command cannot ask for it.
  */
-type RequirementOutcome = 'kept' | 'broken' | 'missed' | 'hidden' | 'excused';
+type RequirementOutcome = 'passed' | 'failed' | 'missed' | 'hidden' | 'excused';
 
 /** A requirement as all that was observed of a submission shows it. */
 export interface RequirementGrade {
@@ -581,17 +583,17 @@ function gradeRequirements(
     const violations = seen.filter(({ violation }) => violation.requirement === requirement);
     const points = own.get(requirement) ?? shared.get(requirement);
     const found = outcomeOf({ requirement, check, violations, isOwn: (own.get(requirement) ?? 0) > 0 }, result);
-    const outcome = isPending && found !== 'broken' ? 'excused' : found;
-    if (points === undefined && outcome !== 'broken') return [];
-    const note = outcome === 'kept' || outcome === 'broken' ? '' : (check?.note ?? NOT_PLAYED);
+    const outcome = isPending && found !== 'failed' ? 'excused' : found;
+    if (points === undefined && outcome !== 'failed') return [];
+    const note = outcome === 'passed' || outcome === 'failed' ? '' : (check?.note ?? NOT_PLAYED);
     return [
       { requirement, statement: statementOf(requirement) ?? '', outcome, note, points: points ?? 0, check, violations },
     ];
   });
   const shares = {
-    kept: 1,
+    passed: 1,
     excused: 1,
-    broken: 0,
+    failed: 0,
     missed: 0,
     hidden: hiddenShare(judged.filter(({ requirement, points }) => points > 0 && !free.has(requirement))),
   } as const;
@@ -607,7 +609,7 @@ function gradeRequirements(
  */
 function hiddenShare(judged: readonly Pick<RequirementGrade, 'outcome'>[]): number {
   const count = (wanted: RequirementOutcome): number => judged.filter(({ outcome }) => outcome === wanted).length;
-  const [kept, broken] = [count('kept'), count('broken')];
+  const [kept, broken] = [count('passed'), count('failed')];
   return Math.max(0, kept - broken) / Math.max(1, kept + broken);
 }
 
@@ -625,17 +627,17 @@ const NOT_PLAYED = 'nothing was played that could show it';
 type Observed = Pick<RequirementGrade, 'requirement' | 'check' | 'violations'> & { readonly isOwn: boolean };
 
 function outcomeOf({ requirement, check, violations, isOwn }: Observed, result: SubmissionResult): RequirementOutcome {
-  if (violations.length > 0 || check?.state === 'broken' || (check?.state === 'advice' && isOwn)) return 'broken';
-  if (check?.state === 'kept' || check?.state === 'advice' || wasKeptInTraffic(requirement, result)) return 'kept';
+  if (violations.length > 0 || check?.state === 'failed' || (check?.state === 'warning' && isOwn)) return 'failed';
+  if (check?.state === 'passed' || check?.state === 'warning' || wasKeptInTraffic(requirement, result)) return 'passed';
   if (check?.reason?.kind === 'machine-busy' || check?.reason?.kind === 'no-placeholder') return 'excused';
-  if (check?.reason?.kind === 'hidden-by') return 'hidden';
+  if (check?.reason?.kind === 'blocked-by') return 'hidden';
   const wasLookedFor = check !== undefined && !(requirement in UNCHECKED_REQUIREMENTS);
-  return !wasLookedFor && tookPart(result) ? 'kept' : 'missed';
+  return !wasLookedFor && tookPart(result) ? 'passed' : 'missed';
 }
 
 function wasKeptInTraffic(requirement: Requirement, { networks }: SubmissionResult): boolean {
   return networks.some(({ runs }) =>
-    runs.some((run) => (run.result.checked[requirement as TrafficRequirement] ?? 0) > 0),
+    runs.some((run) => (run.result.checkCounts[requirement as TrafficRequirement] ?? 0) > 0),
   );
 }
 

@@ -11,7 +11,7 @@ import {
   type JunitSuite,
 } from '../../testbed/report/exports.js';
 import { displayWidth } from '../../testbed/report/terminal/width.js';
-import { type ClassGrades, type Flaw, firstReason, formatPoints, type Grade } from './grade-class.js';
+import { type ClassGrades, firstReason, formatPoints, type Grade, type GradeFailure } from './grade-class.js';
 import { classPage, studentPage } from './pages.js';
 
 interface Report {
@@ -125,9 +125,9 @@ function tableOf({ grading, grades }: ClassGrades): (string | number)[][] {
     'student',
     ...parts.map(({ name, points }) => `${name} (${formatPoints(points)})`),
     'total',
-    'maximum',
-    'first reason',
-    'to check',
+    'max points',
+    'first failure',
+    'needs review',
     'seconds',
   ];
   return [head, ...grades.map((grade) => rowOf(grade, grading.maxPoints))];
@@ -159,8 +159,8 @@ const MOST_OUTPUT = 50_000;
  * The `results.json` that an autograder of Gradescope leaves in /autograder/results: a test for each part, and all flaws in the text above them.
  * The score is the rounded total, which wins over the sum of the tests.
  */
-export function gradeToGradescope({ result, parts, total, flaws, doubts }: Grade): string {
-  const text = [...doubts, ...flaws.map(formatFlaw)].join('\n\n');
+export function gradeToGradescope({ result, parts, total, failures, doubts }: Grade): string {
+  const text = [...doubts, ...failures.map(formatFlaw)].join('\n\n');
   const tests = parts.map(({ name, earned, points, why }) => ({
     name,
     score: Number(formatPoints(earned)),
@@ -185,9 +185,9 @@ export function gradesToJunit({ grading, grades }: ClassGrades): string {
   return formatJunit(grading.name, grades.map(suiteOf));
 }
 
-function suiteOf({ result, parts, flaws, doubts }: Grade): JunitSuite {
-  const broken = flaws.map(
-    (flaw): JunitCase => ({ name: flaw.title, broken: { message: flaw.title, details: formatFlaw(flaw) } }),
+function suiteOf({ result, parts, failures, doubts }: Grade): JunitSuite {
+  const broken = failures.map(
+    (flaw): JunitCase => ({ name: flaw.title, failure: { message: flaw.title, details: formatFlaw(flaw) } }),
   );
   const whole = parts.filter(({ earned, points }) => earned >= points).map(({ name }): JunitCase => ({ name }));
   const doubtful = doubts.map((doubt): JunitCase => ({ name: 'to be judged again', skipped: doubt }));
@@ -200,7 +200,7 @@ function suiteOf({ result, parts, flaws, doubts }: Grade): JunitSuite {
 }
 
 /** A flaw with its evidence, as plain text. */
-function formatFlaw({ title, details, expected, evidence, cost, command }: Flaw): string {
+function formatFlaw({ title, details, expected, evidence, cost, command }: GradeFailure): string {
   return [
     cost === 0 ? `${title} (costs nothing)` : title,
     ...details.map((line) => `  ${line}`),

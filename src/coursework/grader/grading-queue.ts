@@ -93,7 +93,7 @@ export class GradingQueue {
       const repeated = await this.grade(candidate, result);
       if (repeated === undefined) return;
       const hasFailedSince = repeated.failure !== undefined && result.failure === undefined; // it did start, and what it has shown stands
-      const { isLate: _, ...alone } = hasFailedSince ? result : repeated; // what is late on a quiet machine is slow itself
+      const { isTimedOut: _, ...alone } = hasFailedSince ? result : repeated; // what is late on a quiet machine is slow itself
       result = alone;
     }
     this.options.onResult(result, true);
@@ -151,8 +151,8 @@ function undecidedOf({ networks, conformance }: Pick<SubmissionResult, 'networks
 /** Whether a submission is to be graded once more, alone on the machine: the machine may be to blame for its result. */
 export function deservesRepetition(result: SubmissionResult): boolean {
   const { networks, conformance } = undecidedOf(result);
-  if (result.isSettled === true) return false;
-  return result.isLate === true || result.isOwnFailure === true || networks.size > 0 || conformance;
+  if (result.isPermanent === true) return false;
+  return result.isTimedOut === true || result.isGraderFailure === true || networks.size > 0 || conformance;
 }
 
 /** Submissions that fail in the same words: fewer may do so by chance. */
@@ -160,13 +160,13 @@ const MOST_ALIKE = 2;
 
 /** The results whose failure many built submissions share word for word, as ones that say nothing: it is this machine's, or that of the commands. */
 export function findCommonFailures(results: readonly SubmissionResult[]): readonly SubmissionResult[] {
-  const failed = results.filter(({ failure, isOwnFailure = false }) => failure !== undefined && !isOwnFailure);
+  const failed = results.filter(({ failure, isGraderFailure = false }) => failure !== undefined && !isGraderFailure);
   return failed.flatMap((result) => {
     const { length } = failed.filter(({ failure }) => failure === result.failure);
     if (length <= MOST_ALIKE) return [];
     return {
       ...result,
-      isOwnFailure: true,
+      isGraderFailure: true,
       failure: `${length} submissions fail in the same words ("penalizeSharedFailures: true" in the grading file makes it theirs): ${result.failure}`,
     };
   });
@@ -174,7 +174,7 @@ export function findCommonFailures(results: readonly SubmissionResult[]): readon
 
 /** What stands for the result of a submission until it has one. */
 export function notYetGraded(submission: string): SubmissionResult {
-  return { submission, fingerprint: '', ...failedWith('it is not graded yet'), isOwnFailure: true, seconds: 0 };
+  return { submission, fingerprint: '', ...failedWith('it is not graded yet'), isGraderFailure: true, seconds: 0 };
 }
 
 /** What is to be played with a built submission. `before`: a result of which only the undecided parts are played again. */
@@ -200,8 +200,8 @@ export function toJob(
 }
 
 /** Whether a result is to be replaced as a whole. */
-function isWhole({ isLate = false, isOwnFailure = false }: SubmissionResult): boolean {
-  return isLate || isOwnFailure;
+function isWhole({ isTimedOut = false, isGraderFailure = false }: SubmissionResult): boolean {
+  return isTimedOut || isGraderFailure;
 }
 
 /** A result with the parts that were played again. */
@@ -261,7 +261,8 @@ export interface GraderOptions extends WorkerOptions {
 const OUTAGE = 600_000;
 
 /** What was observed of a submission, and how it was built. */
-type BuiltAndObserved = Observed & Pick<SubmissionResult, 'steps' | 'isOwnFailure' | 'isSettled' | 'isUnclear'>;
+type BuiltAndObserved = Observed &
+  Pick<SubmissionResult, 'steps' | 'isGraderFailure' | 'isPermanent' | 'needsCommands'>;
 
 /** Grades a submission: builds a copy of it, and plays that. `before`: a result of which only what is undecided is played again. Throws where the signal ends it. */
 export async function gradeSubmission(
@@ -270,16 +271,16 @@ export async function gradeSubmission(
   options: GraderOptions,
 ): Promise<SubmissionResult> {
   const beganAt = performance.now();
-  const { name, folder, problem = '', isOwnFailure = false } = submission;
+  const { name, folder, problem = '', isGraderFailure = false } = submission;
   const { isLate, failure, ...observed } = folder
     ? await observe(submission, before, options)
-    : { ...failedWith(problem), isOwnFailure };
+    : { ...failedWith(problem), isGraderFailure };
   return {
     submission: name,
     fingerprint,
     ...observed,
     failure: folder === undefined ? failure : failure?.replaceAll(folder, 'the submission'),
-    ...(isLate && { isLate }),
+    ...(isLate && { isTimedOut: isLate }),
     seconds: (performance.now() - beganAt) / 1_000,
   };
 }
@@ -341,11 +342,17 @@ async function observe(
     const facts: PeersterError['facts'] = fault === undefined && isOfProgram ? error.facts : {};
     const { step, late, missing = askTeacher(submission, grading, facts) } = facts;
     const why = step === 'build' ? 'your commands do not fit this submission: ' : '';
-    const isSettled = before !== undefined || late === undefined; // a busy machine builds slowly
+    const isPermanent = before !== undefined || late === undefined; // a busy machine builds slowly
     if (missing !== undefined && (hasCommands || why === ''))
-      return { ...failedWith(`${why}${missing}`), steps, isOwnFailure: true, isSettled, isUnclear: step !== 'fetch' };
+      return {
+        ...failedWith(`${why}${missing}`),
+        steps,
+        isGraderFailure: true,
+        isPermanent,
+        needsCommands: step !== 'fetch',
+      };
     if (fault === undefined && isOfProgram) return { ...failedWith(message), steps, isLate: late !== undefined };
-    return { ...failedWith(`the submission is not to blame: ${fault}`), steps, isOwnFailure: true };
+    return { ...failedWith(`the submission is not to blame: ${fault}`), steps, isGraderFailure: true };
   } finally {
     await builder.close();
   }

@@ -11,11 +11,11 @@ import {
   askTeacher,
   type ClassBreach,
   type ClassGrades,
-  type Flaw,
   findClassBreaches,
   firstReason,
   formatPoints,
   type Grade,
+  type GradeFailure,
 } from './grade-class.js';
 import type { Grading } from './grading-file.js';
 
@@ -56,13 +56,14 @@ function gradesSection({ grading, grades }: ClassGrades, pageOf: (submission: st
 }
 
 function rowOf(grade: Grade, page: string): SortableRow {
-  const { result, parts, total, flaws, requirements, doubts, remarks } = grade;
+  const { result, parts, total, failures, requirements, doubts, remarks } = grade;
   const { submission, seconds } = result;
   const reason = firstReason(grade);
-  const more = flaws.length > 1 && reason !== '' ? ` <span class="quiet">and ${flaws.length - 1} more</span>` : '';
+  const more =
+    failures.length > 1 && reason !== '' ? ` <span class="quiet">and ${failures.length - 1} more</span>` : '';
   const checks = [...doubts, ...remarks].join('; ');
   const doubt = checks === '' ? '' : `<span class="quiet">to check: ${escapeMarkup(checks)}</span>`;
-  const broken = requirements.filter(({ outcome }) => outcome === 'broken').map(({ requirement }) => requirement);
+  const broken = requirements.filter(({ outcome }) => outcome === 'failed').map(({ requirement }) => requirement);
   return {
     cells: [
       { text: submission, markup: `<a href="${escapeMarkup(page)}">${escapeMarkup(submission)}</a>` },
@@ -109,27 +110,27 @@ export function studentPage(grading: Grading, grade: Grade): string {
 const HELP =
   'Your teacher is asked what stands below. Help with that: send the commands by which you build and start your node, and call its client.';
 
-function studentLead({ maxPoints }: Grading, { result, total, flaws, doubts }: Grade): string {
-  const { length } = flaws.filter(({ cost }) => cost !== 0);
+function studentLead({ maxPoints }: Grading, { result, total, failures, doubts }: Grade): string {
+  const { length } = failures.filter(({ cost }) => cost !== 0);
   const several = `${length} flaws were found. Mend the first one first: it may cause others.`;
-  const none = `No flaw was found${flaws.length > 0 ? ' that costs points' : ''}.`;
+  const none = `No flaw was found${failures.length > 0 ? ' that costs points' : ''}.`;
   const summary = [none, 'One flaw was found.'][length] ?? several;
-  const help = result.isUnclear === true ? ` ${HELP}` : '';
+  const help = result.needsCommands === true ? ` ${HELP}` : '';
   const open = doubts.map((doubt) => `<p class="warning">${escapeMarkup(doubt)}</p>`).join('');
   return `<p class="total">${total ?? 'no grade yet,'} <span class="quiet">of ${maxPoints} points</span></p><p>${summary}${help}</p>${open}`;
 }
 
-function flawsSection({ flaws }: Grade): Section | undefined {
-  if (flaws.length === 0) return undefined;
+function flawsSection({ failures }: Grade): Section | undefined {
+  if (failures.length === 0) return undefined;
   return {
     heading: 'What is wrong',
     caption:
       'The line below each flaw shows it again on your computer. Run it in the folder of your submission, with the program Peerster installed.',
-    content: flaws.map((flaw, at) => flawMarkup(flaw, at < MOST_OPEN)).join(''),
+    content: failures.map((flaw, at) => flawMarkup(flaw, at < MOST_OPEN)).join(''),
   };
 }
 
-function flawMarkup({ title, details, expected, evidence, cost, command }: Flaw, isOpen: boolean): string {
+function flawMarkup({ title, details, expected, evidence, cost, command }: GradeFailure, isOpen: boolean): string {
   const price =
     cost === undefined ? '' : ` <span class="quiet">${cost === 0 ? 'costs nothing' : `−${formatPoints(cost)}`}</span>`;
   const shown = [

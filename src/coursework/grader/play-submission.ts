@@ -76,10 +76,10 @@ async function playNetwork(
 
 /** Of a whole report only what grades are made of: a class has hundreds. */
 function keepForGrades(
-  { arrivedShare }: Network,
+  { deliveredFraction }: Network,
   { seed, seconds, assertionResults, result, report }: ScenarioRun,
 ): NetworkRun {
-  return { seed, seconds, assertionResults, result, arrivedShare, deliveries: report.deliveries };
+  return { seed, seconds, assertionResults, result, deliveredFraction, deliveries: report.deliveries };
 }
 
 /** Violations of a requirement before it counts as broken, and nodes that are checked at the same time. */

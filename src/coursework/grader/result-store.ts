@@ -23,7 +23,7 @@ export class ResultStore {
     try {
       const result = JSON.parse(readFileSync(this.pathOf(submission), 'utf8')) as SubmissionResult;
       const isSame = result.submission === submission && result.fingerprint === fingerprint;
-      return isSame && result.isSettled !== true ? result : undefined;
+      return isSame && result.isPermanent !== true ? result : undefined;
     } catch {
       return undefined;
     }

@@ -32,21 +32,21 @@ export class Neighborhood {
   private readonly origins = new Map<string, NotedOrigin>();
 
   /**
-   * `given`: the peers that the user names at each start, as written. The log does not configure them: the user may leave one out next time. `forgetsPeers`: those
+   * `given`: the peers that the user names at each start, as written. The log does not configure them: the user may leave one out next time. `forgetPeers`: those
    * of earlier runs are gone, or other nodes have their addresses now.
    */
   constructor(
     private readonly store: Pick<LogStore, 'facts' | 'setFact'>,
     private readonly given: ReadonlySet<string>,
-    forgetsPeers = false,
+    forgetPeers = false,
   ) {
     const peers = new Map<string, PeerKind>();
     for (const [key, value] of store.facts) {
       if (key.startsWith(PEER)) peers.set(key.slice(PEER.length), value as PeerKind);
-      if (key.startsWith(ORIGIN)) this.origins.set(key.slice(ORIGIN.length), parseOrigin(value, forgetsPeers));
+      if (key.startsWith(ORIGIN)) this.origins.set(key.slice(ORIGIN.length), parseOrigin(value, forgetPeers));
     }
     this.peers = peers;
-    if (forgetsPeers) this.notePeers(new Map());
+    if (forgetPeers) this.notePeers(new Map());
   }
 
   /** Addresses, or the host names that a user has given. */
@@ -108,7 +108,7 @@ export class Neighborhood {
   }
 }
 
-function parseOrigin(value: string, forgetsPeers: boolean): NotedOrigin {
+function parseOrigin(value: string, forgetPeers: boolean): NotedOrigin {
   const [nextId, nextHop, key = '', nextHash = ''] = JSON.parse(value) as [number, string, string?, string?];
-  return { nextId, nextHop: forgetsPeers ? '' : nextHop, key, nextHash };
+  return { nextId, nextHop: forgetPeers ? '' : nextHop, key, nextHash };
 }

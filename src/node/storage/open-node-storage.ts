@@ -32,7 +32,7 @@ export function openNodeStorage(disk: LogDisk, options: NodeStorageOptions): Nod
   const lacksOwn = progress !== undefined && progress.nextOwnId > (store.nextIds.get(name) ?? 1);
   const losses = doubt === LEFT_OUT ? 'all' : (store.facts.get(LOSSES) ?? (lacksOwn ? 'own' : undefined));
   store.setFact(LOSSES, losses); // until neighbors have sent what is lost, over restarts
-  const neighborhood = new Neighborhood(store, options.givenPeers, options.forgetsPeers);
+  const neighborhood = new Neighborhood(store, options.givenPeers, options.forgetPeers);
   const { nextIds, entries } = restorer;
   const origins: RestoredOrigin[] = neighborhood.listOrigins(peerOf);
   for (const [origin, nextId] of restorer.routeIds) origins.push({ name: origin, nextId, nextHop: undefined });

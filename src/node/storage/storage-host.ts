@@ -40,7 +40,7 @@ export interface NodeStorageOptions extends Pick<LogStoreOptions, 'sync' | 'rete
   /** The peers that the user names at each start, as written. */
   readonly givenPeers: ReadonlySet<string>;
   /** See `Neighborhood`. */
-  readonly forgetsPeers?: boolean;
+  readonly forgetPeers?: boolean;
   readonly newIncarnation: () => string;
   /** Called where messages may be missing, with the reason as a sentence. */
   readonly onDoubt: (doubt: string) => void;

@@ -50,7 +50,7 @@ export interface UdpNodeOptions {
   /** `host:port` each; names that cannot be resolved yet are tried again. */
   readonly peers?: readonly string[] | undefined;
   /** Begins without the peers of earlier runs, which `folders.data` has kept: for a network in which addresses change. */
-  readonly forgetsPeers?: boolean | undefined;
+  readonly forgetPeers?: boolean | undefined;
   /** Protocol constants that are to differ from their defaults. */
   readonly settings?: Partial<Settings> | undefined;
   /** How rumors spread: the name of a strategy, or a function that creates one of your own; `tree` unless told otherwise, by which they arrive soonest. */
@@ -74,9 +74,9 @@ export interface UdpNodeOptions {
   /** The seed of the node's random choices; a random one if unset. */
   readonly seed?: number | undefined;
   /** Bytes of memory that the node may take; by default all that the process has. With less it keeps fewer old messages. */
-  readonly memory?: number | undefined;
+  readonly memoryLimitBytes?: number | undefined;
   /** Called with diagnostics for people. */
-  readonly report?: DiagnosticReporter | undefined;
+  readonly onDiagnostic?: DiagnosticReporter | undefined;
   /** Makes what stands between the node and each of its sockets. */
   readonly wrapSocket?: ((socket: UdpSocket) => DatagramPath) | undefined;
 }
@@ -94,8 +94,8 @@ function checkOptions(options: UdpNodeOptions) {
     advertise,
     strategy,
     seed,
-    memory,
-    report,
+    memoryLimitBytes,
+    onDiagnostic,
     folders,
     signing,
   } = options;
@@ -111,13 +111,13 @@ function checkOptions(options: UdpNodeOptions) {
     settings: settings(changes),
     strategy: factory,
     seed: seed ?? randomInt(2 ** 48 - 1),
-    memory: memory ?? processMemory(),
+    memory: memoryLimitBytes ?? processMemory(),
     configured: (peers ?? []).flatMap(parsePeerList),
-    forgetsPeers: options.forgetsPeers === true,
+    forgetPeers: options.forgetPeers === true,
     connections: options.connections,
     wrapSocket: options.wrapSocket,
     advertised: advertise === undefined ? undefined : parseAddress(advertise, 'bind'),
-    report: report ?? (() => {}),
+    report: onDiagnostic ?? (() => {}),
     folders: resolveFolders(folders ?? {}),
     signing: signing ?? {},
   };

@@ -36,7 +36,7 @@ interface EvidenceDatagram {
   /** Its content in one line. */
   readonly summary: string;
   /** Hex; of a long datagram the first bytes. */
-  readonly bytes: string;
+  readonly payloadHex: string;
 }
 
 /** A numbered requirement of docs/protocol.md that a node has broken. */
@@ -53,7 +53,7 @@ export interface Violation {
   /** Oldest first. */
   readonly evidence: readonly EvidenceDatagram[];
   /** What the node printed around the last datagram of the evidence, oldest first. */
-  readonly printed: readonly PrintedLine[];
+  readonly outputLines: readonly PrintedLine[];
 }
 
 /** The outcome of a run, with its reasons. */
@@ -69,7 +69,7 @@ export interface Result {
   readonly wasKilled?: boolean | undefined;
   readonly violations: readonly Violation[];
   /** By requirement, how often it could have been broken and was not. Empty in virtual time without external programs, where no traffic is checked. */
-  readonly checked: Readonly<Partial<Record<TrafficRequirement, number>>>;
+  readonly checkCounts: Readonly<Partial<Record<TrafficRequirement, number>>>;
   /** undefined in virtual time, for which no machine is too slow. */
   readonly machine: MachineReport | undefined;
 }
@@ -102,11 +102,11 @@ export function resultOf(
     ...violations.map(
       ({ requirement, node, description, at }) => `${requirement}: ${node} ${description} (${formatSeconds(at)})`,
     ),
-    ...assertionResults.filter(({ isKept }) => !isKept).map(({ assertion, measured }) => `${assertion}: ${measured}`),
+    ...assertionResults.filter(({ passed }) => !passed).map(({ assertion, measured }) => `${assertion}: ${measured}`),
   ];
-  const unfit = observations?.machine?.unfit ?? [];
+  const unfit = observations?.machine?.overloadReasons ?? [];
   const isCertain = crashes.length > 0 || assertionResults.some((result) => result.isCertain);
-  const isKnown = reasons.length > assertionResults.filter((result) => result.isUnknown).length;
+  const isKnown = reasons.length > assertionResults.filter((result) => result.isInconclusive).length;
   const outcome: Outcome =
     reasons.length === 0 ? 'PASS' : isCertain || (isKnown && unfit.length === 0) ? 'FAIL' : 'INVALID';
   const remarks =
@@ -117,7 +117,7 @@ export function resultOf(
     reasons: outcome === 'PASS' ? [] : [...reasons, ...remarks],
     failures: [...crashes, ...failures],
     violations,
-    checked: Object.fromEntries(observations?.checked ?? []),
+    checkCounts: Object.fromEntries(observations?.checked ?? []),
     machine: observations?.machine,
   };
 }
@@ -134,11 +134,11 @@ export function describeViolation(
       from: nameOf(from),
       to: nameOf(to),
       summary: describeDatagram(bytes),
-      bytes: formatHex(bytes, SHOWN_BYTES),
+      payloadHex: formatHex(bytes, SHOWN_BYTES),
     };
   });
   const statement = TRAFFIC_REQUIREMENTS[violation.requirement];
-  return { ...violation, statement, node: nameOf(violation.node), evidence: datagrams, printed };
+  return { ...violation, statement, node: nameOf(violation.node), evidence: datagrams, outputLines: printed };
 }
 
 /** A datagram or a printed line that shows how a requirement was broken. */
@@ -154,13 +154,18 @@ export interface EvidenceItem {
 
 /** The evidence for a violation and what its node printed, in order of time. `most`: number of datagrams, the last ones. */
 export function evidenceItems(
-  { node, evidence, printed }: Violation,
+  { node, evidence, outputLines }: Violation,
   most = Number.POSITIVE_INFINITY,
 ): readonly EvidenceItem[] {
-  const datagrams = evidence
-    .slice(Math.max(0, evidence.length - most))
-    .map(({ at, from, to, summary: says, bytes }): EvidenceItem => ({ at, who: `${from} -> ${to}`, says, bytes }));
-  const lines = printed.map(({ at, text }): EvidenceItem => ({ at, who: `${node} printed`, says: text }));
+  const datagrams = evidence.slice(Math.max(0, evidence.length - most)).map(
+    ({ at, from, to, summary: says, payloadHex }): EvidenceItem => ({
+      at,
+      who: `${from} -> ${to}`,
+      says,
+      bytes: payloadHex,
+    }),
+  );
+  const lines = outputLines.map(({ at, text }): EvidenceItem => ({ at, who: `${node} printed`, says: text }));
   return [...datagrams, ...lines].toSorted((a, b) => a.at - b.at);
 }
 
@@ -202,30 +207,30 @@ function measure(assertion: Assertion, run: RecordedRun): Measurement {
   if (assertion.kind === 'conforms') {
     const broken = run.violations.find(({ requirement }) => requirement === assertion.requirement);
     return {
-      isKept: broken === undefined,
+      passed: broken === undefined,
       measured: broken === undefined ? 'kept' : `${run.names[broken.node]} ${broken.description}`,
     };
   }
   const deadline = deadlineOf(assertion);
   if (deadline !== undefined) return measureDelivered(deadline, run);
-  if (!run.isOrdered) return { isKept: true, measured: 'not judged: these nodes hold sets, which have no order' };
-  const { count, examples } = run.report().disorder;
+  if (!run.isOrdered) return { passed: true, measured: 'not judged: these nodes hold sets, which have no order' };
+  const { count, examples } = run.report().outOfOrder;
   const skips = (early: Disorder, { origin, id }: Disorder) =>
     early.origin === origin && early.expected <= id && id < early.id;
   const twice = examples.find(
     (each, at) => each.id < each.expected && !examples.slice(0, at).some((early) => skips(early, each)),
   );
   if (twice === undefined)
-    return { isKept: count === 0, measured: count === 0 ? 'all in order' : `${count} out of order` };
+    return { passed: count === 0, measured: count === 0 ? 'all in order' : `${count} out of order` };
   const measured = `${run.names[twice.node]} processed message ${twice.id} of ${twice.origin} twice`;
-  return { isKept: false, measured, isCertain: true };
+  return { passed: false, measured, isCertain: true };
 }
 
 function measureDelivered({ to, fraction, within, by }: Deadline, run: RecordedRun): Measurement {
   const pairs = [...pairsOf(run, to)];
   const { published } = run.recorder.deliveryTable;
   if (pairs.length === 0)
-    return { isKept: false, measured: published.length === 0 ? 'nothing was published' : 'no such node lives' };
+    return { passed: false, measured: published.length === 0 ? 'nothing was published' : 'no such node lives' };
   const inTime = pairs.filter(
     ({ age, published }) => age !== undefined && age <= (within ?? age) && published + age <= (by ?? published + age),
   );
@@ -240,7 +245,7 @@ function measureDelivered({ to, fraction, within, by }: Deadline, run: RecordedR
     missing.length === 0
       ? `the last ${within === undefined ? 'at' : 'after'} ${formatMs(last)}`
       : `${missing.length} of ${pairs.length} deliveries missing: ${formatMissing(missing, run.names)}`;
-  return { isKept: deliveredShare >= fraction, measured: `${formatPercent(deliveredShare)}, ${late}` };
+  return { passed: deliveredShare >= fraction, measured: `${formatPercent(deliveredShare)}, ${late}` };
 }
 
 /** As `message 7 of n1 never reached n3, n5; message 8 of n1 never reached n3; and 2 more messages`. */
@@ -259,11 +264,11 @@ function formatMissing(missing: readonly Pair[], names: readonly string[]): stri
 function measureNumber(assertion: BoundedAssertion, run: RecordedRun): Measurement {
   const value = numberOf(assertion, run);
   const { atLeast = value, atMost = value } = assertion;
-  if (Number.isNaN(value)) return { isKept: false, measured: 'not known', isUnknown: true };
+  if (Number.isNaN(value)) return { passed: false, measured: 'not known', isInconclusive: true };
   const isShare = assertionDefinition(assertion).fields['atLeast']?.unit === 'share';
   const measured = isShare ? formatPercent(value) : Number.isInteger(value) ? String(value) : value.toFixed(2);
   return {
-    isKept: value >= atLeast && value <= atMost,
+    passed: value >= atLeast && value <= atMost,
     measured: Number.isFinite(value) ? measured : 'nothing was delivered',
   };
 }
@@ -278,7 +283,6 @@ function numberOf(assertion: BoundedAssertion, run: RecordedRun): number {
   const { perDelivery, ...numbers } = run.report();
   return {
     ...numbers,
-    packetsLost: numbers.lost,
     packetsPerDelivery: perDelivery.packets,
     bytesPerDelivery: perDelivery.bytes,
   }[assertion.kind];

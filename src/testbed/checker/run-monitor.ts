@@ -96,7 +96,7 @@ export class RunMonitor {
       remark: this.options.course.remark,
       overloads: [
         ...[...floods].map(([node, count]) => `${nameOf(node)} sent ${count} packets in one second`),
-        ...describeRestless(machine?.restless ?? []),
+        ...describeRestless(machine?.busyProcesses ?? []),
       ],
     };
   }

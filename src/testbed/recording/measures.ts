@@ -20,7 +20,7 @@ export interface MeasureReport {
 const [MOST_SAMPLES, MOST_ENTRIES, MOST_MEASURES] = [200, 500_000, 32];
 
 /** Columns of the table of samples, before those of the measures. */
-export const SAMPLE_COLUMNS = ['seed', 'engine', 'strategy', 'ms', 'node'];
+export const SAMPLE_COLUMNS = ['seed', 'engine', 'strategy', 'time_ms', 'node'];
 
 export class RecordedMeasures {
   private readonly names = new Set<string>();

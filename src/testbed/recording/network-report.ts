@@ -16,16 +16,16 @@ export interface NetworkReport {
   /** Nodes that are up at the end. */
   readonly nodes: number;
   /** From the end of the warm-up to the end. */
-  readonly ms: number;
+  readonly durationMs: number;
   readonly rumors: number;
   /** `any`: a dissemination strategy takes rumors in any order, and all figures count them as they arrive. Otherwise they count in the order of their ids. */
   readonly order: 'any' | undefined;
   /** Acceptances of rumors from other nodes. */
   readonly deliveries: number;
   /** The time from publication after which a share of all pairs of a rumor and a node that is up was delivered. */
-  readonly coverage: readonly { readonly share: number; readonly ms: number | undefined }[];
+  readonly coverage: readonly { readonly fraction: number; readonly ms: number | undefined }[];
   /** The time from publication after which a share of the rumors was at all nodes that are up. */
-  readonly spread: readonly { readonly share: number; readonly ms: number | undefined }[];
+  readonly propagation: readonly { readonly fraction: number; readonly ms: number | undefined }[];
   /** From the first publication to the last delivery; undefined while a pair is missing. */
   readonly completion: number | undefined;
   /** The same, also where pairs are missing; undefined: nothing was delivered. */
@@ -33,13 +33,13 @@ export interface NetworkReport {
   /** The mean time from publication to a delivery at a node that is up. */
   readonly meanDelay: number | undefined;
   /** The shares at equal steps up to the last delivery. */
-  readonly curve: { readonly step: number; readonly shares: readonly number[] };
+  readonly curve: { readonly step: number; readonly fractions: readonly number[] };
   /** The share of these pairs that is missing at the end. */
   readonly residue: number;
   /** Datagrams sent since the end of the warm-up; bytes without headers. */
   readonly traffic: readonly Traffic[];
   /** Datagrams that links lost. */
-  readonly lost: number;
+  readonly packetsLost: number;
   /** Rumors sent, datagrams of all kinds, and those of the dissemination strategy, divided by the deliveries. */
   readonly perDelivery: Cost & { readonly rumors: number; readonly strategy: Cost };
   /** Arrived datagrams with rumors but without a new one, divided by the deliveries. */
@@ -52,10 +52,10 @@ export interface NetworkReport {
   /** Of the beginning: degree, diameter, components. */
   readonly graph: GraphMeasures;
   /** Rumors accepted out of order or twice. */
-  readonly disorder: ReturnType<Recorder['order']['report']>;
+  readonly outOfOrder: ReturnType<Recorder['order']['report']>;
   readonly actions: readonly RecordedAction[];
   /** What the dissemination strategy has recorded, by name. */
-  readonly measures: Readonly<Record<string, MeasureReport>>;
+  readonly customMetrics: Readonly<Record<string, MeasureReport>>;
 }
 
 /** Datagrams and bytes sent for one delivery, with and without UDP and IP headers. */
@@ -107,16 +107,16 @@ export function reportOf(recorder: Recorder, context: ReportContext): NetworkRep
     seed,
     clockError,
     nodes: upNodes.length,
-    ms,
+    durationMs: ms,
     rumors: rumors.length,
     order: recorder.countsArrivals ? 'any' : undefined,
     deliveries,
-    coverage: SHARES.map((share) => ({ share, ms: timeToShare(ages, share, expected) })),
+    coverage: SHARES.map((fraction) => ({ fraction, ms: timeToShare(ages, fraction, expected) })),
     ...times,
     curve: coverageOver(ages, expected),
     residue: expected === 0 ? 0 : 1 - ages.length / expected,
     traffic: load.traffic(),
-    lost: load.lost,
+    packetsLost: load.lost,
     perDelivery: perDelivery(load, deliveries),
     redundancy: overDeliveries(Math.max(0, load.payloadsArrived - recorder.usefulDatagrams), deliveries),
     maxHops: rumors.reduce((most, rumor) => Math.max(most, maxHops(rumor)), 0),
@@ -129,13 +129,13 @@ export function reportOf(recorder: Recorder, context: ReportContext): NetworkRep
       ...farthest(recorder, context),
     },
     graph: context.graph,
-    disorder: order.report(),
+    outOfOrder: order.report(),
     actions: recorder.actions,
-    measures: recorder.measures.report(),
+    customMetrics: recorder.measures.report(),
   };
 }
 
-type DeliveryTimes = Pick<NetworkReport, 'spread' | 'completion' | 'lastDelivery' | 'meanDelay'>;
+type DeliveryTimes = Pick<NetworkReport, 'propagation' | 'completion' | 'lastDelivery' | 'meanDelay'>;
 
 /** What is known of all rumors at these nodes. `ages`: the ms from publication, or from a node's later start, to each acceptance, ascending. */
 export function deliveryTimes(
@@ -161,7 +161,7 @@ export function deliveryTimes(
   }
   const duration = published.length === 0 ? undefined : exactMs(last - first);
   return {
-    spread: spreadOf(spread),
+    propagation: spreadOf(spread),
     completion: ages.length < published.length * upNodes.length ? undefined : duration,
     lastDelivery: recorder.deliveries === 0 ? undefined : duration,
     meanDelay: ages.length === own ? undefined : ages.reduce((sum, age) => sum + age, 0) / (ages.length - own),
@@ -170,11 +170,11 @@ export function deliveryTimes(
 }
 
 /** `times`: from the publication of each rumor until all nodes held it; Infinity: one lacks it. */
-function spreadOf(times: readonly number[]): NetworkReport['spread'] {
+function spreadOf(times: readonly number[]): NetworkReport['propagation'] {
   const ascending = Float64Array.from(times).sort();
   return SPREAD_SHARES.map((share) => {
     const ms = percentile(ascending, share);
-    return { share, ms: Number.isFinite(ms) ? ms : undefined };
+    return { fraction: share, ms: Number.isFinite(ms) ? ms : undefined };
   });
 }
 
@@ -186,7 +186,7 @@ export function timeToShare(ages: ArrayLike<number>, share: number, expected: nu
 /** The shares of the expected deliveries that were made, at equal steps up to the last one. `ages`: as above. */
 export function coverageOver(ages: ArrayLike<number>, expected: number): NetworkReport['curve'] {
   const step = percentile(ages, 1) / CURVE_STEPS;
-  if (!(step > 0)) return { step: 0, shares: ages.length === 0 ? [] : [ages.length / expected] }; // in the moment of publication
+  if (!(step > 0)) return { step: 0, fractions: ages.length === 0 ? [] : [ages.length / expected] }; // in the moment of publication
   const shares: number[] = [];
   let reached = 0;
   for (let at = 1; at <= CURVE_STEPS; at++) {
@@ -197,7 +197,7 @@ export function coverageOver(ages: ArrayLike<number>, expected: number): Network
       reached++;
     shares.push(reached / expected);
   }
-  return { step, shares };
+  return { step, fractions: shares };
 }
 
 function perDelivery(load: TrafficLoad, deliveries: number): NetworkReport['perDelivery'] {

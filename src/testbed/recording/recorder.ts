@@ -11,7 +11,7 @@ import { RecordedMeasures } from './measures.js';
 /** An action on the network, in words. */
 export interface RecordedAction {
   readonly at: number;
-  readonly what: string;
+  readonly description: string;
 }
 
 /** Limit of recorded actions: churn of a large network makes more than anybody reads. */
@@ -103,7 +103,7 @@ export class Recorder implements NetworkObserver {
   }
 
   note(at: number, what: string): void {
-    if (this.actions.length < MOST_ACTIONS) this.actions.push({ at, what });
+    if (this.actions.length < MOST_ACTIONS) this.actions.push({ at, description: what });
   }
 }
 

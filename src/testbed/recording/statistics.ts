@@ -12,12 +12,12 @@ export function percentile(ascending: ArrayLike<number>, share: number): number 
 export interface Distribution {
   readonly mean: number;
   readonly variance: number;
-  readonly least: number;
+  readonly min: number;
   readonly p10: number;
   readonly median: number;
   readonly p90: number;
   readonly p99: number;
-  readonly most: number;
+  readonly max: number;
 }
 
 /** Undefined for an empty list. The variance is that of a sample: divided by n − 1. */
@@ -28,11 +28,11 @@ export function distribution(values: Iterable<number>): Distribution | undefined
   return {
     mean: average,
     variance: ascending.reduce((sum, value) => sum + (value - average) ** 2, 0) / Math.max(1, ascending.length - 1),
-    least: percentile(ascending, 0),
+    min: percentile(ascending, 0),
     p10: percentile(ascending, 0.1),
     median: percentile(ascending, 0.5),
     p90: percentile(ascending, 0.9),
     p99: percentile(ascending, 0.99),
-    most: percentile(ascending, 1),
+    max: percentile(ascending, 1),
   };
 }

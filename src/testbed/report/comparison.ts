@@ -34,7 +34,7 @@ const MEASURES: readonly StrategyMeasure[] = [
   { name: 'rumors per delivery', number: 'rumorsPerDelivery', bound: 1 },
   { name: 'datagrams per delivery', number: 'packetsPerDelivery' },
   { name: 'bytes per delivery, with headers', number: 'bytesWithHeadersPerDelivery' },
-  { name: 'datagrams of the busiest node', number: 'mostPacketsOfANode' },
+  { name: 'datagrams of the busiest node', number: 'maxPacketsPerNode' },
 ];
 
 /** The value of a measure for one strategy. */
@@ -78,7 +78,7 @@ function markBest(numbers: readonly (readonly number[])[], measure: StrategyMeas
 
 /** The same for all strategies. */
 export function boundOf(bound: SummaryNumber | 1 | undefined, { summary }: ScenarioRuns): number | undefined {
-  return typeof bound === 'string' ? summary.numbers[bound]?.median : bound;
+  return typeof bound === 'string' ? summary.metrics[bound]?.median : bound;
 }
 
 export function formatMeasure({ unit }: StrategyMeasure, value: number): string {

@@ -35,9 +35,9 @@ export function comparisonToJson(
 }
 
 /** A module is among the files, with its hash. */
-function resultsOf({ scenario, rate, summary, runs }: StrategyRuns) {
+function resultsOf({ scenario, passRate, summary, runs }: StrategyRuns) {
   const { path, parameters } = parseStrategyReference(strategyOf(scenario));
-  return { strategy: { module: path, parameters }, outcome: outcomeOf(rate), rate, summary, runs };
+  return { strategy: { module: path, parameters }, outcome: outcomeOf(passRate), rate: passRate, summary, runs };
 }
 
 function format(report: object): string {
@@ -49,7 +49,7 @@ export function unstartedJson({ name }: Scenario, why: string, provenance: Prove
   return format({ name, provenance, outcome: 'FAIL', reasons: [why], runs: [] });
 }
 
-const CSV_COLUMNS = 'seed,engine,strategy,origin,id,node,from,published_ms,accepted_ms,age_ms,hops';
+const CSV_COLUMNS = 'seed,engine,strategy,origin,id,node,from,published_ms,accepted_ms,latency_ms,hops';
 
 /** A CSV row for each rumor that a node holds at the end. Its age is that of the report, which does not count nodes that are down then. `isFirst`: a comment with the provenance and the names of the columns come before. */
 export function* csvRowsOf(network: RecordedNetwork, { seed }: ScenarioRun, isFirst: boolean): Generator<string> {
@@ -88,7 +88,7 @@ function commentOf({ scenario }: RecordedNetwork): string {
 /** A row for each node at equal steps of each run, with a column for each measure; empty while the node has no value. */
 export function measuresCsv(strategies: readonly StrategyRuns[]): string {
   const names = [
-    ...new Set(strategies.flatMap(({ runs }) => runs.flatMap(({ report }) => Object.keys(report.measures)))),
+    ...new Set(strategies.flatMap(({ runs }) => runs.flatMap(({ report }) => Object.keys(report.customMetrics)))),
   ];
   const rows = strategies.flatMap(({ scenario, engine, runs, samples }) =>
     runs.flatMap(({ seed }, run) =>
@@ -128,7 +128,7 @@ export function formatCsvNumber(value: number): string {
 /** A test case of JUnit XML; without `broken` and `skipped` it passed. */
 export interface JunitCase {
   readonly name: string;
-  readonly broken?: { readonly message: string; readonly details: string } | undefined;
+  readonly failure?: { readonly message: string; readonly details: string } | undefined;
   /** Why it was not judged. */
   readonly skipped?: string | undefined;
 }
@@ -150,7 +150,7 @@ export function formatJunit(name: string, suites: readonly JunitSuite[]): string
 
 function formatSuite({ name, className, seconds, isInvalid = false, cases }: JunitSuite): string {
   const time = seconds === undefined ? '' : ` time="${seconds.toFixed(3)}"`;
-  const broken = cases.filter((each) => each.broken !== undefined).length;
+  const broken = cases.filter((each) => each.failure !== undefined).length;
   const skipped = cases.filter((each) => each.skipped !== undefined).length;
   const counts = `tests="${cases.length}" failures="${isInvalid ? 0 : broken}" errors="${isInvalid ? broken : 0}" skipped="${skipped}"`;
   const lines = cases.map((each) => {
@@ -161,9 +161,9 @@ function formatSuite({ name, className, seconds, isInvalid = false, cases }: Jun
   return `  <testsuite name="${escapeMarkup(name)}" ${counts}${time}>\n${lines.join('')}  </testsuite>\n`;
 }
 
-function contentOf({ broken, skipped }: JunitCase, element: string): string {
-  if (broken !== undefined)
-    return `<${element} message="${escapeMarkup(broken.message)}">${escapeMarkup(broken.details)}</${element}>`;
+function contentOf({ failure, skipped }: JunitCase, element: string): string {
+  if (failure !== undefined)
+    return `<${element} message="${escapeMarkup(failure.message)}">${escapeMarkup(failure.details)}</${element}>`;
   return skipped === undefined ? '' : `<skipped message="${escapeMarkup(skipped)}"/>`;
 }
 
@@ -197,20 +197,20 @@ function suitesOf({ scenario: { programs }, engine, runs }: StrategyRuns, name: 
 function endCase({ result: { failures } }: ScenarioRun): JunitCase {
   const message = failures.map((each) => each.split('\n', 1)[0]).join('; ');
   const broken = failures.length === 0 ? undefined : { message, details: failures.join('\n') };
-  return { name: 'the programs run to the end', broken };
+  return { name: 'the programs run to the end', failure: broken };
 }
 
-function casesOf({ assertionResults, result: { checked, violations, machine } }: ScenarioRun): JunitCase[] {
-  const machineSays = (machine?.unfit ?? []).map((why) => `the machine was not fit: ${why}`).join('\n');
-  const requirements = Object.keys(checked) as TrafficRequirement[];
+function casesOf({ assertionResults, result: { checkCounts, violations, machine } }: ScenarioRun): JunitCase[] {
+  const machineSays = (machine?.overloadReasons ?? []).map((why) => `the machine was not fit: ${why}`).join('\n');
+  const requirements = Object.keys(checkCounts) as TrafficRequirement[];
   return [
-    ...assertionResults.map(({ assertion, isKept, measured }) => ({
+    ...assertionResults.map(({ assertion, passed, measured }) => ({
       name: assertion,
-      broken: isKept ? undefined : { message: `measured: ${measured}`, details: machineSays },
+      broken: passed ? undefined : { message: `measured: ${measured}`, details: machineSays },
     })),
     ...requirements.map((requirement) => {
       const found = violations.filter((one) => one.requirement === requirement);
-      const message = found.map(({ node, description: what }) => `${node} ${what}`).join('; ');
+      const message = found.map(({ node, description }) => `${node} ${description}`).join('; ');
       const details = [machineSays, ...found.flatMap((one) => evidenceItems(one).map(formatEvidence))]
         .filter((line) => line !== '')
         .join('\n');
@@ -230,6 +230,6 @@ function formatEvidence({ at, who, says, bytes }: EvidenceItem): string {
 export function unstartedJunit({ name }: Scenario, why: string): string {
   const [message = ''] = why.split('\n', 1);
   return formatJunit(name, [
-    { name, className: name, cases: [{ name: 'the programs build and start', broken: { message, details: why } }] },
+    { name, className: name, cases: [{ name: 'the programs build and start', failure: { message, details: why } }] },
   ]);
 }

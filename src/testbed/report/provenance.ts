@@ -12,7 +12,7 @@ export interface Provenance {
   readonly version: string;
   readonly commit?: string | undefined;
   /** The version of Node. */
-  readonly node: string;
+  readonly nodeVersion: string;
   readonly command: string;
   readonly settings: Settings;
   readonly files: readonly SourceFile[];
@@ -28,7 +28,7 @@ export function provenanceOf(
   return {
     version: describeProgram(),
     commit: COMMIT,
-    node: process.version,
+    nodeVersion: process.version,
     command,
     settings: settings(scenario.settings),
     // A file may be read several times. Two of one path may differ where two files name them.
@@ -36,8 +36,8 @@ export function provenanceOf(
   };
 }
 
-export function provenanceInWords({ version, commit, node, command }: Provenance): string {
-  return `peerster ${versionInWords(version, commit)}, Node ${node}: ${command}`;
+export function provenanceInWords({ version, commit, nodeVersion, command }: Provenance): string {
+  return `peerster ${versionInWords(version, commit)}, Node ${nodeVersion}: ${command}`;
 }
 
 function describeProgram(): string {

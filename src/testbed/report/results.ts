@@ -36,7 +36,7 @@ export interface ScenarioRuns {
   readonly engine: EngineKind;
   readonly runs: readonly [ScenarioRun, ...ScenarioRun[]];
   /** The share of runs that passed. */
-  readonly rate: PassRate;
+  readonly passRate: PassRate;
   readonly summary: Summary;
 }
 
@@ -54,7 +54,7 @@ export interface PassRate {
   /** Runs on machines that were not fit to decide. */
   readonly invalid: number;
   /** Of the other runs; undefined: there are none. */
-  readonly share: number | undefined;
+  readonly fraction: number | undefined;
   /** The 95 % confidence interval of the share. */
   readonly low: number;
   readonly high: number;
@@ -69,14 +69,14 @@ export function passRateOf(outcomes: readonly Outcome[]): PassRate {
     (one) => outcomes.filter((outcome) => outcome === one).length,
   ) as [number, number, number];
   const runs = passed + failed;
-  if (runs === 0) return { passed, failed, invalid, share: undefined, low: 0, high: 1 };
+  if (runs === 0) return { passed, failed, invalid, fraction: undefined, low: 0, high: 1 };
   const share = passed / runs;
   const middle = share + Z ** 2 / (2 * runs);
   const half = Z * Math.sqrt((share * (1 - share)) / runs + Z ** 2 / (4 * runs ** 2));
   const scale = 1 + Z ** 2 / runs;
   // Exactly 0 and 1 in spite of rounding.
   const [low, high] = [failed === runs ? 0 : (middle - half) / scale, failed === 0 ? 1 : (middle + half) / scale];
-  return { passed, failed, invalid, share, low, high };
+  return { passed, failed, invalid, fraction: share, low, high };
 }
 
 /** The outcome of several runs: FAIL if one failed, else INVALID if one was. */
@@ -87,7 +87,7 @@ export function outcomeOf({ failed, invalid }: PassRate): Outcome {
 
 /** Numbers of a report, by name; undefined or Infinity: not reached in this run. */
 const NUMBERS = {
-  ms: (report: NetworkReport) => report.ms,
+  durationMs: (report: NetworkReport) => report.durationMs,
   nodes: (report: NetworkReport) => report.nodes,
   rumors: (report: NetworkReport) => report.rumors,
   deliveries: (report: NetworkReport) => report.deliveries,
@@ -107,9 +107,9 @@ const NUMBERS = {
   strategyBytesWithHeadersPerDelivery: (report: NetworkReport) => report.perDelivery.strategy.bytesWithHeaders,
   redundancy: (report: NetworkReport) => report.redundancy,
   maxHops: (report: NetworkReport) => report.maxHops,
-  lost: (report: NetworkReport) => report.lost,
+  packetsLost: (report: NetworkReport) => report.packetsLost,
   packetsPerNode: (report: NetworkReport) => report.load.packets?.mean,
-  mostPacketsOfANode: (report: NetworkReport) => report.load.packets?.most,
+  maxPacketsPerNode: (report: NetworkReport) => report.load.packets?.max,
   lowerBoundMs: (report: NetworkReport) => report.lowerBounds.ms,
   lowerBoundHops: (report: NetworkReport) => report.lowerBounds.hops,
   lowerBoundPayloads: (report: NetworkReport) => report.lowerBounds.payloads,
@@ -126,8 +126,8 @@ export function numberOf(report: NetworkReport, name: SummaryNumber): number {
 interface Summary {
   readonly runs: number;
   /** Over all runs: Infinity stands for one that never got there. `runs`: those that did; undefined: none did. */
-  readonly numbers: Readonly<Record<SummaryNumber, (Distribution & { readonly runs: number }) | undefined>>;
-  readonly measures: ReturnType<typeof summarizeMeasures>;
+  readonly metrics: Readonly<Record<SummaryNumber, (Distribution & { readonly runs: number }) | undefined>>;
+  readonly customMetrics: ReturnType<typeof summarizeMeasures>;
   /** Coverage at so many equal steps up to the latest last delivery of all runs, by step. */
   readonly curve: {
     readonly step: number;
@@ -146,8 +146,8 @@ export function summarize(runs: Reports): Summary {
   );
   return {
     runs: runs.length,
-    numbers: numbers as Summary['numbers'],
-    measures: summarizeMeasures(runs),
+    metrics: numbers as Summary['metrics'],
+    customMetrics: summarizeMeasures(runs),
     curve: curveOf(runs),
   };
 }
@@ -158,10 +158,10 @@ export function meanOf(runs: Reports, number: (report: NetworkReport) => number)
 }
 
 function timeTo({ coverage }: NetworkReport, wanted: number): number | undefined {
-  return coverage.find(({ share }) => share === wanted)?.ms;
+  return coverage.find(({ fraction }) => fraction === wanted)?.ms;
 }
 
-function distributionOf(values: readonly number[]): Summary['numbers'][SummaryNumber] {
+function distributionOf(values: readonly number[]): Summary['metrics'][SummaryNumber] {
   const runs = values.filter(Number.isFinite).length;
   const of = distribution(values.filter((value) => !Number.isNaN(value)));
   return of === undefined || runs === 0 ? undefined : { ...of, runs };
@@ -193,7 +193,7 @@ export function remarksOnOrder(runs: Reports): readonly string[] {
 
 /** The longest time of a delivery in all runs, ms. */
 export function lastDelivery(runs: Reports): number {
-  return runs.reduce((most, { report: { curve } }) => Math.max(most, curve.step * curve.shares.length), 0);
+  return runs.reduce((most, { report: { curve } }) => Math.max(most, curve.step * curve.fractions.length), 0);
 }
 
 /**
@@ -216,22 +216,25 @@ export function trafficPerDelivery(runs: Reports): readonly (Cost & { readonly k
   ];
 }
 
-function shareAt({ step, shares }: NetworkReport['curve'], ms: number): number {
-  if (step === 0) return shares[0] ?? 0;
-  return shares[Math.min(shares.length, Math.floor(ms / step + 1e-9)) - 1] ?? 0;
+function shareAt({ step, fractions }: NetworkReport['curve'], ms: number): number {
+  if (step === 0) return fractions[0] ?? 0;
+  return fractions[Math.min(fractions.length, Math.floor(ms / step + 1e-9)) - 1] ?? 0;
 }
 
 /** By name, at the end; undefined: no node that is up has a value. */
 export function summarizeMeasures(runs: Reports): Readonly<Record<string, Distribution | undefined>> {
-  const names = new Set(runs.flatMap(({ report }) => Object.keys(report.measures)));
+  const names = new Set(runs.flatMap(({ report }) => Object.keys(report.customMetrics)));
   return Object.fromEntries(
-    [...names].map((name) => [name, distribution(runs.flatMap(({ report }) => report.measures[name]?.values ?? []))]),
+    [...names].map((name) => [
+      name,
+      distribution(runs.flatMap(({ report }) => report.customMetrics[name]?.values ?? [])),
+    ]),
   );
 }
 
 /** Whether the strategy has recorded something and spread nothing: then there is nothing else to show. */
 export function hasOnlyMeasures({ runs }: { readonly runs: Reports }): boolean {
-  return runs.every(({ report: { measures, rumors } }) => rumors === 0 && Object.keys(measures).length > 0);
+  return runs.every(({ report: { customMetrics, rumors } }) => rumors === 0 && Object.keys(customMetrics).length > 0);
 }
 
 /** Heads, and a row for each measure that begins with its name. */
@@ -251,7 +254,7 @@ export function measureTable(runs: Reports): readonly (readonly string[])[] {
 
 /** Averages the statistics of a measure over the runs at each time. A finished run keeps its last values. */
 export function measureCurve(runs: Reports, name: string): CoverageCurve & { readonly variance: readonly number[] } {
-  const curves = runs.map(({ report }) => report.measures[name]?.curve ?? []);
+  const curves = runs.map(({ report }) => report.customMetrics[name]?.curve ?? []);
   const known = curves.flat().filter((point) => point.mean !== undefined);
   const times = [...new Set(known.map(({ ms }) => ms))].sort((one, other) => one - other);
   const over = (part: keyof Distribution) =>

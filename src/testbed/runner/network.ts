@@ -220,7 +220,7 @@ export class Network {
   }
 
   /** The share of all texts given to nodes that is at those that should hold them: the ones that run, and the ones that have ended by themselves. */
-  get arrivedShare(): number {
+  get deliveredFraction(): number {
     const { published } = this.recorder.deliveryTable;
     const nodes = [...this.living(), ...this.player.endedByThemselves()];
     const held = published.reduce((sum, rumor) => sum + nodes.filter((node) => rumor.holds(node)).length, 0);

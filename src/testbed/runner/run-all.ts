@@ -36,7 +36,7 @@ interface RunAllOptions {
 export async function runAll(scenario: Scenario, options: RunAllOptions): Promise<ScenarioRuns> {
   const runs = (await runWithPrograms(scenario, options)) as ScenarioRuns['runs'];
   const rate = passRateOf(runs.map(({ result }) => result.outcome));
-  return { engine: options.engine, runs, rate, summary: summarize(runs) };
+  return { engine: options.engine, runs, passRate: rate, summary: summarize(runs) };
 }
 
 /** Builds external programs once for all runs, and starts those of emulated nodes no more often than necessary. */
@@ -113,8 +113,8 @@ export function brokenAssertions(
 ): readonly BrokenAssertion[] {
   return (runs[0]?.assertionResults ?? []).flatMap(({ assertion }, at) => {
     const failed = runs.flatMap(({ seed, assertionResults }) => {
-      const { isKept = true, measured = '' } = assertionResults[at] ?? {};
-      return isKept ? [] : [{ seed, measured }];
+      const { passed = true, measured = '' } = assertionResults[at] ?? {};
+      return passed ? [] : [{ seed, measured }];
     });
     return failed[0] === undefined ? [] : [{ assertion, first: failed[0], failed }];
   });

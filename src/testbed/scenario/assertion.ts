@@ -131,13 +131,13 @@ interface Bounds {
 export interface AssertionResult {
   /** The assertion in words. */
   readonly assertion: string;
-  readonly isKept: boolean;
+  readonly passed: boolean;
   /** What was measured, in a few words. */
   readonly measured: string;
   /** It is broken, and no slow machine can be the reason. */
   readonly isCertain?: boolean;
   /** Nothing shows whether it is broken. */
-  readonly isUnknown?: boolean;
+  readonly isInconclusive?: boolean;
 }
 
 export function assertionDefinition({ kind }: Assertion): AssertionDefinition {

@@ -247,24 +247,26 @@ export function checkServedStrategy(name: string, { allowsStrategies = false, ch
   );
 }
 
-export function toResultMessage({ outcome, reasons, violations, checked, machine }: Result): api.RunResult {
+export function toResultMessage({ outcome, reasons, violations, checkCounts, machine }: Result): api.RunResult {
   return {
     outcome: toEnum(api.Outcome, outcome),
     reasons: [...reasons],
     violations: violations.map(toViolationMessage),
-    checked: Object.fromEntries(Object.entries(checked).map(([requirement, times]) => [requirement, BigInt(times)])),
-    machineProblems: [...(machine?.unfit ?? [])],
+    checked: Object.fromEntries(
+      Object.entries(checkCounts).map(([requirement, times]) => [requirement, BigInt(times)]),
+    ),
+    machineProblems: [...(machine?.overloadReasons ?? [])],
   };
 }
 
-function toViolationMessage({ at, evidence, printed, ...violation }: Violation): api.Violation {
+function toViolationMessage({ at, evidence, outputLines, ...violation }: Violation): api.Violation {
   return {
     ...violation,
     time: toDuration(at),
-    evidence: evidence.map(({ from: sender, to: receiver, ...datagram }) =>
-      withDuration({ ...datagram, sender, receiver }),
+    evidence: evidence.map(({ from: sender, to: receiver, payloadHex, ...datagram }) =>
+      withDuration({ ...datagram, bytes: payloadHex, sender, receiver }),
     ),
-    printed: printed.map(withDuration),
+    printed: outputLines.map(withDuration),
   };
 }
 

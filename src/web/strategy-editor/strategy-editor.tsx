@@ -228,11 +228,11 @@ function FigureTable({ reports }: Pick<Judgment, 'reports'>) {
 
 /** The share of deliveries over time, by each strategy. */
 function Curves({ reports }: Pick<Judgment, 'reports'>) {
-  const end = Math.max(...reports.map(({ curve }) => curve.step * curve.shares.length));
+  const end = Math.max(...reports.map(({ curve }) => curve.step * curve.fractions.length));
   const x = createScale(end, CHART_EDGE.left, CHART_SIZE.width - CHART_EDGE.right);
   const y = createScale(1, CHART_SIZE.height - CHART_EDGE.bottom, CHART_EDGE.top);
-  const pathOf = ({ step, shares }: NetworkReport['curve']): string =>
-    curvePath({ times: shares.map((_, at) => (at + 1) * step), mean: shares }, x, y, end);
+  const pathOf = ({ step, fractions }: NetworkReport['curve']): string =>
+    curvePath({ times: fractions.map((_, at) => (at + 1) * step), mean: fractions }, x, y, end);
   return (
     <svg
       class="chart"

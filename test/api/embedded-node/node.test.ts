@@ -213,7 +213,7 @@ describe('the library', () => {
     const node = await startNode('A');
     const kinds: string[] = [];
     const lines: string[] = [];
-    const stops = [node.onEvent(['client'], ({ kind }) => kinds.push(kind)), node.onLines((text) => lines.push(text))];
+    const stops = [node.onEvent(['client'], ({ kind }) => kinds.push(kind)), node.onOutput((text) => lines.push(text))];
     await node.send('hello');
     for (const stop of stops) stop();
     await node.send('unheard');

@@ -114,9 +114,9 @@ describe('nodes that sign with Ed25519', () => {
     await signer.close();
     const warnings: string[] = [];
     const report = (_level: string, message: string): void => void warnings.push(message);
-    await (await start('A', { folders: { data }, report })).close();
+    await (await start('A', { folders: { data }, onDiagnostic: report })).close();
     expect(warnings).toEqual([]);
-    await (await start('A', { folders: { data }, report, settings: { signatures: 0 } })).close();
+    await (await start('A', { folders: { data }, onDiagnostic: report, settings: { signatures: 0 } })).close();
     expect(warnings).toEqual([expect.stringMatching(/^"A" has signed before, .* start it with -sign$/)]);
   });
 

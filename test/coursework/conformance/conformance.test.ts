@@ -5,7 +5,7 @@ import { type Attempt, runWithRetries, sumUp } from '../../../src/coursework/con
 import { fromHex } from '../../wire/support/hex.js';
 import { encodeVectors } from '../../wire/support/vectors.js';
 
-const EVIDENCE = { expected: 'x', bytes: undefined, seen: '', entries: [] };
+const EVIDENCE = { expected: 'x', bytes: undefined, actual: '', entries: [] };
 
 /** An attempt that showed `kept` and `broken`. */
 function play(kept: readonly Requirement[], broken: readonly Requirement[]): Attempt {

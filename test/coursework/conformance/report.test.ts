@@ -17,31 +17,31 @@ import { plainText } from '../../../src/testbed/report/terminal/board.js';
 
 const FAILURE = 'the node has ended: it ended with status 2; it wrote last:\n  panic: no such <map>';
 const REQUIREMENTS: ConformanceResult['requirements'] = [
-  { requirement: 'G4', state: 'kept', about: 'holds back', note: '', evidence: undefined },
+  { requirement: 'G4', state: 'passed', description: 'holds back', note: '', evidence: undefined },
   {
     requirement: 'G5',
-    state: 'broken',
-    about: 'answers <all> rumors',
+    state: 'failed',
+    description: 'answers <all> rumors',
     note: '',
     evidence: {
       expected: 'a Status',
       hex: '1a090a070a03416e6e1002',
-      words: 'status { want { identifier "Ann", next_id 2 } }',
-      seen: '',
+      summary: 'status { want { identifier "Ann", next_id 2 } }',
+      actual: '',
       entries: [
         {
           at: 12,
           kind: 'sent',
           peer: '127.0.0.1:4000',
           hex: '120e0a03416e6e10011a0568656c6c6f',
-          words: 'rumor { origin "Ann", id 1, text "hello" }',
+          summary: 'rumor { origin "Ann", id 1, text "hello" }',
         },
         { at: 13, kind: 'line', text: 'RUMOR \u001b[31m' },
       ],
     },
   },
-  { requirement: 'L1', state: 'not-judged', about: '', note: 'advice', evidence: undefined },
-  { requirement: 'L2', state: 'not-judged', about: '', note: 'advice', evidence: undefined },
+  { requirement: 'L1', state: 'skipped', description: '', note: 'advice', evidence: undefined },
+  { requirement: 'L2', state: 'skipped', description: '', note: 'advice', evidence: undefined },
 ];
 const RESULT: ConformanceResult = { failures: [], requirements: REQUIREMENTS };
 const EVIDENCE = [
@@ -57,7 +57,7 @@ const EVIDENCE = [
 ];
 
 function resultOf(requirement: Requirement, state: RequirementState): RequirementResult {
-  return { requirement, state, about: '', note: '', evidence: undefined };
+  return { requirement, state, description: '', note: '', evidence: undefined };
 }
 
 describe('reports of results', () => {
@@ -83,7 +83,7 @@ describe('reports of results', () => {
 
   test('of many broken requirements those are shown with their evidence on which others build, and all if verbose', () => {
     const broken = ['Q1', 'G12', 'G9', 'W3', 'G5'].map((name) => ({
-      ...resultOf(name as Requirement, 'broken'),
+      ...resultOf(name as Requirement, 'failed'),
       about: 'x',
     }));
     const heads = (isVerbose: boolean) =>
@@ -96,10 +96,10 @@ describe('reports of results', () => {
 
   test('what was not judged is one line, with what stood in the way of the first requirement that decides', () => {
     const requirements = [
-      resultOf('G1', 'kept'),
-      { ...resultOf('G12', 'not-judged'), note: 'G5 was broken before it could be seen' },
-      { ...resultOf('G2', 'not-judged'), note: 'the client failed' },
-      { ...resultOf('D3', 'not-judged'), note: 'no reference node' },
+      resultOf('G1', 'passed'),
+      { ...resultOf('G12', 'skipped'), note: 'G5 was broken before it could be seen' },
+      { ...resultOf('G2', 'skipped'), note: 'the client failed' },
+      { ...resultOf('D3', 'skipped'), note: 'no reference node' },
     ];
     expect(conformanceReport({ failures: [], requirements }, false).map(plainText).slice(-2)).toEqual([
       'not judged  2 that the course asks for, G2 first: the client failed; 1 that decides nothing (--verbose shows each reason)',
@@ -109,7 +109,7 @@ describe('reports of results', () => {
 
   test('advice is named, and the guide goes on behind it', () => {
     const chapter = CHAPTERS.find(({ name }) => name === 'rumors')?.requirements ?? [];
-    const requirements = chapter.map((name) => resultOf(name, name === 'I2' ? 'advice' : 'kept'));
+    const requirements = chapter.map((name) => resultOf(name, name === 'I2' ? 'warning' : 'passed'));
     expect(conformanceReport({ failures: [], requirements }, false).map(plainText).slice(-3)).toEqual([
       '12 kept, 0 broken, 1 otherwise than advised, 0 not judged',
       'advice      I2: the node does otherwise, which decides nothing; --strict shows how',
@@ -133,20 +133,22 @@ describe('reports of results', () => {
 
   test('what cannot be seen in a printed line is shown', () => {
     const entries = [{ at: 1, kind: 'line', text: 'PEERS\u00a0a\u200b,b ' }] as const;
-    expect(evidenceLines('O8', { expected: '', seen: '', entries }).at(-1)).toContain('PEERS\\u00a0a\\u200b,b\\u0020');
+    expect(evidenceLines('O8', { expected: '', actual: '', entries }).at(-1)).toContain(
+      'PEERS\\u00a0a\\u200b,b\\u0020',
+    );
   });
 
   test('of many datagrams and lines those that decide are shown, and all where so many are wanted', () => {
     const printed = Array.from({ length: 12 }, (_, at) => ({ at, kind: 'line', text: `line ${at}` }) as const);
-    const sent = { at: 0, kind: 'sent', peer: 'a', hex: '12', words: 'rumor' } as const;
+    const sent = { at: 0, kind: 'sent', peer: 'a', hex: '12', summary: 'rumor' } as const;
     const entries = [
       sent,
-      { ...sent, kind: 'got', hex: '22', words: 'private' } as const,
+      { ...sent, kind: 'received', hex: '22', summary: 'private' } as const,
       ...printed,
-      { ...sent, kind: 'got' } as const,
+      { ...sent, kind: 'received' } as const,
     ];
     const shown = (requirement: Requirement, most?: number) =>
-      evidenceLines(requirement, { expected: '', hex: '22', seen: '', entries }, most).flatMap(
+      evidenceLines(requirement, { expected: '', hex: '22', actual: '', entries }, most).flatMap(
         (line) => /… .*|rumor|private|line \d+$/.exec(line) ?? [],
       );
     expect(shown('R3')).toEqual([
@@ -167,7 +169,7 @@ describe('reports of results', () => {
       command: unknown;
       requirements: { evidence?: unknown }[];
     };
-    expect(told).toMatchObject({ command: ['./Peerster'], counts: { kept: 1, broken: 1, 'not-judged': 2 } });
+    expect(told).toMatchObject({ command: ['./Peerster'], counts: { passed: 1, failed: 1, skipped: 2 } });
     expect(told.requirements[1]?.evidence).toEqual(REQUIREMENTS[1]?.evidence);
   });
 
@@ -187,7 +189,7 @@ describe('reports of results', () => {
 describe('the next step', () => {
   const kept = (...names: readonly string[]) => ({
     failures: [],
-    requirements: REQUIREMENT_NAMES.filter((name) => names.includes(name)).map((name) => resultOf(name, 'kept')),
+    requirements: REQUIREMENT_NAMES.filter((name) => names.includes(name)).map((name) => resultOf(name, 'passed')),
   });
   const chapter = (name: string) => CHAPTERS.find((each) => each.name === name)?.requirements ?? [];
 
@@ -209,13 +211,13 @@ describe('the next step', () => {
   });
 
   test('after one broken requirement that was judged alone is its description', () => {
-    expect(nextStep({ failures: [], requirements: [resultOf('G2', 'broken')] })).toBe(
+    expect(nextStep({ failures: [], requirements: [resultOf('G2', 'failed')] })).toBe(
       'mend G2 first: docs/protocol.md#g-gossip and docs/guide/rumors.md',
     );
   });
 
   test('where nothing could be judged is how programs are started', () => {
-    const requirements = [{ ...resultOf('G5', 'not-judged'), note: 'the node is gone' }];
+    const requirements = [{ ...resultOf('G5', 'skipped'), note: 'the node is gone' }];
     expect(nextStep({ failures: [], requirements })).toBe(
       'docs/conform.md shows how a node and its client are started',
     );

@@ -303,7 +303,10 @@ test('nobody is left out who has handed in no program, or one that cannot be unp
     fay: 'fay.zip cannot be read here: it has a password, so unpack it into a folder beside it',
   });
   const { skipped, submissions } = await findSubmissions([folder], { scratch: folderWith() });
-  expect(submissions.flatMap(({ name, isOwnFailure }) => (isOwnFailure === true ? name : []))).toEqual(['dan', 'fay']); // whom this machine leaves without a grade
+  expect(submissions.flatMap(({ name, isGraderFailure }) => (isGraderFailure === true ? name : []))).toEqual([
+    'dan',
+    'fay',
+  ]); // whom this machine leaves without a grade
   expect(skipped).toEqual([{ path: join(folder, 'notes.txt'), reason: 'it is no folder and no archive' }]);
 });
 
@@ -318,7 +321,7 @@ test('the others are found where the files of one participant are too large to b
   truncateSync(join(folder, client, 'data'), 2 ** 29 + 1);
   const { submissions } = await findSubmissions([folder], { scratch: folderWith() });
   expect(submissions).toMatchObject([
-    { name: 'Ann', problem: expect.stringContaining('too many'), isOwnFailure: true },
+    { name: 'Ann', problem: expect.stringContaining('too many'), isGraderFailure: true },
     { name: 'Bob', problem: undefined },
   ]);
 });

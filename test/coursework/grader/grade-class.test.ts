@@ -23,14 +23,14 @@ const LOST = [assertion('in order', true), assertion('none lost', false)];
 
 describe('the points of a network', () => {
   test('are all there for runs that keep everything', () => {
-    expect(gradeOf(RING, played(run(), run({ seed: 2 })))).toMatchObject({ total: 10, flaws: [], doubts: [] });
+    expect(gradeOf(RING, played(run(), run({ seed: 2 })))).toMatchObject({ total: 10, failures: [], doubts: [] });
   });
 
   test('are shared by its runs, and in a run by what arrived and by the other assertions', () => {
-    const lost = run({ seed: 2, assertionResults: LOST, arrivedShare: 0.8, deliveries: 8 });
-    const { total, flaws } = gradeOf(RING, played(run(), lost));
+    const lost = run({ seed: 2, assertionResults: LOST, deliveredFraction: 0.8, deliveries: 8 });
+    const { total, failures } = gradeOf(RING, played(run(), lost));
     expect(total).toBe(5 + 5 * 0.8);
-    expect(flaws).toMatchObject([
+    expect(failures).toMatchObject([
       { title: 'in network ring "none lost" was not kept with seed 2: 1 of 2 never', cost: 1 },
     ]);
     const mixed = { ...lost, assertionResults: [assertion('in order', false), assertion('none lost', false)] };
@@ -38,7 +38,7 @@ describe('the points of a network', () => {
   });
 
   test('are none for nodes that do nothing, though these keep every order', () => {
-    const nothing = run({ assertionResults: LOST, arrivedShare: 0.1, deliveries: 0 });
+    const nothing = run({ assertionResults: LOST, deliveredFraction: 0.1, deliveries: 0 });
     expect(gradeOf(RING, played(nothing)).total).toBe(0);
   });
 
@@ -49,9 +49,9 @@ describe('the points of a network', () => {
         failures: ['n1 has ended: it ended with status 2; it wrote last:\n  panic', 'n2 ended too'],
       },
     });
-    const { total, flaws } = gradeOf(RING, played(ended));
+    const { total, failures } = gradeOf(RING, played(ended));
     expect(total).toBe(6.67);
-    expect(flaws).toMatchObject([
+    expect(failures).toMatchObject([
       { title: 'n1 has ended: it ended with status 2', details: ['in ring, with seed 1', '  panic', 'n2 ended too'] },
     ]);
   });
@@ -63,7 +63,7 @@ describe('the points of a network', () => {
     });
     expect(gradeOf(RING, played(invalid, run()))).toMatchObject({
       total: 10,
-      flaws: [],
+      failures: [],
       doubts: ['1 of 2 runs of ring do not count: the machine was not fit to decide'],
     });
     expect(gradeOf(RING, played(invalid))).toMatchObject({
@@ -73,26 +73,26 @@ describe('the points of a network', () => {
   });
 
   test('do not suffer where nothing shows whether an assertion was kept, and the teacher sees it', () => {
-    const unknown = { ...assertion('few hops', false), isUnknown: true };
+    const unknown = { ...assertion('few hops', false), isInconclusive: true };
     const doubts = ['"few hops" counts as kept in ring: nothing shows whether it was'];
     const alone = played(
       run({ assertionResults: [assertion('in order', true), unknown], result: { outcome: 'INVALID' } }),
     );
-    expect(gradeOf(RING, alone)).toMatchObject({ total: 10, flaws: [], doubts });
+    expect(gradeOf(RING, alone)).toMatchObject({ total: 10, failures: [], doubts });
     expect(deservesRepetition(submission('ann', alone))).toBe(false);
     const lost = run({
       assertionResults: [unknown, assertion('none lost', false)],
-      arrivedShare: 0.8,
+      deliveredFraction: 0.8,
       result: { outcome: 'FAIL' },
     });
-    expect(gradeOf(RING, played(lost))).toMatchObject({ total: 8, flaws: [{ cost: 2, details: [] }], doubts });
+    expect(gradeOf(RING, played(lost))).toMatchObject({ total: 8, failures: [{ cost: 2, details: [] }], doubts });
   });
 
   test('are none where the nodes did not start', () => {
-    const { total, flaws } = gradeOf(RING, {
+    const { total, failures } = gradeOf(RING, {
       networks: [{ name: 'ring', reasons: ['n1 did not open its port'], runs: [] }],
     });
-    expect([total, flaws.map(({ title }) => title)]).toEqual([0, ['n1 did not open its port']]);
+    expect([total, failures.map(({ title }) => title)]).toEqual([0, ['n1 did not open its port']]);
     expect(
       gradeOf(RING, { networks: [{ name: 'ring', reasons: ['n1 did not open its port'], runs: [run()] }] }).total,
     ).toBe(5);
@@ -104,25 +104,25 @@ describe('the points of requirements', () => {
 
   test('are lost once, however many networks and runs show that one is broken', () => {
     const broken = run({ result: { outcome: 'FAIL', violations: [violation('G5'), violation('G5', 'n3')] } });
-    const { total, flaws } = gradeOf(BOTH, {
+    const { total, failures } = gradeOf(BOTH, {
       ...played(broken, { ...broken, seed: 2 }),
-      conformance: conformance({ G1: 'kept', G5: 'broken' }),
+      conformance: conformance({ G1: 'passed', G5: 'failed' }),
     });
     expect(total).toBe(20);
-    expect(flaws).toMatchObject([
+    expect(failures).toMatchObject([
       { title: expect.stringMatching(/^G5 is broken, by which a node answers every rumor/), cost: 10 },
     ]);
-    expect(flaws[0]?.details).toHaveLength(4);
+    expect(failures[0]?.details).toHaveLength(4);
   });
 
   test('are those of the requirement where it has some, also if the course only advises it', () => {
     const text = 'conformance: 0\nrequirements: { F15: 4, G5: 6 }';
-    expect(gradeOf(text, { conformance: conformance({ F15: 'advice', G5: 'kept' }) }).total).toBe(6);
+    expect(gradeOf(text, { conformance: conformance({ F15: 'warning', G5: 'passed' }) }).total).toBe(6);
   });
 
   test('are shared within a section', () => {
     const { parts } = gradeOf('conformance: 0\nrequirements: { A: 9 }', {
-      conformance: conformance({ A1: 'kept', A2: 'kept', A3: 'broken' }),
+      conformance: conformance({ A1: 'passed', A2: 'passed', A3: 'failed' }),
     });
     expect(parts).toMatchObject([
       { name: 'requirements', earned: 6, points: 9, why: '2 of 3 requirements kept; broken: A3' },
@@ -143,72 +143,72 @@ describe('the points of requirements', () => {
 
   test('that one reason costs are one flaw', () => {
     const silent = { note: 'the node prints none of the lines' };
-    const { flaws } = gradeOf('conformance: { points: 20, only: [G5, O6, O8, O9] }', {
-      conformance: conformance({ G5: 'kept', O6: silent, O8: silent, O9: silent }),
+    const { failures } = gradeOf('conformance: { points: 20, only: [G5, O6, O8, O9] }', {
+      conformance: conformance({ G5: 'passed', O6: silent, O8: silent, O9: silent }),
     });
-    expect(flaws).toMatchObject([{ title: 'the node prints none of the lines; not shown: O6 O8 O9', cost: 15 }]);
+    expect(failures).toMatchObject([{ title: 'the node prints none of the lines; not shown: O6 O8 O9', cost: 15 }]);
   });
 
   test('hidden by one basic flaw are earned as far as the others are kept', () => {
-    const hidden = { note: '', reason: { kind: 'hidden-by', requirement: 'G5' } } as const;
+    const hidden = { note: '', reason: { kind: 'blocked-by', requirement: 'G5' } } as const;
     const text = 'rounding: 0.01\nconform: { points: 60, only: [G5, G1, G2, W1, M1, F1] }';
-    const mostlyRight = conformance({ G5: 'broken', G1: 'kept', G2: 'kept', W1: 'kept', M1: hidden, F1: hidden });
+    const mostlyRight = conformance({ G5: 'failed', G1: 'passed', G2: 'passed', W1: 'passed', M1: hidden, F1: hidden });
     // Three kept, and two that earn (3 - 1) / 4.
     expect(gradeOf(text, { conformance: mostlyRight })).toMatchObject({
       total: 40,
       parts: [{ why: '3 of 6 requirements kept; broken: G5; hidden by a basic flaw: M1 F1' }],
     });
-    const mostlyWrong = conformance({ G5: 'broken', G1: 'broken', G2: 'broken', W1: 'kept', M1: hidden, F1: hidden });
+    const mostlyWrong = conformance({ G5: 'failed', G1: 'failed', G2: 'failed', W1: 'passed', M1: hidden, F1: hidden });
     expect(gradeOf(text, { conformance: mostlyWrong }).total).toBe(10);
   });
 
   test("are shared by the others where the teacher's command cannot ask for one", () => {
     const unasked = { note: 'the command of the client has no {dest}', reason: { kind: 'no-placeholder' } } as const;
-    const gradedBy = (text: string, state: 'kept' | 'broken') =>
-      gradeOf(text, { conformance: conformance({ G5: state, G1: 'kept', M1: unasked, M2: unasked }) });
+    const gradedBy = (text: string, state: 'passed' | 'failed') =>
+      gradeOf(text, { conformance: conformance({ G5: state, G1: 'passed', M1: unasked, M2: unasked }) });
     const text = 'conformance: { points: 20, only: [G5, G1, M1, M2] }';
-    expect(gradedBy(text, 'kept')).toMatchObject({
+    expect(gradedBy(text, 'passed')).toMatchObject({
       total: 20,
       doubts: [],
       parts: [{ why: '2 of 2 requirements kept' }],
     });
-    expect(gradedBy(text, 'broken').total).toBe(10);
-    expect(gradedBy('conformance: { points: 20, only: M1 }', 'broken').total).toBe(20);
+    expect(gradedBy(text, 'failed').total).toBe(10);
+    expect(gradedBy('conformance: { points: 20, only: M1 }', 'failed').total).toBe(20);
   });
 
   test('do not depend on what a client prints', () => {
     const earned = ['cannot send', 'cannot send (X9)', 'the machine was too busy'].map(
       (note) =>
         gradeOf('conformance: { points: 100, only: [C2, C4] }', {
-          conformance: conformance({ C2: 'kept', C4: { note } }),
+          conformance: conformance({ C2: 'passed', C4: { note } }),
         }).total,
     );
     expect(earned).toEqual([50, 50, 50]);
   });
 
   test('show flaws in the order of the guide, each with a line that repeats it', () => {
-    const { flaws } = gradeOf('profile: 2018\nconform: { points: 10, only: [G5, Q1, S2] }', {
-      conformance: conformance({ G5: 'broken', Q1: 'broken', S2: 'broken' }),
+    const { failures } = gradeOf('profile: 2018\nconform: { points: 10, only: [G5, Q1, S2] }', {
+      conformance: conformance({ G5: 'failed', Q1: 'failed', S2: 'failed' }),
     });
-    expect(flaws.map(({ title }) => title.slice(0, 2))).toEqual(['S2', 'G5', 'Q1']);
-    expect(flaws[1]?.command).toBe('peerster conform --only G5 --profile 2018 --directory .');
+    expect(failures.map(({ title }) => title.slice(0, 2))).toEqual(['S2', 'G5', 'Q1']);
+    expect(failures[1]?.command).toBe('peerster conform --only G5 --profile 2018 --directory .');
   });
 });
 
 test('what was not asked for costs nothing, and comes last', () => {
-  const observed = { conformance: conformance({ G5: 'broken', G12: 'broken', F1: 'broken' }) };
-  const { parts, flaws } = gradeOf(
+  const observed = { conformance: conformance({ G5: 'failed', G12: 'failed', F1: 'failed' }) };
+  const { parts, failures } = gradeOf(
     'conformance: { points: 20, only: [G5, G12, F1] }\nrequirements: { G12: 0 }',
     observed,
   );
   expect(parts).toMatchObject([{ name: 'conform', why: '0 of 2 requirements kept; broken: G5 F1' }]);
-  expect(flaws.map(({ title, cost }) => [title.slice(0, 3).trim(), cost])).toEqual([
+  expect(failures.map(({ title, cost }) => [title.slice(0, 3).trim(), cost])).toEqual([
     ['G5', 10],
     ['F1', 10],
     ['G12', 0],
   ]);
   const only = 'conformance: { points: 20, only: [G5, G12] }\nrequirements: { G12: 0 }';
-  const free = gradeOf(only, { conformance: conformance({ G5: 'kept', G12: 'broken' }) });
+  const free = gradeOf(only, { conformance: conformance({ G5: 'passed', G12: 'failed' }) });
   expect(firstReason(free)).toBe('');
   expect(studentPage(grading('conformance: 20'), free)).toMatch(/No flaw was found that costs points.*costs nothing/s);
 });
@@ -218,10 +218,10 @@ test('a submission that does not build has no points, and its reason', () => {
   expect(gradeOf(`${RING}conformance: 10`, { failure })).toMatchObject({
     total: 0,
     doubts: [],
-    flaws: [{ title: 'go build -o Peerster .: it ended with status 1', details: ['  main.go:3: undefined: x'] }],
+    failures: [{ title: 'go build -o Peerster .: it ended with status 1', details: ['  main.go:3: undefined: x'] }],
     parts: [{ earned: 0 }, { earned: 0, points: expect.closeTo(10) }],
   });
-  expect(gradeOf('profile: 2021', { failure }).flaws[0]?.command).toBe(
+  expect(gradeOf('profile: 2021', { failure }).failures[0]?.command).toBe(
     'peerster network run steady.yaml --seed 1 --directory .',
   );
 });
@@ -232,13 +232,15 @@ test.each([
   ['no total exceeds the maximum', 'rounding: 1\nmaxPoints: 4', 4],
 ])('%s', (_, options, total) => {
   const text = `networks: { name: ring, points: 9, ${NETWORK} }\n${options}`;
-  expect(gradeOf(text, played(run({ assertionResults: LOST, arrivedShare: 0.5, deliveries: 1 }))).total).toBe(total);
+  expect(gradeOf(text, played(run({ assertionResults: LOST, deliveredFraction: 0.5, deliveries: 1 }))).total).toBe(
+    total,
+  );
 });
 
 test('a requirement that most of a class breaks costs nothing until the teacher has asked for it, and those that did not build do not count', () => {
   const breaking = (count: number) =>
     Array.from({ length: 6 }, (_, at) =>
-      submission(`s${at}`, { conformance: conformance({ G5: at < count ? 'broken' : 'kept' }) }),
+      submission(`s${at}`, { conformance: conformance({ G5: at < count ? 'failed' : 'passed' }) }),
     );
   const breachesOf = (results: readonly SubmissionResult[]) =>
     findClassBreaches(gradeClass(grading('conformance: 10'), results));

@@ -81,7 +81,7 @@ describe('a class', () => {
   });
 
   test('what was late is graded once more: alone it is slow itself', async () => {
-    const late = submissionResult('ann', { failure: 'not ready after 15 s', isLate: true });
+    const late = submissionResult('ann', { failure: 'not ready after 15 s', isTimedOut: true });
     const { queue, begun, final } = makeQueue({ ann: [late, late] });
     await queue.run([candidate('ann')]);
     expect(begun).toEqual(['ann', 'ann again, alone']);
@@ -97,7 +97,7 @@ describe('a class', () => {
   test('is graded to its end, whatever goes wrong with one submission', async () => {
     const { queue, final } = makeQueue({ ann: Array.from({ length: 4 }, () => new Error('EACCES')) });
     await queue.run(['ann', 'bob'].map((name) => candidate(name)));
-    expect(final.get('ann')).toMatchObject({ isOwnFailure: true, failure: 'it was not graded: EACCES' });
+    expect(final.get('ann')).toMatchObject({ isGraderFailure: true, failure: 'it was not graded: EACCES' });
     expect(final.get('bob')).toEqual(submissionResult('bob'));
   });
 
@@ -116,7 +116,7 @@ test('a failure that many share word for word is none of theirs', () => {
   const own = failing('eve', 'main.go:3: undefined: x');
   const alike = ['ann', 'bob', 'cleo'].map((name) => failing(name, 'cc: not found'));
   expect(findCommonFailures([...alike, own])).toMatchObject(
-    alike.map(({ submission }) => ({ submission, isOwnFailure: true })),
+    alike.map(({ submission }) => ({ submission, isGraderFailure: true })),
   );
   expect(findCommonFailures([...alike.slice(1), own])).toEqual([]);
 });
@@ -133,7 +133,7 @@ test('a result is kept for the submission and everything that decided it', () =>
   expect(store.read('Bob', 'f')).toBeUndefined();
   expect(readdirSync(folder)).toHaveLength(4);
   store.write(
-    submissionResult('Ann Lee', { failure: 'your commands do not fit', isOwnFailure: true, isSettled: true }),
+    submissionResult('Ann Lee', { failure: 'your commands do not fit', isGraderFailure: true, isPermanent: true }),
   );
   expect(store.read('Ann Lee', 'f')).toBeUndefined();
 });

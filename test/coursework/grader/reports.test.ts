@@ -23,22 +23,22 @@ const GRADING = grading(
 );
 const lost = run({
   assertionResults: [assertion('in order', true), assertion('none lost', false)],
-  arrivedShare: 0.5,
+  deliveredFraction: 0.5,
   deliveries: 1,
 });
 const GRADED = gradeClass(GRADING, [
   submission('Zoë', {
     networks: [{ name: 'ring', runs: [run()] }],
-    conformance: conformance({ G5: 'kept', G1: 'kept' }),
+    conformance: conformance({ G5: 'passed', G1: 'passed' }),
     seconds: 75.4,
   }),
   submission('=HYPERLINK("x")', {
     networks: [{ name: 'ring', runs: [lost] }],
-    conformance: conformance({ G5: 'broken', G1: 'kept' }),
+    conformance: conformance({ G5: 'failed', G1: 'passed' }),
   }),
   submission('Carl', {
     networks: [{ name: 'ring', runs: [run()] }],
-    conformance: conformance({ G5: 'kept', G1: { note: 'no client' } }),
+    conformance: conformance({ G5: 'passed', G1: { note: 'no client' } }),
   }),
   submission('Bob, B.', { failure: 'make: it ended with status 2; it wrote last:\n  no "rule"' }),
 ]);
@@ -64,9 +64,9 @@ describe('grades.csv', () => {
       'ring (10)',
       'conform (10)',
       'total',
-      'maximum',
-      'first reason',
-      'to check',
+      'max points',
+      'first failure',
+      'needs review',
       'seconds',
     ]);
     expect(rows).toEqual([
@@ -178,9 +178,9 @@ describe('the page of a student', () => {
     const pageOf = (isUnclear: boolean) => {
       const result = submission('Ann', {
         failure: 'nothing shows how its node is built',
-        isOwnFailure: true,
-        isSettled: true,
-        isUnclear,
+        isGraderFailure: true,
+        isPermanent: true,
+        needsCommands: isUnclear,
       });
       return studentPage(GRADING, gradeClass(GRADING, [result]).grades[0] as Grade);
     };
@@ -231,7 +231,11 @@ test('reports are files, each with a name of its own', () => {
 test('Moodle gets back the grades and the pages of its participants', () => {
   const of = (name: string, participant?: string, about = {}) => submission(name, { participant, ...about });
   const results = [
-    ...[of('Zoë_L', '4711'), of('Ann', '12', { failure: 'there is no go', isOwnFailure: true }), of('not from Moodle')],
+    ...[
+      of('Zoë_L', '4711'),
+      of('Ann', '12', { failure: 'there is no go', isGraderFailure: true }),
+      of('not from Moodle'),
+    ],
     ...[of('Bob/first', '13'), of('Bob/second', '13')], // no one knows which program counts
   ];
   const all = [...gradeReports(gradeClass(GRADING, results))];
@@ -268,7 +272,7 @@ test('Gradescope gets no result, not even an older one, of a submission without 
   await writeReports(folder, GRADED);
   await writeReports(
     folder,
-    gradeClass(GRADING, [submission('Zoë', { failure: 'there is no go', isOwnFailure: true })]),
+    gradeClass(GRADING, [submission('Zoë', { failure: 'there is no go', isGraderFailure: true })]),
   );
   expect(readdirSync(join(folder, 'gradescope/Zoë'))).toEqual([]);
   await writeReports(folder, gradeClass(GRADING, [submission('Carl', {})]));

@@ -17,7 +17,7 @@ export function grading(text: string, files: Readonly<Record<string, string>> = 
   });
 }
 
-export function submission(name: string, about: Partial<SubmissionResult> = {}): SubmissionResult {
+export function submission(name: string, overrides: Partial<SubmissionResult> = {}): SubmissionResult {
   return {
     submission: name,
     fingerprint: '',
@@ -26,34 +26,51 @@ export function submission(name: string, about: Partial<SubmissionResult> = {}):
     networks: [],
     conformance: undefined,
     seconds: 60,
-    ...about,
+    ...overrides,
   };
 }
 
 /** A run in which two assertions are kept and everything arrives, unless told otherwise. */
 export function run(
-  about: Partial<Omit<NetworkRun, 'result'>> & { readonly result?: Partial<NetworkRun['result']> } = {},
+  overrides: Partial<Omit<NetworkRun, 'result'>> & { readonly result?: Partial<NetworkRun['result']> } = {},
 ): NetworkRun {
-  const { result, ...rest } = about;
+  const { result, ...rest } = overrides;
   return {
     seed: 1,
     seconds: 10,
     assertionResults: [assertion('in order', true), assertion('none lost', true)],
-    arrivedShare: 1,
+    deliveredFraction: 1,
     deliveries: 1,
     ...rest,
-    result: { outcome: 'PASS', reasons: [], failures: [], violations: [], checked: {}, machine: undefined, ...result },
+    result: {
+      outcome: 'PASS',
+      reasons: [],
+      failures: [],
+      violations: [],
+      checkCounts: {},
+      machine: undefined,
+      ...result,
+    },
   };
 }
 
-export function assertion(name: string, isKept: boolean): NetworkRun['assertionResults'][number] {
-  return { assertion: name, isKept, measured: isKept ? 'all' : '1 of 2 never' };
+export function assertion(name: string, passed: boolean): NetworkRun['assertionResults'][number] {
+  return { assertion: name, passed, measured: passed ? 'all' : '1 of 2 never' };
 }
 
 export function violation(requirement: TrafficRequirement, node = 'n2'): Violation {
-  const evidence = [{ at: 400, from: 'n1', to: node, summary: 'rumor { origin "n1", id 1 }', bytes: '12' }];
+  const evidence = [{ at: 400, from: 'n1', to: node, summary: 'rumor { origin "n1", id 1 }', payloadHex: '12' }];
   const printed = [{ at: 399, text: 'before <it>' }];
-  return { requirement, statement: '', node, at: 500, description: 'did not answer', count: 1, evidence, printed };
+  return {
+    requirement,
+    statement: '',
+    node,
+    at: 500,
+    description: 'did not answer',
+    count: 1,
+    evidence,
+    outputLines: printed,
+  };
 }
 
 /** The results of `peerster conform` for these requirements, each with its state or the reason why it was not judged. */
@@ -62,23 +79,23 @@ export function conformance(
 ): ConformanceReport {
   const evidence = {
     expected: 'a Status',
-    words: 'status {}',
-    seen: '',
+    summary: 'status {}',
+    actual: '',
     entries: [
-      { at: 12, kind: 'sent', peer: '127.0.0.1:4000', hex: '12', words: 'rumor { text "<b>" }' },
+      { at: 12, kind: 'sent', peer: '127.0.0.1:4000', hex: '12', summary: 'rumor { text "<b>" }' },
       { at: 13, kind: 'line', text: 'RUMOR origin Ann' },
     ],
   } as const;
   const requirements = Object.entries(states).map(([requirement, state]) => {
-    const result = { requirement: requirement as Requirement, about: '', note: '' };
-    if (typeof state === 'object') return { ...result, ...state, state: 'not-judged' as const };
-    return state === 'kept' ? { ...result, state } : { ...result, state: state as RequirementState, evidence };
+    const result = { requirement: requirement as Requirement, description: '', note: '' };
+    if (typeof state === 'object') return { ...result, ...state, state: 'skipped' as const };
+    return state === 'passed' ? { ...result, state } : { ...result, state: state as RequirementState, evidence };
   });
   return {
     version: '',
     command: [],
     failures: [],
-    counts: { kept: 0, broken: 0, advice: 0, 'not-judged': 0 },
+    counts: { passed: 0, failed: 0, warning: 0, skipped: 0 },
     requirements,
   };
 }

@@ -42,7 +42,7 @@ export class KilledNode {
       await sleep(random.below(this.startTime));
       return void (await node.stop('SIGKILL'));
     }
-    const { uiAddress, metrics } = await this.awaitReady(node);
+    const { uiAddress, metricsUrl: metrics } = await this.awaitReady(node);
     const clients = Array.from({ length: CLIENTS }, () => connect(uiAddress));
     const ending = new AbortController();
     const reading = this.reader.follow(clients[0] as Connection, ending.signal);

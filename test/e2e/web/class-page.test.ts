@@ -6,11 +6,19 @@ import { test } from './browser.js';
 
 /** Shares of points with several decimals: 7 requirements share 10 points. */
 const GRADING = grading('conformance: { points: 10, only: [G1, G2, G3, G4, G5, G6, G7] }');
-const KEPT = { G1: 'kept', G2: 'kept', G3: 'kept', G4: 'kept', G5: 'kept', G6: 'kept', G7: 'kept' } as const;
+const KEPT = {
+  G1: 'passed',
+  G2: 'passed',
+  G3: 'passed',
+  G4: 'passed',
+  G5: 'passed',
+  G6: 'passed',
+  G7: 'passed',
+} as const;
 const GRADED = gradeClass(GRADING, [
   submission('Ann', { conformance: conformance(KEPT), seconds: 100.25 }),
-  submission('Bob', { conformance: conformance({ ...KEPT, G5: 'broken' }), seconds: 100.5 }),
-  submission('Carl', { conformance: conformance({ ...KEPT, G5: 'broken', G2: 'broken' }), seconds: 9 }),
+  submission('Bob', { conformance: conformance({ ...KEPT, G5: 'failed' }), seconds: 100.5 }),
+  submission('Carl', { conformance: conformance({ ...KEPT, G5: 'failed', G2: 'failed' }), seconds: 9 }),
 ]);
 
 test('the table of a class is sorted by the numbers of a column, and shows only who breaks a requirement', async ({

@@ -13,7 +13,7 @@ test('the page of a single node asks for no networks, whatever its address says'
     await programs.killAll();
   });
   const node = programs.start(['node', '-UIPort=0', '-GUIPort=0', '-gossipAddr=127.0.0.1:0', '-name=solo', '-ready']);
-  const { page: url = '' } = await node.ready();
+  const { webUrl: url = '' } = await node.ready();
   const asked: string[] = [];
   page.on('request', (request) => void asked.push(request.url()));
   const name = page.getByRole('heading', { name: 'solo' });

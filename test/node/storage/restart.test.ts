@@ -98,7 +98,7 @@ test('it knows its peers and routes before it has heard of anybody', async () =>
   expect(messagesOf(bob)).toContain('1 Ann 0 hello');
   expect(second.query((core) => core.listPeers())).toMatchObject([{ configured: false }]);
   await close(second);
-  const third = await start({ forgetsPeers: true }); // others may have their addresses by now
+  const third = await start({ forgetPeers: true }); // others may have their addresses by now
   expect(third.query((core) => [core.listPeers(), core.routes.list()])).toEqual([[], []]);
 });
 
@@ -152,7 +152,7 @@ test('a backup that is copied over the folder is recognized by the folder: no id
   await close(first);
   backup.copyBack();
   const warnings: string[] = [];
-  const second = await start({ report: (_, message) => void warnings.push(message) });
+  const second = await start({ onDiagnostic: (_, message) => void warnings.push(message) });
   expect(warnings).toEqual([
     expect.stringMatching(/the log ends with message 1, and the folder has had 3, as where an old backup lies over it/),
   ]);

@@ -106,7 +106,7 @@ describe('a node on UDP', () => {
     const told: string[] = [];
     const node = await startUdpNode('A', {
       peers: ['no-such-host.invalid:5000', '127.0.0.1:9'],
-      report: (_level, message) => told.push(message),
+      onDiagnostic: (_level, message) => told.push(message),
     });
     expect(peersOf(node)).toEqual(['127.0.0.1:9']);
     expect(told.join()).toContain('no-such-host.invalid');

@@ -47,18 +47,18 @@ describe('the assertion that everything is delivered', () => {
   };
 
   test('is broken by what comes late, and counts from the start of a node that joins later', () => {
-    expect(check(delivered(50), 1_151).isKept).toBe(false);
-    expect(check(delivered(51), 1_151).isKept).toBe(true);
-    expect(check(delivered(50), 9_050, 9_000).isKept).toBe(true);
+    expect(check(delivered(50), 1_151).passed).toBe(false);
+    expect(check(delivered(51), 1_151).passed).toBe(true);
+    expect(check(delivered(50), 9_050, 9_000).passed).toBe(true);
   });
 
   test('at a time counts what was there to be had by then', () => {
-    expect(check({ kind: 'coverage', to: ['*'], at: 500, atLeast: 1 }, 9_050, 9_000).isKept).toBe(true);
+    expect(check({ kind: 'coverage', to: ['*'], at: 500, atLeast: 1 }, 9_050, 9_000).passed).toBe(true);
   });
 
   test('names what is missing, and where', () => {
     expect(check({ kind: 'noneLost' })).toMatchObject({
-      isKept: false,
+      passed: false,
       measured: expect.stringContaining('1 of 3 deliveries missing: message 1 of a never reached c'),
     });
   });
@@ -68,16 +68,16 @@ test('the assertion about the order tells a text that came twice, which no slow 
   const check = (...ids: number[]) => {
     const recorder = new Recorder(NAMES.length);
     for (const [at, id] of ids.entries()) recorder.onAccepted(at, 1, 'a', id, 0);
-    const report = () => ({ disorder: recorder.order.report() }) as NetworkReport;
+    const report = () => ({ outOfOrder: recorder.order.report() }) as NetworkReport;
     const run = { report, recorder, living: [0, 1, 2], names: NAMES, began: 0, isOrdered: true, violations: [] };
     return checkAssertion({ kind: 'inOrder' }, run);
   };
   expect(check(1, 2, 1, 3)).toMatchObject({
-    isKept: false,
+    passed: false,
     isCertain: true,
     measured: 'b processed message 1 of a twice',
   });
-  expect(check(2, 1, 3)).toEqual({ assertion: expect.any(String), isKept: false, measured: '3 out of order' });
+  expect(check(2, 1, 3)).toEqual({ assertion: expect.any(String), passed: false, measured: '3 out of order' });
 });
 
 describe('what stands between a node and a rumor', () => {
@@ -154,6 +154,6 @@ describe('the monitor of a run', () => {
     const silent = (await monitor.observations())?.violations.find(
       ({ requirement, node }) => requirement === 'A1' && node === 'n0',
     );
-    expect(silent?.printed.map(({ at }) => at)).toContain(5_000);
+    expect(silent?.outputLines.map(({ at }) => at)).toContain(5_000);
   });
 });

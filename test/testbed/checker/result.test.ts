@@ -7,8 +7,8 @@ import { TRAFFIC_REQUIREMENTS } from '../../../src/testbed/scenario/traffic-requ
 import { encode } from '../../../src/wire/codec.js';
 import { UNFIT } from '../../support/submission-result.js';
 
-const KEPT = { assertion: 'none lost', isKept: true, measured: '100 %' };
-const BROKEN = { assertion: 'none lost', isKept: false, measured: '90 %' };
+const KEPT = { assertion: 'none lost', passed: true, measured: '100 %' };
+const BROKEN = { assertion: 'none lost', passed: false, measured: '90 %' };
 const DETECTED: DetectedViolation = {
   requirement: 'G5',
   node: 1,
@@ -42,17 +42,17 @@ test('what was kept on any machine is PASS; what was not is FAIL on a fit one an
 });
 
 test('an assertion about what is not known is INVALID, and excuses nothing else', () => {
-  const unknown = { ...BROKEN, isUnknown: true };
+  const unknown = { ...BROKEN, isInconclusive: true };
   expect(
     [[unknown], [KEPT, unknown], [BROKEN, unknown]].map((results) => resultOf(results, seen([], [])).outcome),
   ).toEqual(['INVALID', 'INVALID', 'FAIL']);
 });
 
 test('the reasons name the requirement, the node, the time and what was seen, with the datagrams', () => {
-  const { reasons, violations, checked } = resultOf([BROKEN], seen([FINDING], []));
+  const { reasons, violations, checkCounts } = resultOf([BROKEN], seen([FINDING], []));
   expect(reasons).toEqual(['G5: n1 answered nothing (1.500 s)', 'none lost: 90 %']);
   expect(violations[0]?.evidence).toEqual([{ at: 1_400, from: 'n0', to: 'n1', summary: 'status {}', bytes: '1a00' }]);
-  expect(checked).toEqual({ G5: 3 });
+  expect(checkCounts).toEqual({ G5: 3 });
 });
 
 test('what somebody from outside complains of counts as a broken assertion does', () => {

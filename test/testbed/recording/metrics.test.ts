@@ -42,14 +42,14 @@ function line(): Recorder {
 describe('what a recorder tells of a run', () => {
   test('coverage counts from publication, and a share that was never reached has no time', () => {
     const { coverage, residue, deliveries, rumors } = reportOf(line(), setting([0, 1, 2, 3]));
-    expect(coverage).toContainEqual({ share: 0.5, ms: 20 });
-    expect(coverage).toContainEqual({ share: 1, ms: undefined });
+    expect(coverage).toContainEqual({ fraction: 0.5, ms: 20 });
+    expect(coverage).toContainEqual({ fraction: 1, ms: undefined });
     expect({ residue, deliveries, rumors }).toEqual({ residue: 0.25, deliveries: 2, rumors: 1 });
   });
 
   test('a node that does not live at the end counts for nothing', () => {
     const { coverage, residue } = reportOf(line(), setting([0, 1, 2]));
-    expect(coverage.at(-1)).toEqual({ share: 1, ms: 50 });
+    expect(coverage.at(-1)).toEqual({ fraction: 1, ms: 50 });
     expect(residue).toBe(0);
   });
 
@@ -68,8 +68,8 @@ describe('what a recorder tells of a run', () => {
 
   test('the curve begins low and ends at what was reached', () => {
     const { curve } = reportOf(line(), setting([0, 1, 2, 3]));
-    expect(curve.shares.at(-1)).toBe(0.75);
-    expect(curve.step * curve.shares.length).toBeCloseTo(50);
+    expect(curve.fractions.at(-1)).toBe(0.75);
+    expect(curve.step * curve.fractions.length).toBeCloseTo(50);
   });
 
   test('beside it stand the lower bounds: n−1 payloads of each rumor, and the hops to the farthest node at the least delay', () => {
@@ -94,8 +94,8 @@ describe('what a recorder tells of a run', () => {
   test('redundant is what arrived with rumors and brought nothing new; what was lost is not', () => {
     const recorder = line();
     for (const delay of [20, 20, 20, DROP]) recorder.onPacket(100, 0, 1, 'rumor', 60, delay, 1);
-    const { redundancy, lost } = reportOf(recorder, setting([0, 1, 2, 3]));
-    expect({ redundancy, lost }).toEqual({ redundancy: 0.5, lost: 1 });
+    const { redundancy, packetsLost } = reportOf(recorder, setting([0, 1, 2, 3]));
+    expect({ redundancy, lost: packetsLost }).toEqual({ redundancy: 0.5, lost: 1 });
   });
 
   test('rumors that came in one datagram are one useful datagram, and the same once more is none', () => {
@@ -114,8 +114,8 @@ describe('what a recorder tells of a run', () => {
     const recorder = line();
     for (let at = 0; at < 3; at++) recorder.onPacket(at, 0, 1, 'rumor', 72, 20, 1);
     const { load } = reportOf(recorder, setting([0, 1, 2, 3]));
-    expect(load.packets).toMatchObject({ mean: 0.75, least: 0, most: 3 });
-    expect(load.bytes).toMatchObject({ most: 300 });
+    expect(load.packets).toMatchObject({ mean: 0.75, min: 0, max: 3 });
+    expect(load.bytes).toMatchObject({ max: 300 });
   });
 
   test('a rumor that is seen before its publication is still counted from it', () => {
@@ -132,7 +132,7 @@ describe('what a recorder tells of a run', () => {
     expect(reportOf(recorder, setting([0, 1, 2])).residue).toBeCloseTo(1 / 3);
     recorder.onAccepted(760, 2, 'a', 1, 1);
     expect([...deliveryTimes(recorder, [2]).ages]).toEqual([60]);
-    expect(reportOf(recorder, setting([2])).spread.at(-1)).toEqual({ share: 1, ms: 60 });
+    expect(reportOf(recorder, setting([2])).propagation.at(-1)).toEqual({ fraction: 1, ms: 60 });
   });
 
   test('what a publisher gets back from others, after it has lost its memory, is a delivery', () => {
@@ -161,20 +161,20 @@ describe('what a recorder tells of a run', () => {
     recorder.onAccepted(5, 0, 'a', 2, NO_NODE);
     recorder.onAccepted(10, 1, 'a', 2, 0);
     recorder.onAccepted(11, 1, 'a', 2, 0);
-    const { disorder } = reportOf(recorder, setting([0, 1]));
-    expect(disorder.count).toBe(2);
-    expect(disorder.examples[0]).toEqual({ at: 10, node: 1, origin: 'a', id: 2, expected: 1 });
+    const { outOfOrder } = reportOf(recorder, setting([0, 1]));
+    expect(outOfOrder.count).toBe(2);
+    expect(outOfOrder.examples[0]).toEqual({ at: 10, node: 1, origin: 'a', id: 2, expected: 1 });
   });
 
   test('an id that was left out is no disorder where it is a route rumor’s, and is one once it turns out to be a text’s', () => {
     const recorder = new Recorder(2);
     recorder.onAccepted(0, 0, 'a', 2, NO_NODE);
     recorder.onAccepted(9, 1, 'a', 2, 0);
-    expect(reportOf(recorder, setting([0, 1])).disorder.count).toBe(0);
+    expect(reportOf(recorder, setting([0, 1])).outOfOrder.count).toBe(0);
     recorder.onAccepted(20, 1, 'a', 5, 0);
-    expect(reportOf(recorder, setting([0, 1])).disorder.count).toBe(0);
+    expect(reportOf(recorder, setting([0, 1])).outOfOrder.count).toBe(0);
     recorder.onAccepted(21, 0, 'a', 4, NO_NODE);
-    expect(reportOf(recorder, setting([0, 1])).disorder).toEqual({
+    expect(reportOf(recorder, setting([0, 1])).outOfOrder).toEqual({
       count: 1,
       examples: [{ at: 20, node: 1, origin: 'a', id: 5, expected: 3 }],
     });
@@ -308,13 +308,13 @@ test('of nothing there is no mean, no percentile and no distribution', () => {
 
 test('a distribution does not depend on the order of the values', () => {
   expect(distribution([3, 1, 2])).toEqual(distribution([1, 2, 3]));
-  expect(distribution([3, 1, 2])).toMatchObject({ mean: 2, least: 1, median: 2, most: 3 });
+  expect(distribution([3, 1, 2])).toMatchObject({ mean: 2, min: 1, median: 2, max: 3 });
 });
 
 test('coverage tells when a share was there, and how it grew', () => {
   const ages = [0, 30, 30, 30, 30];
   expect([0.1, 0.5, 0.51].map((share) => timeToShare(ages, share, 10))).toEqual([0, 30, undefined]);
-  expect(coverageOver([...ages, 60, 60, 60, 60, 60], 10).shares).toEqual([
+  expect(coverageOver([...ages, 60, 60, 60, 60, 60], 10).fractions).toEqual([
     ...new Array<number>(29).fill(0.1),
     ...new Array<number>(30).fill(0.5),
     1,

@@ -142,7 +142,7 @@ test('a median says how many runs never have everything', async () => {
     ({ measure }) => measure.name === 'time to 100 %',
   );
   expect(row?.values[0]?.text).toMatch(/^[\d,]+ ms \(1 never\)$/);
-  const { timeTo100 } = summarize([TREE.runs[0], silent.runs[0], silent.runs[0]]).numbers;
+  const { timeTo100 } = summarize([TREE.runs[0], silent.runs[0], silent.runs[0]]).metrics;
   expect(timeTo100).toMatchObject({ median: Number.POSITIVE_INFINITY, runs: 1 });
 });
 
@@ -163,7 +163,7 @@ test('a node that lacks something is marked on the map, and a row of CSV has the
   const rows = [...csvRowsOf(network, { seed: 7 } as ScenarioRun, true)];
   expect(rows).toHaveLength(1 + 12);
   expect(rows[0]).toMatch(
-    /^# peerster .*\nseed,engine,strategy,origin,id,node,from,published_ms,accepted_ms,age_ms,hops\n$/,
+    /^# peerster .*\nseed,engine,strategy,origin,id,node,from,published_ms,accepted_ms,latency_ms,hops\n$/,
   );
   expect(rows.slice(1, 4)).toEqual([
     '7,emulated,tree,n1,1,n1,,1000,1000,0,0\n',
@@ -189,7 +189,7 @@ test('the numbers of a run have its times, and a run that is over early keeps wh
   const [{ report }] = (
     await play({ ...SCENARIO, nodes: Array.from({ length: 50 }, (_, node) => ({ name: `n${node + 1}` })) })
   ).runs;
-  const times = report.coverage.map(({ share, ms }) => [share, ms]);
+  const times = report.coverage.map(({ fraction, ms }) => [fraction, ms]);
   expect(times).toEqual(expect.arrayContaining([0.5, 0.95, 0.99, 1].map((share) => [share, expect.any(Number)])));
   for (const [name, share] of [
     ['timeTo50', 0.5],
@@ -199,9 +199,9 @@ test('the numbers of a run have its times, and a run that is over early keeps wh
   ] as const)
     expect([share, numberOf(report, name)]).toEqual(times.find(([each]) => each === share));
   expect(numberOf(report, 'timeTo95')).toBeLessThan(numberOf(report, 'timeTo99'));
-  const slow = { ...report, curve: { step: 2 * report.curve.step, shares: report.curve.shares } };
+  const slow = { ...report, curve: { step: 2 * report.curve.step, fractions: report.curve.fractions } };
   expect(curveOf([{ report }, { report: slow }]).mean.at(-1)).toBe(1);
-  const immediate = { ...report, curve: { step: 0, shares: [1] } };
+  const immediate = { ...report, curve: { step: 0, fractions: [1] } };
   expect(curveOf([{ report }, { report: immediate }]).mean[0]).toBeGreaterThanOrEqual(0.5);
 });
 

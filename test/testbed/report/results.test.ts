@@ -10,7 +10,7 @@ import { EMPTY_SCENARIO } from '../../../src/testbed/scenario/scenario.js';
 import { PEERSTER_AS_EXTERNAL } from '../../support/external-program.js';
 
 function broken(node: string): Violation {
-  const evidence = [{ at: 1_400, from: 'n1', to: node, summary: 'rumor {}', bytes: '1200' }];
+  const evidence = [{ at: 1_400, from: 'n1', to: node, summary: 'rumor {}', payloadHex: '1200' }];
   const printed = [{ at: 1_401, text: `RUMOR, says ${node}` }];
   return {
     requirement: 'G5',
@@ -20,7 +20,7 @@ function broken(node: string): Violation {
     description: 'answered nothing',
     count: 2,
     evidence,
-    printed,
+    outputLines: printed,
   };
 }
 
@@ -29,7 +29,7 @@ const result: Result = {
   reasons: ['n4 has ended:\n  panic', 'G5: n2 answered nothing', 'G5: n3 answered nothing'],
   failures: ['n4 has ended:\n  panic'],
   violations: [broken('n2'), broken('n3')],
-  checked: { G5: 7 },
+  checkCounts: { G5: 7 },
   machine: undefined,
 };
 const run = { seed: 1, seconds: 1, assertionResults: [], result } as unknown as ScenarioRun;
@@ -90,13 +90,13 @@ test('a rate has the interval of Wilson, which also few runs and all or none hav
     ...Array.from({ length: invalid }, () => 'INVALID' as const),
   ];
   // Values of Brown, Cai and DasGupta's formula (2001), by hand.
-  expect(passRateOf(runs(45, 5))).toMatchObject({ passed: 45, failed: 5, share: 0.9 });
+  expect(passRateOf(runs(45, 5))).toMatchObject({ passed: 45, failed: 5, fraction: 0.9 });
   expect(passRateOf(runs(45, 5)).low).toBeCloseTo(0.7864, 3);
   expect(passRateOf(runs(45, 5)).high).toBeCloseTo(0.9565, 3);
   expect(passRateOf(runs(10, 0)).low).toBeCloseTo(0.7225, 3);
   expect(passRateOf(runs(10, 0)).high).toBe(1);
-  expect(passRateOf(runs(3, 0, 2))).toMatchObject({ passed: 3, invalid: 2, share: 1 });
-  expect(passRateOf(runs(0, 0, 2)).share).toBeUndefined();
+  expect(passRateOf(runs(3, 0, 2))).toMatchObject({ passed: 3, invalid: 2, fraction: 1 });
+  expect(passRateOf(runs(0, 0, 2)).fraction).toBeUndefined();
   expect([runs(3, 0), runs(3, 0, 1), runs(3, 1, 1)].map((all) => outcomeOf(passRateOf(all)))).toEqual([
     'PASS',
     'INVALID',

@@ -21,8 +21,8 @@ function runOf(value: number, outcome: SweepRun['outcome'] = 'PASS'): SweepRun {
   return {
     seed: 1,
     outcome,
-    broken: [],
-    measures: Object.fromEntries(SWEEP_MEASURES.map(({ column }) => [column, value])) as SweepRun['measures'],
+    failures: [],
+    metrics: Object.fromEntries(SWEEP_MEASURES.map(({ column }) => [column, value])) as SweepRun['metrics'],
   };
 }
 
@@ -88,7 +88,7 @@ function playUntilPrecise(draw: () => number, share: number): readonly SweepRun[
   return runs;
 }
 
-const valuesOf = (runs: readonly SweepRun[]): readonly number[] => runs.map(({ measures }) => measures.time_to_100_ms);
+const valuesOf = (runs: readonly SweepRun[]): readonly number[] => runs.map(({ metrics }) => metrics.time_to_100_ms);
 
 test('ends with an interval as narrow as was asked for', () => {
   const random = new Random(1);
@@ -181,7 +181,7 @@ test('the medians are a table with the columns of the runs, and the bounds of ea
     topology: 'ring',
     runs: '20',
     passed: '20',
-    passed_share: '1',
+    pass_rate: '1',
   });
   expect([first, ...others].map((cells) => cells?.[0])).toEqual(
     ['0', '0.05', '0.2'].flatMap((loss) => new Array<string>(4).fill(loss)),

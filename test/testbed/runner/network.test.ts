@@ -33,7 +33,7 @@ describe('a run of a network', () => {
       residue: 0,
       lowerBounds: { payloads: 10, hops: 3, ms: 60 },
     });
-    expect(assertionResults.map(({ isKept }) => isKept)).toEqual([true, true]);
+    expect(assertionResults.map(({ passed }) => passed)).toEqual([true, true]);
     expect(report.completion).toBeGreaterThanOrEqual(60);
     expect(report.perDelivery.packets).toBeGreaterThanOrEqual(1);
   });
@@ -41,8 +41,8 @@ describe('a run of a network', () => {
   test('is over as soon as everything planned has happened and everything is everywhere', async () => {
     const { report } = await run(`${RING}timeline: [{at: 4 s, publish: {from: n2, text: last}}]`);
     expect(report.rumors).toBe(3);
-    expect(report.ms).toBeGreaterThanOrEqual(4_060);
-    expect(report.ms).toBeLessThan(8_000);
+    expect(report.durationMs).toBeGreaterThanOrEqual(4_060);
+    expect(report.durationMs).toBeLessThan(8_000);
   });
 
   test('does what its timeline says, and tells of it', async () => {
@@ -54,7 +54,7 @@ timeline:
   - {at: 3 s, restart: n5, memory: lost}
   - {at: 3 s, add: {name: late, neighbors: [n1]}}
   - {at: 4 s, heal: wall}`);
-    expect(report.actions.map(({ at, what }) => `${at}: ${what}`)).toEqual([
+    expect(report.actions.map(({ at, description }) => `${at}: ${description}`)).toEqual([
       '1000: the cut began (wall)',
       '1500: n1 published "nobody over there hears this"',
       '2000: n5 crashed',
@@ -70,7 +70,7 @@ timeline:
     async (action) => {
       const { report, result } = await run(`${RING}timeline: [{at: 0, ${action}: n3}]`);
       expect(result).toMatchObject({ outcome: 'PASS', reasons: [] });
-      expect(report.ms).toBeLessThan(8_000);
+      expect(report.durationMs).toBeLessThan(8_000);
     },
   );
 
@@ -90,7 +90,7 @@ timeline: { at: 0, crash: n3 }
 end: 3 s`);
     const network = await openScenario(scenario, { engine: 'emulated', seed: 1, programStarter: fakePrograms(answer) });
     await network.run();
-    expect(network.arrivedShare).toBe(1 / (4 * 2)); // the first of four texts, at its sender alone
+    expect(network.deliveredFraction).toBe(1 / (4 * 2)); // the first of four texts, at its sender alone
   });
 
   test('goes on though a node crashes before it could publish its message', async () => {
@@ -154,7 +154,7 @@ assert: [noneLost, {delivered: {to: n3, within: 5 s}}, {delivered: {to: n3, by: 
 `);
     expect(
       assertionResults.map(
-        ({ assertion, isKept, measured }) => `${isKept ? 'kept' : 'broken'}: ${assertion} (${measured})`,
+        ({ assertion, passed, measured }) => `${passed ? 'kept' : 'broken'}: ${assertion} (${measured})`,
       ),
     ).toEqual([
       'broken: none lost (50 %, 3 of 6 deliveries missing: message 1 of n1 never reached n4, n5, n6)',

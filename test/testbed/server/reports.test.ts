@@ -155,7 +155,7 @@ test('the result is PASS, or FAIL for what the caller has found', async () => {
 });
 
 test('a broken requirement comes with its node, its time, the datagrams that show it and what the node printed', () => {
-  const evidence = [{ at: 1_400, from: 'n1', to: 'n2', summary: 'Rumor', bytes: '1200' }];
+  const evidence = [{ at: 1_400, from: 'n1', to: 'n2', summary: 'Rumor', payloadHex: '1200' }];
   const printed = [{ at: 1_490, text: 'MONGERING with 127.0.0.1:5000' }];
   const broken = {
     requirement: 'G1',
@@ -165,14 +165,14 @@ test('a broken requirement comes with its node, its time, the datagrams that sho
     description: 'sent id 0',
     count: 2,
     evidence,
-    printed,
+    outputLines: printed,
   } as const;
   const message = toResultMessage({
     outcome: 'FAIL',
     reasons: ['G1: n1 sent id 0'],
     failures: [],
     violations: [broken],
-    checked: { G1: 3 },
+    checkCounts: { G1: 3 },
     machine: undefined,
   });
   expect(message).toEqual({

@@ -49,7 +49,7 @@ end: 15 s
   const { ids, observer } = makeArrivals();
   const network = await openScenario({ ...scenario, strategy }, { seed: 1, observers: [observer] });
   const { report } = await network.run();
-  const given = report.measures['given']?.values.reduce((sum, each) => sum + each, 0);
+  const given = report.customMetrics['given']?.values.reduce((sum, each) => sum + each, 0);
   const logs = network.engine.names.map((_, node) => network.engine.nextId(node, 'n1') - 1);
   const { missing } = findMissing(network, Number.POSITIVE_INFINITY);
   const finder = new ObstacleFinder(network, () => []);

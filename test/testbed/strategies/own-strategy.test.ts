@@ -55,7 +55,7 @@ timeout: 5 s
 describe("a strategy of the user's own", () => {
   test('spreads in place of mongering: the flood of four lines takes the shortest ways and 2 (links) − (nodes − 1) payloads', async () => {
     const { report } = await run(FLOOD);
-    expect(report.coverage.at(-1)).toEqual({ share: 1, ms: 6 * 20 });
+    expect(report.coverage.at(-1)).toEqual({ fraction: 1, ms: 6 * 20 });
     expect(report.maxHops).toBe(6);
     expect(report.traffic.find(({ kind }) => kind === 'rumor')?.packets).toBeLessThanOrEqual(2 * 12 - 11);
   });
@@ -67,15 +67,15 @@ describe("a strategy of the user's own", () => {
       end: { kind: 'at', ms: 1_000 },
     });
     expect([result.outcome, result.reasons]).toEqual(['PASS', []]);
-    expect(Object.keys(result.checked)).toEqual(expect.arrayContaining(['G1', 'G2', 'G5', 'A1']));
-    expect(result.checked).not.toHaveProperty('G13');
+    expect(Object.keys(result.checkCounts)).toEqual(expect.arrayContaining(['G1', 'G2', 'G5', 'A1']));
+    expect(result.checkCounts).not.toHaveProperty('G13');
   });
 
   test.each(['emulated', 'local'] as const)(
     'on the engine %s names its peers to others, which reach them, and lets go of them',
     async (engine) => {
       const { report } = await run(write('meet.ts', MEET), { engine, end: { kind: 'at', ms: 5_000 }, workload: [] });
-      expect(report.measures).toMatchObject({
+      expect(report.customMetrics).toMatchObject({
         met: { values: Array(12).fill(11) },
         left: { values: Array(12).fill(11) },
       });

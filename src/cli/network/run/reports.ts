@@ -145,7 +145,7 @@ function formatNumbers(strategy: ScenarioRuns): string[] {
     ['rumors per delivery', 'rumorsPerDelivery', formatDecimal, 1],
     ['redundancy', 'redundancy', formatDecimal, undefined],
     ['packets of a node', 'packetsPerNode', formatDecimal, undefined],
-    ['of the busiest', 'mostPacketsOfANode', formatDecimal, undefined],
+    ['of the busiest', 'maxPacketsPerNode', formatDecimal, undefined],
   ];
   return [
     formatRow('', heads),
@@ -161,7 +161,7 @@ function formatCells(
   format: FormatValue,
   bound: number | undefined,
 ): string[] {
-  const over = summary.numbers[quantity];
+  const over = summary.metrics[quantity];
   const last = bound === undefined ? '' : format(bound);
   const none = formatValue(numberOf(runs[0].report, quantity));
   if (over === undefined) return runs.length > 1 ? [none, '', '', '', last] : [none, last];
@@ -237,11 +237,11 @@ const MAX_RUNS = 5;
 const MAX_EVIDENCE = 4;
 
 /** The outcome of the runs with its reasons. */
-export function formatResults({ runs, rate }: ScenarioRuns): string[] {
+export function formatResults({ runs, passRate }: ScenarioRuns): string[] {
   const others = runs.filter(({ result }) => result.outcome !== 'PASS');
   const { remark } = runs[0].result;
   return [
-    `outcome  ${outcomeOf(rate)}${remark === undefined ? '' : `, ${remark}`}${runs.length > 1 ? `  (${formatRate(rate)})` : ''}`,
+    `outcome  ${outcomeOf(passRate)}${remark === undefined ? '' : `, ${remark}`}${runs.length > 1 ? `  (${formatRate(passRate)})` : ''}`,
     ...formatChecked(runs),
     ...formatMachine(runs),
     ...others.slice(0, MAX_RUNS).flatMap((run) => formatRun(run, runs.length > 1)),
@@ -260,16 +260,16 @@ function adviseToAssert(runs: readonly ScenarioRun[]): string[] {
 }
 
 /** As `passed 48 of 50, 2 more INVALID; 95 % interval 87 % to 99 %`. */
-function formatRate({ passed, failed, invalid, share, low, high }: PassRate): string {
+function formatRate({ passed, failed, invalid, fraction, low, high }: PassRate): string {
   const more = invalid === 0 ? '' : `, ${invalid} more INVALID`;
-  if (share === undefined) return `all ${invalid} INVALID`;
+  if (fraction === undefined) return `all ${invalid} INVALID`;
   return `passed ${passed} of ${passed + failed}${more}; 95 % interval ${formatPercent(low)} to ${formatPercent(high)}`;
 }
 
 function formatChecked(runs: readonly ScenarioRun[]): string[] {
   const all = new Map<string, number>();
   for (const { result } of runs)
-    for (const [requirement, times] of Object.entries(result.checked))
+    for (const [requirement, times] of Object.entries(result.checkCounts))
       all.set(requirement, (all.get(requirement) ?? 0) + times);
   const counts = [...all].map(([requirement, times]) => `${requirement} ${formatNumber(times)}`);
   return counts.length === 0 ? [] : [`  requirements kept, by times seen: ${counts.join(', ')}`];
@@ -279,9 +279,9 @@ function formatMachine(runs: readonly ScenarioRun[]): string[] {
   const machines = runs.flatMap(({ result: { machine } }) => (machine === undefined ? [] : [machine]));
   if (machines.length === 0) return [];
   const most = (pick: (machine: MachineReport) => number) => Math.max(...machines.map(pick));
-  const late = Math.round(most(({ late: { most: longest } }) => longest));
+  const late = Math.round(most(({ timerLag: { max: longest } }) => longest));
   const slow = most(({ slowdown: { p90 } }) => p90).toFixed(1);
-  const starved = formatPercent(most((machine) => machine.starved));
+  const starved = formatPercent(most((machine) => machine.cpuStarvation));
   const drops = most(
     ({ drops: { proxy, nodes } }) => proxy + Object.values(nodes).reduce((sum, each) => sum + each, 0),
   );
@@ -385,10 +385,10 @@ function messagesPerBroadcast({ traffic, rumors }: NetworkReport): number {
 
 /** As `0: 210 ms, 0.5: 380 ms, 1: 420 ms`. */
 function formatLatencies(runs: ScenarioRuns['runs']): string {
-  return runs[0].report.spread
-    .map(({ share }, at) => {
-      const ms = meanOf(runs, ({ spread }) => spread[at]?.ms ?? Number.POSITIVE_INFINITY);
-      return `${share}: ${Number.isFinite(ms) ? `${formatWhole(ms)} ms` : 'never'}`;
+  return runs[0].report.propagation
+    .map(({ fraction }, at) => {
+      const ms = meanOf(runs, ({ propagation }) => propagation[at]?.ms ?? Number.POSITIVE_INFINITY);
+      return `${fraction}: ${Number.isFinite(ms) ? `${formatWhole(ms)} ms` : 'never'}`;
     })
     .join(', ');
 }

@@ -165,7 +165,7 @@ export async function checkOutcome(
 ): Promise<void> {
   const nameOf = ({ title, scenario }: StrategyRuns): string =>
     flags.compare === undefined ? scenario.name : `${scenario.name} by ${title}`;
-  const failed = strategies.filter(({ rate }) => outcomeOf(rate) === 'FAIL');
+  const failed = strategies.filter(({ passRate }) => outcomeOf(passRate) === 'FAIL');
   const [first] = failed;
   if (first !== undefined) {
     const failures = failed.map((each) => `${nameOf(each)}: ${describeFailure(each)}`);
@@ -176,9 +176,9 @@ export async function checkOutcome(
     ];
     throw new ExplainedError(message, explanation.filter((line) => line !== '').join('\n'));
   }
-  const invalid = strategies.find(({ rate }) => outcomeOf(rate) === 'INVALID');
+  const invalid = strategies.find(({ passRate }) => outcomeOf(passRate) === 'INVALID');
   if (invalid === undefined) return;
-  const isUnfit = invalid.runs.some(({ result }) => (result.machine?.unfit.length ?? 0) > 0);
+  const isUnfit = invalid.runs.some(({ result }) => (result.machine?.overloadReasons.length ?? 0) > 0);
   const why = isUnfit
     ? `the machine was not fit to decide; ${adviseAfterInvalid(invalid)}`
     : 'what it asserts is not known here';
@@ -263,7 +263,7 @@ export async function linkToReplay(
 ): Promise<string | undefined> {
   const { programs, pcap, warmUp } = scenario;
   if (programs.length > 0 || !strategiesOf(scenario).every(isStrategyName) || pcap !== undefined) return undefined;
-  const end = toDuration(warmUp + run.report.ms);
+  const end = toDuration(warmUp + run.report.durationMs);
   const replay = Replay.fromPartial({ network: toRequest(scenario, files, run), end, digest: run.digest ?? '' });
   const link = `${page}${await encodeReplay(Replay.encode(replay).finish())}`;
   return link.length > LONGEST_LINK ? undefined : link;

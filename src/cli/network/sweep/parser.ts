@@ -1,5 +1,5 @@
 import { InvalidArgumentError, Option, Command as Parser } from 'commander';
-import type { SweepPart } from '../../../testbed/runner/sweep/sweep-folder.js';
+import type { SweepShard } from '../../../testbed/runner/sweep/sweep-folder.js';
 import { parseText } from '../../../testbed/scenario/yaml/shape/scalars.js';
 import { fraction } from '../../../testbed/scenario/yaml/shape/units.js';
 import { addText, integerParser } from '../../commander-command.js';
@@ -19,8 +19,8 @@ Examples:
   peerster network sweep bursts.yaml --runs 10000 --output-dir bursts --shard 3/20
   peerster network sweep merge bursts
 
-Parts are for several machines, which share the folder or bring their files together
-in one. They count from 1 or from 0: 0/20 is the same part as 20/20.
+Shards are for several machines, which share the folder or bring their files together
+in one. They count from 1 or from 0: 0/20 is the same shard as 20/20.
 
 The same command again plays only what is missing; with fewer --runs the tables have
 only these, and the others are kept. docs/scale.md has examples for
@@ -53,7 +53,7 @@ export function sweepParser(io: Io): Parser {
     )
     .addOption(FIRST_SEED_OPTION)
     .option('--output-dir <folder>', 'folder for the results', 'sweep')
-    .option('--shard <index/count>', 'play only this share of the runs, as 3/20', parsePart)
+    .option('--shard <index/count>', 'play only this shard of the runs, as 3/20', parseShard)
     .option(
       '--jobs <number>',
       'runs that are played at the same time (default: one for each processor)',
@@ -72,12 +72,12 @@ export function sweepParser(io: Io): Parser {
 
 function mergeParser(io: Io): Parser {
   return new Parser('merge')
-    .summary('make one table of all parts')
-    .description('Makes one table of all parts of a sweep, or says which of them are missing and how to play them.')
+    .summary('make one table of all shards')
+    .description('Makes one table of all shards of a sweep, or says which of them are missing and how to play them.')
     .argument('<folder>', 'the folder of the sweep')
     .addHelpText(
       'after',
-      '\nExit status: 0 for a complete table, 1 where runs are missing, 2 for parts that do not belong together.',
+      '\nExit status: 0 for a complete table, 1 where runs are missing, 2 for shards that do not belong together.',
     )
     .action(async (folder: string) => (await import('./sweep.js')).merge(folder, io));
 }
@@ -97,10 +97,10 @@ function parsePrecision(text: string): number {
   return share;
 }
 
-/** Machines of an array count from 0 or from 1: the last part is also number 0. */
-function parsePart(text: string): SweepPart {
-  const [, part, parts] = /^(\d{1,7})\/(\d{1,7})$/.exec(text)?.map(Number) ?? [];
-  if (part === undefined || parts === undefined || parts === 0 || part > parts)
-    throw new InvalidArgumentError('Write it as PART/PARTS, as 3/20. Parts count from 1, or from 0.');
-  return { part: part === 0 ? parts : part, parts };
+/** Machines of an array count from 0 or from 1: the last shard is also number 0. */
+function parseShard(text: string): SweepShard {
+  const [, shard, shards] = /^(\d{1,7})\/(\d{1,7})$/.exec(text)?.map(Number) ?? [];
+  if (shard === undefined || shards === undefined || shards === 0 || shard > shards)
+    throw new InvalidArgumentError('Write it as INDEX/COUNT, as 3/20. Shards count from 1, or from 0.');
+  return { shard: shard === 0 ? shards : shard, shards };
 }

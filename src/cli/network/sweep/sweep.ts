@@ -1,4 +1,4 @@
-// `peerster network sweep`: plays the runs that a folder still lacks, on as many processes as there are cores, or one part of them, and puts the tables together.
+// `peerster network sweep`: plays the runs that a folder still lacks, on as many processes as there are cores, or one shard of them, and puts the tables together.
 import { availableParallelism } from 'node:os';
 import { formatCount, formatNumber } from '../../../core/format.js';
 import { formatValue } from '../../../testbed/report/format.js';
@@ -30,15 +30,15 @@ import {
   countCombinations,
   type FinishedRuns,
   neededRuns,
-  PartRecorder,
   type PlannedRun,
   parseParameter,
-  partOfRun,
   resultsOf,
   runsUntil,
+  ShardRecorder,
   SweepFolder,
-  type SweepPart,
   type SweepProvenance,
+  type SweepShard,
+  shardOfRun,
 } from '../../../testbed/runner/sweep/sweep-folder.js';
 import { formatOptions, formatShellWord } from '../../../testbed/scenario/programs/commands.js';
 import type { Scenario } from '../../../testbed/scenario/scenario.js';
@@ -58,29 +58,29 @@ import {
   resolveFlags,
 } from '../read-network-file.js';
 
-/** The runs of a part. */
-interface PartRuns {
+/** The runs of a shard. */
+interface ShardRuns {
   readonly needed: readonly PlannedRun[];
   readonly missing: readonly PlannedRun[];
-  /** Those of all parts; the ones that are played are added. */
+  /** Those of all shards; the ones that are played are added. */
   readonly finished: FinishedRuns;
 }
 
-/** Plays the runs of a sweep, or of a part of it, that its folder has not yet. Throws an Error of one line when it is stopped. */
+/** Plays the runs of a sweep, or of a shard of it, that its folder has not yet. Throws an Error of one line when it is stopped. */
 export async function sweep(file: string, flags: SweepFlags, io: Io): Promise<void> {
   const read = await readSweep(file, flags, io);
-  const { part, parts } = flags.shard ?? { part: 1, parts: 1 };
+  const { shard, shards } = flags.shard ?? { shard: 1, shards: 1 };
   const folder = withUsageErrors(() => SweepFolder.begin(flags.outputDir, read.sweep));
   const finished = withUsageErrors(() => folder.readRuns());
-  const needed = neededRuns(read.sweep, finished).filter((run) => partOfRun(read.sweep, run, parts) === part);
+  const needed = neededRuns(read.sweep, finished).filter((run) => shardOfRun(read.sweep, run, shards) === shard);
   const missing = needed.filter(({ number }) => !finished.has(number));
-  const subject = `${read.sweep.title}${parts > 1 ? `, part ${part} of ${parts}` : ''}`;
+  const subject = `${read.sweep.title}${shards > 1 ? `, shard ${shard} of ${shards}` : ''}`;
   const most = read.sweep.until === undefined ? '' : 'at most ';
   io.err(
     `${subject}: ${most}${formatCount(needed.length, 'run')}, ${formatNumber(missing.length)} of them to be played\n`,
   );
   if (missing.length > 0) {
-    const recorder = withUsageErrors(() => new PartRecorder(folder.pathOf({ part, parts }), folder.header));
+    const recorder = withUsageErrors(() => new ShardRecorder(folder.pathOf({ shard, shards }), folder.header));
     await play({ needed, missing, finished }, recorder, read, flags, io);
   }
   const runs = folder.readRuns();
@@ -89,7 +89,13 @@ export async function sweep(file: string, flags: SweepFlags, io: Io): Promise<vo
   else io.out(`${subject}: complete; ${others.summary}\n`);
 }
 
-async function play(runs: PartRuns, recorder: PartRecorder, read: ReadSweep, flags: SweepFlags, io: Io): Promise<void> {
+async function play(
+  runs: ShardRuns,
+  recorder: ShardRecorder,
+  read: ReadSweep,
+  flags: SweepFlags,
+  io: Io,
+): Promise<void> {
   const { needed, missing, finished } = runs;
   const signal = io.stopSignal();
   const players = openPlayers(read, missing.length, flags.jobs, signal);
@@ -136,7 +142,7 @@ function throwFirst({ first, count }: RunErrors, sweep: SweepProvenance, folder:
 
 /** Each run by itself; where it depends on the runs before it whether it is needed, each combination. `onEnd`: called with how many of it were not. */
 function jobsOf(
-  { needed, missing, finished }: PartRuns,
+  { needed, missing, finished }: ShardRuns,
   until: number | undefined,
   onEnd: (unplayed: number) => void,
 ): SweepJob[] {
@@ -213,7 +219,7 @@ export class SweepDisplay {
   }
 }
 
-/** Parts whose commands are written out. */
+/** Shards whose commands are written out. */
 const MOST_COMMANDS = 20;
 
 /** What a sweep lacks, in words, and the commands that play it. */
@@ -223,21 +229,24 @@ interface MissingRuns {
 }
 
 /** undefined: the sweep is complete. */
-function describeMissing({ sweep, parts, path }: SweepFolder, finished: FinishedRuns): MissingRuns | undefined {
+function describeMissing({ sweep, shards, path }: SweepFolder, finished: FinishedRuns): MissingRuns | undefined {
   const missing = neededRuns(sweep, finished).filter(({ number }) => !finished.has(number));
   if (missing.length === 0) return undefined;
-  const incomplete = [...new Set(missing.map((run) => partOfRun(sweep, run, parts)))].sort((one, other) => one - other);
-  const names = parts === 1 ? '' : ` of part${incomplete.length === 1 ? '' : 's'} ${incomplete.join(', ')} of ${parts}`;
+  const incomplete = [...new Set(missing.map((run) => shardOfRun(sweep, run, shards)))].sort(
+    (one, other) => one - other,
+  );
+  const names =
+    shards === 1 ? '' : ` of shard${incomplete.length === 1 ? '' : 's'} ${incomplete.join(', ')} of ${shards}`;
   const command = `${sweep.command} --output-dir ${formatShellWord(path)}`;
   return {
     summary: `missing: ${sweep.until === undefined ? '' : 'at most '}${formatCount(missing.length, 'run')}${names}`,
     commands: incomplete
       .slice(0, MOST_COMMANDS)
-      .map((part) => (parts === 1 ? command : `${command} --shard ${part}/${parts}`)),
+      .map((shard) => (shards === 1 ? command : `${command} --shard ${shard}/${shards}`)),
   };
 }
 
-/** Makes one table of all parts. Throws an Error that names what is missing, and the commands that play it; the table has the other runs then. */
+/** Makes one table of all shards. Throws an Error that names what is missing, and the commands that play it; the table has the other runs then. */
 export async function merge(path: string, io: Io): Promise<void> {
   const folder = withUsageErrors(() => SweepFolder.open(path));
   const runs = withUsageErrors(() => folder.readRuns());
@@ -271,10 +280,10 @@ function describeFailures({ sweep }: SweepFolder, { combinations }: SweepResults
 
 /** The most important measures with short names. medians.csv has all. */
 const SHOWN: Readonly<Record<string, string>> = {
-  passed_share: 'passed',
+  pass_rate: 'passed',
   time_to_100_ms: 'time to 100 %',
   residue: 'residue',
-  datagrams_per_delivery: 'datagrams per delivery',
+  packets_per_delivery: 'datagrams per delivery',
 };
 const MOST_ROWS = 40;
 
@@ -420,12 +429,12 @@ export interface SweepFlags {
   readonly until?: number;
   readonly seed?: number;
   readonly outputDir: string;
-  readonly shard?: SweepPart;
+  readonly shard?: SweepShard;
   readonly jobs?: number;
   readonly engine?: EngineKind;
 }
 
-/** The command for all parts, without its folder. */
+/** The command for all shards, without its folder. */
 function formatSweepCommand(file: string, { vary, runs, until, seed, engine }: SweepFlags): string {
   const options = formatOptions({ vary, runs, until: until === undefined ? undefined : `ci=${until}`, seed, engine });
   return `peerster network sweep ${formatShellWord(file)}${options}`;

@@ -88,7 +88,7 @@ export function configuredPeers<T>(
 /** A datagram between a scripted peer and the node, a line that the node printed, or a command of its user. */
 type Happening =
   /** `source`: the address from which the node sent it. */
-  | { readonly kind: 'sent' | 'got'; readonly peer: string; readonly bytes: Uint8Array; readonly source?: string }
+  | { readonly kind: 'sent' | 'received'; readonly peer: string; readonly bytes: Uint8Array; readonly source?: string }
   | { readonly kind: 'line' | 'client'; readonly text: string };
 
 /** `at`: ms since the start of the attempt. */
@@ -246,7 +246,7 @@ export abstract class Harness {
   /** A datagram came from the node. `source`: the address that it came from. */
   protected onDatagram(peer: number, bytes: Uint8Array, source: string): void {
     const receiver = this.peer(peer);
-    this.record({ kind: 'got', peer: receiver.address, bytes, source });
+    this.record({ kind: 'received', peer: receiver.address, bytes, source });
     receiver.receive(bytes);
   }
 

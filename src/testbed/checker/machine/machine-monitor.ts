@@ -60,18 +60,18 @@ export class MachineMonitor {
     const [pressed, ticks] = [readCpuPressure(), readCpuTicks()];
     const machine = {
       cores: availableParallelism(),
-      late: { most: Math.max(0, ...this.lateness) },
+      timerLag: { max: Math.max(0, ...this.lateness) },
       slowdown: { p90: percentile(Float64Array.from(this.slowdowns).sort(), 0.9) || 1 },
-      pressure:
+      cpuPressure:
         pressed === undefined
           ? undefined
           : Math.min(1, (pressed - (this.pressed ?? 0)) / 1_000 / (performance.now() - this.began)),
-      stolen: ticks && this.ticks && (ticks.stolen - this.ticks.stolen) / Math.max(1, ticks.total - this.ticks.total),
-      starved,
-      restless: restless.map(describeProcess),
+      cpuSteal: ticks && this.ticks && (ticks.stolen - this.ticks.stolen) / Math.max(1, ticks.total - this.ticks.total),
+      cpuStarvation: starved,
+      busyProcesses: restless.map(describeProcess),
       drops: { proxy: this.sockets.proxy, nodes },
     };
-    return { ...machine, unfit: unfitReasons(machine, this.ackTimeout, isFlooded) };
+    return { ...machine, overloadReasons: unfitReasons(machine, this.ackTimeout, isFlooded) };
   }
 
   stop(): void {
@@ -160,21 +160,21 @@ export class FloodWatch implements PacketObserver {
 export interface MachineReport {
   readonly cores: number;
   /** By how much a sleep of 50 ms of this process, which carries all datagrams, was longer. */
-  readonly late: { readonly most: number };
+  readonly timerLag: { readonly max: number };
   /** The duration of a constant task, divided by its shortest one. */
   readonly slowdown: { readonly p90: number };
   /** The share of time in which some task waited for a processor. */
-  readonly pressure: number | undefined;
+  readonly cpuPressure: number | undefined;
   /** The share of the processors' time that other machines took. */
-  readonly stolen: number | undefined;
+  readonly cpuSteal: number | undefined;
   /** The largest share of the time, in nine of ten measurements, for which other programs kept a processor from one thread of the network. */
-  readonly starved: number;
+  readonly cpuStarvation: number;
   /** Commands of the network's processes that never slept, if the network itself took most of the processors. */
-  readonly restless: readonly string[];
+  readonly busyProcesses: readonly string[];
   /** Datagrams lost in full buffers: of the proxy, and of each node. */
   readonly drops: { readonly proxy: number; readonly nodes: Readonly<Record<string, number>> };
   /** Why it was not fit to say that a node failed; empty where it was. */
-  readonly unfit: readonly string[];
+  readonly overloadReasons: readonly string[];
 }
 
 /** Turns of the loop: about half a ms on an idle machine of today. */
@@ -213,23 +213,29 @@ const LIMITS = {
  * Why a machine was not fit to hold nodes to their times; `ackTimeout`: ms. `isFlooded`: nodes filled the buffers by themselves, so that what
  * was lost there says nothing of the machine. Nor does its slowness where nodes never sleep.
  */
-export function unfitReasons(machine: Omit<MachineReport, 'unfit'>, ackTimeout: number, isFlooded = false): string[] {
-  const { late, slowdown, stolen = 0, starved, restless } = machine;
-  const isBurned = restless.length > 0;
+export function unfitReasons(
+  machine: Omit<MachineReport, 'overloadReasons'>,
+  ackTimeout: number,
+  isFlooded = false,
+): string[] {
+  const { timerLag, slowdown, cpuSteal = 0, cpuStarvation, busyProcesses } = machine;
+  const isBurned = busyProcesses.length > 0;
   return [
-    ...(late.most > LIMITS.late * ackTimeout && !isBurned ? [`it stood still for ${Math.round(late.most)} ms`] : []),
+    ...(timerLag.max > LIMITS.late * ackTimeout && !isBurned
+      ? [`it stood still for ${Math.round(timerLag.max)} ms`]
+      : []),
     ...(slowdown.p90 > LIMITS.slowdown && !isBurned
       ? [`work took ${slowdown.p90.toFixed(1)} times as long as at best`]
       : []),
-    ...(stolen > LIMITS.stolen ? [`other machines took ${Math.round(stolen * 100)} % of its processors`] : []),
-    ...(starved > LIMITS.starved
-      ? [`other programs kept a processor from nodes or clients for ${Math.round(starved * 100)} % of the time`]
+    ...(cpuSteal > LIMITS.stolen ? [`other machines took ${Math.round(cpuSteal * 100)} % of its processors`] : []),
+    ...(cpuStarvation > LIMITS.starved
+      ? [`other programs kept a processor from nodes or clients for ${Math.round(cpuStarvation * 100)} % of the time`]
       : []),
     ...(isFlooded || isBurned ? [] : lostDatagrams(machine)),
   ];
 }
 
-function lostDatagrams({ drops: { proxy, nodes } }: Omit<MachineReport, 'unfit'>): string[] {
+function lostDatagrams({ drops: { proxy, nodes } }: Omit<MachineReport, 'overloadReasons'>): string[] {
   return [
     ...(proxy > 0 ? [`it lost ${proxy} datagrams before they were carried on`] : []),
     ...Object.entries(nodes).map(([node, count]) => `it lost ${count} datagrams for ${node}, whose buffer was full`),

@@ -41,12 +41,12 @@ export class LocalNetwork extends RealNetwork {
       peers,
       settings,
       seed,
-      memory,
+      memoryLimitBytes: memory,
       signing,
       strategy,
       gossipAddress: '127.0.0.1:0',
       folders: { data },
-      forgetsPeers: true,
+      forgetPeers: true,
       connections: connectionsIn(this, init.node, { link: (other) => this.reach(init.node, other) }),
     });
     return LocalInstance.start(node, uiPort, init);

@@ -45,8 +45,8 @@ function leadMarkup(strategies: Strategies): string {
   return `${strategies.map(outcomeMarkup).join('')}<p>${facts}</p>`;
 }
 
-function outcomeMarkup({ title, rate, runs }: StrategyRuns): string {
-  const outcome = outcomeOf(rate);
+function outcomeMarkup({ title, passRate, runs }: StrategyRuns): string {
+  const outcome = outcomeOf(passRate);
   const remarks = remarksOnOrder(runs).map((remark) => `<p>${remark}</p>`);
   return `<p class="outcome ${outcome === 'PASS' ? 'kept' : 'broken'}">${escapeMarkup(title)}: ${outcome}</p>${remarks.join('')}`;
 }
@@ -97,7 +97,7 @@ function coverageSection(strategies: Strategies): Section {
   return {
     heading: 'Coverage',
     caption: `The share of the nodes that have a rumor so long after its publication, over all rumors.${band}`,
-    content: `<p>${keys}</p><figure>${coverageComparison(curves, summary.numbers.lowerBoundMs?.median ?? 0)}</figure>`,
+    content: `<p>${keys}</p><figure>${coverageComparison(curves, summary.metrics.lowerBoundMs?.median ?? 0)}</figure>`,
   };
 }
 

@@ -55,17 +55,18 @@ function leadMarkup(strategy: StrategyRuns): string {
 }
 
 /** Empty for a network of which nothing was judged: an emulated one without assertions. */
-function outcomeMarkup({ runs, rate }: StrategyRuns): string {
+function outcomeMarkup({ runs, passRate }: StrategyRuns): string {
   const { assertionResults, result } = runs[0];
-  const isJudged = assertionResults.length > 0 || result.reasons.length > 0 || Object.keys(result.checked).length > 0;
+  const isJudged =
+    assertionResults.length > 0 || result.reasons.length > 0 || Object.keys(result.checkCounts).length > 0;
   if (!isJudged) return '';
   const all = formatCount(runs.length, 'run');
   const words = {
     PASS: `PASS: kept in ${all}.`,
-    FAIL: `FAIL: broken in ${rate.failed} of ${all}${rate.invalid === 0 ? '' : `, and ${rate.invalid} INVALID`}.`,
-    INVALID: `INVALID: in ${rate.invalid} of ${all} something was broken, on a machine that was not fit to say by whom.`,
+    FAIL: `FAIL: broken in ${passRate.failed} of ${all}${passRate.invalid === 0 ? '' : `, and ${passRate.invalid} INVALID`}.`,
+    INVALID: `INVALID: in ${passRate.invalid} of ${all} something was broken, on a machine that was not fit to say by whom.`,
   } as const;
-  const outcome = outcomeOf(rate);
+  const outcome = outcomeOf(passRate);
   const reasons = runs.flatMap((run) => run.result.reasons).slice(0, MOST_REASONS);
   const list =
     reasons.length === 0 ? '' : `<ul>${reasons.map((reason) => `<li>${escapeMarkup(reason)}</li>`).join('')}</ul>`;
@@ -77,7 +78,7 @@ export function assertionsSection({ runs }: StrategyRuns): Section | undefined {
   const [first] = runs;
   if (first.assertionResults.length === 0) return undefined;
   const rows = first.assertionResults.map(({ assertion, measured }, at) => {
-    const kept = runs.filter(({ assertionResults }) => assertionResults[at]?.isKept === true).length;
+    const kept = runs.filter(({ assertionResults }) => assertionResults[at]?.passed === true).length;
     return [assertion, kept === runs.length ? 'kept' : 'broken', `${kept} of ${runs.length}`, measured];
   });
   return {
@@ -89,10 +90,12 @@ export function assertionsSection({ runs }: StrategyRuns): Section | undefined {
 /** The requirements that were checked, and the nodes that broke them. */
 export function requirementsSection({ runs }: StrategyRuns): Section | undefined {
   const results = runs.map(({ result }) => result);
-  const ids = [...new Set(results.flatMap(({ checked }) => Object.keys(checked) as TrafficRequirement[]))].sort();
+  const ids = [
+    ...new Set(results.flatMap(({ checkCounts }) => Object.keys(checkCounts) as TrafficRequirement[])),
+  ].sort();
   if (ids.length === 0) return undefined;
   const rows = ids.map((id) => {
-    const times = results.reduce((sum, { checked }) => sum + (checked[id] ?? 0), 0);
+    const times = results.reduce((sum, { checkCounts }) => sum + (checkCounts[id] ?? 0), 0);
     const violators = [
       ...new Set(
         results.flatMap(({ violations }) =>
@@ -120,20 +123,23 @@ export function machineSection({ runs }: StrategyRuns): Section | undefined {
   const lost = report.drops.proxy + Object.values(report.drops.nodes).reduce((sum, each) => sum + each, 0);
   const rows = [
     ['processors', String(report.cores)],
-    ['stood still for at most', `${formatNumber(report.late.most)} ms`],
+    ['stood still for at most', `${formatNumber(report.timerLag.max)} ms`],
     ['work took, of its best, in nine of ten measurements', `${report.slowdown.p90.toFixed(1)} times as long`],
-    ['a process waited for a processor', report.pressure === undefined ? 'not known' : formatPercent(report.pressure)],
+    [
+      'a process waited for a processor',
+      report.cpuPressure === undefined ? 'not known' : formatPercent(report.cpuPressure),
+    ],
     [
       'other programs kept a processor from nodes, in nine of ten measurements at most',
-      `${formatPercent(report.starved)} of the time`,
+      `${formatPercent(report.cpuStarvation)} of the time`,
     ],
-    ['taken by other machines', report.stolen === undefined ? 'not known' : formatPercent(report.stolen)],
+    ['taken by other machines', report.cpuSteal === undefined ? 'not known' : formatPercent(report.cpuSteal)],
     ['datagrams lost in full buffers', formatNumber(lost)],
   ];
   const caption =
-    report.unfit.length === 0
+    report.overloadReasons.length === 0
       ? 'It was fit to hold nodes to their times.'
-      : `It was not fit: ${report.unfit.map(escapeMarkup).join('; ')}.`;
+      : `It was not fit: ${report.overloadReasons.map(escapeMarkup).join('; ')}.`;
   return { heading: 'Machine', content: htmlTable(['', ''], rows), caption };
 }
 
@@ -163,7 +169,8 @@ export function recordedSection({ runs }: StrategyRuns): Section | undefined {
 
 function coverageSection({ runs }: StrategyRuns): Section {
   const { rumors, actions } = runs[0].report;
-  const events: ChartEvent[] = rumors === 1 ? actions.slice(0, 12).map(({ at, what }) => ({ at, label: what })) : [];
+  const events: ChartEvent[] =
+    rumors === 1 ? actions.slice(0, 12).map(({ at, description }) => ({ at, label: description })) : [];
   const bound = meanOf(runs, ({ lowerBounds }) => lowerBounds.ms);
   const band = runs.length > 1 ? ` Mean of ${runs.length} runs; the band is where four fifths of them lie.` : '';
   return {
@@ -174,9 +181,9 @@ function coverageSection({ runs }: StrategyRuns): Section {
 }
 
 function coverageTable(runs: StrategyRuns['runs'], bound: number): string {
-  const times = runs[0].report.coverage.map(({ share }, at) => {
+  const times = runs[0].report.coverage.map(({ fraction }, at) => {
     const ms = runs.map(({ report }) => report.coverage[at]?.ms ?? Number.POSITIVE_INFINITY).toSorted((a, b) => a - b);
-    return [formatPercent(share), ...[0.1, 0.5, 0.9].map((part) => formatValue(percentile(ms, part), ' ms'))];
+    return [formatPercent(fraction), ...[0.1, 0.5, 0.9].map((part) => formatValue(percentile(ms, part), ' ms'))];
   });
   return htmlTable(['delivered', 'p10', 'median', 'p90'], times, ['lower bound', '', formatValue(bound, ' ms'), '']);
 }
@@ -195,7 +202,7 @@ function trafficSection({ runs, summary }: StrategyRuns): Section {
     ...[amounts.packets, amounts.bytes, amounts.bytesWithHeaders].map(formatNumber),
   ]);
   const bars = traffic.slice(0, -3).map(({ kind, packets }) => ({ name: kind, value: packets }));
-  const { redundancy, rumorsPerDelivery } = summary.numbers;
+  const { redundancy, rumorsPerDelivery } = summary.metrics;
   const heading = redundancy === undefined ? 'Datagrams sent' : 'Datagrams per delivery';
   const caption =
     redundancy === undefined

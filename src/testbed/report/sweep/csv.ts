@@ -15,7 +15,7 @@ import {
 /** All runs of a sweep as CSV: a row for each, by combination and seed. */
 export function runsCsv({ parameters, combinations }: SweepResults): string {
   const columns = [...SWEEP_MEASURES, ...recordedMeasures(combinations)].map(({ column }) => column);
-  const heads = [...parameters.map(({ column }) => column), 'seed', 'outcome', 'broken', ...columns];
+  const heads = [...parameters.map(({ column }) => column), 'seed', 'outcome', 'failures', ...columns];
   const rows = combinations.flatMap((combination) => {
     const cells = parameterCells(parameters, combination);
     return combination.runs.map((run) => [...cells, ...runCells(run, columns)]);
@@ -30,7 +30,7 @@ export function mediansCsv({ parameters, combinations, recorded }: SweepMedians)
     ...parameters.map(({ column }) => column),
     'runs',
     'passed',
-    ...['passed_share', 'passed_share_low', 'passed_share_high'],
+    ...['pass_rate', 'pass_rate_low', 'pass_rate_high'],
     ...columns.flatMap((column) => [column, `${column}_low`, `${column}_high`, `${column}_mean`]),
   ];
   return formatCsv([
@@ -46,17 +46,18 @@ function parameterCells(
   return parameters.map(({ values: all, cells }, place) => cells[all.indexOf(values[place] as string)] as string);
 }
 
-function runCells({ seed, outcome, broken, measures }: SweepRun, columns: readonly string[]): readonly string[] {
+function runCells({ seed, outcome, failures, metrics }: SweepRun, columns: readonly string[]): readonly string[] {
   return [
     String(seed),
     outcome,
-    broken.join('; '),
-    ...columns.map((column) => formatCsvNumber(measures[column] ?? Number.NaN)),
+    failures.join('; '),
+    ...columns.map((column) => formatCsvNumber(metrics[column] ?? Number.NaN)),
   ];
 }
 
 function medianCells({ runs, rate, medians }: CombinationMedians, columns: readonly string[]): readonly string[] {
-  const shares = rate.share === undefined ? [Number.NaN, Number.NaN, Number.NaN] : [rate.share, rate.low, rate.high];
+  const shares =
+    rate.fraction === undefined ? [Number.NaN, Number.NaN, Number.NaN] : [rate.fraction, rate.low, rate.high];
   const estimates = columns.flatMap((column) => {
     const { value, mean, interval } = medians[column] as EstimatedMedian;
     return [value, interval?.low ?? Number.NaN, interval?.high ?? Number.NaN, mean];

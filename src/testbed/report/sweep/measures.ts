@@ -26,14 +26,14 @@ export const SWEEP_MEASURES = [
   },
   { column: 'residue', title: 'share of pairs of a message and a node that is missing at the end', number: 'residue' },
   { column: 'rumors_per_delivery', title: 'rumors sent per delivery', number: 'rumorsPerDelivery' },
-  { column: 'datagrams_per_delivery', title: 'datagrams sent per delivery', number: 'packetsPerDelivery' },
+  { column: 'packets_per_delivery', title: 'datagrams sent per delivery', number: 'packetsPerDelivery' },
   {
     column: 'bytes_with_headers_per_delivery',
     title: 'bytes sent per delivery, with headers',
     number: 'bytesWithHeadersPerDelivery',
   },
   {
-    column: 'strategy_datagrams_per_delivery',
+    column: 'strategy_packets_per_delivery',
     title: 'datagrams of the strategy per delivery',
     number: 'strategyPacketsPerDelivery',
   },
@@ -42,7 +42,7 @@ export const SWEEP_MEASURES = [
     title: 'bytes of the strategy per delivery, with headers',
     number: 'strategyBytesWithHeadersPerDelivery',
   },
-  { column: 'busiest_node_datagrams', title: 'datagrams sent by the busiest node', number: 'mostPacketsOfANode' },
+  { column: 'max_packets_per_node', title: 'datagrams sent by the busiest node', number: 'maxPacketsPerNode' },
 ] as const satisfies readonly SweepMeasure[];
 
 type MeasureColumn = (typeof SWEEP_MEASURES)[number]['column'];
@@ -52,7 +52,7 @@ type MeasureNames = Omit<SweepMeasure, 'number'>;
 
 /** What the dissemination strategy has recorded in any run, by the columns that only such runs have. */
 export function recordedMeasures(combinations: readonly SweepCombination[]): readonly MeasureNames[] {
-  const columns = new Set(combinations.flatMap(({ runs }) => runs.flatMap(({ measures }) => Object.keys(measures))));
+  const columns = new Set(combinations.flatMap(({ runs }) => runs.flatMap(({ metrics }) => Object.keys(metrics))));
   for (const { column } of SWEEP_MEASURES) columns.delete(column);
   return [...columns].map((column) => ({ column, title: column.replace(/_(mean|variance)$/, ': $1 of the nodes') }));
 }
@@ -64,8 +64,8 @@ export interface ShownMeasure extends MeasureNames {
   readonly estimateOf: (combination: CombinationMedians) => Estimate;
 }
 
-const SHARE_PASSED: ShownMeasure = {
-  column: 'passed_share',
+const PASS_RATE: ShownMeasure = {
+  column: 'pass_rate',
   title: 'runs that passed',
   unit: ' %',
   estimateOf: ({ rate }) => estimateShare(rate),
@@ -82,13 +82,13 @@ export function shownMeasures({ combinations, recorded }: SweepMedians): readonl
     unit: measure.column.endsWith('_ms') ? ' ms' : '',
     estimateOf: ({ medians: all }: CombinationMedians) => all[measure.column] as Estimate,
   }));
-  return combinations.every(({ rate, runs }) => rate.passed === runs) ? medians : [SHARE_PASSED, ...medians];
+  return combinations.every(({ rate, runs }) => rate.passed === runs) ? medians : [PASS_RATE, ...medians];
 }
 
 /** In percent. */
-function estimateShare({ share, low, high }: PassRate): Estimate {
-  if (share === undefined) return { value: Number.NaN, interval: undefined };
-  return { value: 100 * share, interval: { low: 100 * low, high: 100 * high } };
+function estimateShare({ fraction, low, high }: PassRate): Estimate {
+  if (fraction === undefined) return { value: Number.NaN, interval: undefined };
+  return { value: 100 * fraction, interval: { low: 100 * low, high: 100 * high } };
 }
 
 /** As `410 to 430`, without the unit; empty where there are too few runs for an interval. */
@@ -114,7 +114,7 @@ const DECISIONS = 2;
 export function isPreciseEnough(runs: readonly SweepRun[], share: number): boolean {
   if (runs.length < LEAST_RUNS || runs.length % (2 ** Math.floor(Math.log2(runs.length)) / DECISIONS) !== 0)
     return false;
-  const { value, interval } = estimateMedian(runs.map(({ measures }) => measures[MAIN_MEASURE]));
+  const { value, interval } = estimateMedian(runs.map(({ metrics }) => metrics[MAIN_MEASURE]));
   // Also where all of them are Infinity: never is an answer, too.
   return (
     interval !== undefined && (interval.low === interval.high || (interval.high - interval.low) / 2 <= share * value)
@@ -190,7 +190,7 @@ export function mediansOf({ combinations, ...sweep }: SweepResults): SweepMedian
 function combinationMedians({ values, runs }: SweepCombination, columns: readonly MeasureNames[]): CombinationMedians {
   const medians = columns.map(({ column }) => [
     column,
-    estimateMedian(runs.flatMap(({ measures }) => measures[column] ?? [])),
+    estimateMedian(runs.flatMap(({ metrics }) => metrics[column] ?? [])),
   ]);
   return {
     values,
@@ -217,9 +217,9 @@ export interface SweepRun {
   readonly seed: number;
   readonly outcome: Outcome;
   /** The broken assertions, and what failed besides: a line each. */
-  readonly broken: readonly string[];
+  readonly failures: readonly string[];
   /** Infinity: not reached. */
-  readonly measures: ByColumn<number>;
+  readonly metrics: ByColumn<number>;
 }
 
 /** One value of each parameter, with the runs that were played with them. */

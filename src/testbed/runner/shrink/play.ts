@@ -69,8 +69,8 @@ type FailureOfRun = Omit<Failure, 'endedAt'>;
 
 /** The failure of a run that breaks an assertion; undefined: it keeps it. */
 function failureOf(assertion: Assertion, run: RecordedRun, paths: OpenPaths): FailureOfRun | undefined {
-  const { isKept, measured, assertion: text } = checkAssertion(assertion, run);
-  if (isKept) return undefined;
+  const { passed, measured, assertion: text } = checkAssertion(assertion, run);
+  if (passed) return undefined;
   return { ...mannerOf(assertion, run, paths), description: `${text} (${measured})`, assertion };
 }
 
@@ -82,7 +82,7 @@ function mannerOf(assertion: Assertion, run: RecordedRun, paths: OpenPaths): Man
   if (rumors === 0) return { manner: NOTHING_PUBLISHED, openTime: 0 };
   if (assertion.kind === 'inOrder') return { manner: 'out of order', openTime: 0 };
   if (isBounded(assertion)) {
-    const isTooLittle = checkAssertion({ ...assertion, atLeast: undefined }, run).isKept;
+    const isTooLittle = checkAssertion({ ...assertion, atLeast: undefined }, run).passed;
     // Of coverage too little is a fault of the network; of all other numbers, too much.
     if (isTooLittle !== (assertion.kind === 'coverage')) return { manner: BREAKS_ANYWAY, openTime: 0 };
   }

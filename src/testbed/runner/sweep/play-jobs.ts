@@ -61,7 +61,7 @@ export interface SweepRunRequest {
 export async function playRun({ scenario, engine, seed }: SweepRunRequest, signal?: AbortSignal): Promise<SweepRun> {
   const { runs } = await runAll(scenario, { engine, seed, runs: 1, ...(signal !== undefined && { signal }) });
   const { report, assertionResults, result } = runs[0];
-  const broken = assertionResults.filter(({ isKept }) => !isKept).map(({ assertion }) => assertion);
+  const broken = assertionResults.filter(({ passed }) => !passed).map(({ assertion }) => assertion);
   const measures = SWEEP_MEASURES.map(({ column, number }) => [column, numberOf(report, number)]);
   const recorded = Object.entries(summarizeMeasures([{ report }])).flatMap(([name, over]) =>
     (['mean', 'variance'] as const).map((part) => [`${columnOf(name)}_${part}`, over?.[part]]),
@@ -69,8 +69,8 @@ export async function playRun({ scenario, engine, seed }: SweepRunRequest, signa
   return {
     seed,
     outcome: result.outcome,
-    broken: [...result.failures, ...broken],
-    measures: Object.fromEntries([...measures, ...recorded]) as SweepRun['measures'],
+    failures: [...result.failures, ...broken],
+    metrics: Object.fromEntries([...measures, ...recorded]) as SweepRun['metrics'],
   };
 }
 

@@ -1,4 +1,4 @@
-// Which runs a sweep has: every combination of its parameters with the same seeds, in parts that machines can share. And its folder: a file for each part,
+// Which runs a sweep has: every combination of its parameters with the same seeds, in shards that machines can share. And its folder: a file for each shard,
 // to which each run adds a line. Whoever was killed goes on after its last whole line, and results come from the lines alone.
 import { createHash } from 'node:crypto';
 import { existsSync, readdirSync, readFileSync, statfsSync } from 'node:fs';
@@ -36,10 +36,10 @@ export interface PlannedRun {
 }
 
 /** A share of the runs of a sweep. */
-export interface SweepPart {
+export interface SweepShard {
   /** From 1. */
-  readonly part: number;
-  readonly parts: number;
+  readonly shard: number;
+  readonly shards: number;
 }
 
 /** The values of each combination, in the order of the parameters. The last parameter changes fastest. */
@@ -70,17 +70,17 @@ export function runsOf({ parameters, seed, runs }: SweepPlan): readonly PlannedR
 }
 
 /**
- * The part of a run, from 1. Of each `parts` runs that follow one another every part has one, chosen at random, so that all parts have runs of slow and of
+ * The shard of a run, from 1. Of each `shards` runs that follow one another every shard has one, chosen at random, so that all shards have runs of slow and of
  * quick combinations.
  */
-export function partOf(number: number, parts: number): number {
-  const turn = new Random(Math.floor(number / parts)).below(parts);
-  return ((number + turn) % parts) + 1;
+export function shardOf(number: number, shards: number): number {
+  const turn = new Random(Math.floor(number / shards)).below(shards);
+  return ((number + turn) % shards) + 1;
 }
 
-/** The part that plays a run. With `until` all runs of a combination are in one part: only there it is known when they are enough. */
-export function partOfRun({ until }: SweepPlan, { number, combination }: PlannedRun, parts: number): number {
-  return partOf(until === undefined ? number : combination, parts);
+/** The shard that plays a run. With `until` all runs of a combination are in one shard: only there it is known when they are enough. */
+export function shardOfRun({ until }: SweepPlan, { number, combination }: PlannedRun, shards: number): number {
+  return shardOf(until === undefined ? number : combination, shards);
 }
 
 /** The values of a parameter for a table, with the unit that they have in common. */
@@ -141,13 +141,13 @@ function unitOfSetting(name = ''): string | undefined {
 }
 
 const PROVENANCE = 'provenance.json';
-const PART_NAME = /^part-(\d+)-of-(\d+)\.jsonl$/;
-/** Bytes that a run takes in the file of its part, with some more for long lists of broken assertions. */
+const SHARD_NAME = /^shard-(\d+)-of-(\d+)\.jsonl$/;
+/** Bytes that a run takes in the file of its shard, with some more for long lists of broken assertions. */
 const RUN_BYTES = 600;
 
-/** A folder with the finished runs of a sweep: a file for each part, which is there as a whole or not at all. Several machines may share it. */
+/** A folder with the finished runs of a sweep: a file for each shard, which is there as a whole or not at all. Several machines may share it. */
 export class SweepFolder {
-  readonly header: PartHeader;
+  readonly header: ShardHeader;
 
   private constructor(
     readonly path: string,
@@ -177,50 +177,50 @@ export class SweepFolder {
     return folder;
   }
 
-  /** The runs of all parts. Throws INVALID_REQUEST for a file that does not belong here. */
+  /** The runs of all shards. Throws INVALID_REQUEST for a file that does not belong here. */
   readRuns(): FinishedRuns {
     const runs: FinishedRuns = new Map();
-    for (const { name } of this.listParts()) readPart(join(this.partFolder, name), this.header, runs);
+    for (const { name } of this.listShards()) readShard(join(this.shardFolder, name), this.header, runs);
     return runs;
   }
 
-  pathOf({ part, parts }: SweepPart): string {
-    return join(this.partFolder, `part-${part}-of-${parts}.jsonl`);
+  pathOf({ shard, shards }: SweepShard): string {
+    return join(this.shardFolder, `shard-${shard}-of-${shards}.jsonl`);
   }
 
-  /** Into how many parts the sweep was divided, as the files show. */
-  get parts(): number {
-    return this.listParts().reduce((most, { parts }) => Math.max(most, parts), 1);
+  /** Into how many shards the sweep was divided, as the files show. */
+  get shards(): number {
+    return this.listShards().reduce((most, { shards }) => Math.max(most, shards), 1);
   }
 
-  /** Writes a result beside the parts, and returns its path. Throws DISK_FAILED. */
+  /** Writes a result beside the shards, and returns its path. Throws DISK_FAILED. */
   write(name: string, text: string): string {
     const path = join(this.path, name);
     writeResult(path, text);
     return path;
   }
 
-  private get partFolder(): string {
-    return join(this.path, 'parts');
+  private get shardFolder(): string {
+    return join(this.path, 'shards');
   }
 
   /** In an order that does not depend on the file system. */
-  private listParts(): readonly { readonly name: string; readonly parts: number }[] {
-    const names = existsSync(this.partFolder) ? readdirSync(this.partFolder).sort() : [];
+  private listShards(): readonly { readonly name: string; readonly shards: number }[] {
+    const names = existsSync(this.shardFolder) ? readdirSync(this.shardFolder).sort() : [];
     return names
-      .filter((name) => PART_NAME.test(name))
-      .map((name) => ({ name, parts: Number(PART_NAME.exec(name)?.[2]) }));
+      .filter((name) => SHARD_NAME.test(name))
+      .map((name) => ({ name, shards: Number(SHARD_NAME.exec(name)?.[2]) }));
   }
 
   /** Throws DISK_FAILED unless so many bytes can be written. */
   private prepare(bytes: number): void {
     try {
-      ensureFolder(this.partFolder);
+      ensureFolder(this.shardFolder);
     } catch (error) {
       throw new PeersterError('DISK_FAILED', `cannot write into ${this.path}: ${(error as Error).message}`);
     }
-    removeAbandoned(this.partFolder);
-    const { bavail, bsize } = statfsSync(this.partFolder);
+    removeAbandoned(this.shardFolder);
+    const { bavail, bsize } = statfsSync(this.shardFolder);
     const free = bavail * bsize;
     if (free < bytes)
       throw new PeersterError(
@@ -279,36 +279,36 @@ export function byCombination(runs: readonly PlannedRun[]): readonly (readonly P
 /** Finished runs by their numbers. */
 export type FinishedRuns = Map<number, SweepRun>;
 
-/** The first line of a part's file. */
-interface PartHeader {
+/** The first line of a shard's file. */
+interface ShardHeader {
   readonly sweep: string;
   readonly version: string;
 }
 
-/** Replaces the file of a part: lines of JSON, of which the first says to which sweep it belongs. Throws DISK_FAILED. */
-function writePart(path: string, header: PartHeader, runs: FinishedRuns): void {
+/** Replaces the file of a shard: lines of JSON, of which the first says to which sweep it belongs. Throws DISK_FAILED. */
+function writeShard(path: string, header: ShardHeader, runs: FinishedRuns): void {
   const lines = [...runs].sort(([one], [other]) => one - other).map(([number, run]) => ({ run: number, ...run }));
   writeResult(path, [header, ...lines].map((line) => `${JSON.stringify(line)}\n`).join(''));
 }
 
-/** Adds the runs of a part's file, if it is there, to others. Throws INVALID_REQUEST for a damaged file, and for one of another sweep or version. */
-function readPart(path: string, header: PartHeader, runs: FinishedRuns): void {
+/** Adds the runs of a shard's file, if it is there, to others. Throws INVALID_REQUEST for a damaged file, and for one of another sweep or version. */
+function readShard(path: string, header: ShardHeader, runs: FinishedRuns): void {
   if (!existsSync(path)) return;
   const [{ sweep, version }, ...lines] = parseLines(path);
   const remedy = `take ${basename(path)} out of the folder`;
   if (version !== header.version)
     throw invalidRequest(`${path} was made by Peerster ${version}, the others by ${header.version}: ${remedy}`);
-  if (sweep !== header.sweep) throw invalidRequest(`${path} is a part of another sweep: ${remedy}`);
+  if (sweep !== header.sweep) throw invalidRequest(`${path} is a shard of another sweep: ${remedy}`);
   for (const { run, ...rest } of lines as (SweepRun & { readonly run: number })[])
     if (!runs.has(run)) runs.set(run, reviveRun(rest));
 }
 
-function parseLines(path: string): [PartHeader, ...unknown[]] {
+function parseLines(path: string): [ShardHeader, ...unknown[]] {
   try {
     const lines = readFileSync(path, 'utf8').trimEnd().split('\n');
     const [first, ...others] = lines.map((line) => JSON.parse(line) as unknown);
-    if (typeof (first as PartHeader | null)?.sweep !== 'string') throw new Error('its first line names no sweep');
-    return [first as PartHeader, ...others];
+    if (typeof (first as ShardHeader | null)?.sweep !== 'string') throw new Error('its first line names no sweep');
+    return [first as ShardHeader, ...others];
   } catch (error) {
     throw invalidRequest(
       `${path} cannot be read (${(error as Error).message}): remove it, and its runs are played again`,
@@ -318,8 +318,8 @@ function parseLines(path: string): [PartHeader, ...unknown[]] {
 
 /** JSON has no Infinity, which stands for what was never reached: it is written as null. */
 function reviveRun(run: SweepRun): SweepRun {
-  const measures = Object.entries(run.measures).map(([column, value]) => [column, value ?? Number.POSITIVE_INFINITY]);
-  return { ...run, measures: Object.fromEntries(measures) as SweepRun['measures'] };
+  const measures = Object.entries(run.metrics).map(([column, value]) => [column, value ?? Number.POSITIVE_INFINITY]);
+  return { ...run, metrics: Object.fromEntries(measures) as SweepRun['metrics'] };
 }
 
 /** Share of the time played so far that a process loses at most when it is killed. */
@@ -329,8 +329,8 @@ const [SHORTEST_INTERVAL, LONGEST_INTERVAL] = [250, 30_000];
 /** Share of the time in which a slow disk is written to at most. */
 const MOST_SAVING = 0.02;
 
-/** The finished runs of one part, which are saved now and then. Another process that plays the same part at once adds to them. */
-export class PartRecorder {
+/** The finished runs of one shard, which are saved now and then. Another process that plays the same shard at once adds to them. */
+export class ShardRecorder {
   private readonly runs: FinishedRuns = new Map();
   private readonly startedAt = performance.now();
   private nextSave = 0;
@@ -338,7 +338,7 @@ export class PartRecorder {
   /** Throws what `save` throws: a folder that cannot be written is found before the first run. */
   constructor(
     private readonly path: string,
-    private readonly header: PartHeader,
+    private readonly header: ShardHeader,
   ) {
     this.save();
   }
@@ -352,18 +352,18 @@ export class PartRecorder {
     if (performance.now() >= this.nextSave) this.save();
   }
 
-  /** Throws what readPart and writePart throw. */
+  /** Throws what readShard and writeShard throw. */
   save(): void {
     const began = performance.now();
-    readPart(this.path, this.header, this.runs);
-    writePart(this.path, this.header, this.runs);
+    readShard(this.path, this.header, this.runs);
+    writeShard(this.path, this.header, this.runs);
     const now = performance.now();
     const interval = Math.min(Math.max((now - this.startedAt) * MOST_LOST, SHORTEST_INTERVAL), LONGEST_INTERVAL);
     this.nextSave = now + Math.max(interval, (now - began) / MOST_SAVING);
   }
 }
 
-/** What a sweep was made from and by. Its command is for all parts, without its folder; `settings` are those of the first combination. */
+/** What a sweep was made from and by. Its command is for all shards, without its folder; `settings` are those of the first combination. */
 export interface SweepProvenance extends SweepPlan, Provenance {
   /** Of the network. */
   readonly title: string;
@@ -385,7 +385,7 @@ function fingerprintOfSweep(sweep: SweepProvenance): string {
   return createHash('sha256').update(JSON.stringify(conditions)).digest('hex').slice(0, 16);
 }
 
-/** The finished runs by their combinations. They depend on nothing but the runs: not on the parts, the order, or the machine. */
+/** The finished runs by their combinations. They depend on nothing but the runs: not on the shards, the order, or the machine. */
 export function resultsOf(sweep: SweepProvenance, finished: FinishedRuns): SweepResults {
   const { title, parameters } = sweep;
   const combinations = combinationsOf(parameters).map((values) => ({ values, runs: [] as SweepRun[] }));

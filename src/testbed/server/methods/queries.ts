@@ -142,18 +142,21 @@ function toReportMessage(report: NetworkReport): api.NetworkReport {
     version: VERSION,
     seed: BigInt(report.seed),
     engine: toEnum(api.NetworkEngine, report.engine),
-    time: toDuration(report.ms),
+    time: toDuration(report.durationMs),
     nodes: report.nodes,
     rumors: BigInt(report.rumors),
     deliveries: BigInt(report.deliveries),
-    coverage: report.coverage.map(({ share, ms }) => ({ share, time: ms === undefined ? undefined : toDuration(ms) })),
+    coverage: report.coverage.map(({ fraction, ms }) => ({
+      share: fraction,
+      time: ms === undefined ? undefined : toDuration(ms),
+    })),
     residue: report.residue,
     packets: report.traffic.map(({ kind, packets, bytes }) => ({
       kind,
       packets: BigInt(packets),
       bytes: BigInt(bytes),
     })),
-    lost: BigInt(report.lost),
+    lost: BigInt(report.packetsLost),
     packetsPerDelivery: perDelivery.packets,
     bytesPerDelivery: perDelivery.bytes,
     bytesWithHeadersPerDelivery: perDelivery.bytesWithHeaders,
@@ -163,7 +166,7 @@ function toReportMessage(report: NetworkReport): api.NetworkReport {
     lowerBoundHops: lowerBounds.hops,
     lowerBoundTime: toDuration(lowerBounds.ms),
     rumorsPerDelivery: perDelivery.rumors,
-    mostPacketsOfANode: BigInt(report.load.packets?.most ?? 0),
+    mostPacketsOfANode: BigInt(report.load.packets?.max ?? 0),
   };
 }
 

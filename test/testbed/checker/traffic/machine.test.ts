@@ -36,7 +36,7 @@ describe('what the system says of itself', () => {
   });
 
   test('ticks of the processors, with those that other machines took', () => {
-    expect(readCpuTicks('cpu  10 1 5 80 2 0 1 1 9 9\ncpu0 1 1 1 1 1 1 1 1 1 1\n')).toEqual({ total: 100, stolen: 1 });
+    expect(readCpuTicks('cpu  10 1 5 80 2 0 1 1 9 9\ncpu0 1 1 1 1 1 1 1 1 1 1\n')).toEqual({ total: 100, cpuSteal: 1 });
     expect(readCpuTicks('')).toBeUndefined();
   });
 
@@ -71,22 +71,22 @@ test('a socket counts for what it loses from the time on at which it is first lo
 /** A machine that is as busy as one may be. */
 const FIT = {
   cores: 2,
-  late: { most: 40 },
+  timerLag: { max: 40 },
   slowdown: { p90: 3 },
-  pressure: 0.9,
-  stolen: 0.01,
-  starved: 0.3,
-  restless: [],
+  cpuPressure: 0.9,
+  cpuSteal: 0.01,
+  cpuStarvation: 0.3,
+  busyProcesses: [],
   drops: { proxy: 0, nodes: {} },
 };
 
 test('a machine is unfit when it stood still, was slow, was taken away, or lost datagrams', () => {
   expect(unfitReasons(FIT, 1_000)).toEqual([]);
-  expect(unfitReasons({ ...FIT, late: { most: 260 } }, 1_000)).toEqual(['it stood still for 260 ms']);
-  expect(unfitReasons({ ...FIT, late: { most: 260 } }, 10_000)).toEqual([]);
+  expect(unfitReasons({ ...FIT, timerLag: { max: 260 } }, 1_000)).toEqual(['it stood still for 260 ms']);
+  expect(unfitReasons({ ...FIT, timerLag: { max: 260 } }, 10_000)).toEqual([]);
   expect(unfitReasons({ ...FIT, slowdown: { p90: 30 } }, 1_000)).toEqual(['work took 30.0 times as long as at best']);
-  expect(unfitReasons({ ...FIT, stolen: 0.2 }, 1_000)).toEqual(['other machines took 20 % of its processors']);
-  expect(unfitReasons({ ...FIT, starved: 0.64 }, 1_000)).toEqual([
+  expect(unfitReasons({ ...FIT, cpuSteal: 0.2 }, 1_000)).toEqual(['other machines took 20 % of its processors']);
+  expect(unfitReasons({ ...FIT, cpuStarvation: 0.64 }, 1_000)).toEqual([
     'other programs kept a processor from nodes or clients for 64 % of the time',
   ]);
   expect(unfitReasons({ ...FIT, drops: { proxy: 2, nodes: { n1: 3 } } }, 1_000)).toEqual([
@@ -98,14 +98,14 @@ test('a machine is unfit when it stood still, was slow, was taken away, or lost 
 test('nodes that never sleep are not excused by what they do to the machine, only by what others do', () => {
   const burned = {
     ...FIT,
-    late: { most: 480 },
+    timerLag: { max: 480 },
     slowdown: { p90: 32 },
-    restless: ['./node -name=n1'],
+    busyProcesses: ['./node -name=n1'],
     drops: { proxy: 0, nodes: { n1: 3 } },
   };
-  expect(unfitReasons({ ...burned, restless: [] }, 1_000)).toHaveLength(3);
+  expect(unfitReasons({ ...burned, busyProcesses: [] }, 1_000)).toHaveLength(3);
   expect(unfitReasons(burned, 1_000)).toEqual([]);
-  expect(unfitReasons({ ...burned, starved: 0.8 }, 1_000)).toHaveLength(1);
+  expect(unfitReasons({ ...burned, cpuStarvation: 0.8 }, 1_000)).toHaveLength(1);
 });
 
 test('what was lost because nodes flooded says nothing of the machine', () => {
@@ -127,9 +127,9 @@ test('a standstill is noticed at the next beat, and what is watched of this mach
   for (const end = performance.now() + 150; performance.now() < end; ); // nothing else runs meanwhile
   expect(await beat).toBe(true);
   monitor.stop();
-  const { cores, late, slowdown } = monitor.report(false);
+  const { cores, timerLag, slowdown } = monitor.report(false);
   expect(cores).toBeGreaterThan(0);
-  expect(late.most).toBeGreaterThanOrEqual(99);
+  expect(timerLag.max).toBeGreaterThanOrEqual(99);
   expect(slowdown.p90).toBeGreaterThanOrEqual(1);
 });
 
@@ -189,7 +189,7 @@ describe('who had the processors', () => {
   });
 
   test('is not known before two rounds', () => {
-    expect(new ProcessorWatch().report()).toEqual({ starved: 0, restless: [] });
+    expect(new ProcessorWatch().report()).toEqual({ cpuStarvation: 0, busyProcesses: [] });
   });
 });
 

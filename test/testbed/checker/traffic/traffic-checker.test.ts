@@ -150,7 +150,7 @@ test('a node of this process that is accused comes with the lines that it would 
   const requirements = async () => (await broken()).map(({ requirement }) => requirement);
   await expect.poll(requirements).toContain('A1');
   const [accused] = (await broken()).filter(({ requirement, node }) => requirement === 'A1' && node === 'n2');
-  const lines = accused?.printed.map(({ text }) => text) ?? [];
+  const lines = accused?.outputLines.map(({ text }) => text) ?? [];
   expect(lines).toContain('CLIENT MESSAGE my last words');
   expect(lines).toContainEqual(expect.stringMatching(/^PEERS 127\.0\.0\.1:\d+$/));
 });

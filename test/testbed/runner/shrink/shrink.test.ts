@@ -223,7 +223,7 @@ assert: noneLost`);
 
 async function fails(scenario: Scenario): Promise<boolean> {
   const { assertionResults } = await playOnce(scenario, { seed: SEED });
-  return assertionResults.some(({ isKept }) => !isKept);
+  return assertionResults.some(({ passed }) => !passed);
 }
 
 const momentOf = (text: string) => findLostMoment(read(text), { seed: SEED, invariants: false }, fails);

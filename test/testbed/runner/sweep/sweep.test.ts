@@ -11,14 +11,14 @@ import { RunErrors } from '../../../../src/testbed/runner/sweep/play-jobs.js';
 import {
   cellsOf,
   combinationsOf,
-  PartRecorder,
   type PlannedRun,
   parseParameter,
-  partOf,
   resultsOf,
   runsOf,
+  ShardRecorder,
   SweepFolder,
   type SweepProvenance,
+  shardOf,
 } from '../../../../src/testbed/runner/sweep/sweep-folder.js';
 import { makeTestFolder } from '../../../support/test-folder.js';
 
@@ -43,12 +43,12 @@ test('more runs leave the numbers of the others as they are', () => {
   expect(many?.slice(0, few?.length)).toEqual(few);
 });
 
-test('parts are equally large, and each has runs of all combinations where there are enough', () => {
+test('shards are equally large, and each has runs of all combinations where there are enough', () => {
   fc.assert(
-    fc.property(fc.integer({ min: 1, max: 40 }), fc.integer({ min: 1, max: 12 }), (parts, combinations) => {
-      const runs = Array.from({ length: combinations * parts * 12 }, (_, number) => number);
-      const shares = Array.from({ length: parts }, (_, part) =>
-        runs.filter((number) => partOf(number, parts) === part + 1),
+    fc.property(fc.integer({ min: 1, max: 40 }), fc.integer({ min: 1, max: 12 }), (shards, combinations) => {
+      const runs = Array.from({ length: combinations * shards * 12 }, (_, number) => number);
+      const shares = Array.from({ length: shards }, (_, shard) =>
+        runs.filter((number) => shardOf(number, shards) === shard + 1),
       );
       expect(shares.map((share) => share.length)).toEqual(shares.map(() => combinations * 12));
       const seen = shares.map((share) => new Set(share.map((number) => number % combinations)).size);
@@ -109,34 +109,36 @@ function finishedRun(number: number): SweepRun {
     last_delivery_ms: value,
     residue: 0,
     rumors_per_delivery: 1,
-    datagrams_per_delivery: 2,
+    packets_per_delivery: 2,
     bytes_with_headers_per_delivery: 3,
-    strategy_datagrams_per_delivery: 1,
+    strategy_packets_per_delivery: 1,
     strategy_bytes_with_headers_per_delivery: 2,
-    busiest_node_datagrams: 4,
+    max_packets_per_node: 4,
   };
   return {
     seed: 1 + Math.floor(number / 4),
     outcome: number % 5 === 0 ? 'FAIL' : 'PASS',
-    broken: number % 5 === 0 ? ['none lost, ever'] : [],
-    measures,
+    failures: number % 5 === 0 ? ['none lost, ever'] : [],
+    metrics: measures,
   };
 }
 
-function record(folder: SweepFolder, part: number, parts: number, numbers: readonly number[]): void {
-  const recorder = new PartRecorder(folder.pathOf({ part, parts }), folder.header);
+function record(folder: SweepFolder, shard: number, shards: number, numbers: readonly number[]): void {
+  const recorder = new ShardRecorder(folder.pathOf({ shard, shards }), folder.header);
   for (const number of numbers) recorder.add(number, finishedRun(number));
   recorder.save();
 }
 
-test('the table is the same whatever the parts, their order, and how often they were stopped', () => {
+test('the table is the same whatever the shards, their order, and how often they were stopped', () => {
   const numbers = runsOf(SWEEP).map(({ number }) => number);
-  const tableOf = (visits: readonly (readonly [part: number, parts: number, runs: number])[]): string => {
+  const tableOf = (visits: readonly (readonly [shard: number, shards: number, runs: number])[]): string => {
     const folder = SweepFolder.begin(mkdtempSync(join(all, 'visits-')), SWEEP);
-    for (const [part, parts, most] of [...visits, [1, 1, numbers.length] as const]) {
+    for (const [shard, shards, most] of [...visits, [1, 1, numbers.length] as const]) {
       const known = folder.readRuns();
-      const missing = numbers.filter((number) => partOf(number, parts) === (part % parts) + 1 && !known.has(number));
-      record(folder, (part % parts) + 1, parts, missing.slice(0, most));
+      const missing = numbers.filter(
+        (number) => shardOf(number, shards) === (shard % shards) + 1 && !known.has(number),
+      );
+      record(folder, (shard % shards) + 1, shards, missing.slice(0, most));
     }
     return runsCsv(resultsOf(SWEEP, folder.readRuns()));
   };
@@ -153,17 +155,17 @@ test('the table has a column for each parameter and inf for what was never reach
   const folder = SweepFolder.begin(path, SWEEP);
   record(folder, 1, 1, [0, 1, 4]);
   const [head, first, second, third] = runsCsv(resultsOf(SWEEP, folder.readRuns())).split('\n');
-  expect(head).toMatch(/^loss,topology,seed,outcome,broken,time_to_50_ms,/);
+  expect(head).toMatch(/^loss,topology,seed,outcome,failures,time_to_50_ms,/);
   expect(first).toBe('0,ring,1,FAIL,"none lost, ever",inf,inf,inf,inf,inf,0,1,2,3,1,2,4');
   expect(second).toMatch(/^0,ring,2,PASS,,1\.33/);
   expect(third).toMatch(/^0,regular:4,1,PASS,,0\.33/);
 });
 
-test('two processes that play the same part lose nothing of one another', () => {
+test('two processes that play the same shard lose nothing of one another', () => {
   const folder = SweepFolder.begin(path, SWEEP);
-  const [one, other] = [1, 2].map(() => new PartRecorder(folder.pathOf({ part: 1, parts: 1 }), folder.header)) as [
-    PartRecorder,
-    PartRecorder,
+  const [one, other] = [1, 2].map(() => new ShardRecorder(folder.pathOf({ shard: 1, shards: 1 }), folder.header)) as [
+    ShardRecorder,
+    ShardRecorder,
   ];
   one.add(3, finishedRun(3));
   other.add(4, finishedRun(4));
@@ -193,17 +195,17 @@ test('a folder takes more runs or fewer, and is the same from another place', ()
   expect(SweepFolder.begin(path, SWEEP).sweep.runs).toBe(5);
 });
 
-test('parts that do not belong together are refused by name', () => {
+test('shards that do not belong together are refused by name', () => {
   const folder = SweepFolder.begin(path, SWEEP);
-  const parts = join(path, 'parts');
+  const shards = join(path, 'shards');
   const write = (header: object) =>
-    writeFileSync(join(parts, 'part-2-of-3.jsonl'), `${JSON.stringify({ ...folder.header, ...header })}\n`);
+    writeFileSync(join(shards, 'shard-2-of-3.jsonl'), `${JSON.stringify({ ...folder.header, ...header })}\n`);
   write({ version: '1.1.0' });
-  expect(() => folder.readRuns()).toThrow(/part-2-of-3\.jsonl was made by Peerster 1\.1\.0, the others by 1\.2\.3/);
+  expect(() => folder.readRuns()).toThrow(/shard-2-of-3\.jsonl was made by Peerster 1\.1\.0, the others by 1\.2\.3/);
   write({ sweep: 'other' });
-  expect(() => folder.readRuns()).toThrow(/part-2-of-3\.jsonl is a part of another sweep/);
-  writeFileSync(join(parts, 'part-2-of-3.jsonl'), '{"sweep":');
-  expect(() => folder.readRuns()).toThrow(/part-2-of-3\.jsonl cannot be read .*: remove it/);
+  expect(() => folder.readRuns()).toThrow(/shard-2-of-3\.jsonl is a shard of another sweep/);
+  writeFileSync(join(shards, 'shard-2-of-3.jsonl'), '{"sweep":');
+  expect(() => folder.readRuns()).toThrow(/shard-2-of-3\.jsonl cannot be read .*: remove it/);
 });
 
 test('a folder in which nothing can be written is refused, and one that is none', () => {
@@ -212,15 +214,15 @@ test('a folder in which nothing can be written is refused, and one that is none'
   expect(() => SweepFolder.open(path)).toThrow('not the folder of a sweep');
 });
 
-test('what a killed process was writing is removed, and a part is never seen half', () => {
-  const parts = join(path, 'parts');
-  mkdirSync(parts);
+test('what a killed process was writing is removed, and a shard is never seen half', () => {
+  const shards = join(path, 'shards');
+  mkdirSync(shards);
   const { pid } = spawnSync('true');
-  writeFileSync(makePartialPath(parts).replace(`-${process.pid}-`, `-${pid}-`), 'half');
+  writeFileSync(makePartialPath(shards).replace(`-${process.pid}-`, `-${pid}-`), 'half');
   const folder = SweepFolder.begin(path, SWEEP);
   record(folder, 1, 1, [1, 2, 3]);
-  expect(readdirSync(parts)).toEqual(['part-1-of-1.jsonl']);
-  expect(readFileSync(join(parts, 'part-1-of-1.jsonl'), 'utf8').split('\n')).toHaveLength(5);
+  expect(readdirSync(shards)).toEqual(['shard-1-of-1.jsonl']);
+  expect(readFileSync(join(shards, 'shard-1-of-1.jsonl'), 'utf8').split('\n')).toHaveLength(5);
 });
 
 test('a combination is given up after three errors, unless one of its runs was played', () => {
