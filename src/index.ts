@@ -3,14 +3,14 @@
 export type {
   AwaitOptions,
   DownloadOptions,
+  DownloadProgress,
   EmbeddedNodeOptions as NodeOptions,
   FileSummary,
   Message,
   NodeFiles,
-  Progress,
   SearchOptions,
   SendOptions,
-  VectorLike as Vector,
+  VersionVector,
   WatchOptions,
 } from './api/embedded-node.js';
 export { EmbeddedNode as Node, type PeerSummary, type RouteSummary } from './api/embedded-node.js';
@@ -23,7 +23,13 @@ export type {
 } from './core/dissemination/strategy.js';
 export type { Peer } from './core/protocol/context.js';
 export { type ErrorCode, PeersterError } from './core/protocol/errors.js';
-export { type DropReason, EVENT_KINDS, type EventKind, type Match, type NodeEvent } from './core/protocol/events.js';
+export {
+  type DropReason,
+  EVENT_KINDS,
+  type EventKind,
+  type Match as SearchMatch,
+  type NodeEvent,
+} from './core/protocol/events.js';
 export { LIMITS } from './core/protocol/limits.js';
 export type { Rumor, Status, Want } from './core/protocol/packet.js';
 export {

@@ -85,7 +85,7 @@ export class EmbeddedNode implements AsyncDisposable {
     return messageOf(entry, position, (at) => this.udp.wallTime(at));
   }
 
-  /** The messages from a number on, by default all that are kept, oldest first. Throws POSITION_GONE. */
+  /** The messages from an offset on, by default all that are kept, oldest first. Throws POSITION_GONE. */
   messages(from?: number): Message[] {
     const log = this.udp.query((node) => node.log);
     const start = from === undefined ? log.oldest : from - 1;
@@ -93,7 +93,7 @@ export class EmbeddedNode implements AsyncDisposable {
     return Array.from({ length: count }, (_, index) => this.messageAt(log, start + index));
   }
 
-  /** Every message from now or from a number on, each once and in log order. Ends when the node closes. */
+  /** Every message from now or from an offset on, each once and in log order. Ends when the node closes. */
   watch({ from = 'now', signal }: WatchOptions = {}): AsyncGenerator<Message, void> {
     const log = this.udp.query((node) => node.log);
     const start = from === 'now' ? log.end : from === 'beginning' ? log.oldest : from - 1;
@@ -120,12 +120,12 @@ export class EmbeddedNode implements AsyncDisposable {
   }
 
   /** For each origin the last id up to which all is held. */
-  status(): ReadonlyMap<string, number> {
+  versionVector(): ReadonlyMap<string, number> {
     return new Map(this.udp.query((node) => node.vector()).map(({ identifier, nextId }) => [identifier, nextId - 1]));
   }
 
   /** Resolves once the node holds at least the vector. Throws TIMED_OUT (with what is missing), CLOSED, or the signal's reason. */
-  awaitRumors(vector: VectorLike, { timeout = Number.POSITIVE_INFINITY, signal }: AwaitOptions = {}): Promise<void> {
+  awaitRumors(vector: VersionVector, { timeout = Number.POSITIVE_INFINITY, signal }: AwaitOptions = {}): Promise<void> {
     const lastIds: [string, number][] = vector instanceof Map ? [...vector] : Object.entries(vector);
     const wanted = lastIds.map(([origin, lastId]) => [origin, lastId + 1] as const);
     return awaitVector(this.udp, this.notifier, wanted, { timeout, signal });
@@ -254,14 +254,14 @@ export interface SearchOptions {
 }
 
 export interface WatchOptions {
-  /** `now` (the default), the `beginning`, or the number of the first message wanted. */
+  /** `now` (the default), the `beginning`, or the offset of the first message wanted. */
   readonly from?: 'now' | 'beginning' | number | undefined;
   /** Ends the watch. */
   readonly signal?: AbortSignal | undefined;
 }
 
 /** For each origin the last id up to which all is held. */
-export type VectorLike = Readonly<Record<string, number>> | ReadonlyMap<string, number>;
+export type VersionVector = Readonly<Record<string, number>> | ReadonlyMap<string, number>;
 
 export interface AwaitOptions {
   /** Milliseconds; by default there is no limit. */
@@ -270,7 +270,7 @@ export interface AwaitOptions {
   readonly signal?: AbortSignal | undefined;
 }
 
-export type { TransferProgress as Progress };
+export type { TransferProgress as DownloadProgress };
 
 /** A file that the node has, or some chunks of it. */
 export interface FileSummary {
@@ -348,7 +348,7 @@ async function* singlePiece(data: Uint8Array): AsyncGenerator<Uint8Array> {
 /** An accepted message. */
 export interface Message {
   /** Its place in the log, from 1. */
-  readonly number: number;
+  readonly offset: number;
   readonly kind: EntryKind;
   /** Name of the node that published it. */
   readonly origin: string;
@@ -367,7 +367,7 @@ function messageOf(entry: Entry, position: number, wallTime: (at: number) => num
   const { kind, origin, id, text, destination, receivedFrom } = entry;
   const time = new Date(wallTime(entry.at));
   return {
-    number: position + 1,
+    offset: position + 1,
     kind,
     origin,
     id,

@@ -149,7 +149,7 @@ test('client, helpers and library come with their types, and the examples of str
     import { type StrategyFactory, Network, Node, PeersterError, type Message } from 'peerster';
     await using node: Node = await Node.open({ name: 'A', peers: ['127.0.0.1:5000'], strategy: 'mongering', settings: { coin: 0.3 } });
     const sent: Message = await node.send('hello');
-    for await (const { text } of node.watch({ from: sent.number })) text.toUpperCase();
+    for await (const { text } of node.watch({ from: sent.offset })) text.toUpperCase();
     const { metahash, size } = await node.files.shareBytes('film', new Uint8Array(5));
     for await (const { chunksHeld, sources } of node.files.download(metahash, { from: 'B' })) [chunksHeld, size, sources[0]?.name];
     await using network: Network = await Network.create({ shape: { $case: 'topology', value: { name: 'ring', nodes: 5 } } });

@@ -1,7 +1,7 @@
 import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, it } from 'vitest';
-import type { FileSummary, Node, NodeOptions, Progress } from '../../../src/index.js';
+import type { DownloadProgress, FileSummary, Node, NodeOptions } from '../../../src/index.js';
 import { seededBytes } from '../../support/bytes.js';
 import { folderForEachTest } from '../../support/test-folder.js';
 import { startNode } from './test-nodes.js';
@@ -25,9 +25,9 @@ async function pair(settings: NodeOptions['settings'] = {}): Promise<[Node, Node
 
 /** Reads a download to its end: what it told, and what it returned. */
 async function followed(
-  download: AsyncGenerator<Progress, FileSummary>,
-): Promise<{ told: Progress[]; file: FileSummary }> {
-  const told: Progress[] = [];
+  download: AsyncGenerator<DownloadProgress, FileSummary>,
+): Promise<{ told: DownloadProgress[]; file: FileSummary }> {
+  const told: DownloadProgress[] = [];
   for (;;) {
     const { done, value } = await download.next();
     if (done === true) return { told, file: value };

@@ -61,16 +61,16 @@ describe('the library', () => {
     expect(await node.send('one')).toMatchObject({
       origin: 'A',
       id: 1,
-      number: 1,
+      offset: 1,
       text: 'one',
       receivedFrom: undefined,
       kind: 'rumor',
     });
     await node.send('two');
     expect(node.messages().map(({ text }) => text)).toEqual(['one', 'two']);
-    expect(node.messages(2).map(({ number }) => number)).toEqual([2]);
+    expect(node.messages(2).map(({ offset }) => offset)).toEqual([2]);
     expect(node.messages(3)).toEqual([]);
-    expect([...node.status()]).toEqual([['A', 2]]);
+    expect([...node.versionVector()]).toEqual([['A', 2]]);
   });
 
   it('hands texts between nodes, and waits for them without a sleep', async () => {
@@ -164,7 +164,7 @@ describe('the library', () => {
     const node = await startNode('A');
     for (let id = 1; id <= 50; id++) await node.send(`${id}`);
     const seen: number[] = [];
-    for await (const { number } of node.watch({ from: 10 })) {
+    for await (const { offset } of node.watch({ from: 10 })) {
       seen.push(number);
       if (number < 60) await node.send('more');
       if (number === 70) break;
