@@ -2,7 +2,7 @@
 
 python examples/grader.py --engine processes
 python examples/grader.py --submission path/to/a/students/node
-python examples/grader.py --submission path/to/a/students/node --interface lines    # in virtual time: docs/lines.md
+python examples/grader.py --submission path/to/a/students/node --interface stdio    # in virtual time: docs/stdio-nodes.md
 
 PASS (exit status 0), FAIL (1) with what was broken by whom, or INVALID (3): something was, but the machine was not fit to decide.
 """
@@ -26,7 +26,7 @@ if __name__ == "__main__":
     parser = argparse.ArgumentParser()
     parser.add_argument("--engine", choices=["emulated", "local", "processes", "attached"], help="what runs the nodes")
     parser.add_argument("--submission", metavar="FOLDER", help="an external node, in place of Peerster's")
-    parser.add_argument("--interface", choices=["sockets", "lines", "maelstrom"], help="how the nodes of the submission are connected")
+    parser.add_argument("--interface", choices=["sockets", "stdio", "maelstrom"], help="how the nodes of the submission are connected")
     parser.add_argument("--seed", type=int, default=1)
     parser.add_argument("--timeout", type=float, default=120.0, help="seconds until everything has arrived")
     options = parser.parse_args()

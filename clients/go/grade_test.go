@@ -49,11 +49,11 @@ func TestAMistakeOfTheGraderFailsNobody(t *testing.T) {
 	}
 }
 
-func TestANodeByLinesOfJSONIsGradedInVirtualTime(t *testing.T) {
+func TestAStdioNodeIsGradedInVirtualTime(t *testing.T) {
 	t.Parallel()
 	request := peerster.Topology("line", 3)
-	request.Program = peerster.Submission("../../test/fixtures/lines-node")
-	request.Program.Node, request.Program.ProgramInterface = "node node.mjs", pb.ProgramInterface_PROGRAM_INTERFACE_LINES
+	request.Program = peerster.Submission("../../test/fixtures/stdio-node")
+	request.Program.Node, request.Program.ProgramInterface = "node node.mjs", pb.ProgramInterface_PROGRAM_INTERFACE_STDIO
 	result := grade(t, request, func(ctx context.Context, network *peerster.Network) ([]string, error) {
 		described, err := network.Describe(ctx)
 		if err != nil || described.Network.Engine != pb.NetworkEngine_NETWORK_ENGINE_EMULATED {

@@ -10,7 +10,7 @@ programs:
     - command -v cargo || { echo "this example needs cargo of Rust 1.88 or newer, from https://rustup.rs"; exit 1; }
     - cargo build --release
   node: ./target/release/foca-node {gossip} {name} {seed} {peers}
-  interface: lines
+  interface: stdio
   deliveryPattern: ^Member(?:Up|Down).*
   limits: { build: 5 min }
 warmUp: 3 s

@@ -10,7 +10,7 @@ programs:
     - command -v cargo || { echo "this example needs cargo of Rust 1.91 or newer, from https://rustup.rs"; exit 1; }
     - cargo build --release
   node: ./target/release/iroh-gossip-node
-  interface: lines
+  interface: stdio
   deliveryPattern: ^HAVE (.*)
   limits: { build: 15 min }
 warmUp: 5 s

@@ -3,7 +3,7 @@
 //
 //   node scripts/verify/shrinking.mjs               all of them
 //   node scripts/verify/shrinking.mjs TEXT …        those whose names contain one of these texts, with their new network files
-//   node scripts/verify/shrinking.mjs nodes TEXT …  the same for faults in nodes by lines of JSON, in Go, Python and JavaScript: of the first thirty that a network
+//   node scripts/verify/shrinking.mjs nodes TEXT …  the same for faults in stdio nodes, in Go, Python and JavaScript: of the first thirty that a network
 //                                          shows, 27 must come down to three nodes, two steps and a story of five datagrams. With a text the picture of each
 //                                          fault in JavaScript is written to docs/media
 import { writeFileSync } from 'node:fs';

@@ -239,8 +239,8 @@ export function parseUiAddress(text: string): string {
 
 const ADVICE: ReadonlyMap<string, string> = new Map([
   [
-    'lines',
-    '; a node written with gossipnode has sockets, too: leave this option out. "peerster conform" checks others: docs/lines.md',
+    'stdio',
+    '; a node written with gossipnode has sockets, too: leave this option out. "peerster conform" checks others: docs/stdio-nodes.md',
   ],
   ['maelstrom', '; "peerster network run FILE --node COMMAND --interface maelstrom" plays it: docs/maelstrom.md'],
   ['http', '; "peerster grade --profile 2021" has this interface without the option: docs/course-since-2021.md'],

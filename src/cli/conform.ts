@@ -52,7 +52,7 @@ gets the flags of the course: -UIPort={ui} -gossipAddr={gossip} -name={name}
 Examples:
   peerster conform -- peerster node
   peerster conform --directory . --only G5
-  peerster conform --interface lines -- python3 node.py
+  peerster conform --interface stdio -- python3 node.py
   peerster conform --client ./client/client -- ./Peerster
   peerster conform --profile 2019 --only G,A -- ./Peerster -rtimer=10 \\
       -UIPort={ui} -gossipAddr={gossip} -name={name} -peers={peers}
@@ -63,7 +63,7 @@ Exit status: 0 when no requirement is broken, 1 when one is, when the node or it
 client fails, or when nothing could be judged, 2 for bad flags. docs/conform.md describes what is judged and how.`;
 
 const INTERFACE =
-  'how the node is played: on sockets (default), or by lines of JSON in virtual time, and on sockets only what it shows there alone';
+  'how the node is played: on sockets (default), or over stdio in virtual time, and on sockets only what it shows there alone';
 
 /** `peerster conform`. */
 export const conformCommand = commanderCommand((io: Io) =>
@@ -98,7 +98,7 @@ export const conformCommand = commanderCommand((io: Io) =>
     )
     .option('--attempts <number>', 'how often a requirement must be broken to count as broken', integerParser(1, 20), 3)
     .option('--jobs <number>', 'number of nodes that are judged at the same time', integerParser(1, 64), 6)
-    .addOption(interfaceOption(INTERFACE, 'sockets', 'lines'))
+    .addOption(interfaceOption(INTERFACE, 'sockets', 'stdio'))
     .option('--strict', 'let advice decide, too')
     .option('--verbose', 'show each requirement, and the evidence for all that are broken')
     .option('--json <file>', 'write the results as JSON; - for standard output')

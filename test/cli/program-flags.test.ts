@@ -105,7 +105,7 @@ describe('the options for external nodes', () => {
       { node: NODE },
       /^there is no file \.\/Peerster: build it, or give the folder that has it with --directory$/,
     ],
-    ['a script that is nowhere', { node: 'python3 node.py', interface: 'lines' }, /^there is no file node\.py: /],
+    ['a script that is nowhere', { node: 'python3 node.py', interface: 'stdio' }, /^there is no file node\.py: /],
     [
       'all that is missing, at once,',
       { node: './Peerster -name={name}', client: './client -dest={dest}', build: 'make' },

@@ -44,7 +44,7 @@ function kept({ requirements }: ConformanceResult): number {
 /** One of what each of the last chapters of the guide asks for, and the form: each start of a node takes a third of a second of the processor. */
 const SAMPLE: readonly Requirement[] = ['W5', 'M2', 'F3', 'Q3'];
 
-/** The others are found by lines: conform-lines.test.ts. */
+/** The others are found over stdio: conform-stdio.test.ts. */
 const FAULTS = Object.entries(GO_MUTANTS).filter(([mutant]) => ONLY_ON_SOCKETS.includes(mutant));
 
 test.concurrent('a node of this program keeps what is judged', async ({ expect }) => {

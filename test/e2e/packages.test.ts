@@ -182,7 +182,7 @@ test.concurrent('scripts in TypeScript are modules that Node.js runs, too', asyn
   await using network = await startNetwork({ shape: { $case: 'topology', value: { name: 'line', nodes: 1 } } });
   const { id } = await bob.send('here I am');
   await alice.awaitRumors({ bob: id });
-  const judged = { node: 'node node.mjs', directory: `${ROOT}test/fixtures/lines-node`, programInterface: 2 };
+  const judged = { node: 'node node.mjs', directory: `${ROOT}test/fixtures/stdio-node`, programInterface: 2 };
   const standIns = {
     '127.0.0.1:10000': alice.address,
     '127.0.0.1:10100': network.address,
@@ -256,7 +256,7 @@ test.concurrent('tests for Vitest pass; one that fails shows what its nodes and 
 /** Runs a program as a test, beside the others. A node ends when nobody has more events for it: its input is empty. */
 const RUNS_MAIN = `package main
 import ("os"; "testing")
-func TestMain(*testing.M) { os.Args = []string{"node", "--lines"}; main() }
+func TestMain(*testing.M) { os.Args = []string{"node", "--stdio"}; main() }
 `;
 
 /**

@@ -9,13 +9,13 @@ import { requires } from '../support/requires.js';
 import { sampleOf, thoroughly } from '../support/thorough.js';
 
 /** Virtual time every day, and sockets too for `make verify CHECK=extended`. */
-const CONNECTIONS = sampleOf(['lines', 'sockets'] as const, (connection) => connection === 'lines');
+const CONNECTIONS = sampleOf(['stdio', 'sockets'] as const, (connection) => connection === 'stdio');
 
 /** ms: the first build fetches and compiles the library. */
 const TIMEOUT = 900_000;
 
 /** One run of an example, whose nodes are connected with the network in this way. */
-async function play(example: string, connection: 'lines' | 'sockets'): Promise<ScenarioRun | undefined> {
+async function play(example: string, connection: 'stdio' | 'sockets'): Promise<ScenarioRun | undefined> {
   const directory = `${ROOT}examples/${example}`;
   const file = parseNetworkFile(readFileSync(`${directory}/network.yaml`, 'utf8'), 'network.yaml');
   const programs = file.programs.map(({ nodes, program }) => ({
@@ -42,7 +42,7 @@ thoroughly(() =>
     ...requires('cargo'),
     timeout: TIMEOUT,
   }, async () => {
-    expect(await play('iroh-gossip', 'lines')).toMatchObject({
+    expect(await play('iroh-gossip', 'stdio')).toMatchObject({
       report: { rumors: 200, residue: 0 },
       assertionResults: [{ passed: true }],
     });

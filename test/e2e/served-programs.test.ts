@@ -4,7 +4,7 @@ import { NetworkEngine, NewNode } from '../../src/gen/peerster/v1alpha/network.j
 import { callError } from '../api/test-server.js';
 import { requires } from '../support/requires.js';
 import { makeTestFolder } from '../support/test-folder.js';
-import { LINES_NODE, lineOf, networkRequest, startTestServer } from '../testbed/server/test-server.js';
+import { lineOf, networkRequest, STDIO_NODE, startTestServer } from '../testbed/server/test-server.js';
 
 const { path: folder, write } = makeTestFolder();
 
@@ -23,12 +23,12 @@ write('spy.mjs', SPY);
 
 const startServer = () => startTestServer({ programs: { allowsPrograms: true } });
 
-test('a program that answers by lines of JSON is played in virtual time, also as one node among ours', async () => {
+test('a program that answers over stdio is played in virtual time, also as one node among ours', async () => {
   const { networks, node } = await startServer();
-  const { network } = await networks.createNetwork(lineOf(LINES_NODE));
+  const { network } = await networks.createNetwork(lineOf(STDIO_NODE));
   expect(network?.engine).toBe(NetworkEngine.NETWORK_ENGINE_EMULATED);
   await networks.addNodes({
-    nodes: [{ neighbors: ['n2'], program: { ...LINES_NODE, node: 'node node.mjs --reusable' } }],
+    nodes: [{ neighbors: ['n2'], program: { ...STDIO_NODE, node: 'node node.mjs --reusable' } }],
   });
   await node('n1').sendMessage({ text: 'by lines' });
   await networks.awaitConverged({ timeout: { seconds: 60n } });
@@ -37,7 +37,7 @@ test('a program that answers by lines of JSON is played in virtual time, also as
 
 test('nodes of ours may be joined by one from the beginning on, and by none later', async () => {
   const { networks, node } = await startServer();
-  const joining = NewNode.fromPartial({ name: 'other', neighbors: ['n2'], program: LINES_NODE });
+  const joining = NewNode.fromPartial({ name: 'other', neighbors: ['n2'], program: STDIO_NODE });
   await networks.createNetwork(
     networkRequest('line', 2, { engine: NetworkEngine.NETWORK_ENGINE_UNSPECIFIED, nodes: [joining] }),
   );
@@ -51,7 +51,7 @@ test('nodes of ours may be joined by one from the beginning on, and by none late
 
 test('in a sandbox it sees its own folder and no network', requires('sandbox'), async () => {
   const { networks } = await startServer();
-  const spy = { ...LINES_NODE, node: `node spy.mjs ${folder}/spy.mjs`, directory: folder };
+  const spy = { ...STDIO_NODE, node: `node spy.mjs ${folder}/spy.mjs`, directory: folder };
   for (const [sandboxed, seen] of [
     [false, / true \d+$/],
     [true, /^\/submission false 0$/],

@@ -1,6 +1,6 @@
 import type { ProgramProcess, ProgramStarter } from '../../src/testbed/engines/stdio-protocol.js';
 
-/** Starts no process: a function answers in the place of each program by lines. */
+/** Starts no process: a function answers in the place of each stdio program. */
 export function fakePrograms(answer: ProgramProcess['answer'], end = (): void => {}): ProgramStarter {
   return poolOf(() => ({ begin: () => true, answer, end }));
 }

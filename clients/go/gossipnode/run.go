@@ -16,7 +16,7 @@ type options struct {
 	uiPort                  int
 	gossipAddr, name, peers string
 	antiEntropy, rtimer     float64
-	isSimple, readsLines    bool
+	isSimple, usesStdio     bool
 	seed                    int64
 	command                 Command
 }
@@ -24,7 +24,7 @@ type options struct {
 // Run runs a program that is a node. `start` is called once for each node; timers that it sets are the node's first ones.
 //
 // With the flags of the course (`-name Ann -UIPort 10001 …`) the node is on a UDP socket. With those of the course's clients (`-UIPort 10001
-// -msg hello`) the program hands a command to the node with that port, and ends. With `--lines` it plays a node in virtual time.
+// -msg hello`) the program hands a command to the node with that port, and ends. With `--stdio` it plays a node in virtual time.
 func Run(start func(host *Host) Node) {
 	if err := run(readFlags(), start); err != nil {
 		fmt.Fprintln(os.Stderr, err)
@@ -33,7 +33,7 @@ func Run(start func(host *Host) Node) {
 }
 
 func run(flags *options, start func(*Host) Node) error {
-	if flags.readsLines {
+	if flags.usesStdio {
 		output := os.Stdout
 		os.Stdout = os.Stderr // a line of fmt.Println is no line of JSON
 		return runInVirtualTime(start, os.Stdin, output)
@@ -73,7 +73,7 @@ func readFlags() *options {
 	flag.Float64Var(&o.rtimer, "rtimer", 0, "`seconds` between two route rumors; 0: none")
 	flag.BoolVar(&o.isSimple, "simple", false, "send every text to everybody")
 	flag.Int64Var(&o.seed, "seed", time.Now().UnixNano(), "a `number` for its random choices")
-	flag.BoolVar(&o.readsLines, "lines", false, "play a node in virtual time, by lines of JSON")
+	flag.BoolVar(&o.usesStdio, "stdio", false, "play a node in virtual time, over stdio")
 	flag.StringVar(&o.command.Text, "msg", "", "client: a `text` to send")
 	flag.StringVar(&o.command.Destination, "dest", "", "client: the `node` that a text is for, or that has a file")
 	flag.StringVar(&o.command.File, "file", "", "client: a file to share, or the `name` for one to download")

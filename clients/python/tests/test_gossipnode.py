@@ -1,4 +1,4 @@
-"""The library for nodes: its packets, and a node that is played by lines of JSON and on sockets."""
+"""The library for nodes: its packets, and a node that is played over stdio and on sockets."""
 
 from __future__ import annotations
 
@@ -85,7 +85,7 @@ def program(tmp_path: Path) -> Path:
 
 def play(program: Path, events: list[dict[str, Any]]) -> list[dict[str, Any]]:
     lines = "".join(json.dumps(event) + "\n" for event in events)
-    run = subprocess.run([sys.executable, program, "--lines"], input=lines, capture_output=True, text=True, timeout=60)
+    run = subprocess.run([sys.executable, program, "--stdio"], input=lines, capture_output=True, text=True, timeout=60)
     assert (run.returncode, run.stderr) == (0, "")
     return [json.loads(line) for line in run.stdout.splitlines()]
 
@@ -133,7 +133,7 @@ def test_files_that_a_node_writes_are_complete(tmp_path: Path) -> None:
 def test_a_fault_in_a_node_ends_it_and_is_shown(tmp_path: Path) -> None:
     program = tmp_path / "node.py"
     program.write_text("from gossipnode import Node, run\nclass Bad(Node):\n    def on_start(self): self.oops()\nrun(Bad)\n")
-    run = subprocess.run([sys.executable, program, "--lines"], input=json.dumps(START), capture_output=True, text=True, timeout=60)
+    run = subprocess.run([sys.executable, program, "--stdio"], input=json.dumps(START), capture_output=True, text=True, timeout=60)
     assert run.returncode == 1
     assert "'Bad' object has no attribute 'oops'" in run.stderr
 

@@ -39,28 +39,28 @@ def test_a_program_that_does_not_start_fails(tmp_path: Path) -> None:
     assert "no thanks" in str(result)
 
 
-LINES_NODE = Path(__file__).parents[3] / "test/fixtures/lines-node"
+STDIO_NODE = Path(__file__).parents[3] / "test/fixtures/stdio-node"
 
 
-def test_a_node_by_lines_of_json_is_graded_in_virtual_time() -> None:
+def test_a_stdio_node_is_graded_in_virtual_time() -> None:
     def play(network: Network) -> list[str]:
         texts = network.send_from_all()
         network.await_converged(600)
         assert network.describe().network.engine == pb.NETWORK_ENGINE_EMULATED
         return network.undelivered(texts)
 
-    node = ExternalProgram(node="node node.mjs", directory=os.path.relpath(LINES_NODE))
-    assert str(peerster.grade(play, nodes=3, seed=3, delay=0.01, loss=0.2, external=node, interface="lines")) == "PASS"
+    node = ExternalProgram(node="node node.mjs", directory=os.path.relpath(STDIO_NODE))
+    assert str(peerster.grade(play, nodes=3, seed=3, delay=0.01, loss=0.2, external=node, interface="stdio")) == "PASS"
     assert node.program_interface == pb.PROGRAM_INTERFACE_UNSPECIFIED
 
 
 def test_an_interface_that_does_not_exist_is_refused_with_those_that_do() -> None:
-    with pytest.raises(ValueError, match="sockets, lines, maelstrom"):
+    with pytest.raises(ValueError, match="sockets, stdio, maelstrom"):
         Network.start(external=ExternalProgram(), interface="pipes")  # type: ignore[arg-type]
-    with pytest.raises(ValueError, match="sockets, lines, maelstrom"):
+    with pytest.raises(ValueError, match="sockets, stdio, maelstrom"):
         ExternalProgram(interface="pipes")  # type: ignore[arg-type]
     with pytest.raises(ValueError, match="external"):
-        Network.start(interface="lines")
+        Network.start(interface="stdio")
 
 
 def test_what_was_found_wrong_fails_the_nodes_with_asyncio_too() -> None:

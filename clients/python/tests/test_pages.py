@@ -42,7 +42,7 @@ def test_the_tests_on_the_pages_pass(pytester: pytest.Pytester, engine: str, tes
 
 STAND_INS = {
     # A few nodes of a submission, in virtual time and without walls: ten on sockets take ten seconds, and a quiet machine.
-    'nodes=10, external="students/ann"': 'nodes=3, external="students/ann", interface="lines"',
+    'nodes=10, external="students/ann"': 'nodes=3, external="students/ann", interface="stdio"',
     "nodes=5, external": "nodes=3, external",
     "sandboxed=True": "sandboxed=False",
 }
@@ -60,7 +60,7 @@ def desk(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
 @pytest.mark.usefixtures("desk")
 @pytest.mark.parametrize("page", [page for page, scripts in SCRIPTS.items() if scripts])
 def test_the_scripts_run_on(page: str, server: str, monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(sys, "argv", ["node.py", "--lines"])  # a node ends when nobody has more events for it
+    monkeypatch.setattr(sys, "argv", ["node.py", "--stdio"])  # a node ends when nobody has more events for it
     for script in SCRIPTS[page]:
         for shown, stand_in in {**STAND_INS, "127.0.0.1:10100": server}.items():
             script = script.replace(shown, stand_in)

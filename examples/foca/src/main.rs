@@ -1,5 +1,5 @@
 //! A node of foca, a library for membership by SWIM that has neither sockets, a clock nor random numbers of its own. `peerster network run` gives it
-//! these by lines of JSON, in virtual time (docs/lines.md). On a UDP socket it gets the same events, and what it answers is done here.
+//! these over stdio, in virtual time (docs/stdio-nodes.md). On a UDP socket it gets the same events, and what it answers is done here.
 use base64::{Engine, prelude::BASE64_STANDARD as BASE64};
 use foca::{AccumulatingRuntime, Config, Foca, Identity, NoCustomBroadcast, OwnedNotification, PostcardCodec, Timer};
 use rand::{SeedableRng, rngs::StdRng};

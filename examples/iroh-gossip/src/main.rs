@@ -1,5 +1,5 @@
 //! A node of the protocol core of iroh-gossip: HyParView chooses neighbors, and Plumtree spreads messages among them. It has neither sockets nor a
-//! clock of its own. `peerster network run` gives it these by lines of JSON, in virtual time (docs/lines.md).
+//! clock of its own. `peerster network run` gives it these over stdio, in virtual time (docs/stdio-nodes.md).
 use base64::{Engine, prelude::BASE64_STANDARD as BASE64};
 use iroh_gossip::proto::{Command, Config, Event, InEvent, OutEvent, PeerData, Scope, State, Timer, TopicId};
 use n0_future::time::{Duration, Instant};

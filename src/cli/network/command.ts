@@ -206,7 +206,7 @@ Examples:
 Both runs are played in virtual time, side by side. Of each node the datagrams that
 it sends and gets are compared, with their times, and what users do at it.
 
-An external program as a node answers by lines of JSON: docs/lines.md. More:
+An external program as a node answers over stdio: docs/stdio-nodes.md. More:
 docs/comparing-runs.md.
 
 Exit status, as that of diff: 0 the same run, 1 different ones, 2 trouble.`;
@@ -288,7 +288,7 @@ function shrinkParser(io: Io): Parser {
     .summary('find the smallest network that fails in the same way')
     .description(
       'Plays a network file with a seed that fails, in virtual time, and writes a new one with the fewest nodes, links, messages and steps that ' +
-        'still break the same assertion, requirement or invariant in the same way. Nodes may be external programs by lines of JSON (docs/lines.md).',
+        'still break the same assertion, requirement or invariant in the same way. Nodes may be external stdio programs (docs/stdio-nodes.md).',
     )
     .argument('<file>', 'a network file, or - for standard input')
     .option(

@@ -114,7 +114,7 @@ function runFlagsOf({ seed, strategy, set, engine, node, directory, build }: Dif
     node: choose(node),
     directory: choose(directory),
     build: choose(build),
-    interface: (node ?? directory ?? build) === undefined ? undefined : 'lines',
+    interface: (node ?? directory ?? build) === undefined ? undefined : 'stdio',
   };
 }
 

@@ -109,7 +109,7 @@ export function withProgramFlags(parser: Parser): Parser {
     .addOption(
       new Option(
         '--interface <name>',
-        "how external nodes are connected: sockets, lines of JSON in virtual time, maelstrom, Maelstrom's protocol, or http, the course since 2021 (default: sockets)",
+        "how external nodes are connected: sockets, stdio (JSON Lines in virtual time), maelstrom, Maelstrom's protocol, or http, the course since 2021 (default: sockets)",
       ).choices(PROGRAM_INTERFACES),
     );
 }

@@ -51,9 +51,9 @@ export async function shrinkFile(file: string, flags: ShrinkFlags, io: Io): Prom
 async function readScenario(file: string, flags: ShrinkFlags, io: Io): Promise<Scenario> {
   const source = await readNetworkText(file, io);
   const scenario = await readChangedScenario(source, flags, io);
-  if (scenario.programs.some(({ program }) => program.interface !== 'lines'))
+  if (scenario.programs.some(({ program }) => program.interface !== 'stdio'))
     throw new UsageError(
-      `${file} has external programs in real time, which do not do the same again: only nodes in virtual time can be shrunk (interface: lines, docs/lines.md)`,
+      `${file} has external programs in real time, which do not do the same again: only nodes in virtual time can be shrunk (interface: stdio, docs/stdio-nodes.md)`,
     );
   const [variant] = await variantsOf(scenario, flags, source);
   return { ...variant.scenario, programs: showRecipes(variant.scenario.programs, io) };

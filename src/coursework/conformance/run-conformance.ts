@@ -13,8 +13,8 @@ import {
   UNCHECKED_REQUIREMENTS,
 } from './checks/all.js';
 import type { Check, Harness, HarnessOptions, TranscriptEntry } from './harness/harness.js';
-import { LineNodes } from './harness/line-nodes.js';
 import { SocketNodes } from './harness/socket-nodes.js';
+import { StdioNodes } from './harness/stdio-nodes.js';
 import { formOf, formsKept, isExtension, lineViolation, wireViolations } from './passive.js';
 import { InconclusiveError, type Requirement, type UnjudgedReason, ViolationError } from './requirement.js';
 
@@ -86,19 +86,19 @@ function foreignFormat(results: readonly CheckResult[]): string | undefined {
   return `the node speaks another protocol, or that of another year of the course: it sent ${describeDatagram(first)}, and nothing that nodes of 2018 and 2019 read`;
 }
 
-/** Plays nodes by lines in virtual time, one after the other, and on sockets what is seen only there. */
+/** Plays stdio nodes in virtual time, one after the other, and on sockets what is seen only there. */
 async function runChecks(
   checks: readonly Check[],
   harnessOptions: HarnessOptions,
   options: ConformanceOptions,
 ): Promise<readonly CheckResult[]> {
   const { program, signal } = harnessOptions;
-  const isByLines = program.interface === 'lines';
-  const inVirtualTime = isByLines ? checks.filter(({ needsSockets }) => needsSockets !== true) : [];
-  const onSockets = isByLines && !program.client ? [] : checks.filter((check) => !inVirtualTime.includes(check));
+  const isStdio = program.interface === 'stdio';
+  const inVirtualTime = isStdio ? checks.filter(({ needsSockets }) => needsSockets !== true) : [];
+  const onSockets = isStdio && !program.client ? [] : checks.filter((check) => !inVirtualTime.includes(check));
   const results: CheckResult[] = [];
-  const runAll = async (pending: Check[], jobs: number, nodes: LineNodes | SocketNodes): Promise<void> => {
-    const retries = nodes instanceof LineNodes ? { ...options, toleratesLag: false } : options;
+  const runAll = async (pending: Check[], jobs: number, nodes: StdioNodes | SocketNodes): Promise<void> => {
+    const retries = nodes instanceof StdioNodes ? { ...options, toleratesLag: false } : options;
     const worker = async (): Promise<void> => {
       for (let check = pending.shift(); check !== undefined && !isOver(results, signal); check = pending.shift()) {
         results.push(await runWithRetries(check, attemptsOf(check, nodes), retries));
@@ -111,7 +111,7 @@ async function runChecks(
       await nodes.close();
     }
   };
-  if (inVirtualTime.length > 0) await runAll([...inVirtualTime], 1, new LineNodes(harnessOptions));
+  if (inVirtualTime.length > 0) await runAll([...inVirtualTime], 1, new StdioNodes(harnessOptions));
   if (onSockets.length > 0) await runAll([...onSockets], options.jobs, new SocketNodes(harnessOptions));
   return results;
 }
@@ -201,7 +201,7 @@ export interface Attempt {
 }
 
 /** What runs a check once, with a new node of that seed; and again where another program had taken the ports of the node. */
-function attemptsOf(check: Check, nodes: LineNodes | SocketNodes): (seed: number) => Promise<Attempt> {
+function attemptsOf(check: Check, nodes: StdioNodes | SocketNodes): (seed: number) => Promise<Attempt> {
   return async (seed) => {
     for (let start = 1; ; start++) {
       const harness = await nodes.open(check.setup ?? {}, seed);

@@ -27,7 +27,7 @@ export interface ProgramAnswer {
 export interface ProgramProcess {
   /** Hands it its first event, or waits on for a moment. Returns whether it has begun to answer, and `answer` will have the rest. */
   begin(event: StartEvent): boolean;
-  /** Hands it an event and returns what it does. Throws PROGRAM_FAILED where it has ended, or broke the rules of docs/lines.md; it is over then. */
+  /** Hands it an event and returns what it does. Throws PROGRAM_FAILED where it has ended, or broke the rules of docs/stdio-nodes.md; it is over then. */
   answer(event: ProgramEvent): ProgramAnswer;
   /** Its node is over. */
   end(): void;
@@ -41,7 +41,7 @@ export interface TurnObserver {
   fail?(node: string, event: ProgramEvent, error: Error): void;
 }
 
-/** An event for the program of a node. `now`: ms of the network's time. Addresses are `host:port`. docs/lines.md has them as lines. */
+/** An event for the program of a node. `now`: ms of the network's time. Addresses are `host:port`. docs/stdio-nodes.md has them as lines. */
 export type ProgramEvent = { readonly now: number } & (
   | {
       readonly event: 'start';

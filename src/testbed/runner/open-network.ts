@@ -116,7 +116,7 @@ export async function openNetwork(
 
 /** The scenario with the commands of programs that are found by their files: they say which protocol its nodes speak. Throws PROGRAM_FAILED, INVALID_SETTING. */
 async function withRecipes(scenario: Scenario): Promise<Scenario> {
-  // Those by lines are prepared once for all runs.
+  // Stdio programs are prepared once for all runs.
   if (!scenario.programs.some(({ program }) => needsRecipe(program) && hasSockets(program))) return scenario;
   const { applyRecipe } = await import('../external/build/build-program.js');
   const programs = scenario.programs.map(({ nodes, program }) => ({ nodes, program: applyRecipe(program).program }));

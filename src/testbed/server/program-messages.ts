@@ -115,7 +115,7 @@ function checkSandbox(program: ExternalProgram): void {
     throw invalidRequest('a sandbox shows a program only its own folder: name that as "directory"');
   if (isInPlace) throw invalidRequest('in a sandbox each node has a copy of the directory: leave out "in_place"');
   if (!hasSockets(program)) return;
-  const advice = 'take the interface LINES, or play a network file with peerster network run --sandbox';
+  const advice = 'take the interface STDIO, or play a network file with peerster network run --sandbox';
   throw new PeersterError(
     'UNSUPPORTED',
     `nodes on sockets have the network of this server, so a server has no sandbox for them: ${advice}`,
@@ -125,7 +125,7 @@ function checkSandbox(program: ExternalProgram): void {
 function readInterface(requested: api.ProgramInterface): ProgramInterface {
   const found = toWord(api.ProgramInterface, requested);
   if (found === '')
-    throw invalidRequest(`interface ${requested} does not exist; use 1 (sockets), 2 (lines) or 3 (maelstrom)`);
+    throw invalidRequest(`interface ${requested} does not exist; use 1 (sockets), 2 (stdio) or 3 (maelstrom)`);
   return found === 'unspecified' ? 'sockets' : (found as ProgramInterface);
 }
 

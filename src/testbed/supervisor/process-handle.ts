@@ -245,7 +245,7 @@ export function makePipesAtOnce(paths: readonly string[]): void {
 function refusePipes({ message }: Error): never {
   throw new PeersterError(
     'UNSUPPORTED',
-    `programs that are driven by lines need named pipes, which this system does not make: ${message}`,
+    `programs that are driven over stdio need named pipes, which this system does not make: ${message}`,
   );
 }
 

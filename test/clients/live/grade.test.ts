@@ -3,7 +3,7 @@ import { expect, test } from 'vitest';
 import { CallError, faults, type Network, network as networks } from '../../../clients/typescript/src/index.js';
 import { grade, submission } from '../../../clients/typescript/src/testing/index.js';
 
-const { PROGRAM_INTERFACE_LINES: LINES } = networks.ProgramInterface;
+const { PROGRAM_INTERFACE_STDIO: STDIO } = networks.ProgramInterface;
 
 const line = (nodes: number) => ({ shape: { $case: 'topology', value: { name: 'line', nodes } } }) as const;
 
@@ -40,8 +40,8 @@ test.concurrent('an external program that does not start fails, with what it sai
   expect(submission('students/ann')).toEqual({ directory: resolve('students/ann') });
 });
 
-test.concurrent('a node by lines of JSON is graded in virtual time', async () => {
-  const program = { node: 'node node.mjs', directory: resolve('test/fixtures/lines-node'), programInterface: LINES };
+test.concurrent('a stdio node is graded in virtual time', async () => {
+  const program = { node: 'node node.mjs', directory: resolve('test/fixtures/stdio-node'), programInterface: STDIO };
   const result = await grade({ ...line(3), program }, async (network) => {
     expect((await network.describe()).network?.engine).toBe(networks.NetworkEngine.NETWORK_ENGINE_EMULATED);
     return play(network);

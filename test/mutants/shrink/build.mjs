@@ -1,4 +1,4 @@
-// Bundles the proofs. A fault is planted into the core of a bundle, or into a copy of a node by lines of JSON: nothing else on disk changes.
+// Bundles the proofs. A fault is planted into the core of a bundle, or into a copy of a stdio node: nothing else on disk changes.
 import { execFileSync } from 'node:child_process';
 import { cpSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { createRequire } from 'node:module';

@@ -1,11 +1,11 @@
 /**
- * Faults that are planted into nodes by lines of JSON: those of GO_MUTANTS in test/fixtures/mutants.ts, in its order, that a network can show. Each has one
+ * Faults that are planted into stdio nodes: those of GO_MUTANTS in test/fixtures/mutants.ts, in its order, that a network can show. Each has one
  * replacement for each language.
  */
 
 const GO = 'examples/node/main.go';
 const PYTHON = 'examples/node.py';
-const JAVASCRIPT = 'test/fixtures/lines-node/node.mjs';
+const JAVASCRIPT = 'test/fixtures/stdio-node/node.mjs';
 
 /** @type {Record<string, [file: string, find: string, replace: string][]>} */
 const REPLACEMENTS = {
@@ -159,7 +159,7 @@ const REPLACEMENTS = {
   ],
   'fields-in-another-order': [
     [
-      'test/fixtures/lines-node/packets.mjs',
+      'test/fixtures/stdio-node/packets.mjs',
       '...number(2, id), ...bytes(3, utf8.encode(content))',
       '...bytes(3, utf8.encode(content)), ...number(2, id)',
     ],

@@ -25,7 +25,7 @@ end: 20 s
 assert: [inOrder, noneLost]
 `;
 
-/** What became of a fault in a node by lines of JSON. */
+/** What became of a fault in a stdio node. */
 export interface NodeProof {
   readonly seed: number;
   readonly nodes: number;
@@ -47,7 +47,7 @@ export interface NodeProof {
 /** Shrinks a network of nodes with a fault. `correct`: the command of the same node without it. Undefined: no seed showed the fault. */
 export async function proveNode(faulty: string, correct: string): Promise<NodeProof | undefined> {
   const scenarioOf = (file: string) => parseNetworkFile(file, 'proof.yaml');
-  const scenario = scenarioOf(`${NETWORK}programs: { interface: lines, node: '${faulty}' }`);
+  const scenario = scenarioOf(`${NETWORK}programs: { interface: stdio, node: '${faulty}' }`);
   const signal = new AbortController().signal;
   for (let seed = 1; seed <= MOST_SEEDS; seed++) {
     const startedAt = performance.now();

@@ -84,7 +84,7 @@ timeline:
     const scenario = read(`
 nodes: 3
 topology: line
-programs: { node: cat, interface: lines, deliveryPattern: ^HAVE (.*) }
+programs: { node: cat, interface: stdio, deliveryPattern: ^HAVE (.*) }
 workload: { from: n1, every: 100 ms, messages: 4 }
 timeline: { at: 0, crash: n3 }
 end: 3 s`);

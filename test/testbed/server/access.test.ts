@@ -9,7 +9,7 @@ import { byPath } from '../../api/sharing.js';
 import { callError } from '../../api/test-server.js';
 import { ROOT } from '../../architecture/sources.js';
 import { makeTestFolder } from '../../support/test-folder.js';
-import { LINES_NODE, lineOf, networkRequest, startTestServer } from './test-server.js';
+import { lineOf, networkRequest, STDIO_NODE, startTestServer } from './test-server.js';
 
 const { write } = makeTestFolder();
 const tokenFile = write('tokens', 'write of-a-student\nadmin of-the-teacher\n');
@@ -69,13 +69,13 @@ test('the scope of a caller holds at a node in a process of its own, too', async
   expect(await callError(share('of-the-teacher'))).toMatchObject({ reason: 'UNKNOWN_FILE' });
 });
 
-const { PROGRAM_INTERFACE_LINES: lines, PROGRAM_INTERFACE_MAELSTROM: maelstrom } = ProgramInterface;
+const { PROGRAM_INTERFACE_STDIO: stdio, PROGRAM_INTERFACE_MAELSTROM: maelstrom } = ProgramInterface;
 const { NETWORK_ENGINE_EMULATED: emulated, NETWORK_ENGINE_PROCESSES: processes } = NetworkEngine;
 
 test.each([
   [
     'another engine than that of its interface',
-    lineOf(LINES_NODE, { engine: processes }),
+    lineOf(STDIO_NODE, { engine: processes }),
     /take the engine emulated, not processes/,
   ],
   [
@@ -85,22 +85,22 @@ test.each([
   ],
   [
     'an unknown interface',
-    lineOf({ ...LINES_NODE, programInterface: 9 as never }),
-    /interface 9 does not exist; use 1 \(sockets\), 2 \(lines\)/,
+    lineOf({ ...STDIO_NODE, programInterface: 9 as never }),
+    /interface 9 does not exist; use 1 \(sockets\), 2 \(stdio\)/,
   ],
   [
     'a sandbox for sockets',
     lineOf({ node: './node', directory: '/', sandboxed: true }),
-    /take the interface LINES, or .* run --sandbox/,
+    /take the interface STDIO, or .* run --sandbox/,
   ],
   [
     'a sandbox without a folder',
-    lineOf({ node: 'node -', programInterface: lines, sandboxed: true }),
+    lineOf({ node: 'node -', programInterface: stdio, sandboxed: true }),
     /name that as "directory"/,
   ],
   [
     'a sandbox around a shared folder',
-    lineOf({ ...LINES_NODE, sandboxed: true, inPlace: true }),
+    lineOf({ ...STDIO_NODE, sandboxed: true, inPlace: true }),
     /leave out "in_place"/,
   ],
   [

@@ -11,9 +11,9 @@ import {
 import { callError } from '../../api/test-server.js';
 import { replay as howToRepeat, seeds } from '../../support/seeds.js';
 import {
-  LINES_NODE,
   lineOf,
   networkRequest,
+  STDIO_NODE,
   startTestNetwork,
   startTestServer,
   type TestServer,
@@ -236,7 +236,7 @@ test('a replay has a command after what a planned message of the same ms has cau
 
 test.each<[string, Partial<CreateNetworkRequest>]>([
   ['nodes that save it first', networkRequest('regular:4', 8, { storage: true })],
-  ['external programs', lineOf(LINES_NODE)],
+  ['external programs', lineOf(STDIO_NODE)],
 ])('a replay has a message at the time at which it was published at %s', async (_name, request) => {
   const { networks, node } = await startTestServer({ programs: { allowsPrograms: true } });
   await networks.createNetwork({ ...request, digest: true });
@@ -262,8 +262,8 @@ test('a replay says what it does not do again', async () => {
 
 test('a replay says that it leaves out the program of an added node', async () => {
   const { networks } = await startTestServer({ programs: { allowsPrograms: true } });
-  await networks.createNetwork(lineOf(LINES_NODE));
-  await networks.addNodes({ nodes: [{ name: 'own', program: LINES_NODE }] });
+  await networks.createNetwork(lineOf(STDIO_NODE));
+  await networks.addNodes({ nodes: [{ name: 'own', program: STDIO_NODE }] });
   expect((await networks.getReplay({})).omitted).toEqual(['the program of own']);
 });
 

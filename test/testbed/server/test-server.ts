@@ -89,11 +89,11 @@ export function networkRequest(
   return { engine: ENGINE, seed: 7n, shape: { $case: 'topology', value: { name, nodes } }, ...more };
 }
 
-/** A program that answers by lines of JSON. */
-export const LINES_NODE = {
+/** A program that answers over stdio. */
+export const STDIO_NODE = {
   node: 'node node.mjs',
-  directory: `${ROOT}test/fixtures/lines-node`,
-  programInterface: ProgramInterface.PROGRAM_INTERFACE_LINES,
+  directory: `${ROOT}test/fixtures/stdio-node`,
+  programInterface: ProgramInterface.PROGRAM_INTERFACE_STDIO,
 };
 
 /** A line of two nodes that are programs, on the engine for these. */

@@ -1,4 +1,4 @@
-"""The command line of a node: the flags of the course, those of its clients, and `--lines`."""
+"""The command line of a node: the flags of the course, those of its clients, and `--stdio`."""
 
 from __future__ import annotations
 
@@ -9,7 +9,7 @@ import sys
 from typing import Any
 
 from ._client import send_command
-from ._lines import run_in_virtual_time
+from ._stdio import run_in_virtual_time
 from ._sockets import SocketHost
 from ._start import Start
 from .command import Command
@@ -20,11 +20,11 @@ def run(node_type: type[Node]) -> None:
     """Runs a program that is a node.
 
     With the flags of the course (`-name Ann -UIPort 10001 …`) the node is on a UDP socket. With those of the course's clients (`-UIPort
-    10001 -msg hello`) the program hands a command to the node with that port, and ends. With `--lines` it plays nodes in virtual time.
+    10001 -msg hello`) the program hands a command to the node with that port, and ends. With `--stdio` it plays nodes in virtual time.
     """
     options = read_flags()
     command = command_of(options)
-    if options.lines:
+    if options.stdio:
         run_in_virtual_time(node_type)
     elif command is not None:
         send_command(command, options.UIPort)
@@ -52,7 +52,7 @@ def read_flags() -> argparse.Namespace:
     add(node, "rtimer", type=float, default=0, help="seconds between two route rumors (%(default)s); 0: none")
     add(node, "simple", action="store_true", help="send every text to everybody")
     add(node, "seed", type=int, help="a number for its random choices")
-    add(node, "lines", action="store_true", help="play nodes in virtual time, by lines of JSON")
+    add(node, "stdio", action="store_true", help="play nodes in virtual time, over stdio")
     add(client, "msg", default="", help="a text to send")
     add(client, "dest", default="", help="the node that a text is for, or that has a file")
     add(client, "file", default="", help="a file to share, or the name for one to download")

@@ -17,12 +17,12 @@ Engine = Literal["emulated", "local", "processes", "attached"]
 ExternalProgramOrFolder = pb.ExternalProgram | str | os.PathLike[str]
 """An external program, or the folder of one whose files say how it is built and started."""
 
-ProgramInterface = Literal["sockets", "lines", "maelstrom"]
+ProgramInterface = Literal["sockets", "stdio", "maelstrom"]
 """How the nodes of an external program are connected with their network."""
 
 INTERFACES: Mapping[str, pb.ProgramInterface.ValueType] = {
     "sockets": pb.PROGRAM_INTERFACE_SOCKETS,
-    "lines": pb.PROGRAM_INTERFACE_LINES,
+    "stdio": pb.PROGRAM_INTERFACE_STDIO,
     "maelstrom": pb.PROGRAM_INTERFACE_MAELSTROM,
 }
 

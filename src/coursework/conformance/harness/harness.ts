@@ -1,5 +1,5 @@
 // What a check works with: the node under test, scripted peers around it, a transcript of their datagrams, and waits that end as its failure. Checks know
-// no clock but that of the harness: the node runs on sockets in real time (socket-nodes.ts), or by lines in virtual time (line-nodes.ts).
+// no clock but that of the harness: the node runs on sockets in real time (socket-nodes.ts), or over stdio in virtual time (stdio-nodes.ts).
 import { type Packet, type Rumor, type Status, status, want } from '../../../core/protocol/packet.js';
 import { bareLine } from '../../../node/logging/line-reader.js';
 import type { Course } from '../../../testbed/scenario/courses/course.js';
@@ -38,7 +38,7 @@ export interface Check {
   /** The observable part of each requirement, in words. */
   readonly requirements: Readonly<Record<Requirement, string>>;
   readonly setup?: CheckSetup;
-  /** It is about what a node by lines does not have: sockets, flags, a client, files. */
+  /** It is about what a stdio node does not have: sockets, flags, a client, files. */
   readonly needsSockets?: true;
   /** The requirement that a node breaks by ending during this check. */
   readonly brokenByCrash?: Requirement;
@@ -94,7 +94,7 @@ type Happening =
 /** `at`: ms since the start of the attempt. */
 export type TranscriptEntry = Happening & { readonly at: number };
 
-/** The node under test, with its scripted peers and its client: on sockets, or by lines. */
+/** The node under test, with its scripted peers and its client: on sockets, or over stdio. */
 export abstract class Harness {
   readonly name = NAME;
   readonly deadlines: Deadlines;

@@ -202,7 +202,7 @@ export class ProgramInstance extends ExternalNode {
     if (text === undefined || Object.values(others).some((value) => value !== undefined))
       throw new PeersterError(
         'UNSUPPORTED',
-        `${this.name} answers by lines of JSON, which have no files: send texts, or run it on sockets`,
+        `${this.name} answers over stdio, which have no files: send texts, or run it on sockets`,
       );
     this.send(text, dest);
   }

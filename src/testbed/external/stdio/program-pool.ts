@@ -6,12 +6,12 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { readProcFile } from '../../../node/proc-file.js';
 import type { ProgramProcess, ProgramStarter } from '../../engines/stdio-protocol.js';
-import { parseLinesCommand } from '../../scenario/programs/commands.js';
+import { parseStdioCommand } from '../../scenario/programs/commands.js';
 import type { ExternalProgram } from '../../scenario/programs/external-program.js';
 import { makePipesAtOnce } from '../../supervisor/process-handle.js';
 import type { ProcessPipePaths } from '../../supervisor/protocol.js';
 import { ExternalPrograms, surroundingsOf } from '../build/external-programs.js';
-import { LinePipes, LineProcess } from './line-process.js';
+import { StdioPipes, StdioProcess } from './stdio-process.js';
 import { TurnWatchdog } from './turn-watcher.js';
 
 /** Pairs of pipes that are made at a time. */
@@ -23,12 +23,12 @@ const ENVIRONMENT = ['PYTHONHASHSEED=0'];
 /** The programs of emulated networks: builds them once, starts them, and keeps the processes that can be used again. */
 export class ProgramPool implements ProgramStarter {
   private readonly programs = new ExternalPrograms();
-  private readonly pipesFolder = mkdtempSync(join(tmpdir(), 'peerster-lines-'));
+  private readonly pipesFolder = mkdtempSync(join(tmpdir(), 'peerster-stdio-'));
   private readonly watchdog = new TurnWatchdog(this.pipesFolder);
   private readonly folders = new Map<ExternalProgram, string>();
   /** Processes without a node. */
-  private readonly idle = new Map<ExternalProgram, LineProcess[]>();
-  private readonly open = new Set<LinePipes>();
+  private readonly idle = new Map<ExternalProgram, StdioProcess[]>();
+  private readonly open = new Set<StdioPipes>();
   private started = 0;
   private processor: SharedProcessor | undefined;
 
@@ -69,7 +69,7 @@ export class ProgramPool implements ProgramStarter {
     await Promise.all([this.programs.close(), this.watchdog.close()]);
   }
 
-  private launch(program: ExternalProgram): LineProcess {
+  private launch(program: ExternalProgram): StdioProcess {
     const { watchdog, open } = this;
     const { limits } = program;
     const number = this.started++;
@@ -78,18 +78,18 @@ export class ProgramPool implements ProgramStarter {
       ...(this.processor?.prefix ?? []),
       '/usr/bin/env',
       ...ENVIRONMENT,
-      ...parseLinesCommand(this.programs.withRecipe(program).node),
+      ...parseStdioCommand(this.programs.withRecipe(program).node),
     ];
     const surroundings = surroundingsOf(program, this.folderOf(program));
     const pidFile = join(this.pipesFolder, `${number}.pid`);
-    const pipes = new LinePipes(paths);
+    const pipes = new StdioPipes(paths);
     open.add(pipes);
     const handle = this.programs.supervisor.launch({
       argv,
       ...surroundings,
       pipes: { ...paths, reportsEnd: true, pidFile },
     });
-    const process = new LineProcess(pipes, watchdog, number, limits, (isReusable) => {
+    const process = new StdioProcess(pipes, watchdog, number, limits, (isReusable) => {
       if (isReusable) return void this.idle.get(program)?.push(process);
       if (open.delete(pipes)) pipes.close();
       void handle.kill();

@@ -1,6 +1,6 @@
 import { PeersterError } from '../../../core/protocol/errors.js';
 import type { ProgramEvent, TurnObserver } from '../../engines/stdio-protocol.js';
-import { shorten, toLine } from './line-process.js';
+import { shorten, toLine } from './stdio-process.js';
 
 /** Characters that are kept of all turns of a run: later turns are not compared. */
 const MOST_CHARACTERS = 256 * 2 ** 20;

@@ -14,7 +14,7 @@ import { NO_PROGRAMS } from '../../engines/emulated/program-nodes.js';
 import type { RunObserverFactory } from '../../engines/network-observer.js';
 import type { ProgramEvent, ProgramStarter, StartEvent, TurnObserver } from '../../engines/stdio-protocol.js';
 import { EVENT_LOOP } from '../../engines/time-slicing.js';
-import { shorten, toLine } from '../../external/stdio/line-process.js';
+import { shorten, toLine } from '../../external/stdio/stdio-process.js';
 import { sequencePicture } from '../../report/charts/sequence.js';
 import { COURSE_2018, datagramKind } from '../../scenario/courses/peerster.js';
 import { DROP } from '../../scenario/links/link-rule.js';
@@ -245,7 +245,7 @@ class StoryTeller {
     return this.storyOf(inWords(requirement), [...datagrams, { at, from: name, text: description, kind: 'wrong' }]);
   }
 
-  /** Of a program that ended, or broke the rules of docs/lines.md, in answer to an event. */
+  /** Of a program that ended, or broke the rules of docs/stdio-nodes.md, in answer to an event. */
   tellEnd(name: string, inputs: readonly Input[], event: ProgramEvent, { message }: Error): Story {
     const given = [...inputs, event].slice(-MOST_EVIDENCE).map((each) => this.describeInput(each, name));
     const text = splitFailure(message).title.replace(`${name} `, '');

@@ -183,18 +183,18 @@ export function parseNodeCommand(text: string, form: ProgramForm = COURSE_2018.p
   throw invalidSetting(`node has no ${names}: say where ${missing.length === 1 ? 'it goes' : 'they go'}, as ${flags}`);
 }
 
-/** The flag by which a program that also runs on sockets knows that it is to answer events by lines of JSON. */
-const LINES_FLAG = '--lines';
+/** The flag by which a program that also runs on sockets knows that it is to answer events over stdio. */
+const STDIO_FLAG = '--stdio';
 
 /** The words that start a program which gets all facts by messages: those with placeholders are left out. Throws INVALID_SETTING. */
 export function parseMessagesCommand(text: string): readonly string[] {
   return named('node', () => CommandTemplate.parse(text, Object.keys(NODE_PLACEHOLDERS))).expand({});
 }
 
-/** The words that start a program which answers by lines of JSON. Throws INVALID_SETTING. */
-export function parseLinesCommand(text: string): readonly string[] {
+/** The words that start a program which answers over stdio. Throws INVALID_SETTING. */
+export function parseStdioCommand(text: string): readonly string[] {
   const words = parseMessagesCommand(text);
-  return words.includes(LINES_FLAG) ? words : [...words, LINES_FLAG];
+  return words.includes(STDIO_FLAG) ? words : [...words, STDIO_FLAG];
 }
 
 /** As `parseClientWords`. Throws INVALID_SETTING also where it takes no text. */

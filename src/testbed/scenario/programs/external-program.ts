@@ -28,12 +28,12 @@ export type ProgramLimits = KindValues<typeof LIMIT_FIELDS>;
 export const DEFAULT_PROGRAM_LIMITS = defaultsOf(LIMIT_FIELDS) as ProgramLimits;
 
 /**
- * The engine that runs the programs of each interface. `sockets`: they gossip over UDP. `lines`: they answer events in virtual time, by lines of
+ * The engine that runs the programs of each interface. `sockets`: they gossip over UDP. `stdio`: they answer events in virtual time, by lines of
  * JSON. `maelstrom`: they speak Maelstrom's protocol, in real time. `http`: they gossip over UDP and are controlled over HTTP, as in the course since 2021.
  */
 export const ENGINE_FOR = {
   sockets: 'processes',
-  lines: 'emulated',
+  stdio: 'emulated',
   maelstrom: 'processes',
   http: 'processes',
 } as const;

@@ -1,7 +1,7 @@
 import { invalidSetting, PeersterError } from '../../../core/protocol/errors.js';
 import { errorOf } from '../checks/problem.js';
 import { COURSE_SINCE_2021 } from '../courses/since-2021.js';
-import { parseClientCommand, parseLinesCommand, parseMessagesCommand, parseNodeCommand } from './commands.js';
+import { parseClientCommand, parseMessagesCommand, parseNodeCommand, parseStdioCommand } from './commands.js';
 import {
   courseOf,
   courseOfAll,
@@ -26,7 +26,7 @@ const HTTP_ONLY =
 
 const PARSE_NODE: Readonly<Record<ProgramInterface, (text: string) => unknown>> = {
   sockets: parseNodeCommand,
-  lines: parseLinesCommand,
+  stdio: parseStdioCommand,
   maelstrom: parseMessagesCommand,
   http: (text) => parseNodeCommand(text, COURSE_SINCE_2021.programs),
 };
@@ -82,8 +82,8 @@ export function checkEngine({ interface: connection }: ExternalProgram, engine: 
   const right = ENGINE_FOR[connection];
   if (engine === right) return;
   const reason =
-    connection === 'lines'
-      ? 'programs that answer by lines of JSON run in virtual time'
+    connection === 'stdio'
+      ? 'programs that answer over stdio run in virtual time'
       : 'external programs run as processes';
   throw new PeersterError('UNSUPPORTED', `${reason}: take the engine ${right}, not ${engine}`);
 }

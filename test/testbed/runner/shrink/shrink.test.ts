@@ -144,7 +144,7 @@ assert: noneLost`);
     const scenario = read(`
 nodes: 2
 topology: line
-programs: { node: cat, interface: lines, deliveryPattern: ^HAVE (.*) }
+programs: { node: cat, interface: stdio, deliveryPattern: ^HAVE (.*) }
 workload: { from: n1, once: 0 }
 end: 3 s
 assert: noneLost`);
@@ -163,7 +163,7 @@ assert: noneLost`);
       return { actions: [], lines: [] };
     };
     const scenario = read(
-      'nodes: 2\ntopology: line\nprograms: { node: cat, interface: lines }\nworkload: { from: n1, once: 0 }\nend: 3 s\nassert: noneLost',
+      'nodes: 2\ntopology: line\nprograms: { node: cat, interface: stdio }\nworkload: { from: n1, once: 0 }\nend: 3 s\nassert: noneLost',
     );
     expect((await makeExplicit(scenario, { ...OPTIONS, programStarter: fakePrograms(answer) })).workload).toHaveLength(
       1,
@@ -177,7 +177,7 @@ assert: noneLost`);
     const scenario = read(`
 nodes: 3
 topology: line
-programs: { node: cat, interface: lines, deliveryPattern: ^HAVE (.*) }
+programs: { node: cat, interface: stdio, deliveryPattern: ^HAVE (.*) }
 workload: { from: n1, once: 0 }
 end: 3 s
 assert: noneLost`);

@@ -8,9 +8,9 @@ import { decode, encode } from '../../../../src/wire/codec.js';
 import { fakePrograms, poolOf } from '../../../support/fake-programs.js';
 import { read } from '../../scenario/yaml/files.js';
 
-const TWO_PROGRAMS = 'nodes: 2\ntopology: line\nprograms: { node: cat, interface: lines }';
-const PROGRAM_BESIDE_OURS = 'nodes: 2\ntopology: line\nprograms: { nodes: n1, node: cat, interface: lines }';
-const PROGRAM_BETWEEN_OURS = 'nodes: 3\ntopology: line\nprograms: { nodes: n2, node: cat, interface: lines }';
+const TWO_PROGRAMS = 'nodes: 2\ntopology: line\nprograms: { node: cat, interface: stdio }';
+const PROGRAM_BESIDE_OURS = 'nodes: 2\ntopology: line\nprograms: { nodes: n1, node: cat, interface: stdio }';
+const PROGRAM_BETWEEN_OURS = 'nodes: 3\ntopology: line\nprograms: { nodes: n2, node: cat, interface: stdio }';
 
 /** All programs answer in the same way. */
 function tell(scenario: Scenario, answer: ProgramProcess['answer']): Promise<Story | undefined> {

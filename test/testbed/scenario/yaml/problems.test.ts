@@ -174,7 +174,7 @@ describe('what cannot be', () => {
     ],
     [
       'a requirement of nodes by another protocol',
-      `${SMALL}programs: {node: cat, interface: lines, deliveryPattern: x}\nassert: [{conforms: {requirement: G5}}]`,
+      `${SMALL}programs: {node: cat, interface: stdio, deliveryPattern: x}\nassert: [{conforms: {requirement: G5}}]`,
       /only nodes that speak the protocol of Peerster have requirements/,
     ],
     [

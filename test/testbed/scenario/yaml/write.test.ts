@@ -34,7 +34,7 @@ describe('a network file that is written from a scenario', () => {
     'settings: {antiEntropy: 250 ms, minStatusReplyInterval: 12.5}',
     'strategy: {module: ./strategy.ts, parameters: {fanOut: 3}}',
     'overrides: [{nodes: ann, settings: {antiEntropy: 1 s}}, {nodes: [b*], strategy: mongering}]',
-    'programs: {interface: lines, node: node ./node.js, directory: mine, deliveryPattern: ^HAVE (.*), limits: {build: 1 min, memory: 64 MiB}}',
+    'programs: {interface: stdio, node: node ./node.js, directory: mine, deliveryPattern: ^HAVE (.*), limits: {build: 1 min, memory: 64 MiB}}',
     'programs: {directory: ./mine, build: [make, make test], nodes: [ann, bob], inPlace: true}',
     'storage: {syncLatency: 2-10 ms, powerLoss: 50%, capacity: 64 KiB}',
     'storage: true',

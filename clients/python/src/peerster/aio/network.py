@@ -100,7 +100,7 @@ class Network:
 
         ``engine``: ``emulated`` unless a file or ``external`` asks for another. ``external``: an external program for all nodes
         (docs/external-nodes.md), or its folder, if its files say how it is built and started. It builds and runs here. ``interface``: how its nodes are
-        connected: ``sockets``, as processes, unless told otherwise; ``lines`` of JSON, in virtual time (docs/lines.md); or ``maelstrom``
+        connected: ``sockets``, as processes, unless told otherwise; ``stdio`` (JSON Lines), in virtual time (docs/stdio-nodes.md); or ``maelstrom``
         (docs/maelstrom.md). ``attach``: a list of nodes that run already, anywhere, for the engine ``attached`` (docs/attached.md); it may also be named by
         ``PEERSTER_NETWORK_SERVE_ATTACH`` in the environment. ``storage``: nodes have their logs on disk, and go on with them after a restart. ``folder``: where nodes on real sockets have ``_SharedFiles`` and ``_Downloads``, if not here. ``tls``: the server speaks TLS, with the certificates of this folder; they
         are made where they are missing.

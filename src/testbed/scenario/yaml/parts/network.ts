@@ -251,7 +251,7 @@ const program = record('a program', {
   interface: {
     shape: choice(...PROGRAM_INTERFACES),
     about:
-      "how its nodes are connected: sockets; lines of JSON in virtual time (docs/lines.md); maelstrom, Maelstrom's protocol (docs/maelstrom.md); or http, as in the course since 2021 (docs/course-since-2021.md); sockets unless told otherwise",
+      "how its nodes are connected: sockets; stdio, JSON Lines in virtual time (docs/stdio-nodes.md); maelstrom, Maelstrom's protocol (docs/maelstrom.md); or http, as in the course since 2021 (docs/course-since-2021.md); sockets unless told otherwise",
   },
   directory: { shape: text, about: 'the folder with the program, from this file; each node runs in a copy of it' },
   inPlace: { shape: bool, about: 'all of it happens in the directory itself, without copies' },

@@ -22,7 +22,7 @@ import { GO_MUTANTS } from '../fixtures/mutants.js';
 import { fakePrograms } from '../support/fake-programs.js';
 import { requires } from '../support/requires.js';
 
-const NODE = `node ${ROOT}test/fixtures/lines-node/node.mjs`;
+const NODE = `node ${ROOT}test/fixtures/stdio-node/node.mjs`;
 
 /** Four nodes that must bring every text to one another. */
 const FAIR = `
@@ -46,7 +46,7 @@ timeline:
 const SEEDS = { runs: 2, digest: true };
 
 const withPrograms = (text: string, node: string, more = ''): string =>
-  `${text}\nprograms: { interface: lines, node: '${node}'${more} }\n`;
+  `${text}\nprograms: { interface: stdio, node: '${node}'${more} }\n`;
 
 async function play(
   text: string,
@@ -68,7 +68,7 @@ const shrinkOnce = (scenario: Scenario) =>
     onPlayed: () => {},
   });
 
-describe('programs that answer by lines of JSON', () => {
+describe('programs that answer over stdio', () => {
   test('bring every text through losses, a cut, a crash and a pause, the same way each time, in new processes and in old ones', async () => {
     const [first, again] = [
       await play(withPrograms(HARD, NODE), SEEDS),
@@ -238,14 +238,14 @@ function nodeOf(page: string): string {
 }
 
 describe('the complete node', requires('python'), () => {
-  test('of docs/lines.md passes where nothing is lost', async () => {
-    const { result } = await playOnce(withPrograms(`${FAIR}links: { delay: 5-30 ms }`, nodeOf('lines.md')));
+  test('of docs/stdio-nodes.md passes where nothing is lost', async () => {
+    const { result } = await playOnce(withPrograms(`${FAIR}links: { delay: 5-30 ms }`, nodeOf('stdio-nodes.md')));
     expect(result.reasons).toEqual([]);
   });
 
-  test('of docs/lines.md loses a text in the network of that page first with the seed that it names', async () => {
-    const network = pieceOf('lines.md', 'yaml').replace(/^programs: .*$/m, '');
-    const runs = await play(withPrograms(network, nodeOf('lines.md')), { runs: 3 });
+  test('of docs/stdio-nodes.md loses a text in the network of that page first with the seed that it names', async () => {
+    const network = pieceOf('stdio-nodes.md', 'yaml').replace(/^programs: .*$/m, '');
+    const runs = await play(withPrograms(network, nodeOf('stdio-nodes.md')), { runs: 3 });
     expect(runs.map(({ result }) => result.outcome)).toEqual(['PASS', 'PASS', 'FAIL']);
   });
 

@@ -1,4 +1,4 @@
-// The node under test as a program by lines, in virtual time: none passes while the node is waited for, so no machine is too slow for it.
+// The node under test as a stdio program, in virtual time: none passes while the node is waited for, so no machine is too slow for it.
 import { setImmediate } from 'node:timers/promises';
 import { settings } from '../../../core/protocol/settings.js';
 import { VirtualPeer } from '../../../testbed/engines/emulated/emulated-node.js';
@@ -19,8 +19,8 @@ const NUMBERS = Array.from({ length: PEERS }, (_, peer) => peer + 1);
 /** ms that a datagram takes to the node. */
 const DELAY = 5;
 
-/** Starts nodes by lines, one after the other. A program that can begin anew is started once. */
-export class LineNodes {
+/** Starts stdio nodes, one after the other. A program that can begin anew is started once. */
+export class StdioNodes {
   private readonly pool = new ProgramPool();
 
   constructor(private readonly options: HarnessOptions) {
@@ -30,7 +30,7 @@ export class LineNodes {
   /** `seed`: of the random choices of the node. Throws PROGRAM_FAILED, INVALID_REQUEST. */
   async open(setup: CheckSetup, seed: number): Promise<Harness> {
     await this.pool.prepare(this.options.program, 1);
-    return new LineHarness(this.pool, this.options, setup, seed);
+    return new StdioHarness(this.pool, this.options, setup, seed);
   }
 
   close(): Promise<void> {
@@ -38,7 +38,7 @@ export class LineNodes {
   }
 }
 
-class LineHarness extends Harness {
+class StdioHarness extends Harness {
   now = 0;
   protected readonly checkedClient = 'the node';
   private readonly actions = new ActionQueue();

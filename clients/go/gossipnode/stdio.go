@@ -10,7 +10,7 @@ import (
 	"time"
 )
 
-// event is a line of JSON that a node in virtual time reads (docs/lines.md). Times are milliseconds.
+// event is a line of JSON that a node in virtual time reads (docs/stdio-nodes.md). Times are milliseconds.
 type event struct {
 	Event, Name, Address, From, Timer, Text, Dest, Add, Remove string
 	Now, Seed                                                  int64
@@ -23,8 +23,8 @@ type event struct {
 // action is a line of JSON that it writes.
 type action map[string]any
 
-// linesRunner writes what a node does. Time stands still until its turn has ended.
-type linesRunner struct {
+// stdioRunner writes what a node does. Time stands still until its turn has ended.
+type stdioRunner struct {
 	output *bufio.Writer
 	time   time.Duration
 	timers map[string]*Timer
@@ -32,30 +32,30 @@ type linesRunner struct {
 	count  int
 }
 
-func (r *linesRunner) now() time.Duration { return r.time }
+func (r *stdioRunner) now() time.Duration { return r.time }
 
-func (r *linesRunner) send(datagram []byte, to string) { r.act(action{"send": datagram, "to": to}) }
+func (r *stdioRunner) send(datagram []byte, to string) { r.act(action{"send": datagram, "to": to}) }
 
-func (r *linesRunner) printLine(line string) { r.act(action{"print": line}) }
+func (r *stdioRunner) printLine(line string) { r.act(action{"print": line}) }
 
-func (r *linesRunner) schedule(timer *Timer, delay time.Duration) {
+func (r *stdioRunner) schedule(timer *Timer, delay time.Duration) {
 	r.count++
 	name := strconv.Itoa(r.count)
 	r.timers[name], r.names[timer] = timer, name
 	r.act(action{"timer": name, "after": max(0, delay.Round(time.Millisecond).Milliseconds())})
 }
 
-func (r *linesRunner) cancel(timer *Timer) {
+func (r *stdioRunner) cancel(timer *Timer) {
 	r.act(action{"timer": r.names[timer], "after": nil})
 	r.forget(timer)
 }
 
-func (r *linesRunner) forget(timer *Timer) {
+func (r *stdioRunner) forget(timer *Timer) {
 	delete(r.timers, r.names[timer])
 	delete(r.names, timer)
 }
 
-func (r *linesRunner) act(what action) {
+func (r *stdioRunner) act(what action) {
 	line, err := json.Marshal(what)
 	if err != nil {
 		panic(err) // texts, numbers and bytes can always be written
@@ -65,7 +65,7 @@ func (r *linesRunner) act(what action) {
 
 // runInVirtualTime plays a node until its events end.
 func runInVirtualTime(start func(*Host) Node, input io.Reader, output io.Writer) error {
-	runner := &linesRunner{output: bufio.NewWriter(output), timers: map[string]*Timer{}, names: map[*Timer]string{}}
+	runner := &stdioRunner{output: bufio.NewWriter(output), timers: map[string]*Timer{}, names: map[*Timer]string{}}
 	var host *Host
 	var node Node
 	for events := json.NewDecoder(input); ; {
@@ -98,7 +98,7 @@ func hostOf(start event, runner runner) *Host {
 }
 
 // react hands any other event to the node. Unknown ones are ignored.
-func (r *linesRunner) react(next event, host *Host, node Node) {
+func (r *stdioRunner) react(next event, host *Host, node Node) {
 	switch next.Event {
 	case "datagram":
 		receive(next.Data, next.From, host, node)

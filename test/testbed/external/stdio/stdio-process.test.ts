@@ -2,7 +2,7 @@
 import { afterEach, beforeEach, describe, expect, test, vi } from 'vitest';
 import { NamedTimers } from '../../../../src/testbed/engines/emulated/program-node.js';
 import { ProgramInstance } from '../../../../src/testbed/engines/emulated/program-nodes.js';
-import { LineProcess, readAction } from '../../../../src/testbed/external/stdio/line-process.js';
+import { readAction, StdioProcess } from '../../../../src/testbed/external/stdio/stdio-process.js';
 import { TurnLog } from '../../../../src/testbed/external/stdio/turn-log.js';
 import { SHARED, TurnWatcher } from '../../../../src/testbed/external/stdio/turn-watcher.js';
 import { DEFAULT_PROGRAM_LIMITS } from '../../../../src/testbed/scenario/programs/external-program.js';
@@ -10,7 +10,7 @@ import { DEFAULT_PROGRAM_LIMITS } from '../../../../src/testbed/scenario/program
 const EVENT = { event: 'timer', now: 1_000, timer: 'coin' } as const;
 
 /** A program that writes these lines in answer to an event. `lateAfter`: lines that are read before it has taken too long. */
-function programThatWrites(lines: readonly string[], lateAfter = Number.POSITIVE_INFINITY): LineProcess {
+function programThatWrites(lines: readonly string[], lateAfter = Number.POSITIVE_INFINITY): StdioProcess {
   let read = 0;
   const pipes = { write: () => {}, hasMore: () => true, readLine: () => lines[read++], unread: '' };
   const watchdog = {
@@ -20,7 +20,7 @@ function programThatWrites(lines: readonly string[], lateAfter = Number.POSITIVE
     begin: () => {},
     watch: <T>(_process: number, _limit: number, turn: () => T) => turn(),
   };
-  return new LineProcess(pipes, watchdog, 0, DEFAULT_PROGRAM_LIMITS, () => {});
+  return new StdioProcess(pipes, watchdog, 0, DEFAULT_PROGRAM_LIMITS, () => {});
 }
 
 test('empty lines are left out, however many there are', () => {

@@ -1,4 +1,4 @@
-// One program that plays nodes by lines of JSON: a turn begins with a line on its standard input, and ends with the line that says so. Pipes carry
+// One program that plays stdio nodes: a turn begins with a line on its standard input, and ends with the line that says so. Pipes carry
 // the lines, not sockets, since thousands of turns pass each second.
 import { closeSync, constants, openSync, readSync, rmSync, writeSync } from 'node:fs';
 import { StringDecoder } from 'node:string_decoder';
@@ -22,8 +22,8 @@ const MOST_ACTIONS = 100_000;
 /** With this its supervisor begins the last line of a process, which says how it has ended. */
 const ENDED = '{"ended":';
 
-/** A running program that answers events by lines of JSON. */
-export class LineProcess implements ProgramProcess {
+/** A running program that answers events over stdio. */
+export class StdioProcess implements ProgramProcess {
   /** Of its present node. */
   private name = '';
   private isReusable = false;
@@ -32,7 +32,7 @@ export class LineProcess implements ProgramProcess {
 
   /** `number`: for the watchdog. `onEnd`: its node is over; `isReusable`: it can begin anew. */
   constructor(
-    private readonly pipes: Pick<LinePipes, 'write' | 'hasMore' | 'readLine' | 'unread'>,
+    private readonly pipes: Pick<StdioPipes, 'write' | 'hasMore' | 'readLine' | 'unread'>,
     private readonly watchdog: Pick<TurnWatchdog, 'begin' | 'watch' | 'isLate'>,
     private readonly number: number,
     private readonly limits: ProgramLimits,
@@ -166,7 +166,7 @@ function parseObject(line: string): Readonly<Record<string, unknown>> {
 function describeMistake(fields: Readonly<Record<string, unknown>>): string {
   const known = Object.keys(EXAMPLES).find((action) => Object.hasOwn(fields, action));
   if (known !== undefined) return `is not complete, or has a value of another kind: write it as ${EXAMPLES[known]}`;
-  return `is no action that there is: use ${Object.keys(EXAMPLES).join(', ')} (docs/lines.md)`;
+  return `is no action that there is: use ${Object.keys(EXAMPLES).join(', ')} (docs/stdio-nodes.md)`;
 }
 
 /** The line of an event, with its end. */
@@ -187,7 +187,7 @@ const LONGEST_LINE = 350_000;
 const chunk = Buffer.allocUnsafe(CHUNK_BYTES);
 
 /** The lines between this process and a program, over two named pipes. To write and to read a line blocks until the program has done its part. */
-export class LinePipes {
+export class StdioPipes {
   private input: number;
   private output: number;
   private readonly decoder = new StringDecoder('utf8');

@@ -1,4 +1,4 @@
-"""A node in virtual time: events are lines of JSON on standard input, and what the node does are lines on standard output (docs/lines.md)."""
+"""A node in virtual time: events are lines of JSON on standard input, and what the node does are lines on standard output (docs/stdio-nodes.md)."""
 
 from __future__ import annotations
 
@@ -21,7 +21,7 @@ from .node import Node, RefusedError
 CAN_FORK = hasattr(os, "fork")
 
 
-class LinesHost(Host):
+class StdioHost(Host):
     """Collects what a node does in a turn. Time stands still until the turn has ended."""
 
     def __init__(self, output: TextIO) -> None:
@@ -59,7 +59,7 @@ class LinesHost(Host):
 class PrintedLines(io.TextIOBase):
     """Standard output of a node: each line that it prints is an action."""
 
-    def __init__(self, host: LinesHost) -> None:
+    def __init__(self, host: StdioHost) -> None:
         self._host = host
         self._line = ""
 
@@ -130,7 +130,7 @@ def flush_files() -> None:
 
 def play(node_type: type[Node], start: bytes, events: EventLines) -> bytes:
     """Plays the incarnation that begins with this line. Returns what has been read of the next one."""
-    host = LinesHost(sys.stdout)
+    host = StdioHost(sys.stdout)
     with redirect_stdout(PrintedLines(host)):
         event = json.loads(start)
         host.begin_turn(event["now"])
@@ -163,7 +163,7 @@ def read_start(event: Any) -> Start:
     )
 
 
-def react(node: Node, event: Any, host: LinesHost) -> None:
+def react(node: Node, event: Any, host: StdioHost) -> None:
     """Hands any other event to the node. Unknown ones are ignored."""
     kind = event["event"]
     if kind == "datagram":
@@ -178,7 +178,7 @@ def react(node: Node, event: Any, host: LinesHost) -> None:
         obey(node, Command(text=event["text"], destination=event.get("dest", "")), host)
 
 
-def obey(node: Node, command: Command, host: LinesHost) -> None:
+def obey(node: Node, command: Command, host: StdioHost) -> None:
     """Does what a user asks for, or says why not."""
     try:
         node.obey(command)

@@ -20,8 +20,8 @@ require("node:readline").createInterface(process.stdin).on("line", (line) => {
   console.log(JSON.stringify({ done: true }));
 });`;
 
-test('what a node by lines sends to itself, or to nobody, is lost', async () => {
-  const program = { ...DEFAULT_PROGRAM, interface: 'lines', node: `node -e '${SENDS_TO_ITSELF}' --` } as const;
+test('what a stdio node sends to itself, or to nobody, is lost', async () => {
+  const program = { ...DEFAULT_PROGRAM, interface: 'stdio', node: `node -e '${SENDS_TO_ITSELF}' --` } as const;
   const options = { only: new Set<Requirement>(['A1']), jobs: 1, attempts: 1 };
   const { failures, requirements } = await runConformance(
     harnessOptionsFor(program, { ack: 1_000, antiEntropy: 1_000 }),
@@ -30,14 +30,14 @@ test('what a node by lines sends to itself, or to nobody, is lost', async () => 
   expect([failures, requirements.map(({ state }) => state)]).toEqual([[], ['failed']]);
 });
 
-describe('a node in Go that answers by lines, judged in virtual time', requires('go'), () => {
+describe('a node in Go that answers over stdio, judged in virtual time', requires('go'), () => {
   let folder = '';
   beforeAll(() => {
     folder = buildGoNode();
   });
 
   function judge(flag: string, only?: Requirement, client?: string): Promise<ConformanceResult> {
-    const program = { ...DEFAULT_PROGRAM, interface: 'lines', node: `${folder}/Peerster ${flag}`, client } as const;
+    const program = { ...DEFAULT_PROGRAM, interface: 'stdio', node: `${folder}/Peerster ${flag}`, client } as const;
     const options = { only: only && new Set([only]), jobs: 1, attempts: 3, strict: only !== undefined };
     return runConformance(harnessOptionsFor(program, { ack: 1_000, antiEntropy: 1_000 }), options);
   }
@@ -55,7 +55,7 @@ describe('a node in Go that answers by lines, judged in virtual time', requires(
     /** Returns the violated requirements. A single attempt decides, so a repetition cannot hide a race. */
     async function findViolations(antiEntropy: number, mutant = '', only?: Requirement): Promise<Requirement[]> {
       const node = `${folder}/Peerster -variant=slow-start -mutant=${mutant}`;
-      const program = { ...DEFAULT_PROGRAM, interface: 'lines', node } as const;
+      const program = { ...DEFAULT_PROGRAM, interface: 'stdio', node } as const;
       const options = { only: only && new Set([only]), jobs: 1, attempts: 1 };
       const result = await runConformance(harnessOptionsFor(program, { ack: 400, antiEntropy }), options);
       expect(result.failures).toEqual([]);
