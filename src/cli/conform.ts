@@ -32,7 +32,7 @@ import {
 import { splitFailure } from '../testbed/supervisor/process-handle.js';
 import { commanderCommand, integerParser, interfaceOption } from './commander-command.js';
 import {
-  checkWalls,
+  checkSandboxAvailable,
   commandWords,
   isolate,
   readIsolated,
@@ -161,7 +161,7 @@ async function checkBuilt(program: ExternalProgram, flags: ConformFlags, io: Io)
   const checkHere = (built: ExternalProgram) => check(splitShellWords(built.node), built, flags, io);
   const isolated = readIsolated(io) as ExternalProgram | undefined;
   if (isolated !== undefined) return checkHere(isolated);
-  if (program.isSandboxed) checkWalls();
+  if (program.isSandboxed) checkSandboxAvailable();
   return withBuiltPrograms(showRecipes([{ nodes: ['*'], program }], io), io.stopSignal(), async ([first]) => {
     const { program: built } = first as ProgramAssignment;
     if (!courseOf(built).isOurs) throw new UsageError(`${OTHER_COURSE}: peerster network run plays it`);

@@ -5,7 +5,7 @@ import { relative, resolve } from 'node:path';
 import { applyRecipe } from '../testbed/external/build/build-program.js';
 import { quoteShellWord, splitShellWords } from '../testbed/scenario/programs/commands.js';
 import type { ExternalProgram, ProgramAssignment } from '../testbed/scenario/programs/external-program.js';
-import { findMissingWalls, runIsolated } from '../testbed/supervisor/isolated-run.js';
+import { runIsolated, whySandboxUnavailable } from '../testbed/supervisor/isolated-run.js';
 import { ExitError, type Io, UsageError } from './io.js';
 
 /** The variable by which a command knows that it is isolated already. Its value is what `isolate` was given. */
@@ -17,9 +17,9 @@ export function readIsolated({ env }: Pick<Io, 'env'>): unknown {
   return text === undefined ? undefined : JSON.parse(text);
 }
 
-/** Throws UsageError where this system has no walls. */
-export function checkWalls(): void {
-  const missing = findMissingWalls();
+/** Throws UsageError where this system has no sandbox. */
+export function checkSandboxAvailable(): void {
+  const missing = whySandboxUnavailable();
   if (missing !== undefined) throw new UsageError(`${missing}. Without --sandbox the program runs with your rights`);
 }
 

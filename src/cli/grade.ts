@@ -49,7 +49,7 @@ import { parseClientWords } from '../testbed/scenario/programs/commands.js';
 import type { ExternalProgram } from '../testbed/scenario/programs/external-program.js';
 import { YamlFileError } from '../testbed/scenario/yaml/yaml-file.js';
 import { findBuiltProgram } from '../testbed/supervisor/built-program.js';
-import { findMissingWalls } from '../testbed/supervisor/isolated-run.js';
+import { whySandboxUnavailable } from '../testbed/supervisor/isolated-run.js';
 import { SupervisorClient } from '../testbed/supervisor/process-handle.js';
 import { addText, commanderCommand, integerParser, interfaceOption } from './commander-command.js';
 import { type Command, ExitError, type Io, UsageError } from './io.js';
@@ -59,7 +59,7 @@ import { formatMinutes, ProgressLine } from './output/format-values.js';
 const EXAMPLES = `
 A folder or archive may hold submissions in any order: a folder or an archive for
 each student, also inside one more folder, as Moodle, Gradescope, Canvas and GitHub
-Classroom make them. Each is copied, built and played inside walls: it sees its own
+Classroom make them. Each is copied, built and played in a sandbox: it sees its own
 files and no network. The folders themselves stay as they are.
 
 Examples:
@@ -112,7 +112,7 @@ const gradeSubmissions = commanderCommand((io: Io) =>
     .option('--node <command>', "command that starts a node, as ./Peerster; without {…} it gets the course's flags")
     .option('--client <command>', 'command of its client, as ./client/client; likewise')
     .addOption(interfaceOption('', 'sockets').hideHelp())
-    .option('--no-sandbox', 'grade also where this system has no walls: submissions then run with your own rights')
+    .option('--no-sandbox', 'grade also where this system has no sandbox: submissions then run with your own rights')
     .addHelpText('after', EXAMPLES)
     .action((paths: string[], flags: GradeFlags) => grade(paths, flags, io)),
 );
@@ -149,7 +149,7 @@ async function grade(paths: readonly string[], flags: GradeFlags, io: Io): Promi
     io.err(
       `warning: the command of a client has no ${unasked.join(', ')}: what needs that is not judged, and costs nothing\n`,
     );
-  const isSandboxed = findWalls(flags, io);
+  const isSandboxed = shouldSandbox(flags, io);
   const program = findBuiltProgram();
   const supervisor = SupervisorClient.open(program);
   const scratch = realpathSync(mkdtempSync(join(tmpdir(), 'peerster-grade-')));
@@ -190,9 +190,9 @@ function programIn(directory: string, commands: GivenCommands, isSandboxed: bool
   return { ...(programFromFlags({ directory, ...commands }) as ExternalProgram), isSandboxed };
 }
 
-/** Whether submissions run inside walls. Throws UsageError where there are none and nobody has said that this does not matter. */
-function findWalls({ sandbox }: GradeFlags, io: Io): boolean {
-  const reason = findMissingWalls();
+/** Whether submissions run in a sandbox. Throws UsageError where there is none and nobody has said that this does not matter. */
+function shouldSandbox({ sandbox }: GradeFlags, io: Io): boolean {
+  const reason = whySandboxUnavailable();
   if (reason === undefined) return true;
   if (sandbox)
     throw new UsageError(

@@ -62,7 +62,7 @@ function failing(handIn: HandIn, reason: RegExp): Expected {
   return { handIn, total: /^0$/, reason };
 }
 
-/** A class by its folders. `make verify CHECK=grading` grades one of 150, with every way to write the node; walls.test.ts has more that harm. */
+/** A class by its folders. `make verify CHECK=grading` grades one of 150, with every way to write the node; sandbox-escape.test.ts has more that harm. */
 function makeClass(goNode: string): Readonly<Record<string, Expected>> {
   return {
     'breaks-a-rule': faulty(goNode, 'fields-in-another-order', 'W5'),
@@ -367,7 +367,7 @@ test(
   },
 );
 
-test("a teacher's build inside walls has the dependencies of a submission", requires('go', 'sandbox'), async () => {
+test("a teacher's build in a sandbox has the dependencies of a submission", requires('go', 'sandbox'), async () => {
   const handIn = files({
     Makefile: 'all:\n\tcd app && go build -o ../node ./cmd\n',
     'app/go.mod': 'module app\n\ngo 1.16\n\nrequire example.org/dep v0.0.0\n\nreplace example.org/dep => ./dep\n',

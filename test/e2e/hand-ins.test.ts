@@ -25,8 +25,8 @@ const TALK =
 /** A node that only has to start. */
 const START = 'nodes: 1\ntopology: line\nend: 50 ms\n';
 
-/** Where there are walls, the hand-ins are built inside them: with a network to fetch, and without one to build. */
-const WALLS = isAvailable('sandbox') ? ['--sandbox'] : [];
+/** Where a sandbox is available, the hand-ins are built in it: with a network to fetch, and without one to build. */
+const SANDBOX_FLAGS = isAvailable('sandbox') ? ['--sandbox'] : [];
 
 const programs = new TestProcesses();
 let root: string;
@@ -99,7 +99,7 @@ async function run(
   const file = `${directory}.yaml`;
   writeFileSync(file, network);
   const before = readdirSync(directory, { recursive: true });
-  const program = programs.start(['network', 'run', file, '--directory', directory, ...WALLS], registries);
+  const program = programs.start(['network', 'run', file, '--directory', directory, ...SANDBOX_FLAGS], registries);
   const status = await program.exited;
   expect(readdirSync(directory, { recursive: true })).toEqual(before);
   return { steps: `${program.stderr}${status === 0 ? '' : program.stdout}`, status };

@@ -45,7 +45,7 @@ end: 4 s
     return most;
   }
 
-  // The limit alone: walls.test.ts.
+  // The limit alone: sandbox-escape.test.ts.
   thoroughly(() =>
     test('a node that forks without end fails with the limit that it exceeded, correct nodes are not accused, and nothing is left', async () => {
       const before = descendantsOf(process.pid); // of other tests, which share this process

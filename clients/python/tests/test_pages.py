@@ -41,7 +41,7 @@ def test_the_tests_on_the_pages_pass(pytester: pytest.Pytester, engine: str, tes
 
 
 STAND_INS = {
-    # A few nodes of a submission, in virtual time and without walls: ten on sockets take ten seconds, and a quiet machine.
+    # A few nodes of a submission, in virtual time and without a sandbox: ten on sockets take ten seconds, and a quiet machine.
     'nodes=10, external="students/ann"': 'nodes=3, external="students/ann", interface="stdio"',
     "nodes=5, external": "nodes=3, external",
     "sandboxed=True": "sandboxed=False",

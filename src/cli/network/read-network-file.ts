@@ -298,7 +298,7 @@ interface ScenarioFlags extends ProgramFlags {
   readonly compare?: readonly string[] | undefined;
   /** Changes of the file, as they are typed. */
   readonly set?: readonly string[] | undefined;
-  /** External programs run inside walls. */
+  /** External programs run in a sandbox. */
   readonly sandbox?: boolean;
 }
 

@@ -419,7 +419,7 @@ function failedWith(failure: string): BuiltAndObserved {
 interface WorkerOptions {
   /** The command that makes this program a worker for a folder. */
   readonly workerCommand: (folder: string) => readonly string[];
-  /** Programs run inside walls. */
+  /** Programs run in a sandbox. */
   readonly isSandboxed: boolean;
   readonly supervisor: SupervisorClient;
   /** A folder that is removed when the supervisor ends. */
@@ -428,7 +428,7 @@ interface WorkerOptions {
 }
 
 /**
- * Plays a built submission in a process of its own, which has a time limit and, inside walls, no network but its own. Nothing is left of it afterward. Throws where
+ * Plays a built submission in a process of its own, which has a time limit and, in a sandbox, no network but its own. Nothing is left of it afterward. Throws where
  * the signal ends it, or this program is to blame.
  */
 async function runWorkerProcess(job: GradingJob, options: WorkerOptions): Promise<Observed> {

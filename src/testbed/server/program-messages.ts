@@ -97,10 +97,10 @@ export function checkDirectory({ directory }: ExternalProgram): void {
 }
 
 /** Throws UNSUPPORTED where this system has no sandbox for the programs that ask for one. */
-export async function checkWalls(programs: readonly (ExternalProgram | undefined)[]): Promise<void> {
+export async function checkSandboxAvailable(programs: readonly (ExternalProgram | undefined)[]): Promise<void> {
   if (!programs.some((program) => program?.isSandboxed)) return;
-  const { findMissingWalls } = await import('../supervisor/isolated-run.js');
-  const reason = findMissingWalls();
+  const { whySandboxUnavailable } = await import('../supervisor/isolated-run.js');
+  const reason = whySandboxUnavailable();
   if (reason !== undefined)
     throw new PeersterError(
       'UNSUPPORTED',

@@ -8,7 +8,7 @@ import { join } from 'node:path';
 import { readProcFile } from '../../node/proc-file.js';
 import { findBuiltProgram } from './built-program.js';
 import { SupervisorClient } from './process-handle.js';
-import { commandInWalls, environmentInWalls, findBubblewrap, handOverCommand, isSystemRoot } from './sandbox.js';
+import { commandInSandbox, environmentInSandbox, findBubblewrap, handOverCommand, isSystemRoot } from './sandbox.js';
 import { removeFolder } from './supervisor.js';
 
 /**
@@ -69,7 +69,7 @@ export async function runIsolated(
   supervisor.removeAtExit(folder); // also after a SIGKILL of this process
   const [command = '', ...args] = isolatedCommand(argv);
   const stdio = [input === undefined ? 'inherit' : 'pipe', 'inherit', 'inherit', 'ipc'] as const;
-  // In a group of its own, Ctrl-C does not end the walls before the command has cleaned up.
+  // In a group of its own, Ctrl-C does not end the sandbox before the command has cleaned up.
   const child = spawn(command, args, { detached: true, env: { ...env, TMPDIR: folder }, stdio: [...stdio] });
   child.stdin?.on('error', () => {}).end(input); // it may end before it has read all
   const stop = (): void => void (child.connected && child.disconnect());
@@ -83,14 +83,16 @@ export async function runIsolated(
 
 const INSTALL = 'install bubblewrap, as with apt-get install bubblewrap';
 
-/** Why this system cannot put walls around programs, and what to do about it; undefined where it can. Tries it: a moment. */
-export function findMissingWalls(): string | undefined {
+/** Why this system cannot sandbox programs, and what to do about it; undefined where it can. Tries it: a moment. */
+export function whySandboxUnavailable(): string | undefined {
   if (process.platform !== 'linux') return `a sandbox needs Linux, and this system is ${process.platform}`;
-  const folder = mkdtempSync(join(tmpdir(), 'peerster-walls-'));
+  const folder = mkdtempSync(join(tmpdir(), 'peerster-sandbox-'));
   try {
     if (isSystemRoot()) run(handOverCommand(folder));
-    const walls = { network: 'shared', home: folder, readable: [] } as const;
-    return explain(run(isolatedCommand(commandInWalls(['true'], folder, walls, {})), environmentInWalls(walls)));
+    const sandbox = { network: 'shared', home: folder, readable: [] } as const;
+    return explain(
+      run(isolatedCommand(commandInSandbox(['true'], folder, sandbox, {})), environmentInSandbox(sandbox)),
+    );
   } finally {
     rmSync(folder, { recursive: true });
   }

@@ -1,5 +1,5 @@
 import type { ProgramLimits } from '../scenario/programs/external-program.js';
-import type { Walls } from './sandbox.js';
+import type { Sandbox } from './sandbox.js';
 
 /** Named pipes that are there already. */
 export interface ProcessPipePaths {
@@ -27,8 +27,8 @@ export interface LaunchOptions {
   readonly limits?: Partial<ProgramLimits>;
   /** Standard input and output of the process; by default it has no input, and its output is read here. */
   readonly pipes?: ProcessPipePaths;
-  /** What it has inside walls, through which it sees nothing else. Then it needs a folder, and has no environment but theirs. */
-  readonly walls?: Walls | undefined;
+  /** What it has in a sandbox, through which it sees nothing else. Then it needs a folder, and has no environment but the sandbox's. */
+  readonly sandbox?: Sandbox | undefined;
   /** Which lines are reported: all that have ended, or those that say something of a node of the course. */
   readonly reportsLines?: 'all' | 'known';
 }

@@ -9,8 +9,8 @@ import { readProcFile } from '../../node/proc-file.js';
 import { ensureFolder } from '../../node/storage/ensure-folder.js';
 import type { ProgramLimits } from '../scenario/programs/external-program.js';
 
-/** What a program inside walls has, besides its working folder and the programs of the system. */
-export interface Walls {
+/** What a program in a sandbox has, besides its working folder and the programs of the system. */
+export interface Sandbox {
   /** `shared`: the network of the process that starts it. `none`: only a loopback of its own. */
   readonly network: 'shared' | 'none';
   /** A folder that is its HOME and its /tmp. */
@@ -21,7 +21,7 @@ export interface Walls {
   readonly env?: Readonly<Record<string, string>>;
 }
 
-/** Where a program inside walls finds its working folder and its home. They are always the same: absolute paths in a folder stay right in its copies. */
+/** Where a program in a sandbox finds its working folder and its home. They are always the same: absolute paths in a folder stay right in its copies. */
 export const INSIDE = { folder: '/submission', home: '/tmp' } as const;
 
 /** The programs of the system and their libraries. */
@@ -34,7 +34,7 @@ const SYSTEM_FILES =
 /** Open files of a program without a limit of its own. */
 const DEFAULT_FILES = 4_096;
 
-/** Linux 5.14 counts the processes of a user in each user namespace apart; before, those outside the walls count too. */
+/** Linux 5.14 counts the processes of a user in each user namespace apart; before, those outside the sandbox count too. */
 const COUNTS_BY_NAMESPACE = [5, 14] as const;
 
 /**
@@ -44,20 +44,20 @@ const COUNTS_BY_NAMESPACE = [5, 14] as const;
 const WITH_LIMITS = `{ echo "submission:x:$(id -u):$(id -g)::${INSIDE.home}:/bin/sh" >${INSIDE.home}/.passwd; echo 1000 >/proc/self/oom_score_adj
   ulimit -c 0; ulimit -n "$1"; ulimit -f "$2"; ulimit -u "$3" || ulimit -p "$3"; } 2>/dev/null; shift 3; exec "$@"`;
 
-/** The environment of a program inside walls. */
-export function environmentInWalls({ env }: Walls): NodeJS.ProcessEnv {
+/** The environment of a program in a sandbox. */
+export function environmentInSandbox({ env }: Sandbox): NodeJS.ProcessEnv {
   const path = '/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin';
   return { PATH: path, HOME: INSIDE.home, TMPDIR: INSIDE.home, USER: 'submission', LANG: 'C.UTF-8', ...env };
 }
 
-/** The command that runs a program inside walls. Once the program ends, all that it has started is killed. */
-export function commandInWalls(
+/** The command that runs a program in a sandbox. Once the program ends, all that it has started is killed. */
+export function commandInSandbox(
   argv: readonly string[],
   folder: string,
-  walls: Walls,
+  sandbox: Sandbox,
   limits: Partial<ProgramLimits>,
 ): readonly string[] {
-  const { network, home, readable } = walls;
+  const { network, home, readable } = sandbox;
   const systemFiles = readdirSync('/etc').filter((name) => SYSTEM_FILES.test(name));
   const visible = [...SYSTEM_FOLDERS, ...systemFiles.map((name) => `/etc/${name}`), ...readable];
   return [
@@ -89,13 +89,13 @@ export function isSystemRoot(): boolean {
   return process.getuid?.() === 0 && readProcFile('/proc/self/uid_map').trim().endsWith(' 4294967295');
 }
 
-/** Root needs no user namespace for the walls, but the system sets no limit to the number of its processes. */
+/** Root needs no user namespace for the sandbox, but the system sets no limit to the number of its processes. */
 function withoutPrivileges(uid: number): readonly string[] {
-  if (uid === 0) throw new Error('a program inside walls does not run as root: hand its folder over first');
+  if (uid === 0) throw new Error('a program in a sandbox does not run as root: hand its folder over first');
   return ['setpriv', `--reuid=${uid}`, `--regid=${uid}`, '--clear-groups', '--inh-caps=-all', '--bounding-set=-all'];
 }
 
-/** The limit of processes is the one at which a program is killed: the two processes that hold the walls are counted, too, so that it is exceeded. */
+/** The limit of processes is the one at which a program is killed: the two processes that hold the sandbox are counted, too, so that it is exceeded. */
 function withLimits(
   argv: readonly string[],
   { openFiles = DEFAULT_FILES, disk, processes }: Partial<ProgramLimits>,
@@ -105,7 +105,7 @@ function withLimits(
   return ['/bin/sh', '-c', WITH_LIMITS, 'sh', `${openFiles}`, `${blocks}`, `${most}`, ...argv];
 }
 
-/** Whether the system counts only the processes inside the walls for their limit. */
+/** Whether the system counts only the processes inside the sandbox for their limit. */
 function isCountedHere(): boolean {
   const [major = 0, minor = 0] = release().split('.').map(Number);
   const [neededMajor, neededMinor] = COUNTS_BY_NAMESPACE;
@@ -117,18 +117,18 @@ const FIRST_ID = 2_000_000_000;
 const END_ID = 2_100_000_000;
 
 /**
- * Makes a folder ready for a program inside walls, with a home beside it. Where this process is root, both are handed over to a user that exists
+ * Makes a folder ready for a program in a sandbox, with a home beside it. Where this process is root, both are handed over to a user that exists
  * nowhere else: the program runs as the owner of its folder. Other users start such programs as themselves.
  */
-export async function prepareWalls(folder: string): Promise<void> {
-  const { home } = wallsOf(folder);
+export async function prepareSandbox(folder: string): Promise<void> {
+  const { home } = sandboxOf(folder);
   ensureFolder(home);
   const [command, ...args] = handOverCommand(folder, home);
   if (isSystemRoot()) await promisify(execFile)(command, args);
 }
 
-/** The walls around a program in a folder that `prepareWalls` has made ready. */
-export function wallsOf(folder: string, network: Walls['network'] = 'shared'): Walls {
+/** The sandbox around a program in a folder that `prepareSandbox` has made ready. */
+export function sandboxOf(folder: string, network: Sandbox['network'] = 'shared'): Sandbox {
   toolchains ??= findToolchains();
   const path = [...toolchains.map((each) => join(each, 'bin')), '/usr/bin', '/bin'];
   return { network, home: `${folder}-home`, readable: toolchains, env: { PATH: path.join(delimiter) } };
@@ -165,7 +165,7 @@ function ask([program, ...args]: readonly [string, ...string[]]): string[] {
   }
 }
 
-/** The program that makes the walls. Those inside have another PATH, by which it may not be found. */
+/** The program that makes the sandbox. Those inside have another PATH, by which it may not be found. */
 export function findBubblewrap(): string {
   return join(folderOnPath('bwrap') ?? '', 'bwrap');
 }

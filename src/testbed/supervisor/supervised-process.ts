@@ -7,7 +7,7 @@ import { resolve } from 'node:path';
 import type { Readable } from 'node:stream';
 import { parseLine } from '../../node/logging/line-reader.js';
 import type { LaunchOptions, OutputLine, ProcessPipePaths, SupervisorMessage } from './protocol.js';
-import { commandInWalls, environmentInWalls } from './sandbox.js';
+import { commandInSandbox, environmentInSandbox } from './sandbox.js';
 import { readProcessTree, watchUsage } from './usage-watch.js';
 
 /** Lines that are reported when a process ends, and on request. */
@@ -55,7 +55,7 @@ export class SupervisedProcess {
     this.child.once('error', (error) => this.end(explainStart(launch) ?? error.message, undefined));
     this.child.once('exit', (code, signal) => {
       clearInterval(watching);
-      const killer = signal ?? (launch.walls === undefined ? undefined : signalOf(code));
+      const killer = signal ?? (launch.sandbox === undefined ? undefined : signalOf(code));
       const isKilled = killer === 'SIGKILL' && !this.isKilledHere;
       const why = isKilled
         ? 'it was ended by SIGKILL, as when memory is short: it may take too much'
@@ -74,16 +74,16 @@ export class SupervisedProcess {
   signal(signal: NodeJS.Signals): void {
     if (this.hasEnded) return; // another process may have its id
     this.isKilledHere ||= signal === 'SIGKILL';
-    if (this.launch.walls === undefined || signal === 'SIGKILL') killGroup(this.child.pid, signal);
-    else for (const { pid } of this.processesInWalls()) sendSignal(pid, signal);
+    if (this.launch.sandbox === undefined || signal === 'SIGKILL') killGroup(this.child.pid, signal);
+    else for (const { pid } of this.processesInSandbox()) sendSignal(pid, signal);
   }
 
   lines(): readonly OutputLine[] {
     return this.output.lines(ALL_LINES);
   }
 
-  /** Without the two that hold the walls: these end, and all others with them, at the first signal. */
-  private processesInWalls(): ReturnType<typeof readProcessTree> {
+  /** Without the two that hold the sandbox: these end, and all others with them, at the first signal. */
+  private processesInSandbox(): ReturnType<typeof readProcessTree> {
     return this.child.pid === undefined ? [] : readProcessTree(this.child.pid).slice(2);
   }
 
@@ -227,30 +227,30 @@ interface SpawnOptions {
   readonly cwd?: string | undefined;
 }
 
-/** What `spawn` needs to start a program, inside its walls where it has some. */
+/** What `spawn` needs to start a program, in its sandbox if it has one. */
 function toSpawn({
   argv: given,
   folder,
   bin,
   env = process.env,
   limits = {},
-  walls,
+  sandbox,
   pipes,
 }: LaunchOptions): SpawnOptions {
-  // The shell is inside the walls: by such a PATH around them the program would choose what makes them.
+  // The shell is inside the sandbox: with such a PATH outside it, the program could choose the executable that creates the sandbox.
   const argv = bin === undefined ? given : ['/bin/sh', '-c', 'PATH="$PWD/$0:$PATH"; exec "$@"', bin, ...given];
   // Python holds back what it prints to a pipe until there is much of it. Programs that answer by pipes of their own flush them.
   const unbuffered = pipes === undefined ? { PYTHONUNBUFFERED: '1' } : {};
   // Where no language is set, programs in Java lose the letters of their arguments that are not in ASCII.
-  if (walls === undefined)
+  if (sandbox === undefined)
     return {
       argv: withFileLimit(argv, limits.openFiles),
       env: { LANG: 'C.UTF-8', ...env, ...unbuffered },
       cwd: folder,
     };
   return {
-    argv: commandInWalls(argv, folder as string, walls, limits),
-    env: { ...environmentInWalls(walls), ...unbuffered },
+    argv: commandInSandbox(argv, folder as string, sandbox, limits),
+    env: { ...environmentInSandbox(sandbox), ...unbuffered },
   };
 }
 
@@ -259,7 +259,7 @@ function withFileLimit(argv: readonly string[], files: number | undefined): read
   return files === undefined ? argv : ['/bin/sh', '-c', `ulimit -n ${files} && exec "$@"`, 'sh', ...argv];
 }
 
-/** Walls end with status 128 and the number of the signal that has ended their program. */
+/** A sandbox exits with status 128 and the number of the signal that has ended their program. */
 function signalOf(status: number | null): string | undefined {
   return Object.entries(osConstants.signals).find(([, number]) => status === 128 + number)?.[0];
 }

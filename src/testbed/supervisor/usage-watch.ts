@@ -8,15 +8,15 @@ import type { LaunchOptions } from './protocol.js';
  * Watches whether a process and all that it has started use more than its limits allow. The function that it returns says which limit is exceeded, in words;
  * undefined: none.
  */
-export function watchUsage(pid: number, { folder, walls, limits = {} }: LaunchOptions): () => string | undefined {
+export function watchUsage(pid: number, { folder, sandbox, limits = {} }: LaunchOptions): () => string | undefined {
   const { memory = Number.POSITIVE_INFINITY, processes = Number.POSITIVE_INFINITY, disk } = limits;
   const watch =
     disk === undefined || folder === undefined
       ? undefined
-      : new DiskWatch(walls === undefined ? [folder] : [folder, walls.home], disk);
+      : new DiskWatch(sandbox === undefined ? [folder] : [folder, sandbox.home], disk);
   return () => {
     const tooMany = `it started more than the ${processes} processes and threads that it may`;
-    if (walls !== undefined && countInWalls(pid) > processes) return tooMany;
+    if (sandbox !== undefined && countInSandbox(pid) > processes) return tooMany;
     const tree = readProcessTree(pid);
     if (sum(tree.map(({ threads }) => threads)) > processes) return tooMany;
     if (sum(tree.map((each) => each.memory)) > memory)
@@ -118,12 +118,12 @@ export function readProcessTree(pid: number): readonly ProcessUsage[] {
 }
 
 /**
- * The processes of walls, with the two that hold them. One look into their own /proc counts them: while hundreds of them are busy, to read each would
+ * The processes of a sandbox, including the two that hold it open. One look into their own /proc counts them: while hundreds of them are busy, to read each would
  * take seconds.
  */
-export function countInWalls(pid: number): number {
+export function countInSandbox(pid: number): number {
   const [first] = readChildren(pid, [pid]);
-  // Before they have a process of the program, the walls are being made, and it is the /proc of all processes.
+  // Before they have a process of the program, the sandbox is being made, and it is the /proc of all processes.
   if (first === undefined || readChildren(first, [first]).length === 0) return 0;
   return 1 + listFolder(`/proc/${first}/root/proc`).filter((name) => /^\d/.test(name)).length;
 }

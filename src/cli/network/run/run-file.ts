@@ -26,7 +26,7 @@ import { notesOf, strategiesOf } from '../../../testbed/scenario/strategy.js';
 import { findComponents } from '../../../testbed/scenario/topology/measures.js';
 import { resolveLinks } from '../../../testbed/scenario/topology/resolve-links.js';
 import { encodeReplay } from '../../../web/network/replay.js';
-import { checkWalls, isolate, readIsolated, showRecipes } from '../../external-programs.js';
+import { checkSandboxAvailable, isolate, readIsolated, showRecipes } from '../../external-programs.js';
 import { ExitError, ExplainedError, type Io, UsageError, withUsageErrors, writeOutput } from '../../io.js';
 import { formatWhole, ProgressLine } from '../../output/format-values.js';
 import { findPlayground } from '../../page-file.js';
@@ -54,7 +54,7 @@ import { writeReports, writeUnstarted } from './reports.js';
 export async function runFile(file: string, given: RunFlags, io: Io): Promise<void> {
   io.keepStatus();
   const source = await readNetworkText(file, io);
-  const scenario = withWalls(await readChangedScenario(source, given, io), given, io);
+  const scenario = withSandbox(await readChangedScenario(source, given, io), given, io);
   const flags = resolveFlags(given, scenario);
   const variants = await variantsOf(scenario, flags, source);
   for (const out of [flags.json, flags.junit, flags.deliveries, flags.customMetrics, flags.html])
@@ -62,7 +62,7 @@ export async function runFile(file: string, given: RunFlags, io: Io): Promise<vo
   const provenance = provenanceOf(formatCommand(file, flags), scenario, source.sources);
   let strategies: readonly [StrategyRuns, ...StrategyRuns[]];
   try {
-    if (flags.sandbox === true && readIsolated(io) === undefined) return await runWithWalls(scenario, source, io);
+    if (flags.sandbox === true && readIsolated(io) === undefined) return await runWithSandbox(scenario, source, io);
     strategies = await playAll(variants, flags, io);
   } catch (error) {
     if (error instanceof PeersterError && error.code === 'PROGRAM_FAILED')
@@ -199,7 +199,7 @@ async function explainFailure(strategy: StrategyRuns, sources: readonly ReadFile
 const IF_IT_PASSES =
   'if that seed passes alone, the program may still have something from the runs before when it gets "start"';
 
-/** The command that finds the smallest case of the first failed run. Empty where it cannot: only virtual time goes the same way again, and it has no walls. */
+/** The command that finds the smallest case of the first failed run. Empty where it cannot: only virtual time goes the same way again, and it has no sandbox. */
 function adviseToShrink(
   file: string,
   strategy: StrategyRuns,
@@ -286,8 +286,8 @@ function toRequest(
   };
 }
 
-/** The scenario with its external programs inside walls; in an isolated run as they were built outside. Throws UsageError. */
-function withWalls(scenario: Scenario, { sandbox, directory, node }: RunFlags, io: Io): Scenario {
+/** The scenario with its external programs in a sandbox; in an isolated run as they were built outside. Throws UsageError. */
+function withSandbox(scenario: Scenario, { sandbox, directory, node }: RunFlags, io: Io): Scenario {
   if (sandbox !== true) return scenario;
   const built = readIsolated(io) as readonly ProgramAssignment[] | undefined;
   if (built !== undefined) return { ...scenario, programs: built };
@@ -299,7 +299,7 @@ function withWalls(scenario: Scenario, { sandbox, directory, node }: RunFlags, i
     throw new UsageError(
       '--sandbox gives each node a copy of the folder: leave out --in-place, or inPlace in the file',
     );
-  checkWalls();
+  checkSandboxAvailable();
   return {
     ...scenario,
     programs: scenario.programs.map(({ nodes, program }) => ({ nodes, program: { ...program, isSandboxed: true } })),
@@ -307,7 +307,7 @@ function withWalls(scenario: Scenario, { sandbox, directory, node }: RunFlags, i
 }
 
 /** Builds the programs, which may need a network for that, and runs this command again without one. Throws PROGRAM_FAILED, ExitError. */
-function runWithWalls({ programs }: Scenario, { file, sources: [first] }: NetworkFileText, io: Io): Promise<void> {
+function runWithSandbox({ programs }: Scenario, { file, sources: [first] }: NetworkFileText, io: Io): Promise<void> {
   return withBuiltPrograms(showRecipes(programs, io), io.stopSignal(), (built) =>
     isolate(built, io, file === '-' ? first?.[1] : undefined),
   );

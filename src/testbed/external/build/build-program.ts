@@ -10,7 +10,7 @@ import { ensureFolder } from '../../../node/storage/ensure-folder.js';
 import { formatShellWord } from '../../scenario/programs/commands.js';
 import { type ExternalProgram, needsRecipe, type ProgramLimits } from '../../scenario/programs/external-program.js';
 import { programFailed, type SupervisorClient } from '../../supervisor/process-handle.js';
-import { INSIDE, prepareWalls, type Walls, wallsOf } from '../../supervisor/sandbox.js';
+import { INSIDE, prepareSandbox, type Sandbox, sandboxOf } from '../../supervisor/sandbox.js';
 import { findRecipe } from './recipes/find-recipe.js';
 import { SKIPPED } from './recipes/recipe.js';
 import { joinPath, type SourceTree } from './recipes/source-tree.js';
@@ -130,17 +130,17 @@ const BUILD_FACTOR = 4;
 export async function runBuild(program: ExternalProgram, folder: string, supervisor: SupervisorClient): Promise<void> {
   const { isSandboxed, files = {}, fetch = [], build } = program;
   await writeFiles(folder, files);
-  if (isSandboxed) await prepareWalls(folder);
+  if (isSandboxed) await prepareSandbox(folder);
   const needsGo = [...fetch, ...build].some((command) => /\bgo\s/.test(command));
   const goCache = isSandboxed && needsGo ? await findGoCache(supervisor) : undefined;
   const run = async (command: string, kind: CommandKind): Promise<void> => {
-    const walls = isSandboxed ? buildWalls(folder, kind, goCache) : undefined;
+    const sandbox = isSandboxed ? createBuildSandbox(folder, kind, goCache) : undefined;
     const bin = kind === 'fetch' ? undefined : program.bin; // what lies there before is handed in, and would have a network
     const process = supervisor.launch({
       argv: ['/bin/sh', '-c', command],
       folder,
       bin,
-      walls,
+      sandbox,
       limits: buildLimits(program),
     });
     const exit = await process.exitWithin(program.limits.build);
@@ -198,17 +198,17 @@ export async function writeFiles(folder: string, files: Readonly<Record<string, 
 }
 
 /** Only what fetches dependencies has a network. `goCache`: what it may read besides the toolchains. */
-function buildWalls(folder: string, kind: CommandKind, goCache: string | undefined): Walls {
-  const walls = wallsOf(folder, kind === 'fetch' ? 'shared' : 'none');
+function createBuildSandbox(folder: string, kind: CommandKind, goCache: string | undefined): Sandbox {
+  const sandbox = sandboxOf(folder, kind === 'fetch' ? 'shared' : 'none');
   const env = kind === 'fetch' ? fetchEnvironment(INSIDE.home) : buildEnvironment(INSIDE.home);
   return {
-    ...walls,
-    readable: [...walls.readable, ...(goCache === undefined ? [] : [goCache])],
-    env: { ...walls.env, ...env },
+    ...sandbox,
+    readable: [...sandbox.readable, ...(goCache === undefined ? [] : [goCache])],
+    env: { ...sandbox.env, ...env },
   };
 }
 
-/** A compiler takes more than what it makes. Without walls it runs with the rights of the user, and only its output is limited. */
+/** A compiler takes more than what it makes. Without a sandbox it runs with the rights of the user, and only its output is limited. */
 function buildLimits({
   limits: { output, memory, disk, processes },
   isSandboxed,
@@ -221,10 +221,10 @@ function buildLimits({
 const NETWORK_VARIABLES =
   /^(?:(?:https?|all|no)_proxy|SSL_CERT_(?:FILE|DIR)|(?:CURL|REQUESTS)_CA_BUNDLE|NODE_EXTRA_CA_CERTS|PIP_(?!CACHE)\w+|npm_config_registry|CARGO_(?:HTTP|NET|REGISTRIES|SOURCE)_\w+)$/i;
 
-/** Settings of the go command that may stand in its own file, which programs inside walls do not see. */
+/** Settings of the go command that may stand in its own file, which programs in a sandbox do not see. */
 const GO_SETTINGS = ['GOPROXY', 'GONOPROXY', 'GOPRIVATE', 'GOSUMDB', 'GONOSUMDB', 'GOINSECURE'];
 
-/** The variables of commands that build a program inside walls. `home`: their HOME, which holds the caches. */
+/** The variables of commands that build a program in a sandbox. `home`: their HOME, which holds the caches. */
 function buildEnvironment(home: string) {
   return {
     GOCACHE: `${home}/go-build`,
@@ -321,7 +321,7 @@ let warmed: Promise<string | undefined> | undefined;
 
 /**
  * The standard library of Go, compiled once on this machine, before any program was built with it. It stays for later runs. Programs inside
- * walls only read it: none can change what another one is built with.
+ * sandbox only read it: none can change what another one is built with.
  */
 function findGoCache(supervisor: SupervisorClient): Promise<string | undefined> {
   warmed ??= warmGoCache(supervisor)

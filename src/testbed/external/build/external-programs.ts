@@ -19,7 +19,7 @@ import {
 import { findBuiltProgram } from '../../supervisor/built-program.js';
 import { SupervisorClient, splitFailure } from '../../supervisor/process-handle.js';
 import type { LaunchOptions } from '../../supervisor/protocol.js';
-import { prepareWalls, wallsOf } from '../../supervisor/sandbox.js';
+import { prepareSandbox, sandboxOf } from '../../supervisor/sandbox.js';
 import { removeFolder } from '../../supervisor/supervisor.js';
 import { applyRecipe, copyFolder, runBuild, writeFiles } from './build-program.js';
 
@@ -52,7 +52,7 @@ export class ExternalPrograms {
       ensureFolder(folder); // another network may be at it, too
       await writeFiles(folder, program.files ?? {});
     } else await copyFolder(built, folder);
-    if (program.isSandboxed) await prepareWalls(folder);
+    if (program.isSandboxed) await prepareSandbox(folder);
     return folder;
   }
 
@@ -66,7 +66,7 @@ export class ExternalPrograms {
   /** Removes such a folder, whose programs are gone. */
   async removeFolder(folder: string): Promise<void> {
     await removeFolder(folder);
-    await removeFolder(wallsOf(folder).home);
+    await removeFolder(sandboxOf(folder).home);
   }
 
   /** The program with all its commands: a recipe for its folder is looked for once. Throws PROGRAM_FAILED, INVALID_REQUEST. */
@@ -159,7 +159,7 @@ const ROOM =
   "head -c 33554432 /dev/zero > room && rm room || { echo 'the disk is full: free some space, or set TMPDIR to a folder on another disk'; exit 1; }";
 
 /**
- * The folder, the limits and the walls of a node or a client. Each process of a program is started with them, so that none is left outside. Without a program it
+ * The folder, the limits and the sandbox of a node or a client. Each process of a program is started with them, so that none is left outside. Without a program it
  * has the rights of this process.
  */
 export function surroundingsOf(program: ExternalProgram | undefined, folder: string): Omit<LaunchOptions, 'argv'> {
@@ -171,7 +171,7 @@ export function surroundingsOf(program: ExternalProgram | undefined, folder: str
     folder,
     bin: program.bin,
     limits: program.isInPlace ? limits : { ...limits, disk },
-    walls: program.isSandboxed ? wallsOf(folder, network) : undefined,
+    sandbox: program.isSandboxed ? sandboxOf(folder, network) : undefined,
   };
 }
 

@@ -65,7 +65,7 @@ export interface ExternalProgram {
   readonly directory: string | undefined;
   /** Builds and nodes run in the directory itself. Otherwise the build has a copy of it, and each node a copy of that. */
   readonly isInPlace: boolean;
-  /** Its build, its nodes and its clients run inside walls: they see their own folder, the programs of the system, loopback, and nothing else. */
+  /** Its build, its nodes and its clients run in a sandbox: they see their own folder, the programs of the system, loopback, and nothing else. */
   readonly isSandboxed: boolean;
   /** The source of a regular expression: a node is ready once it has written a line that fits. Without one: once its ports are open. */
   readonly readyPattern: string | undefined;

@@ -8,7 +8,7 @@ import type { ExternalProgram } from '../../scenario/programs/external-program.j
 import { checkCompany, checkEngine } from '../../scenario/programs/program-check.js';
 import type { NodeState, ScenarioNode } from '../../scenario/scenario-node.js';
 import { readStrategy, toCommand, toNodeMessage } from '../network-messages.js';
-import { checkWalls, type ProgramPolicy, readProgram } from '../program-messages.js';
+import { checkSandboxAvailable, type ProgramPolicy, readProgram } from '../program-messages.js';
 import { drawNodes, nodeNumber, selectNodes } from '../select-nodes.js';
 import type { ServedNetwork } from '../served-network.js';
 
@@ -27,7 +27,7 @@ export function addNodes(
       checkEngine(program, engine.kind);
       checkCompany(program, served.network.scenario.programs);
     }
-    await checkWalls(programs);
+    await checkSandboxAvailable(programs);
     const added = new Set(names);
     requests.forEach(({ settings, strategy, neighbors }, at) => {
       checkSettings(settings);

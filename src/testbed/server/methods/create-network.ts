@@ -32,7 +32,7 @@ import type { Networks } from '../networks.js';
 import {
   checkDirectory,
   checkProgramsAllowed,
-  checkWalls,
+  checkSandboxAvailable,
   type ProgramPolicy,
   policyFor,
   readProgram,
@@ -56,7 +56,7 @@ export function createNetwork(
     const policy = policyFor(call, networks.programs);
     const scenario = await runInSlices(readScenario(request, name, policy), { signal });
     networks.checkEngine(scenario.engine);
-    await checkWalls([...scenario.programs, ...scenario.nodes].map(({ program }) => program));
+    await checkSandboxAvailable([...scenario.programs, ...scenario.nodes].map(({ program }) => program));
     const folder = restored ?? folderFor(networks, scenario);
     let served: ServedNetwork | undefined;
     try {

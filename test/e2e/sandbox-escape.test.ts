@@ -8,7 +8,12 @@ import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { readProcFile } from '../../src/node/proc-file.js';
 import { isolatedCommand } from '../../src/testbed/supervisor/isolated-run.js';
 import type { SupervisorMessage } from '../../src/testbed/supervisor/protocol.js';
-import { commandInWalls, environmentInWalls, prepareWalls, wallsOf } from '../../src/testbed/supervisor/sandbox.js';
+import {
+  commandInSandbox,
+  environmentInSandbox,
+  prepareSandbox,
+  sandboxOf,
+} from '../../src/testbed/supervisor/sandbox.js';
 import { SupervisedProcess } from '../../src/testbed/supervisor/supervised-process.js';
 import { removeFolder } from '../../src/testbed/supervisor/supervisor.js';
 import { ROOT } from '../architecture/sources.js';
@@ -25,7 +30,7 @@ function isSleeping(pid: number): boolean {
   return readProcFile(`/proc/${pid}/cmdline`) === ['sleep', '4242', ''].join('\0');
 }
 
-describe('a hostile program inside walls', requires('sandbox'), () => {
+describe('a hostile program in a sandbox', requires('sandbox'), () => {
   const root = mkdtempSync(join(tmpdir(), 'hostile-'));
   const home = join(root, 'teacher');
   const server = createServer();
@@ -47,10 +52,10 @@ describe('a hostile program inside walls', requires('sandbox'), () => {
   ): Promise<Ended> {
     const folder = join(root, name);
     cpSync(`${ROOT}test/fixtures/hostile`, folder, { recursive: true });
-    await prepareWalls(folder);
+    await prepareSandbox(folder);
     return new Promise((resolve) => {
       const onMessage = (message: SupervisorMessage): void => void (message.kind === 'ended' && resolve(message));
-      act(new SupervisedProcess(1, { argv, folder, walls: wallsOf(folder, 'none'), limits: LIMITS }, onMessage));
+      act(new SupervisedProcess(1, { argv, folder, sandbox: sandboxOf(folder, 'none'), limits: LIMITS }, onMessage));
     });
   }
 
@@ -75,10 +80,12 @@ describe('a hostile program inside walls', requires('sandbox'), () => {
     const folder = mkdtempSync(join(root, 'asks-'));
     const asks = `const socket = require('dgram').createSocket('udp4');
       socket.connect(80, '8.8.8.8', () => socket.close(console.log(require('os').userInfo().username, socket.address().address)));`;
-    await prepareWalls(folder);
-    const walls = wallsOf(folder);
-    const [command = '', ...args] = isolatedCommand(commandInWalls([process.execPath, '-e', asks], folder, walls, {}));
-    expect(spawnSync(command, args, { env: environmentInWalls(walls), encoding: 'utf8' }).stdout).toBe(
+    await prepareSandbox(folder);
+    const sandbox = sandboxOf(folder);
+    const [command = '', ...args] = isolatedCommand(
+      commandInSandbox([process.execPath, '-e', asks], folder, sandbox, {}),
+    );
+    expect(spawnSync(command, args, { env: environmentInSandbox(sandbox), encoding: 'utf8' }).stdout).toBe(
       'submission 10.0.0.1\n',
     );
   });
