@@ -165,9 +165,9 @@ describe('the library', () => {
     for (let id = 1; id <= 50; id++) await node.send(`${id}`);
     const seen: number[] = [];
     for await (const { offset } of node.watch({ from: 10 })) {
-      seen.push(number);
-      if (number < 60) await node.send('more');
-      if (number === 70) break;
+      seen.push(offset);
+      if (offset < 60) await node.send('more');
+      if (offset === 70) break;
     }
     expect(seen).toEqual(Array.from({ length: 61 }, (_, index) => index + 10));
   });
