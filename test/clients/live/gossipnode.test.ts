@@ -83,7 +83,7 @@ function buildExample({ source, library, build }: Example, [was, is]: readonly [
 
 const play = (node: string, ...flags: readonly string[]) =>
   programs.runToEnd('network', 'run', `${folders[0]}/network.yaml`, '--node', node, ...flags);
-const VIRTUAL = ['--interface', 'lines'];
+const VIRTUAL = ['--interface', 'stdio'];
 
 /** Both do the same, and each library has tests of its own. */
 const CHOSEN = sampleOf(EXAMPLES, ({ language }) => language === 'Python');
