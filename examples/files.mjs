@@ -4,12 +4,12 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { Node } from 'peerster';
 
-const folder = await mkdtemp(join(tmpdir(), 'peerster-example-'));
+const directory = await mkdtemp(join(tmpdir(), 'peerster-example-'));
 const alice = await Node.open({ name: 'alice' });
 const bob = await Node.open({
   name: 'bob',
   peers: [alice.gossipAddress],
-  folders: { downloads: join(folder, '_Downloads') },
+  directories: { downloads: join(directory, '_Downloads') },
 });
 
 // Each needs a route to the other, and learns it from the other's messages.
@@ -26,4 +26,4 @@ for await (const { fileName, metahash, node } of bob.search(['song'], { budget: 
 for (const { name, size } of bob.files.list()) console.log(`${name}: ${size} bytes`);
 
 await Promise.all([alice.close(), bob.close()]);
-await rm(folder, { recursive: true });
+await rm(directory, { recursive: true });

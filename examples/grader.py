@@ -25,7 +25,7 @@ def play(network: peerster.Network, within: float) -> list[str]:
 if __name__ == "__main__":
     parser = argparse.ArgumentParser()
     parser.add_argument("--engine", choices=["emulated", "local", "processes", "attached"], help="what runs the nodes")
-    parser.add_argument("--submission", metavar="FOLDER", help="an external node, in place of Peerster's")
+    parser.add_argument("--submission", metavar="DIR", help="an external node, in place of Peerster's")
     parser.add_argument("--interface", choices=["sockets", "stdio", "maelstrom"], help="how the nodes of the submission are connected")
     parser.add_argument("--seed", type=int, default=1)
     parser.add_argument("--timeout", type=float, default=120.0, help="seconds until everything has arrived")

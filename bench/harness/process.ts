@@ -63,10 +63,10 @@ export async function withWorkers<T>(act: (start: typeof Worker.start) => Promis
   }
 }
 
-/** Gives `act` an empty folder, and removes it afterward. */
-export function withFolder<T>(act: (folder: string) => Promise<T>): Promise<T> {
-  const folder = mkdtempSync(join(tmpdir(), 'peerster-bench-'));
-  return act(folder).finally(() => rmSync(folder, { recursive: true }));
+/** Gives `act` an empty directory, and removes it afterward. */
+export function withDirectory<T>(act: (directory: string) => Promise<T>): Promise<T> {
+  const directory = mkdtempSync(join(tmpdir(), 'peerster-bench-'));
+  return act(directory).finally(() => rmSync(directory, { recursive: true }));
 }
 
 /** Asks one question of a fresh process. */

@@ -3,7 +3,7 @@ import { appendFileSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { DEFAULT_SETTINGS } from '../../src/core/protocol/settings.js';
 import { type Figures, figureRow, type Measurement, type Row, ratioRow } from '../harness/measurement.js';
-import { type Worker, withFolder, withWorkers } from '../harness/process.js';
+import { type Worker, withDirectory, withWorkers } from '../harness/process.js';
 
 const MiB = 1_048_576;
 const BYTES = 64 * MiB;
@@ -18,14 +18,14 @@ interface Fetched {
 /** Files that are got before the clock runs: V8 compiles a part of the code anew for each of them, on the processors that are measured. */
 const WARM_UPS = ['first', 'second', 'third', 'fourth'];
 
-/** Gives `act` a folder with a file of 64 MiB without a pattern, and others to be got before it. Ends what it has started. */
-function withFile(act: (folder: string, start: (name: string) => Worker) => Promise<Figures>): Promise<Figures> {
-  return withFolder(async (folder) => {
+/** Gives `act` a directory with a file of 64 MiB without a pattern, and others to be got before it. Ends what it has started. */
+function withFile(act: (directory: string, start: (name: string) => Worker) => Promise<Figures>): Promise<Figures> {
+  return withDirectory(async (directory) => {
     const zeros = Buffer.alloc(BYTES);
     const bytes = createCipheriv('aes-128-ctr', Buffer.alloc(16), Buffer.alloc(16)).update(zeros);
-    writeFileSync(join(folder, 'film'), bytes);
-    WARM_UPS.forEach((name, at) => writeFileSync(join(folder, name), turned(bytes, at + 1)));
-    return withWorkers((start) => act(folder, start));
+    writeFileSync(join(directory, 'film'), bytes);
+    WARM_UPS.forEach((name, at) => writeFileSync(join(directory, name), turned(bytes, at + 1)));
+    return withWorkers((start) => act(directory, start));
   });
 }
 
@@ -38,32 +38,32 @@ function turned(bytes: Buffer, by: number): Buffer {
  * Takes as much of the system's cache as a download fills, and gives it back. A virtual machine's memory that nobody has used of late is
  * slow at first (measured: 90 ms for 64 MiB instead of 15): without this, who writes second would pay for it.
  */
-function touchMemory(folder: string): void {
-  const scratch = join(folder, 'scratch');
+function touchMemory(directory: string): void {
+  const scratch = join(directory, 'scratch');
   for (let mebibytes = 0; mebibytes < (4 * BYTES) / MiB; mebibytes++) appendFileSync(scratch, ZEROS);
   rmSync(scratch);
 }
 
 const bare = (relays: number) => (): Promise<Figures> =>
-  withFile(async (folder, start) => {
-    let { port } = await start('bare-files').ask<{ port: number }>('source', { file: join(folder, 'film') });
+  withFile(async (directory, start) => {
+    let { port } = await start('bare-files').ask<{ port: number }>('source', { file: join(directory, 'film') });
     for (let relay = 0; relay < relays; relay++)
       ({ port } = await start('bare-files').ask<{ port: number }>('relay', { port }));
     const order = { port, chunks: CHUNKS, window: DEFAULT_SETTINGS.downloadWindow };
     const getter = start('bare-files');
-    for (const name of WARM_UPS) await getter.ask('fetch', { ...order, file: join(folder, `${name} copy`) });
-    touchMemory(folder);
-    const { seconds } = await getter.ask<Fetched>('fetch', { ...order, file: join(folder, 'copy') });
+    for (const name of WARM_UPS) await getter.ask('fetch', { ...order, file: join(directory, `${name} copy`) });
+    touchMemory(directory);
+    const { seconds } = await getter.ask<Fetched>('fetch', { ...order, file: join(directory, 'copy') });
     return { rate: BYTES / 1e6 / seconds };
   });
 
 const nodes = (relays: number) => (): Promise<Figures> =>
-  withFile(async (folder, start) => {
+  withFile(async (directory, start) => {
     const line: Worker[] = [];
     let peers: string[] = [];
     for (let at = 0; at < relays + 2; at++) {
       const node = start('file-node');
-      peers = [(await node.ask<{ address: string }>('open', { name: `n${at}`, peers, folder })).address];
+      peers = [(await node.ask<{ address: string }>('open', { name: `n${at}`, peers, directory })).address];
       line.push(node);
     }
     const [source, getter] = [line[0], line.at(-1)] as [Worker, Worker];
@@ -71,14 +71,14 @@ const nodes = (relays: number) => (): Promise<Figures> =>
     await getter.ask('meet', { name: 'n0' });
     const fetch = async (path: string): Promise<Fetched> => {
       const { metahash } = await source.ask<{ metahash: string }>('share', { path });
-      touchMemory(folder);
+      touchMemory(directory);
       return getter.ask<Fetched>('fetch', { metahash, name: path, from: 'n0' });
     };
     const warmUps: Fetched[] = [];
     for (const name of WARM_UPS) warmUps.push(await fetch(name));
     const [first] = warmUps as [Fetched];
     const { seconds, grown } = await fetch('film');
-    const [sent, got] = [join(folder, 'film'), join(folder, `n${relays + 1}`, 'film')].map((file) =>
+    const [sent, got] = [join(directory, 'film'), join(directory, `n${relays + 1}`, 'film')].map((file) =>
       readFileSync(file),
     );
     return {

@@ -8,21 +8,21 @@ import {
   type Row,
   ratioRow,
 } from '../harness/measurement.js';
-import { type Worker, withFolder, withWorkers } from '../harness/process.js';
+import { type Worker, withDirectory, withWorkers } from '../harness/process.js';
 import { startNode } from '../harness/program.js';
 
 const WRITERS = [1, 64, 1_000];
 const MS = 1_500;
 const MILLION = 1_000_000;
 
-const job = (name: string, run: (worker: Worker, folder: string) => Promise<Figures>): Job => ({
+const job = (name: string, run: (worker: Worker, directory: string) => Promise<Figures>): Job => ({
   name,
   hasNoDatagrams: true,
-  run: () => withFolder((folder) => withWorkers((start) => run(start('log-store'), folder))),
+  run: () => withDirectory((directory) => withWorkers((start) => run(start('log-store'), directory))),
 });
 
-async function timeToReady(folder: string): Promise<number> {
-  const node = await startNode(`-data=${folder}`);
+async function timeToReady(directory: string): Promise<number> {
+  const node = await startNode(`-data=${directory}`);
   await node.stop();
   return node.milliseconds / 1_000;
 }
@@ -44,16 +44,16 @@ export const log: Measurement = {
   repetitions: 5,
   jobs: [
     ...WRITERS.flatMap((writers) => [
-      job(`bare-${writers}`, (worker, folder) => worker.ask('bare', { writers, ms: MS, folder })),
-      job(`append-${writers}`, (worker, folder) => worker.ask('append', { writers, ms: MS, folder })),
+      job(`bare-${writers}`, (worker, directory) => worker.ask('bare', { writers, ms: MS, directory })),
+      job(`append-${writers}`, (worker, directory) => worker.ask('append', { writers, ms: MS, directory })),
     ]),
-    job('open', async (worker, folder) => {
-      await worker.ask('fill', { messages: MILLION, folder });
-      return worker.ask('open', { folder });
+    job('open', async (worker, directory) => {
+      await worker.ask('fill', { messages: MILLION, directory });
+      return worker.ask('open', { directory });
     }),
-    job('ready', async (worker, folder) => {
-      await worker.ask('fill', { messages: MILLION, folder });
-      return { seconds: await timeToReady(folder), secondsWithout: await timeToReady(join(folder, 'empty')) };
+    job('ready', async (worker, directory) => {
+      await worker.ask('fill', { messages: MILLION, directory });
+      return { seconds: await timeToReady(directory), secondsWithout: await timeToReady(join(directory, 'empty')) };
     }),
   ],
   rows: [

@@ -1,13 +1,13 @@
 import { type Figures, figure, type Measurement, ratioRow } from '../harness/measurement.js';
-import { withFolder } from '../harness/process.js';
+import { withDirectory } from '../harness/process.js';
 import { program, timeToExit } from '../harness/program.js';
 
 const FILE = 'examples/networks/bursts.yaml';
 const RUNS = 500;
 
 function play(command: 'run' | 'sweep'): Promise<Figures> {
-  return withFolder(async (folder) => {
-    const to = command === 'sweep' ? ['--output-dir', folder] : [];
+  return withDirectory(async (directory) => {
+    const to = command === 'sweep' ? ['--output-dir', directory] : [];
     return { milliseconds: await timeToExit(program('network', command, FILE, '--runs', String(RUNS), ...to)) };
   });
 }

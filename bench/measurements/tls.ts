@@ -1,16 +1,16 @@
 import { LONE_NODE } from '../harness/connect.js';
 import { CallTally, withServers } from '../harness/measured-server.js';
 import { type Figures, figureRow, type Measurement } from '../harness/measurement.js';
-import { withFolder } from '../harness/process.js';
+import { withDirectory } from '../harness/process.js';
 
 const IN_FLIGHT = 64;
 const [TURNS, SLICE_MS] = [10, 300];
 
-/** Two nodes, one of which lets in only clients with a certificate. `folder`: for the certificates. */
-function run(folder: string): Promise<Figures> {
+/** Two nodes, one of which lets in only clients with a certificate. `directory`: for the certificates. */
+function run(directory: string): Promise<Figures> {
   const kinds = {
     plain: { question: 'node', facts: LONE_NODE },
-    secure: { question: 'node', facts: { ...LONE_NODE, tls: folder } },
+    secure: { question: 'node', facts: { ...LONE_NODE, tls: directory } },
   } as const;
   return withServers(kinds, async (plain, secure) => {
     const [alone, encrypted] = [new CallTally(), new CallTally()];
@@ -30,7 +30,7 @@ export const tls: Measurement = {
   name: 'tls',
   about: `SendMessage of 100 bytes to a node alone, ${IN_FLIGHT} in flight, over TLS with a certificate of the client`,
   repetitions: 5,
-  jobs: [{ name: 'calls', run: () => withFolder(run) }],
+  jobs: [{ name: 'calls', run: () => withDirectory(run) }],
   rows: [
     figureRow('tls.ratio', 'over TLS: calls/s ÷ those in plain text', '×', ['calls', 'ratio']),
     figureRow('tls.cost', 'over TLS: CPU of the node ÷ that in plain text', '×', ['calls', 'cost']),

@@ -15,7 +15,7 @@ const agent = new Agent({ keepAlive: true });
 let streams: AsyncIterator<WatchRumorsResponse>[] = [];
 
 answer({
-  /** `tls`: the folder of certificates, for a server that speaks TLS. */
+  /** `tls`: the directory of certificates, for a server that speaks TLS. */
   connect({ name, address, tls = '' }: { name: string; address: string; tls?: string }) {
     const { channel, options } = toGrpcCredentials({ tls });
     clients.set(name, createClient(NodeServiceDefinition, createChannel(address, channel, options)));

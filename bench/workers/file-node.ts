@@ -14,14 +14,14 @@ let before = 0;
 
 /** A node in a process of its own, that shares and downloads files. */
 answer({
-  async open({ name, peers, folder }: { name: string; peers: readonly string[]; folder: string }) {
-    const folders = { shared: folder, downloads: `${folder}/${name}` };
+  async open({ name, peers, directory }: { name: string; peers: readonly string[]; directory: string }) {
+    const directories = { shared: directory, downloads: `${directory}/${name}` };
     node = await openUdpNode({
       name,
       peers,
       gossipAddress: '127.0.0.1:0',
       settings: { routeRumorInterval: 60_000 },
-      folders,
+      directories,
     });
     before = process.memoryUsage.rss();
     return { address: node.info.gossipAddress };

@@ -7,7 +7,7 @@ import type { UdpNode } from '../../src/node/udp/udp-node.js';
 
 /** The printed lines of nodes, each node's in a file of its own, as `peerster node` writes them. */
 export class LinePrinters {
-  private readonly folder = mkdtempSync(join(tmpdir(), 'peerster-bench-'));
+  private readonly directory = mkdtempSync(join(tmpdir(), 'peerster-bench-'));
   private readonly files: { path: string; fd: number; writer: LineWriter }[];
 
   constructor(nodes: readonly UdpNode[]) {
@@ -23,12 +23,12 @@ export class LinePrinters {
       const printed = new Set(readFileSync(path, 'utf8').match(/\bmessage \d+ x+/g));
       missing += count - printed.size;
     }
-    rmSync(this.folder, { recursive: true });
+    rmSync(this.directory, { recursive: true });
     return missing;
   }
 
   private print(node: UdpNode): { path: string; fd: number; writer: LineWriter } {
-    const path = join(this.folder, `${node.info.name}.txt`);
+    const path = join(this.directory, `${node.info.name}.txt`);
     const fd = openSync(path, 'w');
     const writer = new LineWriter(fd);
     const lines = new LineFormatter(() => node.query((core) => core.neighbors));

@@ -1,14 +1,14 @@
 import { fdatasync, openSync, write } from 'node:fs';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
-import { openLogFolder } from '../../src/node/storage/log/folder-disk.js';
+import { openLogDirectory } from '../../src/node/storage/log/directory-disk.js';
 import { type LogStore, openLogStore } from '../../src/node/storage/log/log-store.js';
 import type { StoredMessage } from '../../src/node/storage/log/records.js';
 import { LogRestorer } from '../../src/node/storage/open-node-storage.js';
 import { answer } from '../harness/answer.js';
 
 interface Place {
-  readonly folder: string;
+  readonly directory: string;
 }
 
 interface Load extends Place {
@@ -23,8 +23,8 @@ const ORIGINS = 1_000;
 answer({ append, bare, fill, open });
 
 /** Writers that wait each until its message is saved, as often as there is time. Returns messages a second. */
-async function append({ writers, ms, folder }: Load): Promise<{ readonly rate: number }> {
-  const { store } = openLog(folder);
+async function append({ writers, ms, directory }: Load): Promise<{ readonly rate: number }> {
+  const { store } = openLog(directory);
   let isFlushing = false;
   let appended = 0;
   const start = performance.now();
@@ -48,9 +48,9 @@ async function append({ writers, ms, folder }: Load): Promise<{ readonly rate: n
 }
 
 /** The same bytes, written and synced in a loop with nothing around it. */
-async function bare({ writers, ms, folder }: Load): Promise<{ readonly rate: number }> {
+async function bare({ writers, ms, directory }: Load): Promise<{ readonly rate: number }> {
   const [writeBytes, sync] = [promisify(write), promisify(fdatasync)];
-  const fd = openSync(join(folder, 'bare'), 'w');
+  const fd = openSync(join(directory, 'bare'), 'w');
   const bytes = Buffer.alloc(writers * TEXT.length, TEXT);
   const start = performance.now();
   let rounds = 0;
@@ -62,8 +62,8 @@ async function bare({ writers, ms, folder }: Load): Promise<{ readonly rate: num
 }
 
 /** Makes a log of so many messages. */
-async function fill({ messages, folder }: Place & { readonly messages: number }): Promise<void> {
-  const { store } = openLog(folder);
+async function fill({ messages, directory }: Place & { readonly messages: number }): Promise<void> {
+  const { store } = openLog(directory);
   for (let at = 0; at < messages; at++) {
     store.append(message(`node ${at % ORIGINS}`, Math.floor(at / ORIGINS) + 1));
     if (at % 10_000 !== 9_999) continue;
@@ -74,19 +74,19 @@ async function fill({ messages, folder }: Place & { readonly messages: number })
 }
 
 /** Opens that log. Returns how long that takes. */
-async function open({ folder }: Place): Promise<{ readonly seconds: number; readonly messages: number }> {
+async function open({ directory }: Place): Promise<{ readonly seconds: number; readonly messages: number }> {
   const start = performance.now();
-  const { store, messages } = openLog(folder);
+  const { store, messages } = openLog(directory);
   const seconds = (performance.now() - start) / 1_000;
   await close(store);
   return { seconds, messages };
 }
 
 /** `messages`: how many a node would have. */
-function openLog(folder: string): { readonly store: LogStore; readonly messages: number } {
+function openLog(directory: string): { readonly store: LogStore; readonly messages: number } {
   const restorer = new LogRestorer(() => ({ host: '127.0.0.1', port: 5_000 }), { fromWall: (at) => at });
   const options = { sync: 'always', retention: {}, now: Date.now, random: () => 7 } as const;
-  const store = openLogStore(openLogFolder(folder), options, restorer);
+  const store = openLogStore(openLogDirectory(directory), options, restorer);
   return { store, messages: restorer.entries.end - restorer.entries.start };
 }
 

@@ -37,20 +37,20 @@ export async function openNetwork(options: BenchNetworkOptions): Promise<UdpNode
   const ports = await freePorts(nodes);
   const address = (index: number): string => `${HOST}:${ports[index]}`;
   const settings: Partial<Settings> = { extensions, signatures };
-  const folder = data ? makeFolder() : undefined;
+  const directory = data ? makeDirectory() : undefined;
   const opened: UdpNode[] = [];
   for (const [index, peers] of links.entries()) {
-    const folders = folder === undefined ? {} : { data: join(folder, String(index)) };
-    const signing = keepsKeys ? { key: join(makeFolder(), 'sign-key.pem') } : undefined;
-    const at = { gossipAddress: address(index), peers: peers.map(address), folders, signing };
+    const directories = directory === undefined ? {} : { data: join(directory, String(index)) };
+    const signing = keepsKeys ? { key: join(makeDirectory(), 'sign-key.pem') } : undefined;
+    const at = { gossipAddress: address(index), peers: peers.map(address), directories, signing };
     opened.push(await openUdpNode({ name: `node-${index}`, settings, strategy, seed: seed + index, ...at }));
   }
   await Promise.all(opened.map((node) => node.ready(AbortSignal.timeout(10_000))));
   return opened;
 }
 
-/** A folder beside this program, which the next `make bench` removes. */
-function makeFolder(): string {
+/** A directory beside this program, which the next `make bench` removes. */
+function makeDirectory(): string {
   return mkdtempSync(fileURLToPath(new URL('data-', import.meta.url)));
 }
 

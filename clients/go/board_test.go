@@ -13,8 +13,8 @@ import (
 
 func TestEveryDeliveryComesOnceThoughTheServerIsKilled(t *testing.T) {
 	t.Parallel()
-	ctx, folder, address := soon(t), t.TempDir(), freeAddress(t)
-	server := serve(ctx, t, address, folder)
+	ctx, directory, address := soon(t), t.TempDir(), freeAddress(t)
+	server := serve(ctx, t, address, directory)
 	request := peerster.Topology("ring", 4)
 	request.Engine, request.Storage = pb.NetworkEngine_NETWORK_ENGINE_LOCAL, true
 	board := must(peerster.OpenNetwork(ctx, address, "board", request))(t)
@@ -23,7 +23,7 @@ func TestEveryDeliveryComesOnceThoughTheServerIsKilled(t *testing.T) {
 	must(board.Node("n1").Send(ctx, "a"))(t)
 	got := read(t, inbox, 4)
 	server.Kill()
-	defer serve(ctx, t, address, folder).Stop()
+	defer serve(ctx, t, address, directory).Stop()
 	again := must(peerster.OpenNetwork(ctx, address, "board", request))(t)
 	defer again.Close()
 	if board.Existed() || !again.Existed() {
@@ -52,13 +52,13 @@ func read(t *testing.T, watch *peerster.Watch, count int) []string {
 	return texts
 }
 
-func serve(ctx context.Context, t *testing.T, address, folder string) *program.Process {
+func serve(ctx context.Context, t *testing.T, address, directory string) *program.Process {
 	t.Helper()
 	_, port, err := net.SplitHostPort(address)
 	if err != nil {
 		t.Fatal(err)
 	}
-	server, _, err := program.StartApart(ctx, "network", "serve", "--ready", "--port", port, "--data", folder)
+	server, _, err := program.StartApart(ctx, "network", "serve", "--ready", "--port", port, "--data", directory)
 	if err != nil {
 		t.Fatal(err)
 	}

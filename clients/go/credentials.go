@@ -27,9 +27,9 @@ import (
 // in time.
 var keepAlive = keepalive.ClientParameters{Time: 10 * time.Second, Timeout: 20 * time.Second}
 
-// WithTLS is an option of Connect and its siblings: the folder with ca.pem, client.pem and client-key.pem, copied from that of the server's
+// WithTLS is an option of Connect and its siblings: the directory with ca.pem, client.pem and client-key.pem, copied from that of the server's
 // -tls. Without this option $PEERSTER_TLS names it; "" is plain text.
-func WithTLS(folder string) grpc.DialOption { return tlsOption{folder: folder} }
+func WithTLS(directory string) grpc.DialOption { return tlsOption{directory: directory} }
 
 // WithToken is an option of Connect and its siblings: one of the tokens of the server's -token-file. Without this option it is the first one of
 // the file that $PEERSTER_TOKEN_FILE names; "" is none.
@@ -37,7 +37,7 @@ func WithToken(token string) grpc.DialOption { return tokenOption{token: token} 
 
 type tlsOption struct {
 	grpc.EmptyDialOption
-	folder string
+	directory string
 }
 
 // tokenOption is a token, or the file whose first one it is.
@@ -48,13 +48,13 @@ type tokenOption struct {
 
 // toGRPC makes options that gRPC knows of WithTLS, WithToken and the environment. It fails with the reason INVALID_CREDENTIALS.
 func toGRPC(options []grpc.DialOption) ([]grpc.DialOption, error) {
-	folder, token, err := chosen(options)
+	directory, token, err := chosen(options)
 	if err != nil {
 		return nil, err
 	}
 	security := insecure.NewCredentials()
-	if folder != "" {
-		config, err := readFolder(folder, token != "")
+	if directory != "" {
+		config, err := readDirectory(directory, token != "")
 		if err != nil {
 			return nil, err
 		}
@@ -67,13 +67,13 @@ func toGRPC(options []grpc.DialOption) ([]grpc.DialOption, error) {
 	return made, nil
 }
 
-// chosen are the folder and the token, as the options say or else the environment.
-func chosen(options []grpc.DialOption) (folder, token string, err error) {
-	folder, file := os.Getenv("PEERSTER_TLS"), os.Getenv("PEERSTER_TOKEN_FILE")
+// chosen are the directory and the token, as the options say or else the environment.
+func chosen(options []grpc.DialOption) (directory, token string, err error) {
+	directory, file := os.Getenv("PEERSTER_TLS"), os.Getenv("PEERSTER_TOKEN_FILE")
 	for _, option := range options {
 		switch option := option.(type) {
 		case tlsOption:
-			folder = option.folder
+			directory = option.directory
 		case tokenOption:
 			token, file = option.token, option.file
 		}
@@ -81,18 +81,18 @@ func chosen(options []grpc.DialOption) (folder, token string, err error) {
 	if file != "" {
 		token, err = readToken(file)
 	}
-	return folder, token, err
+	return directory, token, err
 }
 
 // credentialsFor are the options for a program that was started here, by what it says once it is up. What the environment says is for other
 // servers.
 func credentialsFor(ready map[string]any) []grpc.DialOption {
-	folder, _ := ready["tls"].(string)
+	directory, _ := ready["tls"].(string)
 	file, _ := ready["tokenFile"].(string)
-	if folder != "" {
+	if directory != "" {
 		file = "" // its certificate may do everything
 	}
-	return []grpc.DialOption{WithTLS(folder), tokenOption{file: file}}
+	return []grpc.DialOption{WithTLS(directory), tokenOption{file: file}}
 }
 
 // bearer is a token that goes with every call.
@@ -105,15 +105,15 @@ func (token bearer) GetRequestMetadata(context.Context, ...string) (map[string]s
 // RequireTransportSecurity: a server on loopback may take tokens without TLS.
 func (bearer) RequireTransportSecurity() bool { return false }
 
-// serverName is in every server's certificate. It is looked for instead of the address: the authority of the client's folder vouches for the
+// serverName is in every server's certificate. It is looked for instead of the address: the authority of the client's directory vouches for the
 // server, also behind a tunnel or the port of a container.
 const serverName = "peerster"
 
-const copyFiles = "copy ca.pem, client.pem and client-key.pem from the folder of the server's -tls"
+const copyFiles = "copy ca.pem, client.pem and client-key.pem from the directory of the server's -tls"
 
-// readFolder reads the certificates of a client. One with a token needs only ca.pem.
-func readFolder(folder string, hasToken bool) (*tls.Config, error) {
-	path := filepath.Join(folder, "ca.pem")
+// readDirectory reads the certificates of a client. One with a token needs only ca.pem.
+func readDirectory(directory string, hasToken bool) (*tls.Config, error) {
+	path := filepath.Join(directory, "ca.pem")
 	authority, err := readFile(path, copyFiles)
 	if err != nil {
 		return nil, err
@@ -122,7 +122,7 @@ func readFolder(folder string, hasToken bool) (*tls.Config, error) {
 	if !config.RootCAs.AppendCertsFromPEM(authority) {
 		return nil, invalidCredentials(nil, "there is no certificate in %s: %s again", path, copyFiles)
 	}
-	own, err := readOwn(filepath.Join(folder, "client.pem"), filepath.Join(folder, "client-key.pem"))
+	own, err := readOwn(filepath.Join(directory, "client.pem"), filepath.Join(directory, "client-key.pem"))
 	if hasToken && errors.Is(err, fs.ErrNotExist) {
 		return config, nil
 	}

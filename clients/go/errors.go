@@ -148,9 +148,9 @@ func mayStillHappen(method string) string {
 // handshakeFailures are what Go says of a server that its client does not trust, and what that means. The first that is found counts.
 var handshakeFailures = []struct{ said, message string }{
 	{"x509: certificate signed by unknown authority", "the server's certificate is of another authority than ca.pem: " + copyFiles + " again"},
-	{"x509: certificate has expired or is not yet valid", "the server's certificate has expired, or one of the two clocks is wrong: renew it there with peerster tls renew FOLDER"},
+	{"x509: certificate has expired or is not yet valid", "the server's certificate has expired, or one of the two clocks is wrong: renew it there with peerster tls renew DIR"},
 	{"not " + serverName, "the server's certificate lacks the name " + serverName + ", which every server's has"},
-	{"first record does not look like a TLS handshake", "the server speaks no TLS: start it with -tls=FOLDER, or connect without a folder of certificates"},
+	{"first record does not look like a TLS handshake", "the server speaks no TLS: start it with -tls=DIR, or connect without a directory of certificates"},
 }
 
 // explainConnectionFailure says why there is no server that the certificates of this client vouch for; "" for any other status.

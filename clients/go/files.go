@@ -49,7 +49,7 @@ func unlessRefused(err error) error {
 	return wrap(err)
 }
 
-// SharePath shares a file that lies under the node's own shared folder.
+// SharePath shares a file that lies under the node's own shared directory.
 func (n *Node) SharePath(ctx context.Context, path string) (*pb.NodeFile, error) {
 	stream, err := n.RPC.ShareFile(n.Context(ctx))
 	if err != nil {
@@ -101,7 +101,7 @@ type Download struct {
 	file   *pb.NodeFile
 }
 
-// Download gets a file by its metahash into the node's downloads folder, under a name, from these nodes or, without any, from whoever a
+// Download gets a file by its metahash into the node's downloads directory, under a name, from these nodes or, without any, from whoever a
 // search of this node found.
 func (n *Node) Download(ctx context.Context, metahash, name string, sources ...string) (*Download, error) {
 	ctx, cancel := context.WithCancel(n.Context(ctx))

@@ -55,7 +55,7 @@ func TestAReaderThatFailsSharesNothing(t *testing.T) {
 	}
 }
 
-func TestAFolderInAFlagIsOneOfHere(t *testing.T) {
+func TestADirectoryInAFlagIsOneOfHere(t *testing.T) {
 	t.Parallel()
 	node := peerstertest.StartNode(t, "alice", "-shared=peerstertest")
 	if file := must(node.SharePath(soon(t), "node.go"))(t); file.Name != "node.go" {

@@ -58,7 +58,7 @@ func CreateNetwork(ctx context.Context, address string, request *npb.CreateNetwo
 }
 
 // OpenNetwork returns the network of this name on the server at an address: made, or found again as it stands; Existed says which. What the request
-// has must be as it was when the network was made; what it leaves out may be anything. Networks of `peerster network serve --data FOLDER` with real
+// has must be as it was when the network was made; what it leaves out may be anything. Networks of `peerster network serve --data DIR` with real
 // sockets come back with their server.
 func OpenNetwork(ctx context.Context, address, name string, request *npb.CreateNetworkRequest, options ...grpc.DialOption) (*Network, error) {
 	opening := &npb.CreateNetworkRequest{}
@@ -341,7 +341,9 @@ func Partition(side ...string) *npb.Fault {
 }
 
 // Loss is the fault by which each datagram on any link is lost with a probability.
-func Loss(probability float64) *npb.Fault { return &npb.Fault{Kind: &npb.Fault_Loss{Loss: probability}} }
+func Loss(probability float64) *npb.Fault {
+	return &npb.Fault{Kind: &npb.Fault_Loss{Loss: probability}}
+}
 
 // Delay is the fault by which datagrams on any link take longer.
 func Delay(by time.Duration) *npb.Fault {

@@ -83,10 +83,10 @@ func TestFaultsOfEveryKindAreTaken(t *testing.T) {
 
 func TestANetworkFileMayNameOthers(t *testing.T) {
 	t.Parallel()
-	folder := t.TempDir()
-	check(t, os.WriteFile(filepath.Join(folder, "edges.txt"), []byte("ann bob\n"), 0o600))
-	check(t, os.WriteFile(filepath.Join(folder, "net.yaml"), []byte("topology: {file: edges.txt}\n"), 0o600))
-	network := createNetwork(t, peerstertest.File(t, filepath.Join(folder, "net.yaml"), "edges.txt"))
+	directory := t.TempDir()
+	check(t, os.WriteFile(filepath.Join(directory, "edges.txt"), []byte("ann bob\n"), 0o600))
+	check(t, os.WriteFile(filepath.Join(directory, "net.yaml"), []byte("topology: {file: edges.txt}\n"), 0o600))
+	network := createNetwork(t, peerstertest.File(t, filepath.Join(directory, "net.yaml"), "edges.txt"))
 	if described := must(network.Describe(soon(t)))(t); described.Nodes[0].Name != "ann" {
 		t.Fatalf("there are %v", described.Nodes)
 	}

@@ -14,7 +14,7 @@ import (
 // StartNode starts `peerster node` on ports that the system chooses, with more flags as they are, such as -antiEntropy=10, or -data=alice-data
 // for a node whose log outlives it. It
 // spreads rumors along trees, by which messages arrive soonest, unless -strategy says otherwise. Close ends it,
-// and so does the end of this process. Paths in flags are from the working folder, and so are _SharedFiles and _Downloads. The error
+// and so does the end of this process. Paths in flags are from the working directory, and so are _SharedFiles and _Downloads. The error
 // NOT_STARTED shows what the program said.
 func StartNode(ctx context.Context, name string, flags ...string) (*Node, error) {
 	argv := append([]string{"node", "-name=" + name, "-UIPort=0", "-gossipAddr=127.0.0.1:0", "-ready"}, flags...)
@@ -33,7 +33,7 @@ func StartNode(ctx context.Context, name string, flags ...string) (*Node, error)
 
 // StartNetwork starts a server with one network. Close ends both, and so does the end of this process. A Program of the request, an external
 // node, is built and runs on this machine. Downloads of nodes on real sockets go with the network; ReadFile reads them. The server gets more flags
-// as they are, such as --tls=/home/ann/certificates; paths in them begin at the root, because it works in a folder of its own.
+// as they are, such as --tls=/home/ann/certificates; paths in them begin at the root, because it works in a directory of its own.
 func StartNetwork(ctx context.Context, request *pb.CreateNetworkRequest, flags ...string) (*Network, error) {
 	argv := append([]string{"network", "serve", "--port", "0", "--ready"}, flags...)
 	if request.Program != nil {
@@ -62,16 +62,16 @@ func Topology(name string, nodes uint32) *pb.CreateNetworkRequest {
 	return &pb.CreateNetworkRequest{Shape: &pb.CreateNetworkRequest_Topology{Topology: topology}}
 }
 
-// Submission is an external program of which only the folder is known: its files say how it is built and started. Without a folder it is
+// Submission is an external program of which only the directory is known: its files say how it is built and started. Without a directory it is
 // nil, and nodes are ours.
-func Submission(folder string) *pb.ExternalProgram {
-	if folder == "" {
+func Submission(directory string) *pb.ExternalProgram {
+	if directory == "" {
 		return nil
 	}
-	if absolute, err := filepath.Abs(folder); err == nil {
-		folder = absolute // where nobody knows where this is, the server says that it needs a path from the root
+	if absolute, err := filepath.Abs(directory); err == nil {
+		directory = absolute // where nobody knows where this is, the server says that it needs a path from the root
 	}
-	return &pb.ExternalProgram{Directory: folder}
+	return &pb.ExternalProgram{Directory: directory}
 }
 
 var engines = map[string]pb.NetworkEngine{

@@ -21,22 +21,22 @@ import (
 type servers struct {
 	// alice speaks TLS and takes tokens, other speaks TLS with another authority, plain takes tokens only.
 	alice, other, plain *peerster.Node
-	// The folder is that of alice.
-	folder, tokens string
+	// The directory is that of alice.
+	directory, tokens string
 }
 
 // Not parallel: some of these change the environment. `make verify CHECK=extended` has those, too, whose statements other tests show: without TLS, or of the node.
 func TestTLS(t *testing.T) {
-	s := servers{folder: t.TempDir(), tokens: filepath.Join(t.TempDir(), "tokens")}
-	s.alice = peerstertest.StartNode(t, "alice", "-tls="+s.folder, "-token-file="+s.tokens)
+	s := servers{directory: t.TempDir(), tokens: filepath.Join(t.TempDir(), "tokens")}
+	s.alice = peerstertest.StartNode(t, "alice", "-tls="+s.directory, "-token-file="+s.tokens)
 	s.other = peerstertest.StartNode(t, "other", "-tls="+t.TempDir())
 	s.plain = peerstertest.StartNode(t, "plain", "-token-file="+s.tokens)
 	tests := map[string]func(*testing.T, servers){
 		"the three copied files reach a node, also at an address that its certificate lacks": reachByFiles,
-		"the environment names the folder or a file of tokens unless options do":             reachByEnvironment,
-		"servers that the folder does not vouch for are not trusted":                         distrustServers,
+		"the environment names the directory or a file of tokens unless options do":          reachByEnvironment,
+		"servers that the directory does not vouch for are not trusted":                      distrustServers,
 		"clients that a server does not know are told why":                                   refuseStrangers,
-		"a folder that lacks a file or has another one is refused before any call":           refuseFolders,
+		"a directory that lacks a file or has another one is refused before any call":        refuseDirectories,
 	}
 	if os.Getenv("PEERSTER_THOROUGH") != "" {
 		tests["a network and its nodes are reached"] = reachNetwork
@@ -66,7 +66,7 @@ func expectRefusal(t *testing.T, address, reason, said string, options ...grpc.D
 }
 
 func reachByFiles(t *testing.T, s servers) {
-	files := copied(t, s.folder, three...)
+	files := copied(t, s.directory, three...)
 	for _, address := range []string{s.alice.Address(), startProxyAt(t, "127.0.0.2", s.alice.Address()).address()} {
 		if info := must(connect(t, address, peerster.WithTLS(files)).Info(soon(t)))(t); info.Name != "alice" {
 			t.Fatalf("%s leads to %s", address, info.Name)
@@ -75,9 +75,9 @@ func reachByFiles(t *testing.T, s servers) {
 }
 
 func reachByEnvironment(t *testing.T, s servers) {
-	t.Setenv("PEERSTER_TLS", copied(t, s.folder, three...))
+	t.Setenv("PEERSTER_TLS", copied(t, s.directory, three...))
 	must(connect(t, s.alice.Address()).Info(soon(t)))(t)
-	t.Setenv("PEERSTER_TLS", copied(t, s.folder, "ca.pem"))
+	t.Setenv("PEERSTER_TLS", copied(t, s.directory, "ca.pem"))
 	t.Setenv("PEERSTER_TOKEN_FILE", s.tokens)
 	must(connect(t, s.alice.Address()).Info(soon(t)))(t)
 	must(connect(t, s.plain.Address(), peerster.WithTLS("")).Info(soon(t)))(t)
@@ -85,36 +85,36 @@ func reachByEnvironment(t *testing.T, s servers) {
 }
 
 func reachNetwork(t *testing.T, s servers) {
-	folder := t.TempDir()
-	started := peerstertest.StartNetwork(t, peerstertest.Topology("line", 2), "--tls="+folder)
-	network := must(peerster.ConnectNetwork(started.Node("n1").Address(), started.Name(), peerster.WithTLS(copied(t, folder, three...))))(t)
+	directory := t.TempDir()
+	started := peerstertest.StartNetwork(t, peerstertest.Topology("line", 2), "--tls="+directory)
+	network := must(peerster.ConnectNetwork(started.Node("n1").Address(), started.Name(), peerster.WithTLS(copied(t, directory, three...))))(t)
 	defer network.Close()
 	must(network.Node("n1").Send(soon(t), "hello"))(t)
 	check(t, network.AwaitConverged(soon(t), time.Minute))
 }
 
 func distrustServers(t *testing.T, s servers) {
-	trusted := peerster.WithTLS(copied(t, s.folder, three...))
+	trusted := peerster.WithTLS(copied(t, s.directory, three...))
 	refused := expectRefusal(t, s.other.Address(), "UNTRUSTED_SERVER", "another authority than ca.pem: copy ca.pem", trusted)
 	if refused.Code != codes.Unauthenticated || status.Code(refused) != codes.Unauthenticated {
 		t.Fatalf("its code is %v, %v", refused.Code, status.Code(refused))
 	}
 	expectRefusal(t, s.plain.Address(), "UNTRUSTED_SERVER", "speaks no TLS", trusted)
-	folder := copied(t, s.folder, append([]string{"ca-key.pem", "server.pem", "server-key.pem"}, three...)...)
-	runTLS(t, "renew", folder, "--days", "0")
-	check(t, os.Remove(filepath.Join(folder, "ca-key.pem"))) // else the node would make a new one
-	expectRefusal(t, peerstertest.StartNode(t, "late", "-tls="+folder).Address(), "UNTRUSTED_SERVER", "has expired", trusted)
+	directory := copied(t, s.directory, append([]string{"ca-key.pem", "server.pem", "server-key.pem"}, three...)...)
+	runTLS(t, "renew", directory, "--days", "0")
+	check(t, os.Remove(filepath.Join(directory, "ca-key.pem"))) // else the node would make a new one
+	expectRefusal(t, peerstertest.StartNode(t, "late", "-tls="+directory).Address(), "UNTRUSTED_SERVER", "has expired", trusted)
 }
 
 func refuseStrangers(t *testing.T, s servers) {
 	expectRefusal(t, s.plain.Address(), "UNAUTHENTICATED", "token")
-	authority := peerster.WithTLS(copied(t, s.folder, "ca.pem"))
+	authority := peerster.WithTLS(copied(t, s.directory, "ca.pem"))
 	words := strings.Fields(string(must(os.ReadFile(s.tokens))(t)))
 	must(connect(t, s.alice.Address(), authority, peerster.WithToken(words[len(words)-1])).Send(soon(t), "hello"))(t)
 }
 
 func refuseByScope(t *testing.T, s servers) {
-	files := peerster.WithTLS(certificatesFor(t, s.folder, "--scope", "read"))
+	files := peerster.WithTLS(certificatesFor(t, s.directory, "--scope", "read"))
 	must(connect(t, s.alice.Address(), files).Info(soon(t)))(t)
 	refused := expectRefusal(t, s.alice.Address(), "MISSING_SCOPE", "", files)
 	if refused.Code != codes.PermissionDenied || refused.Facts["needed"] != "write" || refused.Facts["scope"] != "read" {
@@ -122,9 +122,9 @@ func refuseByScope(t *testing.T, s servers) {
 	}
 }
 
-func refuseFolders(t *testing.T, s servers) {
+func refuseDirectories(t *testing.T, s servers) {
 	for _, name := range three {
-		files := copied(t, s.folder, three...)
+		files := copied(t, s.directory, three...)
 		path := filepath.Join(files, name)
 		check(t, os.WriteFile(path, []byte("hello"), 0o600))
 		expectInvalid(t, files, "copy ca.pem, client.pem and client-key.pem")
@@ -133,9 +133,9 @@ func refuseFolders(t *testing.T, s servers) {
 	}
 }
 
-func expectInvalid(t *testing.T, folder, said string) {
+func expectInvalid(t *testing.T, directory, said string) {
 	t.Helper()
-	_, err := peerster.Connect("127.0.0.1:1", peerster.WithTLS(folder))
+	_, err := peerster.Connect("127.0.0.1:1", peerster.WithTLS(directory))
 	if peerster.ReasonOf(err) != "INVALID_CREDENTIALS" || !strings.Contains(err.Error(), said) {
 		t.Errorf("got %v, not %q", err, said)
 	}
@@ -143,7 +143,7 @@ func expectInvalid(t *testing.T, folder, said string) {
 
 func watchOverCuts(t *testing.T, s servers) {
 	proxy := startProxy(t, s.alice.Address())
-	watch := must(connect(t, proxy.address(), peerster.WithTLS(s.folder)).Watch(soon(t)))(t)
+	watch := must(connect(t, proxy.address(), peerster.WithTLS(s.directory)).Watch(soon(t)))(t)
 	defer watch.Close()
 	must(s.alice.Send(soon(t), "1"))(t)
 	got, last := 0, error(nil)

@@ -5,16 +5,16 @@
 #   ADDRESS=127.0.0.1:10100 ENGINE=processes sh transcript.sh
 #
 # GRPCURL: the program (grpcurl). ADDRESS: the port of `peerster network serve`, which has no network (127.0.0.1:10100). ENGINE: emulated,
-# local or processes (emulated). PEERSTER_TLS: the folder with ca.pem, client.pem and client-key.pem of a server with --tls (none). Ends with 0 if
+# local or processes (emulated). PEERSTER_TLS: the directory with ca.pem, client.pem and client-key.pem of a server with --tls (none). Ends with 0 if
 # everything holds that the transcript says, else with 1 and what did not.
 set -u
 GRPCURL=${GRPCURL:-grpcurl}
 ADDRESS=${ADDRESS:-127.0.0.1:10100}
 ENGINE=NETWORK_ENGINE_$(echo "${ENGINE:-emulated}" | tr '[:lower:]' '[:upper:]')
 METAHASH=1804cd34f9d6cc735b70b634786f9d5a42243d0da1ecd5f1e681d718a370899e
-FOLDER=$(mktemp -d)
+DIR=$(mktemp -d)
 WATCHES=
-trap 'for watch in $WATCHES; do kill "$watch"; done 2>/dev/null; rm -rf "$FOLDER"' EXIT
+trap 'for watch in $WATCHES; do kill "$watch"; done 2>/dev/null; rm -rf "$DIR"' EXIT
 trap 'exit 1' INT TERM
 
 # grpc ARGUMENT…: grpcurl, in plain text or with the certificates. It takes the place of the subshell that it is called in.
@@ -50,7 +50,7 @@ count() { printf '%s' "$2" | grep -o -- "$1" | wc -l | tr -d ' '; }
 
 # watch FILE NODE [REQUEST]: follows a node in the background, and returns once the subscription stands.
 watch() {
-  grpc -H "peerster-node: $2" -d "${3:-}" "$ADDRESS" peerster.v1.NodeService/WatchRumors >"$FOLDER/$1" 2>&1 &
+  grpc -H "peerster-node: $2" -d "${3:-}" "$ADDRESS" peerster.v1.NodeService/WatchRumors >"$DIR/$1" 2>&1 &
   WATCHES="$WATCHES $!"
   told "$1" '"subscribed"'
 }
@@ -58,9 +58,9 @@ watch() {
 # told FILE PATTERN: waits until a watch has told something.
 told() {
   tries=0
-  until grep -q -- "$2" "$FOLDER/$1" 2>/dev/null; do
+  until grep -q -- "$2" "$DIR/$1" 2>/dev/null; do
     tries=$((tries + 1))
-    [ $tries -lt 300 ] || { echo "no $2 in what the watch told: $(cat "$FOLDER/$1")" >&2; exit 1; }
+    [ $tries -lt 300 ] || { echo "no $2 in what the watch told: $(cat "$DIR/$1")" >&2; exit 1; }
     sleep 0.1
   done
 }
@@ -88,12 +88,12 @@ steps_3_and_4_send_watch_resume() {
   told first '"text": "hello"'
   kill $!
   # The last `next` that came is where to go on from.
-  next=$(field next "$(one_line <"$FOLDER/first")")
+  next=$(field next "$(one_line <"$DIR/first")")
   holds 4 "$(node n1 SendMessage '{"text": "while cut"}')" '"id":2,'
   node n5 AwaitRumors '{"origins": [{"origin": "n1", "lastId": 2}]}' >/dev/null
   watch second n5 '{"next": "'"$next"'"}'
   told second '"text": "while cut"'
-  is 4 "$(grep -c '"text"' "$FOLDER/second")" 1
+  is 4 "$(grep -c '"text"' "$DIR/second")" 1
 }
 
 steps_5_and_6_await() {
@@ -131,8 +131,8 @@ step_10_share() {
   while [ $round -lt 80 ]; do
     printf "$bytes"
     round=$((round + 1))
-  done | head -c 20000 >"$FOLDER/notes.txt"
-  answer=$({ echo '{"name": "notes.txt"}'; echo '{"data": "'"$(base64 <"$FOLDER/notes.txt" | tr -d '\n')"'"}'; } |
+  done | head -c 20000 >"$DIR/notes.txt"
+  answer=$({ echo '{"name": "notes.txt"}'; echo '{"data": "'"$(base64 <"$DIR/notes.txt" | tr -d '\n')"'"}'; } |
     grpc -H 'peerster-node: n5' -d @ "$ADDRESS" peerster.v1.NodeService/ShareFile 2>&1 | one_line)
   file='"name":"notes.txt","metahash":"'$METAHASH'","sizeBytes":"20000","chunkCount":"3","chunksHeld":"3"'
   holds 10 "$answer" "$file"
@@ -150,7 +150,7 @@ step_12_download() {
   holds 12 "$(node n1 DownloadFile '{"metahash": "'$METAHASH'", "name": "copy.txt"}')" \
     '^{"started"' '"file":{"name":"copy.txt",.*"sizeBytes":"20000","chunkCount":"3","chunksHeld":"3"}'
   node n1 ReadFile '{"metahash": "'$METAHASH'"}' | grep -o '"data":"[^"]*"' | cut -d '"' -f 4 |
-    while read -r piece; do echo "$piece" | base64 -d; done | cmp - "$FOLDER/notes.txt" || exit 1
+    while read -r piece; do echo "$piece" | base64 -d; done | cmp - "$DIR/notes.txt" || exit 1
   answer=$(node n1 ListFiles)
   holds 12 "$answer" '"name":"copy.txt"'
   is 12 "$(count '"metahash"' "$answer")" 1
@@ -192,7 +192,7 @@ step_17_heal() {
 steps_18_to_20_crash_and_restart() {
   watch beginning n4 '{"beginning": true}'
   for text in hello 'while cut' 'hello back' left right; do told beginning "\"text\": \"$text\""; done
-  next=$(field next "$(one_line <"$FOLDER/beginning")")
+  next=$(field next "$(one_line <"$DIR/beginning")")
   network CrashNodes '{"nodes": {"names": ["n4"]}}' >/dev/null
   holds 19 "$(node n4 GetNode)" 'Code: Unavailable' '"reason":"CLOSED"'
   holds 19 "$(network ListNodes)" '"name":"n4","state":"NODE_STATE_DOWN"'
@@ -204,7 +204,7 @@ steps_18_to_20_crash_and_restart() {
   watch again n4 '{"next": "'"$next"'"}'
   told again '"restarted": true'
   told again '"text": "without n4"'
-  is 20 "$(one_line <"$FOLDER/again" | grep -o '"origin":"n1","id":[4-9]\|"origin":"n5","id":[3-9]')" '"origin":"n1","id":4'
+  is 20 "$(one_line <"$DIR/again" | grep -o '"origin":"n1","id":[4-9]\|"origin":"n5","id":[3-9]')" '"origin":"n1","id":4'
   is 20 "$(count '"text"' "$(node n4 ListMessages '{"filter": {"kind": "MESSAGE_KIND_RUMOR"}}')")" 6
   converged 20 4 2
 }

@@ -2,7 +2,7 @@
 
     python examples/board/trial.py 600     for ten minutes
 
-Ends with the figures, and with status 1 where a delivery is missing, came twice, or something is left in the folder for temporary files.
+Ends with the figures, and with status 1 where a delivery is missing, came twice, or something is left in the directory for temporary files.
 """
 
 from __future__ import annotations
@@ -29,15 +29,15 @@ NODES = [f"n{number}" for number in range(1, 21)]
 
 
 class Trial:
-    def __init__(self, folder: Path, seed: int) -> None:
+    def __init__(self, directory: Path, seed: int) -> None:
         self.random = random.Random(seed)
-        self.database = folder / "board.db"
-        self.temporary = folder / "tmp"
+        self.database = directory / "board.db"
+        self.temporary = directory / "tmp"
         self.temporary.mkdir()
         with socket.create_server(("127.0.0.1", 0)) as free:
             port = free.getsockname()[1]
         self.address = f"127.0.0.1:{port}"
-        serve = [*PROGRAM, "network", "serve", "--output", "none", "--port", str(port), "--data", str(folder / "networks")]
+        serve = [*PROGRAM, "network", "serve", "--output", "none", "--port", str(port), "--data", str(directory / "networks")]
         count = [sys.executable, str(HERE / "service.py"), self.address, str(self.database)]
         self.commands = {"server": serve, "service": count}
         self.processes = {name: self.start(name) for name in self.commands}
@@ -134,8 +134,8 @@ class Trial:
 
 
 if __name__ == "__main__":
-    with tempfile.TemporaryDirectory() as folder:
-        trial = Trial(Path(folder), seed=7)
+    with tempfile.TemporaryDirectory() as directory:
+        trial = Trial(Path(directory), seed=7)
         try:
             status = trial.run(float(sys.argv[1]) if len(sys.argv) > 1 else 600.0)
         finally:

@@ -1,4 +1,4 @@
-# One node, on any image that has Node.js 20.19 or later on its PATH. After `make build`, from the top folder:
+# One node, on any image that has Node.js 20.19 or later on its PATH. After `make build`, from the top directory:
 #
 #   docker build --file examples/containers/Dockerfile --tag peerster .
 #
@@ -7,7 +7,7 @@ ARG BASE=docker.io/library/node:22-slim
 FROM $BASE
 
 COPY LICENSE dist/peerster* dist/page.html dist/THIRD-PARTY-NOTICES.txt /opt/peerster/
-# Without a shell, which not every base has. A new volume takes its owner from the folder: nobody.
+# Without a shell, which not every base has. A new volume takes its owner from the directory: nobody.
 RUN ["node", "-e", "fs.symlinkSync('/opt/peerster/peerster.cjs', '/usr/local/bin/peerster'); for (const path of ['/data', '/data/tls']) { fs.mkdirSync(path); fs.chownSync(path, 65534, 65534) }"]
 
 # Flags win over these. PEERSTER_TLS is for `docker exec alice peerster send hello`.

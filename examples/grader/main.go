@@ -18,7 +18,7 @@ import (
 )
 
 var (
-	submission = flag.String("submission", "", "the folder of an external node, in place of Peerster's")
+	submission = flag.String("submission", "", "the directory of an external node, in place of Peerster's")
 	seed       = flag.Uint64("seed", 1, "of all random choices")
 	within     = flag.Duration("within", 2*time.Minute, "until everything has arrived")
 )

@@ -17,11 +17,11 @@ func TestOurNodePasses(t *testing.T) {
 
 func TestASubmissionThatDoesNotBuildFailsWithWhatTheBuildSaid(t *testing.T) {
 	t.Parallel()
-	folder := t.TempDir()
-	if err := os.WriteFile(folder+"/main.go", []byte("package main\n\nfunc main() { return \"gossipAddr\" }\n"), 0o600); err != nil {
+	directory := t.TempDir()
+	if err := os.WriteFile(directory+"/main.go", []byte("package main\n\nfunc main() { return \"gossipAddr\" }\n"), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	if status, said := graded(t, "", "-submission", folder); status != 1 || !strings.HasPrefix(said, "FAIL\n") || !strings.Contains(said, "go build") {
+	if status, said := graded(t, "", "-submission", directory); status != 1 || !strings.HasPrefix(said, "FAIL\n") || !strings.Contains(said, "go build") {
 		t.Fatalf("status %d: %s", status, said)
 	}
 }

@@ -88,11 +88,11 @@ class FileNode(RoutingNode):
             go_on()
 
     def save(self, name, content):
-        folder = Path("_Downloads")
-        folder.mkdir(exist_ok=True)
-        partial = folder / f".{Path(name).name}"
+        directory = Path("_Downloads")
+        directory.mkdir(exist_ok=True)
+        partial = directory / f".{Path(name).name}"
         partial.write_bytes(content)
-        partial.replace(folder / Path(name).name)
+        partial.replace(directory / Path(name).name)
         print("RECONSTRUCTED file", name)
 
 

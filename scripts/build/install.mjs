@@ -2,7 +2,7 @@
 //
 //   node scripts/build/install.mjs run   what the program needs to be built and run
 //   node scripts/build/install.mjs dev   the tools of the checks and tests too
-//   node scripts/build/install.mjs run FOLDER   the packages of a folder that has a lock file of its own
+//   node scripts/build/install.mjs run DIR   the packages of a directory that has a lock file of its own
 //
 // npm keeps a list of what it installed in node_modules/.package-lock.json. Where that agrees with package-lock.json there is
 // nothing to do, so `run` never takes away the tools that `dev` has installed.
@@ -13,7 +13,7 @@ import { fileURLToPath } from 'node:url';
 
 const root = fileURLToPath(new URL('../..', import.meta.url));
 /** Where package.json is. */
-const folder = join(root, process.argv[3] ?? '');
+const directory = join(root, process.argv[3] ?? '');
 const QUIET = ['--no-audit', '--no-fund', '--no-update-notifier', '--loglevel=error'];
 
 const BEGINNING = 'Peerster installs its packages and builds itself: 10 to 30 seconds, this once.';
@@ -33,18 +33,18 @@ main(process.argv[2]);
 
 function main(what) {
   if (what !== 'run' && what !== 'dev') {
-    console.error('usage: node scripts/build/install.mjs run|dev [FOLDER]');
+    console.error('usage: node scripts/build/install.mjs run|dev [DIR]');
     process.exit(2);
   }
   const withTools = what === 'dev';
   if (missing(withTools).length === 0) return;
-  if (folder !== root) console.error(`Installing the packages of ${process.argv[3]} …`);
+  if (directory !== root) console.error(`Installing the packages of ${process.argv[3]} …`);
   else console.error(withTools ? 'Installing the packages and the tools of the tests …' : BEGINNING);
   if (process.env.PROGRAM_ONLY) console.error(INTRODUCTION);
   const scope = withTools ? '--include=dev' : '--omit=dev';
   installAside(scope);
   // `npm ci` refuses a lock file that leaves out an optional package for some other machine; `npm install` does not mind.
-  if (missing(withTools).length > 0) npm(folder, 'install', '--no-save', scope);
+  if (missing(withTools).length > 0) npm(directory, 'install', '--no-save', scope);
   const left = missing(withTools);
   if (left.length === 0) return;
   console.error(`npm did not install everything (missing: ${left.slice(0, 3).join(', ')}); what it says stands above.`);
@@ -62,25 +62,25 @@ function missing(withTools) {
 
 function packagesIn(file) {
   try {
-    return JSON.parse(readFileSync(join(folder, file), 'utf8')).packages ?? {};
+    return JSON.parse(readFileSync(join(directory, file), 'utf8')).packages ?? {};
   } catch {
     return {};
   }
 }
 
 /**
- * Installs into a folder whose lock file has the address of each package. package-lock.json has none, so that it suits every registry, and npm
+ * Installs into a directory whose lock file has the address of each package. package-lock.json has none, so that it suits every registry, and npm
  * would first ask for all versions ever published of each package: half of the bytes and of the time.
  */
 function installAside(scope) {
   const aside = join(root, '.cache', `install-${process.pid}`);
   mkdirSync(aside, { recursive: true });
   try {
-    copyFileSync(join(folder, 'package.json'), join(aside, 'package.json'));
+    copyFileSync(join(directory, 'package.json'), join(aside, 'package.json'));
     writeFileSync(join(aside, 'package-lock.json'), JSON.stringify(lockWithAddresses()));
     if (npm(aside, 'ci', scope).status !== 0) return;
-    rmSync(join(folder, 'node_modules'), { recursive: true, force: true });
-    renameSync(join(aside, 'node_modules'), join(folder, 'node_modules'));
+    rmSync(join(directory, 'node_modules'), { recursive: true, force: true });
+    renameSync(join(aside, 'node_modules'), join(directory, 'node_modules'));
   } finally {
     rmSync(aside, { recursive: true, force: true });
   }
@@ -90,7 +90,7 @@ function lockWithAddresses() {
   const registry = spawnSync('npm', ['config', 'get', 'registry'], { cwd: root, encoding: 'utf8' })
     .stdout.trim()
     .replace(/\/*$/, '/');
-  const lock = JSON.parse(readFileSync(join(folder, 'package-lock.json'), 'utf8'));
+  const lock = JSON.parse(readFileSync(join(directory, 'package-lock.json'), 'utf8'));
   for (const [path, entry] of Object.entries(lock.packages)) {
     const name = path.slice(path.lastIndexOf('node_modules/') + 'node_modules/'.length);
     if (path !== '') entry.resolved ??= `${registry}${name}/-/${name.replace(/^@.*\//, '')}-${entry.version}.tgz`;

@@ -46,7 +46,7 @@ async function main() {
   buildTypes(root, { isNeeded: process.argv.includes('--types') });
 }
 
-/** Undefined outside of git. The folder itself has to be a repository: a copy of it may lie in one of somebody else. */
+/** Undefined outside of git. The directory itself has to be a repository: a copy of it may lie in one of somebody else. */
 function findCommit() {
   if (!existsSync(join(root, '.git'))) return undefined;
   const options = ['describe', '--always', '--dirty', '--abbrev=40', '--exclude=*'];

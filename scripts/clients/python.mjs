@@ -55,11 +55,11 @@ export async function testPython({ isThorough }) {
 
 /** What somebody does who has the wheel. */
 async function testNewUser(bin) {
-  const folder = mkdtempSync(join(tmpdir(), 'peerster-wheel-'));
+  const directory = mkdtempSync(join(tmpdir(), 'peerster-wheel-'));
   try {
-    return await tryPython(await packPython(folder, bin), PROGRAM);
+    return await tryPython(await packPython(directory, bin), PROGRAM);
   } finally {
-    rmSync(folder, { recursive: true, force: true });
+    rmSync(directory, { recursive: true, force: true });
   }
 }
 
@@ -89,13 +89,13 @@ async function runPytest(bin, options) {
   return status === 1 ? withProgram(outcomes, program) : [...outcomes, ...withProgram([], program)];
 }
 
-/** The folder of programs of an environment with the package, its tests and its generator. */
+/** The directory of programs of an environment with the package, its tests and its generator. */
 export async function makeEnvironment() {
   mkdirSync('.cache', { recursive: true });
   // A check works in a copy of the sources, with a link to this .cache. What is installed must outlive the copy, and so must the paths in it.
   const cache = realpathSync('.cache');
-  const folder = join(cache, 'python');
-  const stamp = join(folder, 'made-of');
+  const directory = join(cache, 'python');
+  const stamp = join(directory, 'made-of');
   const installed = join(cache, '..', PACKAGE);
   const packages = [...GENERATOR, '-e', `${installed}[test]`];
   const hash = createHash('sha256')
@@ -104,12 +104,12 @@ export async function makeEnvironment() {
     .digest('hex');
   if (!existsSync(stamp) || readFileSync(stamp, 'utf8') !== hash) {
     console.log('Making the Python environment …');
-    rmSync(folder, { recursive: true, force: true });
-    await must('python3', ['-m', 'venv', folder]);
-    await install(join(folder, 'bin'), packages);
+    rmSync(directory, { recursive: true, force: true });
+    await must('python3', ['-m', 'venv', directory]);
+    await install(join(directory, 'bin'), packages);
     writeFileSync(stamp, hash);
   }
-  return join(folder, 'bin');
+  return join(directory, 'bin');
 }
 
 /** With uv, which takes a tenth of pip's time. Where it finds nothing, as behind a mirror that only pip knows, pip does it. */

@@ -42,7 +42,7 @@ const COLUMNS = 3;
 const SERIES_COLORS = ['ink', 'warm', 'leaf', 'plum', 'rose', 'sand'];
 const MAX_LEGEND_ENTRIES = 5;
 
-const folder = mkdtempSync(join(tmpdir(), 'peerster-dashboard-'));
+const directory = mkdtempSync(join(tmpdir(), 'peerster-dashboard-'));
 const children = [];
 try {
   const relay = await openRelay();
@@ -66,7 +66,7 @@ try {
 } finally {
   for (const child of children) child.kill();
   await Promise.all(children.map((child) => child.exitCode ?? once(child, 'exit')));
-  rmSync(folder, { recursive: true, force: true });
+  rmSync(directory, { recursive: true, force: true });
   process.exit();
 }
 
@@ -121,11 +121,11 @@ async function startPrometheus(nodes) {
     ({ name, metricsUrl }) => `{ targets: ['${new URL(metricsUrl).host}'], labels: { instance: ${name} } }`,
   );
   const job = `{ job_name: peerster, static_configs: [${targets}] }`;
-  writeFileSync(join(folder, 'prometheus.yml'), `global: { scrape_interval: 1s }\nscrape_configs: [${job}]\n`);
+  writeFileSync(join(directory, 'prometheus.yml'), `global: { scrape_interval: 1s }\nscrape_configs: [${job}]\n`);
   const [port] = await freePorts(1);
   const flags = [
-    `--config.file=${folder}/prometheus.yml`,
-    `--storage.tsdb.path=${folder}/data`,
+    `--config.file=${directory}/prometheus.yml`,
+    `--storage.tsdb.path=${directory}/data`,
     `--web.listen-address=127.0.0.1:${port}`,
   ];
   children.push(spawn('prometheus', [...flags, '--log.level=error'], { stdio: ['ignore', 'inherit', 'inherit'] }));

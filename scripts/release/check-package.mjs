@@ -35,15 +35,15 @@ const PRIVATE_PATHS =
 /** The package has modules only (`"type": "module"`), for programs of Node 20: older ways to find one are not served. */
 const CHECKED_RESOLUTIONS = new Set(['node16-esm', 'bundler']);
 
-const folder = mkdtempSync(join(tmpdir(), 'peerster-package-'));
+const directory = mkdtempSync(join(tmpdir(), 'peerster-package-'));
 try {
-  const { path, paths } = await packNpm(folder);
+  const { path, paths } = await packNpm(directory);
   const tarball = readFileSync(path);
   const complaints = [...contentProblems(paths), ...(await publintProblems(tarball)), ...(await attwProblems(tarball))];
   for (const complaint of complaints) console.error(complaint);
   process.exitCode = complaints.length > 0 ? 1 : 0;
 } finally {
-  rmSync(folder, { recursive: true });
+  rmSync(directory, { recursive: true });
 }
 
 function contentProblems(paths) {

@@ -13,8 +13,8 @@ import { packNpm, tryNpm } from './packages/npm.mjs';
 import { packPython, tryPython } from './packages/python.mjs';
 
 const { version } = JSON.parse(readFileSync('package.json', 'utf8'));
-const folder = resolve('release');
-const modules = join(folder, 'go');
+const directory = resolve('release');
+const modules = join(directory, 'go');
 
 const missing = checkTool('python') ?? checkTool('go');
 if (missing === undefined) await release();
@@ -24,11 +24,11 @@ else {
 }
 
 async function release() {
-  rmSync(folder, { recursive: true, force: true });
-  mkdirSync(folder);
+  rmSync(directory, { recursive: true, force: true });
+  mkdirSync(directory);
   const [npm, wheel] = await Promise.all([
-    packNpm(folder),
-    makeEnvironment().then((bin) => packPython(folder, bin)),
+    packNpm(directory),
+    makeEnvironment().then((bin) => packPython(directory, bin)),
     packGo(modules, version),
   ]);
   console.log(`The packages of ${version} are in release/.`);

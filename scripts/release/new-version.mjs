@@ -7,7 +7,7 @@ import { readFileSync, writeFileSync } from 'node:fs';
 import { GO_MODULES } from './packages/go.mjs';
 
 const UNRELEASED = '## [Unreleased]\n';
-/** It must build without package.json: from a copy of its folder. */
+/** It must build without package.json: from a copy of its directory. */
 const PYTHON_PROJECT = 'clients/python/pyproject.toml';
 const { version } = JSON.parse(readFileSync('package.json', 'utf8'));
 const git = (...argv) => execFileSync('git', argv, { stdio: 'inherit' });

@@ -8,7 +8,7 @@ import { fileURLToPath } from 'node:url';
 import { build } from 'esbuild';
 
 const root = fileURLToPath(new URL('../..', import.meta.url));
-const folder = `${root}.cache/determinism`;
+const directory = `${root}.cache/determinism`;
 /** By major number: what npm installs where it is not the Node that runs this. */
 const NODES = { 20: '20.20.2', 22: '22.23.3' };
 const BROWSERS = ['chromium-headless-shell', 'chromium', 'chromium-browser', 'google-chrome'];
@@ -20,7 +20,7 @@ if (!Number.isInteger(seeds) || seeds < 1) {
   console.error('usage: node scripts/verify/determinism.mjs [SEEDS]');
   process.exit(2);
 }
-mkdirSync(folder, { recursive: true });
+mkdirSync(directory, { recursive: true });
 const { outputFiles } = await build({
   stdin: {
     contents: `export { storm } from './test/testbed/engines/emulated/storm.js';`,
@@ -42,10 +42,10 @@ const play = `(async () => {
   }
   return lines.join('\\n');
 })()`;
-writeFileSync(`${folder}/run.cjs`, `${outputFiles[0].text}\n${play}.then(console.log);\n`);
+writeFileSync(`${directory}/run.cjs`, `${outputFiles[0].text}\n${play}.then(console.log);\n`);
 const page = `${outputFiles[0].text}\n${play}.then((text) => (document.body.textContent = text));`;
 writeFileSync(
-  `${folder}/run.html`,
+  `${directory}/run.html`,
   `<meta charset="utf-8"><body></body><script>${page.replaceAll('</script', '<\\/script')}</script>\n`,
 );
 
@@ -55,7 +55,7 @@ process.exit(compare(runs) ? 0 : 1);
 /** The digests by seed. */
 function onNode(major) {
   const since = performance.now();
-  const digests = read(output(installNode(major), [`${folder}/run.cjs`]));
+  const digests = read(output(installNode(major), [`${directory}/run.cjs`]));
   console.log(`Node ${major}: ${digests.length} runs in ${seconds(since)}`);
   return digests;
 }
@@ -74,7 +74,7 @@ function inBrowser() {
     `--virtual-time-budget=${BROWSER_TIMEOUT}`,
     '--dump-dom',
   ];
-  const digests = read(output(browser, [...flags, `file://${folder}/run.html`]));
+  const digests = read(output(browser, [...flags, `file://${directory}/run.html`]));
   console.log(`${browser}: ${digests.length} runs in ${seconds(since)}`);
   return { [browser]: digests };
 }

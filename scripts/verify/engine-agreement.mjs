@@ -41,7 +41,7 @@ const SHOWN_NUMBERS = [
 
 /** @typedef {[key: string, label: string, decimals: number]} Metric */
 
-const folder = mkdtempSync(join(tmpdir(), 'peerster-agree-'));
+const directory = mkdtempSync(join(tmpdir(), 'peerster-agree-'));
 const found = new Map();
 const loads = [];
 try {
@@ -49,13 +49,13 @@ try {
     for (const engine of ENGINES) await measure(file, engine); // side by side they would take each other's processor time
   }
 } finally {
-  rmSync(folder, { recursive: true });
+  rmSync(directory, { recursive: true });
 }
 const off = report();
 if (values.check && off > 0) process.exitCode = 1;
 
 async function measure(file, engine) {
-  const out = join(folder, `${engine}.json`);
+  const out = join(directory, `${engine}.json`);
   const argv = [
     'dist/peerster.cjs',
     'network',

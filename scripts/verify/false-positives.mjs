@@ -27,8 +27,8 @@ const loads = values.loads.split(',').map(Number);
 /** The share of runs that may say nothing. */
 const MOST_INVALID = 0.02;
 
-const folder = 'bench-results';
-mkdirSync(folder, { recursive: true });
+const directory = 'bench-results';
+mkdirSync(directory, { recursive: true });
 
 /** One process for each processor that is busy for so many of each 100 ms. */
 const BUSY_SCRIPT = `const share = Number(process.argv[1]);
@@ -62,7 +62,7 @@ async function playUnder(load) {
 }
 
 async function play(load, seed, count) {
-  const json = join(folder, `fairness-${load}-${seed}.json`);
+  const json = join(directory, `fairness-${load}-${seed}.json`);
   const argv = [
     'dist/peerster.cjs',
     'network',
@@ -107,5 +107,5 @@ for (const load of loads) {
     if (result.outcome !== 'PASS') console.log(`      ${result.outcome} seed ${seed}: ${result.reasons.join('; ')}`);
   if (failed > 0 || invalid > MOST_INVALID * runs) isBad = true;
 }
-writeFileSync(join(folder, 'fairness.txt'), `${isBad ? 'missed' : 'reached'}\n`);
+writeFileSync(join(directory, 'fairness.txt'), `${isBad ? 'missed' : 'reached'}\n`);
 process.exitCode = isBad ? 1 : 0;

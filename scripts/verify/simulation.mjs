@@ -7,9 +7,9 @@ import { parseArgs } from 'node:util';
 import { requirePositiveInteger } from '../lib/arguments.mjs';
 import { runVitest } from '../lib/run-step.mjs';
 
-const DIRECTORY = 'test/simulation';
+const DIR = 'test/simulation';
 /** Tests that generate a whole network from each seed. */
-const NETWORK_TESTS = ['storms', 'disks', 'unicast', 'faulty-downloads'].map((name) => `${DIRECTORY}/${name}.test.ts`);
+const NETWORK_TESTS = ['storms', 'disks', 'unicast', 'faulty-downloads'].map((name) => `${DIR}/${name}.test.ts`);
 
 const { values } = parseArgs({ options: { seeds: { type: 'string', default: '1000' }, seed: { type: 'string' } } });
 
@@ -26,7 +26,7 @@ if (values.seed === undefined) {
 }
 
 function findSeededTests() {
-  return readdirSync(DIRECTORY)
-    .map((name) => `${DIRECTORY}/${name}`)
+  return readdirSync(DIR)
+    .map((name) => `${DIR}/${name}`)
     .filter((path) => path.endsWith('.test.ts') && readFileSync(path, 'utf8').includes('seeds('));
 }

@@ -20,9 +20,9 @@ for (const [flag, value] of Object.entries(values)) requirePositiveInteger(`--${
 const shards = Number(values.shards);
 const SWEEP = ['network', 'sweep', 'examples/networks/bursts.yaml', '--runs', values.runs];
 
-const folder = mkdtempSync(join(tmpdir(), 'peerster-sweeps-'));
+const directory = mkdtempSync(join(tmpdir(), 'peerster-sweeps-'));
 try {
-  const [whole, killed] = [join(folder, 'whole'), join(folder, 'killed')];
+  const [whole, killed] = [join(directory, 'whole'), join(directory, 'killed')];
   const seconds = await playAll(whole);
   console.log(`undisturbed: ${values.runs} runs in ${seconds.toFixed(0)} s`);
   for (let shard = 1; shard <= shards; shard++) await playAndKill(killed, shard, (1.5 * seconds) / shards);
@@ -30,10 +30,10 @@ try {
   console.log(`${commands.length} of ${shards} shards were killed before their end`);
   for (const command of commands) await peerster(command.split(' ').slice(1));
   const isSame = readFileSync(join(whole, 'runs.csv')).equals(readFileSync(join(killed, 'runs.csv')));
-  console.log(isSame ? 'the tables are the same' : `the tables differ: ${folder}`);
+  console.log(isSame ? 'the tables are the same' : `the tables differ: ${directory}`);
   process.exitCode = isSame && commands.length > 0 ? 0 : 1;
 } finally {
-  if (process.exitCode === 0) rmSync(folder, { recursive: true });
+  if (process.exitCode === 0) rmSync(directory, { recursive: true });
 }
 
 async function playAll(to) {

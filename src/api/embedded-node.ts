@@ -73,7 +73,7 @@ export class EmbeddedNode implements AsyncDisposable {
   }
 
   /**
-   * Publishes a text, or sends it to one node; resolves once this node has accepted it, and saved it where there is a data folder. Throws
+   * Publishes a text, or sends it to one node; resolves once this node has accepted it, and saved it where there is a data directory. Throws
    * INVALID_TEXT, TEXT_TOO_LONG, IDS_EXHAUSTED, NO_ROUTE, CLOSED, SAVE_FAILED.
    */
   async send(text: string, { to }: SendOptions = {}): Promise<Message> {
@@ -224,7 +224,7 @@ export interface EmbeddedNodeOptions extends Omit<UdpNodeOptions, 'connections' 
   readonly uiPort?: number | undefined;
   /** The host of the API; by default 127.0.0.1. */
   readonly uiHost?: string | undefined;
-  /** Folder with the certificates of a server, made where they are missing: the API speaks TLS, and lets in only who has one of this folder. */
+  /** Directory with the certificates of a server, made where they are missing: the API speaks TLS, and lets in only who has one of this directory. */
   readonly tls?: string | undefined;
   /** File of tokens, made where it is missing: the API lets in who sends one of them. */
   readonly tokenFile?: string | undefined;
@@ -295,7 +295,7 @@ export class NodeFiles {
   }
 
   /**
-   * Offers others a file of the shared folder, by its path there. Throws INVALID_FILE, UNKNOWN_FILE, UNREADABLE_FILE, FILE_CHANGED,
+   * Offers others a file of the shared directory, by its path there. Throws INVALID_FILE, UNKNOWN_FILE, UNREADABLE_FILE, FILE_CHANGED,
    * TOO_MANY_FILES, DISK_FAILED, CLOSED.
    */
   async share(path: string): Promise<FileSummary> {
@@ -308,7 +308,7 @@ export class NodeFiles {
   }
 
   /**
-   * Gets a file by its metahash and saves it in the folder of downloads. Tells four times a second how far it is, and in the end returns the
+   * Gets a file by its metahash and saves it in the directory of downloads. Tells four times a second how far it is, and in the end returns the
    * file. Whoever stops reading leaves the download running: `cancel` ends it. The same download again is the one that runs, or goes on
    * from the chunks that are there. Throws why it fails, and INVALID_REQUEST, INVALID_FILE, NO_SOURCE, WRONG_STATE, TOO_MANY_FILES, CLOSED.
    */

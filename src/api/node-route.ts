@@ -15,7 +15,7 @@ export interface NodeRoute {
   close(): void;
 }
 
-/** How a node in another process is called where it asks who calls: a folder of certificates, a token. */
+/** How a node in another process is called where it asks who calls: a directory of certificates, a token. */
 export interface RouteCredentials {
   readonly tls?: string | undefined;
   readonly token?: string | undefined;

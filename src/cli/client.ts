@@ -43,7 +43,7 @@ function warn(message: string, values: FlagValues, io: Io): number {
 export const CLIENT_FLAGS: readonly Flag[] = [
   { name: 'UIPort', value: 'PORT', fallback: '10000', about: "the node's UIPort" },
   { name: 'UIAddr', value: 'ADDRESS', fallback: '127.0.0.1', about: 'the address that UIPort is on' },
-  { name: 'tls', value: 'FOLDER', about: 'folder of certificates, for a node that speaks TLS (docs/remote.md)' },
+  { name: 'tls', value: 'DIR', about: 'directory of certificates, for a node that speaks TLS (docs/remote.md)' },
   { name: 'token-file', value: 'FILE', about: 'file with a token that the node knows' },
   { name: 'msg', value: 'TEXT', about: 'a text for all nodes, or with -dest for one' },
   { name: 'dest', alias: 'Dest', value: 'NAME', about: 'the destination of a text, or the node to download from' },

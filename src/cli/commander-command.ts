@@ -91,12 +91,12 @@ function checkWords(command: Parser): void {
   for (const option of command.options) {
     const name = option.attributeName();
     if (command.getOptionValueSource(name) !== 'cli') continue;
-    const check = /<(file|folder)>/.test(option.flags) ? checkTypedPath : checkTyped;
+    const check = /<(file|directory)>/.test(option.flags) ? checkTypedPath : checkTyped;
     for (const value of [command.getOptionValue(name)].flat())
       if (typeof value === 'string') check(option.long as string, value);
   }
   for (const [i, argument] of command.registeredArguments.entries())
-    if (/^(file|folder)$/.test(argument.name()) && [command.processedArgs[i]].flat().includes(''))
+    if (/^(file|directory)$/.test(argument.name()) && [command.processedArgs[i]].flat().includes(''))
       checkTyped(`<${argument.name()}>`, '');
 }
 
@@ -163,7 +163,7 @@ export interface CredentialFlags {
 export function addCredentialOptions(parser: Parser): Parser {
   return parser
     .addOption(
-      new ConnectionOption('--tls <folder>', 'folder of certificates, for a server that speaks TLS (docs/remote.md)'),
+      new ConnectionOption('--tls <dir>', 'directory of certificates, for a server that speaks TLS (docs/remote.md)'),
     )
     .addOption(new ConnectionOption('--token-file <file>', 'file with a token that the server knows'));
 }

@@ -76,12 +76,12 @@ export const conformCommand = commanderCommand((io: Io) =>
     .argument('[command...]', 'command that starts the node, after --; with --directory it is found by the files there')
     .option('--client <command>', "command of its client (default: this program's, which nodes of this program need)")
     .option(
-      '--directory <folder>',
-      'folder of the program; each node runs in a copy of it, where its commands find their files',
+      '--directory <dir>',
+      'directory of the program; each node runs in a copy of it, where its commands find their files',
     )
     .option(
       '--sandbox',
-      'run node and client in a sandbox: they see a copy of --directory (default: your working folder), loopback, and nothing else (Linux)',
+      'run node and client in a sandbox: they see a copy of --directory (default: your working directory), loopback, and nothing else (Linux)',
     )
     .addOption(
       new Option(
@@ -111,12 +111,12 @@ export const conformCommand = commanderCommand((io: Io) =>
 async function conform(command: readonly string[], flags: ConformFlags, io: Io): Promise<void> {
   const { directory, sandbox = false } = flags;
   if (directory !== undefined && statSync(directory, { throwIfNoEntry: false })?.isDirectory() !== true)
-    throw new UsageError(`there is no folder ${directory}, which --directory names`);
+    throw new UsageError(`there is no directory ${directory}, which --directory names`);
   const program = programOf(command, flags);
   if (directory !== undefined || sandbox) return checkBuilt(program, flags, io);
   if (command.length === 0)
     throw new UsageError(
-      'say which command starts the node, as peerster conform -- ./Peerster, or name its folder with --directory',
+      'say which command starts the node, as peerster conform -- ./Peerster, or name its directory with --directory',
     );
   return check(command, { ...program, directory }, flags, io);
 }

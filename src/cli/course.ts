@@ -46,7 +46,7 @@ export const courseCommand = commanderCommand((io: Io) =>
           parseFraction,
           0.5,
         )
-        .option('--storagefolder <folder>', 'folder for files and names (default: in memory)')
+        .option('--storagefolder <dir>', 'directory for files and names (default: in memory)')
         .option('--chunksize <bytes>', 'of a file', integerParser(1, 48_000), 8_192)
         .addOption(duration('--backoffinitial', 'after which a request for a chunk is repeated', '2s'))
         .option('--backofffactor <number>', 'by which each further wait is longer', integerParser(1, 100), 2)
@@ -123,6 +123,6 @@ async function servePage({ core }: JsonNode, port: number): Promise<string> {
 
 /** Where the tests look for an address. */
 function addressFile({ env }: Io, name: string): string {
-  const folder = process.platform === 'win32' ? tmpdir() : env['TMPDIR'] || '/tmp'; // as Go finds it
-  return join(folder, `${name}_${process.pid}`);
+  const directory = process.platform === 'win32' ? tmpdir() : env['TMPDIR'] || '/tmp'; // as Go finds it
+  return join(directory, `${name}_${process.pid}`);
 }

@@ -35,8 +35,8 @@ export async function isolate(handedOn: unknown, io: Io, input?: Uint8Array): Pr
 export function showRecipes(programs: readonly ProgramAssignment[], io: Pick<Io, 'err'>): readonly ProgramAssignment[] {
   return programs.map(({ nodes, program: given }) => {
     const { program, steps } = applyRecipe(given);
-    const folder = relative('', given.directory ?? '') || '.';
-    for (const step of steps) io.err(`${folder}: ${step}\n`);
+    const directory = relative('', given.directory ?? '') || '.';
+    for (const step of steps) io.err(`${directory}: ${step}\n`);
     return { nodes, program };
   });
 }
@@ -48,14 +48,14 @@ export function commandWords(words: readonly string[]): readonly string[] {
 }
 
 /**
- * The words of a command with absolute paths for the files of the user's folder: the command runs in another one. The name of a program that
+ * The words of a command with absolute paths for the files of the user's directory: the command runs in another one. The name of a program that
  * the system finds stays, also where a file here has the same name.
  */
 export function resolveFiles(words: readonly string[]): readonly string[] {
   return words.map((word, i) => ((isPath(word) ? existsSync(word) : i > 0 && isFile(word)) ? resolve(word) : word));
 }
 
-/** A program that runs in other folders, with absolute paths for the files of the user's folder that its commands name. */
+/** A program that runs in other directories, with absolute paths for the files of the user's directory that its commands name. */
 export function withAbsoluteFiles(program: ExternalProgram): ExternalProgram {
   const find = (command: string) => resolveFiles(splitShellWords(command)).map(quoteShellWord).join(' ');
   return {
@@ -70,7 +70,7 @@ export function isPath(word: string): boolean {
   return word.includes('/');
 }
 
-/** A folder may have the name of a word that means something else, as `node`. */
+/** A directory may have the name of a word that means something else, as `node`. */
 function isFile(word: string): boolean {
   return existsSync(word) && statSync(word).isFile(); // statSync throws for a word that is too long for a name
 }

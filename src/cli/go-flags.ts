@@ -45,8 +45,8 @@ function isSwitch({ value }: Flag): boolean {
 /** `-h`, `-help` or `--help` stood where a flag is expected. */
 export class HelpRequested extends Error {}
 
-/** Placeholders of files and folders. */
-const PATHS = new Set(['FILE', 'FOLDER']);
+/** Placeholders of files and directories. */
+const PATHS = new Set(['FILE', 'DIR']);
 
 const TRUE = new Set(['1', 't', 'T', 'true', 'TRUE', 'True']);
 const FALSE = new Set(['0', 'f', 'F', 'false', 'FALSE', 'False']);

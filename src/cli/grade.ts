@@ -40,7 +40,7 @@ import {
   type QueuedSubmission,
 } from '../coursework/grader/grading-queue.js';
 import { fingerprintOf, ResultStore } from '../coursework/grader/result-store.js';
-import { ensureFolder } from '../node/storage/ensure-folder.js';
+import { ensureDirectory } from '../node/storage/ensure-directory.js';
 import { alignLeft, truncate } from '../testbed/report/terminal/width.js';
 import { COURSE_2018 } from '../testbed/scenario/courses/peerster.js';
 import { type CourseYear, YEARS } from '../testbed/scenario/courses/years.js';
@@ -57,10 +57,10 @@ import { programFromFlags } from './network/options.js';
 import { formatMinutes, ProgressLine } from './output/format-values.js';
 
 const EXAMPLES = `
-A folder or archive may hold submissions in any order: a folder or an archive for
-each student, also inside one more folder, as Moodle, Gradescope, Canvas and GitHub
+A directory or archive may hold submissions in any order: a directory or an archive for
+each student, also inside one more directory, as Moodle, Gradescope, Canvas and GitHub
 Classroom make them. Each is copied, built and played in a sandbox: it sees its own
-files and no network. The folders themselves stay as they are.
+files and no network. The directories themselves stay as they are.
 
 Examples:
   peerster grade submissions.zip --homework 1
@@ -87,7 +87,7 @@ const gradeSubmissions = commanderCommand((io: Io) =>
       'Grades the submissions of a class: builds each, plays it in networks, checks it against the protocol, and writes grades.csv ' +
         'and a page for the class and for each student.',
     )
-    .argument('<folder...>', 'folders or archives with submissions')
+    .argument('<dir...>', 'directories or archives with submissions')
     .option('--grading <file>', 'the networks, checks and points (default: three networks, and peerster conform)')
     .addOption(
       new Option('--profile <year>', 'the year of the course, by whose timeouts the default grading goes').choices(
@@ -101,7 +101,7 @@ const gradeSubmissions = commanderCommand((io: Io) =>
         '3',
       ]),
     )
-    .option('--output-dir <folder>', 'folder for grades and reports', 'grades')
+    .option('--output-dir <dir>', 'directory for grades and reports', 'grades')
     .option(
       '--jobs <number>',
       'submissions that are graded at the same time (default: as many as this machine can bear)',
@@ -120,10 +120,10 @@ const gradeSubmissions = commanderCommand((io: Io) =>
 /** `peerster grade`. */
 export const gradeCommand: Command = Object.assign(
   async (argv: readonly string[], io: Io) => {
-    const [first, folder] = argv;
+    const [first, directory] = argv;
     if (first !== WORKER) return gradeSubmissions(argv, io);
-    if (folder === undefined) throw new UsageError('a worker is started by peerster grade, not by hand');
-    await (await import('../coursework/grader/play-submission.js')).runWorker(folder, io.stopSignal());
+    if (directory === undefined) throw new UsageError('a worker is started by peerster grade, not by hand');
+    await (await import('../coursework/grader/play-submission.js')).runWorker(directory, io.stopSignal());
     return 0;
   },
   { parser: gradeSubmissions.parser },
@@ -133,7 +133,7 @@ export const gradeCommand: Command = Object.assign(
 async function grade(paths: readonly string[], flags: GradeFlags, io: Io): Promise<void> {
   io.keepStatus();
   const missing = paths.find((path) => !existsSync(path));
-  if (missing !== undefined) throw new UsageError(`there is no folder or archive ${missing}`);
+  if (missing !== undefined) throw new UsageError(`there is no directory or archive ${missing}`);
   const { build, node, client } = flags;
   const commands = { build, node, client };
   const grading = { ...readGrading(flags, io), commands };
@@ -158,8 +158,8 @@ async function grade(paths: readonly string[], flags: GradeFlags, io: Io): Promi
   setMaxListeners(0, signal); // each submission that is being graded listens to it: Node.js takes more than ten for a mistake
   const grader = {
     ...{ grading, isSandboxed, supervisor, scratch, signal, outage: { fault: '', until: 0 } },
-    workerCommand: (folder: string) => [process.execPath, program, 'grade', WORKER, folder],
-    programIn: (folder: string, given: GivenCommands) => programIn(folder, given, isSandboxed),
+    workerCommand: (directory: string) => [process.execPath, program, 'grade', WORKER, directory],
+    programIn: (directory: string, given: GivenCommands) => programIn(directory, given, isSandboxed),
   };
   try {
     await gradeFound(paths, grader, flags, io);
@@ -171,10 +171,10 @@ async function grade(paths: readonly string[], flags: GradeFlags, io: Io): Promi
 async function gradeFound(paths: readonly string[], grader: GraderOptions, flags: GradeFlags, io: Io): Promise<void> {
   const { outputDir: to } = flags;
   const { grading, scratch } = grader;
-  const except = createFolder(to);
+  const except = createDirectory(to);
   if (paths.some((path) => realpathSync(path) === except))
     throw new UsageError(
-      `${to} has the submissions, and results in it would be taken for some: name another folder with --output-dir`,
+      `${to} has the submissions, and results in it would be taken for some: name another directory with --output-dir`,
     );
   const found = await findSubmissions(paths, { scratch, except });
   checkSubmissions(found.submissions, to);
@@ -203,31 +203,31 @@ function shouldSandbox({ sandbox }: GradeFlags, io: Io): boolean {
 }
 
 /** Returns its real path. Throws UsageError where that cannot be. */
-function createFolder(folder: string): string {
+function createDirectory(directory: string): string {
   try {
-    ensureFolder(folder);
-    return realpathSync(folder);
+    ensureDirectory(directory);
+    return realpathSync(directory);
   } catch (error) {
     throw new UsageError(
-      `cannot write grades to ${folder}: ${(error as Error).message}; name another folder with --output-dir`,
+      `cannot write grades to ${directory}: ${(error as Error).message}; name another directory with --output-dir`,
     );
   }
 }
 
 /** Grades inside a submission would change it. */
 function checkSubmissions(submissions: readonly Submission[], to: string): void {
-  if (submissions.every(({ folder }) => folder === undefined)) {
+  if (submissions.every(({ directory }) => directory === undefined)) {
     const [first] = submissions;
     throw new UsageError(
       `no submission has a program${first === undefined ? '' : `: of ${first.name}, ${first.problem}`}`,
     );
   }
   const around = submissions.find(
-    ({ folder }) => folder !== undefined && !relative(folder, realpathSync(to)).startsWith('..'),
+    ({ directory }) => directory !== undefined && !relative(directory, realpathSync(to)).startsWith('..'),
   );
   if (around !== undefined)
     throw new UsageError(
-      `the folder for grades, ${to}, is in the submission of ${around.name}: name another one with --output-dir`,
+      `the directory for grades, ${to}, is in the submission of ${around.name}: name another one with --output-dir`,
     );
 }
 
@@ -240,10 +240,10 @@ function readGrading(
     throw new UsageError(
       'the grading file says the year and the homework: write "profile" and "homework" into it, and leave out the options',
     );
-  const folder = dirname(file ?? '.');
+  const directory = dirname(file ?? '.');
   const text = file === undefined ? `profile: ${profile ?? 2018}\nhomework: ${homework ?? 3}` : readText(file);
   try {
-    const grading = parseGradingFile(text, file ?? 'the default grading', (path) => readText(resolve(folder, path)));
+    const grading = parseGradingFile(text, file ?? 'the default grading', (path) => readText(resolve(directory, path)));
     checkNetworks(grading);
     return grading;
   } catch (error) {
@@ -281,11 +281,11 @@ const UNDECIDED_STATUS = 3;
 const loadReports = () => import('../coursework/grader/grade-reports.js');
 
 /** Writes all reports, and shows where they are and what a teacher should look at. Throws ExitError where a submission has no final grade. */
-async function reportGrades(folder: string, graded: ClassGrades, io: Io): Promise<void> {
+async function reportGrades(directory: string, graded: ClassGrades, io: Io): Promise<void> {
   const { writeReports } = await loadReports();
-  await writeReports(folder, graded);
+  await writeReports(directory, graded);
   io.out(
-    `\ngrades  ${join(folder, 'grades.csv')}, and grades.xlsx for spreadsheets\npage    ${join(folder, 'index.html')}\n`,
+    `\ngrades  ${join(directory, 'grades.csv')}, and grades.xlsx for spreadsheets\npage    ${join(directory, 'index.html')}\n`,
   );
   const remarks = [askTeacher(findClassBreaches(graded)) ?? [], ...graded.grades.map((grade) => grade.remarks)].flat();
   for (const remark of new Set(remarks)) io.out(`warning  ${remark}\n`);
@@ -365,7 +365,7 @@ function judgeTogether(
   const resultOf = ({ name }: Submission) => results.get(name) ?? notYetGraded(name);
   const common = penalizeSharedFailures
     ? []
-    : findCommonFailures(submissions.filter(({ folder }) => folder !== undefined).map(resultOf));
+    : findCommonFailures(submissions.filter(({ directory }) => directory !== undefined).map(resultOf));
   return submissions.map((submission) => ({
     ...(common.find((result) => result.submission === submission.name) ?? resultOf(submission)),
     participant: participantOf(submission),

@@ -15,7 +15,7 @@ export const COMMANDS = [
   ['share', 'share a file with other nodes'],
   ['files', 'list the files that a node has'],
   ['download', 'download a file from other nodes'],
-  ['log', 'check, print, shorten and back up the log of a data folder'],
+  ['log', 'check, print, shorten and back up the log of a data directory'],
   ['call', 'call any method of the gRPC API with JSON'],
   ['tls', 'make certificates for those who call a server from other machines'],
   ['network', 'run networks of nodes, and control those of a server'],
@@ -51,7 +51,7 @@ those that deployments set. It counts where the option is not given; an empty on
 as none. Commas separate the values of a list, as of --public-url; an option that may be
 repeated, as --set, takes one value. For all commands,
 PEERSTER_ADDRESS is the node or server that they call, PEERSTER_NETWORK the network,
-PEERSTER_NODE the node, and PEERSTER_TLS the folder of certificates by which that
+PEERSTER_NODE the node, and PEERSTER_TLS the directory of certificates by which that
 server knows them.
 
 Exit status: 0 done, 1 failed, 2 used wrongly.

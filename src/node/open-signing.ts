@@ -12,7 +12,7 @@ import { fileVersion } from './storage/blobs/stored-file.js';
 import { createFile } from './storage/partial-files.js';
 
 export interface SigningFiles {
-  /** The file of the private key, made where it is missing. Unset: `sign-key.pem` in the data folder; without one, a new key for each start. */
+  /** The file of the private key, made where it is missing. Unset: `sign-key.pem` in the data directory; without one, a new key for each start. */
   readonly key?: string | undefined;
   /** A list of names and public keys: rumors of others are not taken. Unset: a name belongs to the first key that is seen with it. */
   readonly trustedKeys?: string | undefined;
@@ -20,7 +20,7 @@ export interface SigningFiles {
 
 /** What an earlier run has left. */
 interface SigningHistory {
-  readonly folder: string;
+  readonly directory: string;
   /** The public key that it has signed with, in hex; undefined where it has signed nothing. */
   readonly signingKey: string | undefined;
   /** Whether messages of it may be missing, or it is the first run. */
@@ -29,13 +29,13 @@ interface SigningHistory {
 
 /** The signatures of the node of this name. Throws UNREADABLE_FILE or INVALID_REQUEST. */
 export function openSigning(name: string, files: SigningFiles, history: SigningHistory | undefined): SigningOptions {
-  const path = files.key ?? (history === undefined ? undefined : join(history.folder, 'sign-key.pem'));
+  const path = files.key ?? (history === undefined ? undefined : join(history.directory, 'sign-key.pem'));
   if (path !== undefined && history?.signingKey !== undefined) checkSameKey(name, path, history.signingKey);
   const isNewKey = path === undefined || !existsSync(path);
   const host = new Ed25519(path === undefined ? generateKey() : openKeyFile(path));
   if (files.trustedKeys !== undefined && path === undefined)
     throw invalidRequest(
-      `a list of keys cannot have the key of "${name}", a new one for each start: add -sign-key=FILE or -data=FOLDER`,
+      `a list of keys cannot have the key of "${name}", a new one for each start: add -sign-key=FILE or -data=DIR`,
     );
   const keys = files.trustedKeys === undefined ? undefined : new KeyListFile(files.trustedKeys);
   if (keys !== undefined) checkOwnKey(name, host.key, keys, files.trustedKeys as string);
@@ -49,7 +49,7 @@ function checkSameKey(name: string, path: string, signingKey: string): void {
   const isThere = existsSync(path);
   if (isThere && toHex(publicKeyOf(openKeyFile(path))) === signingKey) return;
   throw invalidRequest(
-    `${path} is ${isThere ? 'another key' : 'missing'}, and others take messages of "${name}" only with the key that it has signed with before: put that key back, or take another name and another data folder`,
+    `${path} is ${isThere ? 'another key' : 'missing'}, and others take messages of "${name}" only with the key that it has signed with before: put that key back, or take another name and another data directory`,
   );
 }
 

@@ -43,8 +43,8 @@ function write(study, page, figure) {
 
 /** The rows of medians.csv, a map from columns to cells each. */
 function sweep(name, parameters) {
-  const folder = `.cache/study/${name}`;
-  rmSync(folder, { recursive: true, force: true }); // may be of an older build
+  const directory = `.cache/study/${name}`;
+  rmSync(directory, { recursive: true, force: true }); // may be of an older build
   const varied = Object.entries(parameters).flatMap(([parameter, all]) => ['--vary', `${parameter}=${all}`]);
   const argv = [
     'network',
@@ -54,11 +54,11 @@ function sweep(name, parameters) {
     '--runs',
     values.runs,
     '--output-dir',
-    folder,
+    directory,
   ];
   const { status } = spawnSync(process.execPath, ['dist/peerster.cjs', ...argv], { stdio: 'inherit' });
   if (status !== 0) process.exit(status ?? 1);
-  const [heads, ...rows] = readFileSync(`${folder}/medians.csv`, 'utf8')
+  const [heads, ...rows] = readFileSync(`${directory}/medians.csv`, 'utf8')
     .trim()
     .split('\n')
     .map((line) => line.split(','));

@@ -42,7 +42,12 @@ test.each<[string, (client: NodeClient) => Promise<unknown>]>([
 ])('%s answers only once the node has saved what it holds', async (_, call) => {
   let save = (): void => {};
   const saved = new Promise<void>((resolve) => (save = resolve));
-  const storage = { folder: 'data', sync: 'always', answers: () => [], saved: () => saved } as Partial<StorageControl>;
+  const storage = {
+    directory: 'data',
+    sync: 'always',
+    answers: () => [],
+    saved: () => saved,
+  } as Partial<StorageControl>;
   const { client, control } = await startTestServer(
     Object.assign(new FakeControl(), { storage: storage as StorageControl }),
   );

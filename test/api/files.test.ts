@@ -8,17 +8,17 @@ import type { Settings } from '../../src/core/protocol/settings.js';
 import type { DownloadFileResponse } from '../../src/gen/peerster/v1/node.js';
 import type { UdpNode } from '../../src/node/udp/udp-node.js';
 import { isEqual, seededBytes } from '../support/bytes.js';
-import { folderForEachTest } from '../support/test-folder.js';
+import { directoryForEachTest } from '../support/test-directory.js';
 import { startUdpNode } from './embedded-node/test-nodes.js';
 import { byPath, shareAndDisconnect, streamed } from './sharing.js';
 import { callError, type NodeClient, startTestServer, type TestServer } from './test-server.js';
 
 const MiB = 1_048_576;
 
-let folder: string;
-folderForEachTest((path) => void (folder = path));
+let directory: string;
+directoryForEachTest((path) => void (directory = path));
 beforeEach(() => {
-  mkdirSync(join(folder, '_SharedFiles'));
+  mkdirSync(join(directory, '_SharedFiles'));
 });
 
 async function start(
@@ -26,9 +26,9 @@ async function start(
   peers: readonly string[] = [],
   changes: Partial<Settings> = {},
 ): Promise<TestServer<UdpNode>> {
-  const folders = { shared: join(folder, '_SharedFiles'), downloads: join(folder, '_Downloads') };
+  const directories = { shared: join(directory, '_SharedFiles'), downloads: join(directory, '_Downloads') };
   const settings = { routeRumorInterval: 60_000, ...changes };
-  return startTestServer(await startUdpNode(name, { peers, settings, folders }));
+  return startTestServer(await startUdpNode(name, { peers, settings, directories }));
 }
 
 /** Two nodes that have a route to one another. */
@@ -44,7 +44,7 @@ async function pair(): Promise<[ann: TestServer<UdpNode>, bob: TestServer<UdpNod
 }
 
 function put(name: string, bytes: Uint8Array): void {
-  writeFileSync(join(folder, '_SharedFiles', name), bytes);
+  writeFileSync(join(directory, '_SharedFiles', name), bytes);
 }
 
 async function share(client: NodeClient, path: string): Promise<string> {
@@ -66,7 +66,7 @@ describe('files over gRPC', () => {
     put('film', bytes);
     const metahash = await share(ann.client, 'film');
     await all(bob.client.downloadFile({ metahash, name: 'film', sources: ['ann'] }));
-    rmSync(join(folder, '_Downloads'), { recursive: true });
+    rmSync(join(directory, '_Downloads'), { recursive: true });
     ann.control.close();
     const cid = await start('cid', [bob.control.info.gossipAddress]);
     await cid.client.awaitRumors({ origins: [{ origin: 'bob', lastId: 1 }] });
@@ -74,13 +74,13 @@ describe('files over gRPC', () => {
     expect(resultOf(await all(cid.client.downloadFile({ metahash, name: 'again', sources: ['bob'] })))?.$case).toBe(
       'file',
     );
-    expect(isEqual(readFileSync(join(folder, '_Downloads', 'again')), bytes)).toBe(true);
+    expect(isEqual(readFileSync(join(directory, '_Downloads', 'again')), bytes)).toBe(true);
   });
 
   test('what cannot be shared is refused with a line that says why', async () => {
     const { client } = await start('ann');
     put('empty', new Uint8Array(0));
-    mkdirSync(join(folder, '_SharedFiles', 'sub'));
+    mkdirSync(join(directory, '_SharedFiles', 'sub'));
     const missing = await callError(share(client, 'nothing'));
     expect(missing).toMatchObject({
       code: Status.NOT_FOUND,
@@ -100,15 +100,15 @@ describe('files over gRPC', () => {
     expect(await callError(client.shareFile(headless()))).toMatchObject({ reason: 'INVALID_REQUEST' });
   });
 
-  test('a link in the shared folder is followed, but not out of it, and a FIFO is no file', async () => {
+  test('a link in the shared directory is followed, but not out of it, and a FIFO is no file', async () => {
     const { client } = await start('ann');
-    const shared = join(folder, '_SharedFiles');
+    const shared = join(directory, '_SharedFiles');
     put('film', seededBytes(5));
-    writeFileSync(join(folder, 'secret'), 'a secret');
+    writeFileSync(join(directory, 'secret'), 'a secret');
     symlinkSync('film', join(shared, 'inside'));
     expect(await share(client, 'inside')).toMatch(/^[0-9a-f]{64}$/);
-    symlinkSync(join(folder, 'secret'), join(shared, 'outside'));
-    symlinkSync(folder, join(shared, 'up'));
+    symlinkSync(join(directory, 'secret'), join(shared, 'outside'));
+    symlinkSync(directory, join(shared, 'up'));
     for (const path of ['outside', 'up/secret'])
       expect(await callError(share(client, path))).toMatchObject({
         reason: 'INVALID_FILE',
@@ -164,7 +164,7 @@ describe('files over gRPC', () => {
     put('film', seededBytes(10_000));
     const metahash = await share(ann.client, 'film');
     await all(bob.client.downloadFile({ metahash, name: '../../up/film', sources: ['ann'] }));
-    expect(readdirSync(join(folder, '_Downloads'))).toEqual(['film']);
-    expect(readdirSync(folder).sort()).toEqual(['_Downloads', '_SharedFiles']);
+    expect(readdirSync(join(directory, '_Downloads'))).toEqual(['film']);
+    expect(readdirSync(directory).sort()).toEqual(['_Downloads', '_SharedFiles']);
   });
 });

@@ -2,7 +2,7 @@ import { once } from 'node:events';
 import { connect } from 'node:http2';
 import { ShareFileRequest } from '../../src/gen/peerster/v1/node.js';
 
-/** The requests of ShareFile for a file in the shared folder. */
+/** The requests of ShareFile for a file in the shared directory. */
 export async function* byPath(path: string) {
   yield { content: { $case: 'path', value: path } } as const;
 }

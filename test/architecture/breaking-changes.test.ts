@@ -2,7 +2,7 @@ import { execFileSync, spawnSync } from 'node:child_process';
 import { cpSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { beforeEach, describe, expect, test } from 'vitest';
-import { newFolder } from '../support/test-folder.js';
+import { newDirectory } from '../support/test-directory.js';
 import { ROOT } from './sources.js';
 
 /** Omits Git's variables, which point to the real repository when the tests run in a Git hook. */
@@ -32,7 +32,7 @@ function runCheck(): { status: number | null; output: string } {
 }
 
 beforeEach(() => {
-  repository = newFolder();
+  repository = newDirectory();
   cpSync(join(ROOT, 'proto'), join(repository, 'proto'), { recursive: true });
   writeMessage('v1', 'string first = 1;');
   writeMessage('v1alpha', 'string first = 1;');

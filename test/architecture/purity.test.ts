@@ -15,10 +15,12 @@ const PURE = [
   'src/testbed/scenario/topology',
   'src/testbed/engines/emulated',
 ]
-  .flatMap((folder) => sourcesIn(folder))
+  .flatMap((directory) => sourcesIn(directory))
   .concat(sourcesIn('src/testbed/engines').filter(({ path }) => path.endsWith('/digest.ts')))
   // The emulator plays the log on disk; these belong to a real one.
-  .concat(sourcesIn('src/node/storage/log').filter(({ path }) => !/\/(backup|folder-disk|compact-log)\.ts$/.test(path)))
+  .concat(
+    sourcesIn('src/node/storage/log').filter(({ path }) => !/\/(backup|directory-disk|compact-log)\.ts$/.test(path)),
+  )
   // program-nodes.ts connects external programs to the emulator.
   .filter(({ path }) => !/\/(program-nodes\.ts|.*\.d\.ts)$/.test(path));
 

@@ -25,13 +25,13 @@ export interface Import extends Edge {
 }
 
 /** Returns every .ts and .tsx file below a directory. */
-export function sourcesIn(folder: string): readonly Source[] {
-  return readdirSync(join(ROOT, folder), { recursive: true, encoding: 'utf8' })
+export function sourcesIn(directory: string): readonly Source[] {
+  return readdirSync(join(ROOT, directory), { recursive: true, encoding: 'utf8' })
     .filter((name) => /\.tsx?$/.test(name) && !name.includes('node_modules'))
     .sort()
     .map((name) => {
-      const text = readFileSync(join(ROOT, folder, name), 'utf8');
-      return { path: join(folder, name), text, code: withoutStrings(withoutComments(text)) };
+      const text = readFileSync(join(ROOT, directory, name), 'utf8');
+      return { path: join(directory, name), text, code: withoutStrings(withoutComments(text)) };
     });
 }
 

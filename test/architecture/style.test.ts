@@ -75,7 +75,7 @@ describe('the style of the house', () => {
     expect(SOURCES.filter(({ text }) => /\b(TODO|FIXME|XXX)\b/.test(text)).map(({ path }) => path)).toEqual([]);
   });
 
-  test('folders are made by ensureFolder, which returns in every file system', () => {
+  test('directories are made by ensureDirectory, which returns in every file system', () => {
     expect(found(SOURCES, /\bmkdir(Sync)?\([^;]*recursive/g)).toEqual([]);
   });
 

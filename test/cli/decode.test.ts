@@ -2,7 +2,7 @@ import { join } from 'node:path';
 import { describe, expect, test } from 'vitest';
 import { decodeCommand } from '../../src/cli/decode.js';
 import { UsageError } from '../../src/cli/io.js';
-import { makeTestFolder } from '../support/test-folder.js';
+import { makeTestDirectory } from '../support/test-directory.js';
 import { FakeIo, inputChunks } from './fake-io.js';
 import {
   type CapturedPacket,
@@ -15,7 +15,7 @@ import {
   udp,
 } from './support/capture-file.js';
 
-const { path: folder, write } = makeTestFolder();
+const { path: directory, write } = makeTestDirectory();
 
 async function run(argv: readonly string[], stdin?: AsyncIterable<Uint8Array>) {
   const io = new FakeIo({}, stdin);
@@ -234,6 +234,6 @@ describe('peerster decode with a capture', () => {
   });
 
   test('refuses a file that is not there', async () => {
-    await expect(run(['--pcap', join(folder, 'none')])).rejects.toThrow('there is no such file');
+    await expect(run(['--pcap', join(directory, 'none')])).rejects.toThrow('there is no such file');
   });
 });

@@ -244,14 +244,14 @@ describe('the flags of a node', () => {
   test('an empty variable takes back one that an image has', () => {
     expect(readIn({ PEERSTER_NODE_TLS: '', PEERSTER_DATA: '' })).toMatchObject({
       ui: { tls: undefined },
-      folders: { data: undefined },
+      directories: { data: undefined },
     });
   });
 
   test.each(['-sync=always', '-retention-size=500kB', '-retention-age=30d'])(
     '%s is refused without a log on disk',
     (argument) => {
-      expect(() => read(argument)).toThrow('is about the log on disk, and this node has none: add -data=FOLDER');
+      expect(() => read(argument)).toThrow('is about the log on disk, and this node has none: add -data=DIR');
       expect(() => read(argument, '-data=data')).not.toThrow();
     },
   );

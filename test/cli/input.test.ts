@@ -1,11 +1,11 @@
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { main } from '../../src/cli/main.js';
 import { type NetworkServer, serveNetworks } from '../../src/testbed/server/serve-networks.js';
-import { makeTestFolder } from '../support/test-folder.js';
+import { makeTestDirectory } from '../support/test-directory.js';
 import { FakeIo, inputChunks } from './fake-io.js';
 import './loaded-commands.js';
 
-const { path: folder } = makeTestFolder();
+const { path: directory } = makeTestDirectory();
 let server: NetworkServer;
 beforeAll(async () => {
   server = await serveNetworks({ host: '127.0.0.1', port: 0, insecure: false });
@@ -91,7 +91,10 @@ test('an empty file on standard input is not shared', async () => {
 });
 
 test.each([
-  [['share', folder], `${folder} is a folder; share it as one file: tar c ${folder} | peerster share - --as NAME`],
+  [
+    ['share', directory],
+    `${directory} is a directory; share it as one file: tar c ${directory} | peerster share - --as NAME`,
+  ],
   [
     ['network', 'check', '-'],
     'cannot read standard input: this is no text in UTF-8: save it as UTF-8, and unpack it first if it is compressed',

@@ -36,7 +36,7 @@ import {
   writeTimelineEntry,
 } from '../../src/testbed/scenario/yaml/parts/timeline.js';
 import { formatNetworkFile } from '../../src/testbed/scenario/yaml/write/network-file.js';
-import { makeTestFolder } from '../support/test-folder.js';
+import { makeTestDirectory } from '../support/test-directory.js';
 import { openTestServer, type TestServer } from '../testbed/server/test-server.js';
 import { FakeIo, run } from './fake-io.js';
 import './loaded-commands.js';
@@ -108,7 +108,7 @@ function valuesOf(fields: KindFields): readonly object[] {
 
 const valueOf = (fields: KindFields) => valuesOf(fields)[0] as object;
 
-const { write: file } = makeTestFolder();
+const { write: file } = makeTestDirectory();
 const flow = (value: unknown) => stringify(value, { collectionStyle: 'flow', lineWidth: 0 }).trim();
 const withParts = (parts: Partial<Scenario>) => formatNetworkFile({ ...BASE, ...parts });
 

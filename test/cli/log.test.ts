@@ -13,19 +13,19 @@ import { basename, join } from 'node:path';
 import { beforeEach, describe, expect, test } from 'vitest';
 import { logCommand } from '../../src/cli/node/log.js';
 import { fingerprint } from '../../src/core/hashing/fingerprint.js';
-import { openDataFolder } from '../../src/node/storage/blobs/volume.js';
-import { openLogFolder } from '../../src/node/storage/log/folder-disk.js';
+import { openDataDirectory } from '../../src/node/storage/blobs/volume.js';
+import { openLogDirectory } from '../../src/node/storage/log/directory-disk.js';
 import { openUdpNode } from '../../src/node/udp/open-udp-node.js';
 import { startTestServer } from '../api/test-server.js';
 import { message, openLog, range } from '../node/storage/log/test-log.js';
-import { makeTestFolder } from '../support/test-folder.js';
+import { makeTestDirectory } from '../support/test-directory.js';
 import { FakeIo } from './fake-io.js';
 
-const { path: folder } = makeTestFolder();
+const { path: directory } = makeTestDirectory();
 let data: string;
 beforeEach(async () => {
-  data = mkdtempSync(join(folder, 'data-'));
-  const { store } = openLog(openLogFolder(data));
+  data = mkdtempSync(join(directory, 'data-'));
+  const { store } = openLog(openLogDirectory(data));
   store.setFact('name', 'Ann');
   for (const id of range(1, 3)) {
     store.append(message(id));
@@ -102,11 +102,11 @@ describe('peerster log', () => {
     expect((await run('check', data)).status).toMatch(
       /^parts of the log were damaged.*; readers may get some messages twice/,
     );
-    expect(openLog(openLogFolder(data)).read.texts).toEqual(['text 2', 'text 3']);
+    expect(openLog(openLogDirectory(data)).read.texts).toEqual(['text 2', 'text 3']);
   });
 
   test('a node goes on with a log that was compacted without what was damaged, and with the answers that it gave', async () => {
-    const { store } = openLog(openLogFolder(data));
+    const { store } = openLog(openLogDirectory(data));
     store.setFact('request/r3', JSON.stringify([fingerprint('text 3'), 3, 2]));
     await new Promise((resolve) => store.close(resolve));
     damage();
@@ -114,7 +114,7 @@ describe('peerster log', () => {
     const node = await openUdpNode({
       name: 'Ann',
       gossipAddress: '127.0.0.1:0',
-      folders: { data },
+      directories: { data },
       settings: { idRecoveryTimeout: 100 },
     });
     const { client } = await startTestServer(node);
@@ -128,7 +128,7 @@ describe('peerster log', () => {
   });
 
   test('compact leaves the log of a running node alone', async () => {
-    const { fd, journal } = await openDataFolder(data);
+    const { fd, journal } = await openDataDirectory(data);
     expect((await run('compact', data)).status).toBe(`a node is running with ${data}: end it first`);
     journal?.close();
     closeSync(fd);
@@ -142,10 +142,10 @@ describe('peerster log', () => {
       mkdirSync(join(data, 'tls'));
       for (const name of ['sign-key.pem', 'tls/ca.pem']) writeFileSync(join(data, name), `key ${name}`);
     });
-    const textsIn = (folder: string) => openLog(openLogFolder(folder)).read.texts;
+    const textsIn = (directory: string) => openLog(openLogDirectory(directory)).read.texts;
 
     test('of a running node has its log and its keys, as sha256sum sees, too', async () => {
-      const node = await openUdpNode({ name: 'Ann', gossipAddress: '127.0.0.1:0', folders: { data } });
+      const node = await openUdpNode({ name: 'Ann', gossipAddress: '127.0.0.1:0', directories: { data } });
       const { status, out } = await run('backup', data, backup);
       node.close();
       await node.closed;
@@ -158,10 +158,10 @@ describe('peerster log', () => {
       expect(execFileSync('sha256sum', ['--check', 'SHA256SUMS'], { cwd: backup, encoding: 'utf8' })).toBe(
         'log/00000001.segment: OK\nsign-key.pem: OK\ntls/ca.pem: OK\n',
       );
-      expect((await run('backup', data, backup)).status).toMatch(/is there already: name a new folder/);
+      expect((await run('backup', data, backup)).status).toMatch(/is there already: name a new directory/);
     });
 
-    test('is put into a new folder, and into one with a log only if that is wanted', async () => {
+    test('is put into a new directory, and into one with a log only if that is wanted', async () => {
       await run('backup', data, backup);
       const fresh = `${data}-new`;
       expect((await run('restore', backup, fresh)).status).toBe(0);
@@ -172,7 +172,7 @@ describe('peerster log', () => {
       writeFileSync(join(data, 'sign-key.pem'), 'another key');
       damage();
       expect((await run('restore', backup, data)).status).toMatch(
-        /has a log: name a new folder, or give --replace to lose that log/,
+        /has a log: name a new directory, or give --replace to lose that log/,
       );
       expect((await run('restore', backup, data, '--replace')).status).toBe(0);
       expect([textsIn(data), readFileSync(join(data, 'sign-key.pem'), 'utf8')]).toEqual([
@@ -216,9 +216,9 @@ describe('peerster log', () => {
     });
   });
 
-  test('a folder without a log is named', async () => {
+  test('a directory without a log is named', async () => {
     expect((await run('check', join(data, 'log'))).status).toMatch(
-      /has no log: give the folder that a node has as -data/,
+      /has no log: give the directory that a node has as -data/,
     );
   });
 });

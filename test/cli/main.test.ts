@@ -154,7 +154,7 @@ describe('the command line', () => {
     [['network', 'sweep', 'x.yaml', '--output-dir', ''], '--output-dir is empty'],
     [['network', 'render', 'compose', 'x.yaml', '--output-dir', '-lab'], '--output-dir has -lab as its value'],
     [['tls', 'renew', 'x', '--host', 'a', ''], '--host is empty'],
-    [['log', 'compact', ''], '<folder> is empty'],
+    [['log', 'compact', ''], '<dir> is empty'],
   ])('%j has lost a value, and nothing is done without it', async (argv, message) => {
     const { status, io } = await run(...argv);
     expect([status, io.stdout]).toEqual([2, '']);
@@ -229,9 +229,9 @@ test('no message of a server names a method to somebody who typed a command', ()
       .map(({ name }) => name)
       .join('|')})\\b`,
   );
-  const folders = ['api', 'node', 'testbed'].map((name) => join(ROOT, 'src', name));
-  const files = folders.flatMap((folder) =>
-    readdirSync(folder, { recursive: true, encoding: 'utf8' }).map((file) => join(folder, file)),
+  const directories = ['api', 'node', 'testbed'].map((name) => join(ROOT, 'src', name));
+  const files = directories.flatMap((directory) =>
+    readdirSync(directory, { recursive: true, encoding: 'utf8' }).map((file) => join(directory, file)),
   );
   const messages = files
     .filter((file) => file.endsWith('.ts'))

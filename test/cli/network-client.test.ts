@@ -5,11 +5,11 @@ import type { GrpcServer } from '../../src/api/server/listen.js';
 import { main } from '../../src/cli/main.js';
 import { serveNetworks } from '../../src/testbed/server/serve-networks.js';
 import { seededBytes } from '../support/bytes.js';
-import { makeTestFolder } from '../support/test-folder.js';
+import { makeTestDirectory } from '../support/test-directory.js';
 import { FakeIo } from './fake-io.js';
 import './loaded-commands.js';
 
-const { path: folder, write } = makeTestFolder();
+const { path: directory, write } = makeTestDirectory();
 
 let server: GrpcServer;
 beforeEach(async () => {
@@ -77,7 +77,7 @@ describe('the verbs of a server of networks', () => {
     );
     expect([status, complained]).toEqual([
       0,
-      expect.stringMatching(/^note: this network ends with its server, .* --data FOLDER\n$/),
+      expect.stringMatching(/^note: this network ends with its server, .* --data DIR\n$/),
     ]);
   });
 
@@ -274,7 +274,7 @@ describe('the verbs of a server of networks', () => {
     ['half a rumor', ['explain', 'n1'], /explain alice 1 n7/],
     ['an event that is none', ['watch', '--kind', 'packt'], /--kind is "packt"; there are packet, accepted/],
     ['neither file nor topology', ['create'], /give a network file, or --topology and --nodes/],
-    ['a file that is not there', ['create', join(folder, 'none.yaml')], /there is no file .*none\.yaml/],
+    ['a file that is not there', ['create', join(directory, 'none.yaml')], /there is no file .*none\.yaml/],
     ['a port that there is not', ['serve', '--port', '65536'], /whole number from 0 to 65535/],
     ['a word too many', ['serve', 'extra'], /too many arguments/],
     ['an unknown engine', ['create', '--topology', 'ring', '--engine', 'cloud'], /emulated, local, processes/],

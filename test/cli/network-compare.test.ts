@@ -2,10 +2,10 @@ import { readFileSync, symlinkSync } from 'node:fs';
 import { basename, join } from 'node:path';
 import { describe, expect, test } from 'vitest';
 import '../../src/cli/network/run/run-file.js'; // the command loads it only when it runs: that is no part of a test's time
-import { makeTestFolder } from '../support/test-folder.js';
+import { makeTestDirectory } from '../support/test-directory.js';
 import { run as runCommand } from './fake-io.js';
 
-const { path: folder, write: file } = makeTestFolder();
+const { path: directory, write: file } = makeTestDirectory();
 const run = (...argv: readonly string[]) => runCommand('network', 'run', ...argv);
 
 /** Trees reach the last node within twice the longest way, mongering needs a period of anti-entropy. */
@@ -59,13 +59,13 @@ describe('peerster network run --compare', () => {
     const lines = async (...argv: readonly string[]) =>
       (await run(path, ...argv)).io.stdout.split('\n').filter((line) => line.includes(remark));
     expect(await lines('--compare', `tree,${strategy}`)).toEqual([`${strategy}: ${remark}`]);
-    const page = join(folder, 'order.html');
+    const page = join(directory, 'order.html');
     expect(await lines('--strategy', strategy, '--html', page)).toEqual([remark]);
     expect(readFileSync(page, 'utf8')).toContain(`<p>${remark}</p>`);
   });
 
   test('all strategies get the same network, the same seeds and the same texts', async () => {
-    const out = join(folder, 'both.json');
+    const out = join(directory, 'both.json');
     await run(file('json.yaml', NETWORK), '--compare', 'mongering,tree', '--runs', '2', '--seed', '5', '--json', out);
     const { outcome, strategies } = JSON.parse(readFileSync(out, 'utf8')) as {
       outcome: string;
@@ -104,7 +104,7 @@ describe('peerster network run --compare', () => {
   });
 
   test('takes a strategy of the user by its path, and its file into the report', async () => {
-    const out = join(folder, 'own.json');
+    const out = join(directory, 'own.json');
     const { status, io } = await run(
       file('own.yaml', NETWORK),
       '--compare',
@@ -166,7 +166,7 @@ describe('peerster network run --compare', () => {
   test('an option that names the strategy of the file keeps its parameters, and a strategy that reads none takes none', async () => {
     const strategy = file('reads.ts', 'export default (node) => ({ onRumor: () => void node.parameters });\n');
     const network = file('tuned.yaml', `${NETWORK}\nstrategy: { module: ./reads.ts, parameters: { a: 1, b: 2 } }\n`);
-    const link = join(folder, 'link.ts');
+    const link = join(directory, 'link.ts');
     symlinkSync(strategy, link);
     const { io } = await run(network, '--strategy', `${link}?b=http://x/../y/`, '--json', '-');
     expect(JSON.parse(io.stdout)).toMatchObject({
@@ -192,10 +192,7 @@ describe('peerster network run --compare', () => {
   });
 
   test('a setting is noted by the strategy that is played, whichever the file has', async () => {
-    const network = file(
-      'patient.yaml',
-      `${NETWORK}strategy: mongering\nsettings: { treeGraftTimeout: 5, coin: 0.2 }`,
-    );
+    const network = file('patient.yaml', `${NETWORK}strategy: mongering\nsettings: { treeGraftTimeout: 5, coin: 0.2 }`);
     const { io } = await run(network, '--strategy', 'tree');
     expect(io.stdout.match(/^note: .*/gm)).toEqual(['note: coin is a setting of mongering, and nodes spread by tree']);
     const swept = await runCommand(
@@ -207,7 +204,7 @@ describe('peerster network run --compare', () => {
       '--runs',
       '1',
       '--output-dir',
-      join(folder, 'swept'),
+      join(directory, 'swept'),
     );
     expect(swept.io.stderr.match(/^note: .*/gm)).toEqual([
       'note: treeGraftTimeout is a setting of tree, and nodes spread by mongering',
@@ -215,7 +212,7 @@ describe('peerster network run --compare', () => {
   });
 
   test('rows, JUnit XML and the page have every strategy', async () => {
-    const [rows, junit, html] = ['rows.csv', 'both.xml', 'both.html'].map((name) => join(folder, name)) as [
+    const [rows, junit, html] = ['rows.csv', 'both.xml', 'both.html'].map((name) => join(directory, name)) as [
       string,
       string,
       string,

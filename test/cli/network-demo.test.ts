@@ -97,7 +97,7 @@ describe('the commands at the end', () => {
     ['/home/me/course/node_modules/.bin/peerster', '/home/me/course/node_modules/.bin/peerster'],
     ['/usr/bin/peerster', 'peerster'],
     [undefined, 'peerster'],
-  ])('start the program %s from any folder as %s', (file, name) => {
+  ])('start the program %s from any directory as %s', (file, name) => {
     expect(programName(file)).toBe(name);
   });
 });

@@ -3,10 +3,10 @@ import { join } from 'node:path';
 import { describe, expect, test } from 'vitest';
 import '../../src/cli/network/diff.js'; // loaded before the first test begins, as its time limit is for the command
 import { ROOT } from '../architecture/sources.js';
-import { makeTestFolder } from '../support/test-folder.js';
+import { makeTestDirectory } from '../support/test-directory.js';
 import { run } from './fake-io.js';
 
-const { path: folder, write } = makeTestFolder();
+const { path: directory, write } = makeTestDirectory();
 
 const NETWORK = `
 nodes: [ann, bob, cid, dan]
@@ -44,12 +44,12 @@ describe('peerster network diff', () => {
     const whole = find(/```yaml\n(.*?)```/s);
     const cut = `${whole}${find(/`(timeline: .*?)`/)}\n`;
     const { out } = await diff(file('whole.yaml', whole), file('cut.yaml', cut));
-    expect(out.replaceAll(`${folder}/`, '')).toBe(find(/^\$ peerster network diff whole.yaml cut.yaml\n(.*?)```/ms));
+    expect(out.replaceAll(`${directory}/`, '')).toBe(find(/^\$ peerster network diff whole.yaml cut.yaml\n(.*?)```/ms));
   });
 
   test('shows the node, the time and the datagram at which a cut makes two runs differ, and to whom that spread', async () => {
     const cut = `${NETWORK}timeline: [{ at: 10 ms, linkFailure: all, on: { between: [bob, cid] }, for: 1 s }]\n`;
-    const json = join(folder, 'cut.json');
+    const json = join(directory, 'cut.json');
     const { status, out } = await diff(file('whole.yaml'), file('cut.yaml', cut), '--json', json);
     expect(status).toBe(1);
     // ann publishes after the warm-up of 1 s; bob has the text 20 ms later, and what he sends on to cid is lost.
@@ -106,7 +106,7 @@ export default (node) => {
 
   test('ends with 2 where the result cannot be written: 1 would say that the runs differ', async () => {
     const path = file('unwritten.yaml');
-    expect((await diff(path, path, '--json', join(folder, 'nowhere', 'diff.json'))).status).toBe(2);
+    expect((await diff(path, path, '--json', join(directory, 'nowhere', 'diff.json'))).status).toBe(2);
   });
 
   test('names commands that play the same runs, also for a file with an engine in real time', async () => {

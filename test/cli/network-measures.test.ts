@@ -7,10 +7,10 @@ import type { MeasureReport } from '../../src/testbed/recording/measures.js';
 import type { NetworkReport } from '../../src/testbed/recording/network-report.js';
 import { mean } from '../../src/testbed/recording/statistics.js';
 import { ROOT } from '../architecture/sources.js';
-import { makeTestFolder } from '../support/test-folder.js';
+import { makeTestDirectory } from '../support/test-directory.js';
 import { run } from './fake-io.js';
 
-const { path: folder, write } = makeTestFolder();
+const { path: directory, write } = makeTestDirectory();
 
 /** Each node records the number that its name has, times `factor`, once it begins, and soon after that one more. */
 const STRATEGY = `
@@ -26,7 +26,7 @@ const network = (strategy: string) =>
   `nodes: 3\ntopology: ring\nstrategy: { module: ./${strategy}, parameters: {} }\nwarmUp: 0\nend: 1 s\n`;
 
 test('push-sum brings every estimate to the mean, and their variance to half of itself in each round', async () => {
-  const json = join(folder, 'push-sum.json');
+  const json = join(directory, 'push-sum.json');
   await run('network', 'run', join(ROOT, 'examples/networks/push-sum.yaml'), '--runs', '5', '--json', json);
   const { runs } = JSON.parse(readFileSync(json, 'utf8')) as {
     readonly runs: readonly { readonly report: NetworkReport }[];
@@ -44,7 +44,7 @@ describe('what a dissemination strategy records', () => {
   const file = write('numbers.yaml', network('numbers.ts'));
 
   test('is a table, a part of the JSON and of the page, and rows for each node', async () => {
-    const [csv, json, html] = ['csv', 'json', 'html'].map((end) => join(folder, `all.${end}`)) as [
+    const [csv, json, html] = ['csv', 'json', 'html'].map((end) => join(directory, `all.${end}`)) as [
       string,
       string,
       string,
@@ -80,13 +80,13 @@ describe('what a dissemination strategy records', () => {
   });
 
   test('is on the page of a comparison, strategy by strategy', async () => {
-    const html = join(folder, 'compared.html');
+    const html = join(directory, 'compared.html');
     await run(
       'network',
       'run',
       file,
       '--compare',
-      `${join(folder, 'numbers.ts')},${join(folder, 'numbers.ts')}?factor=2`,
+      `${join(directory, 'numbers.ts')},${join(directory, 'numbers.ts')}?factor=2`,
       '--html',
       html,
     );
@@ -98,7 +98,7 @@ describe('what a dissemination strategy records', () => {
   });
 
   test('is not missing from a file of measures in silence', async () => {
-    const csv = join(folder, 'none.csv');
+    const csv = join(directory, 'none.csv');
     const refused = await run('network', 'run', file, '--engine', 'processes', '--custom-metrics', csv);
     expect([refused.status, refused.io.stderr]).toEqual([
       2,
@@ -114,7 +114,7 @@ describe('what a dissemination strategy records', () => {
   });
 
   test('has a column for its mean and one for its variance in sweeps, and pictures', async () => {
-    const to = join(folder, 'sweep');
+    const to = join(directory, 'sweep');
     const { io } = await run(
       'network',
       'sweep',
@@ -155,7 +155,7 @@ describe('what a dissemination strategy records', () => {
 
 test('a measure with the name of a column of sweeps gets another one', async () => {
   write('residue.js', STRATEGY.replaceAll('estimate', 'residue'));
-  const to = join(folder, 'namesake');
+  const to = join(directory, 'namesake');
   await run(
     'network',
     'sweep',

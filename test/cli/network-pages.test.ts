@@ -2,15 +2,15 @@ import { expect, test } from 'vitest';
 import { parseNetworkFile } from '../../src/testbed/scenario/yaml/network-file.js';
 import { piecesIn } from '../support/pieces.js';
 import { runCommand } from '../support/run-command.js';
-import { makeTestFolder } from '../support/test-folder.js';
+import { makeTestDirectory } from '../support/test-directory.js';
 
-const folder = makeTestFolder();
+const directory = makeTestDirectory();
 const STRATEGIES = piecesIn('ts').filter(({ page }) => page === 'docs/strategies.md');
 
 test.each(piecesIn('yaml'))('the network file $name is played as its page shows it', async ({ name, text }) => {
-  const path = folder.write(`${name}/network.yaml`, text);
+  const path = directory.write(`${name}/network.yaml`, text);
   const strategy = STRATEGIES.find((one) => text.includes('parameters:') === one.text.includes('parameters'));
-  folder.write(`${name}/my-strategy.ts`, strategy?.text ?? '');
+  directory.write(`${name}/my-strategy.ts`, strategy?.text ?? '');
   if (parseNetworkFile(text, path).programs.length > 0) return; // those of submissions: test/e2e has some
   const { status, complaints } = await runCommand('network', 'run', path);
   expect([status, complaints]).toEqual([0, []]);

@@ -3,10 +3,10 @@ import { copyFileSync, existsSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
 import { main } from '../../src/cli/main.js';
-import { makeTestFolder } from '../support/test-folder.js';
+import { makeTestDirectory } from '../support/test-directory.js';
 import { FakeIo, inputChunks, run } from './fake-io.js';
 
-const { path: folder, write } = makeTestFolder();
+const { path: directory, write } = makeTestDirectory();
 const file = write('ring.yaml', 'nodes: 3\ntopology: ring\n');
 const render = (...argv: readonly string[]) => run('network', 'render', ...argv);
 
@@ -16,8 +16,8 @@ test('standard output has the manifests and nothing else', async () => {
   expect(io.stdout).toMatch(/^# Rendered by peerster, for kubectl apply\.\napiVersion: v1\n/);
 });
 
-test('a folder gets the manifests and the list of nodes, and the next commands are printed', async () => {
-  const lab = join(folder, 'lab');
+test('a directory gets the manifests and the list of nodes, and the next commands are printed', async () => {
+  const lab = join(directory, 'lab');
   const { status, io } = await render('kubernetes', file, '--output-dir', lab);
   expect([status, io.stderr]).toEqual([0, '']);
   for (const name of ['kubernetes.yaml', 'nodes.yaml', 'forward.sh'])
@@ -34,11 +34,11 @@ test('a folder gets the manifests and the list of nodes, and the next commands a
 });
 
 test("a file is rendered again, but never over another one, or over somebody's own", async () => {
-  const lab = join(folder, 'again');
+  const lab = join(directory, 'again');
   expect((await render('compose', file, '--output-dir', lab)).status).toBe(0);
   expect((await render('compose', file, '--output-dir', lab, '--port', '30001')).status).toBe(0);
   expect(readFileSync(join(lab, 'nodes.yaml'), 'utf8')).toContain('127.0.0.1:30001');
-  const other = join(folder, 'other.yaml');
+  const other = join(directory, 'other.yaml');
   copyFileSync(file, other);
   await expectRefusal(other, lab);
   const changed = readFileSync(join(lab, 'compose.yaml'), 'utf8').replace('unless-stopped', 'always');
@@ -59,7 +59,7 @@ async function expectRefusal(network: string, lab: string): Promise<void> {
 }
 
 test('standard input is another network when its text is another one', async () => {
-  const lab = join(folder, 'piped');
+  const lab = join(directory, 'piped');
   const renderText = (text: string) =>
     main(['network', 'render', 'podman', '-', '--output-dir', lab], new FakeIo({}, inputChunks(text)));
   expect([
@@ -69,16 +69,16 @@ test('standard input is another network when its text is another one', async () 
   ]).toEqual([0, 0, 2]);
 });
 
-test('--tls takes a folder of certificates, made if it is missing, and leaves the key of the authority there', async () => {
-  const { status, io } = await render('kubernetes', file, '--tls', join(folder, 'certificates'));
+test('--tls takes a directory of certificates, made if it is missing, and leaves the key of the authority there', async () => {
+  const { status, io } = await render('kubernetes', file, '--tls', join(directory, 'certificates'));
   expect([status, io.stderr]).toEqual([0, '']);
   expect(io.stdout).toContain('server-key.pem');
   expect(io.stdout).not.toContain('ca-key.pem');
-  expect(existsSync(join(folder, 'certificates/client.pem'))).toBe(true);
+  expect(existsSync(join(directory, 'certificates/client.pem'))).toBe(true);
 });
 
-test('--tls may be the folder of the manifests: the list names it', async () => {
-  const lab = join(folder, 'with-certificates');
+test('--tls may be the directory of the manifests: the list names it', async () => {
+  const lab = join(directory, 'with-certificates');
   expect((await render('kubernetes', file, '--output-dir', lab, '--tls', lab)).status).toBe(0);
   expect(readFileSync(join(lab, 'nodes.yaml'), 'utf8')).toMatch(/^tls: "\."$/m);
 });
@@ -88,14 +88,14 @@ test('--set changes the file, here and in the command that plays it', async () =
     'compose',
     file,
     '--output-dir',
-    join(folder, 'changed'),
+    join(directory, 'changed'),
     '--set',
     'nodes=4',
     '--set',
     'antiEntropy=2 s',
   );
   expect([status, io.stderr]).toEqual([0, '']);
-  expect(readFileSync(join(folder, 'changed/compose.yaml'), 'utf8')).toMatch(/-name=n4.*antiEntropy=2000/);
+  expect(readFileSync(join(directory, 'changed/compose.yaml'), 'utf8')).toMatch(/-name=n4.*antiEntropy=2000/);
   expect(io.stdout).toContain(
     "peerster network run ../ring.yaml --attach nodes.yaml --set nodes=4 --set 'antiEntropy=2 s'\n",
   );
@@ -103,12 +103,12 @@ test('--set changes the file, here and in the command that plays it', async () =
 
 test('a file that names its list of nodes is rendered before there is one', async () => {
   const attached = write('attached.yaml', 'nodes: 3\ntopology: ring\nattach: attached/nodes.yaml\n');
-  expect((await render('podman', attached, '--output-dir', join(folder, 'attached'))).status).toBe(0);
-  expect((await render('podman', attached, '--output-dir', join(folder, 'attached'))).status).toBe(0);
+  expect((await render('podman', attached, '--output-dir', join(directory, 'attached'))).status).toBe(0);
+  expect((await render('podman', attached, '--output-dir', join(directory, 'attached'))).status).toBe(0);
 });
 
 test('forward.sh ends once the pods are deleted, and not while the cluster cannot be asked', async () => {
-  const lab = join(folder, 'forwarded');
+  const lab = join(directory, 'forwarded');
   await render('kubernetes', file, '--output-dir', lab);
   // Answers as kubectl does: at first there is no connection, then the Service is there, then it is not.
   const kubectl = `#!/bin/sh
@@ -136,7 +136,7 @@ test.each([
   [['kubernetes', file, '--port', '30001', '--tls', 'certificates'], /with --tls they are called/],
   [['kubernetes', file, '--port', '65534'], /from 65534 on there are only 2: take fewer nodes/],
   [['swarm', file], /Allowed choices are kubernetes, compose, podman/],
-  [['podman', join(folder, 'none.yaml')], /there is no file/],
+  [['podman', join(directory, 'none.yaml')], /there is no file/],
 ])('%j is refused', async (argv, message) => {
   const { status, io } = await render(...argv);
   expect([status, io.stdout]).toEqual([2, '']);

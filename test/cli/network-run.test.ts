@@ -3,10 +3,10 @@ import { createHash } from 'node:crypto';
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, test } from 'vitest';
-import { makeTestFolder } from '../support/test-folder.js';
+import { makeTestDirectory } from '../support/test-directory.js';
 import { run } from './fake-io.js';
 
-const { path: folder, write: file } = makeTestFolder();
+const { path: directory, write: file } = makeTestDirectory();
 const network = (...argv: readonly string[]) => run('network', ...argv);
 
 const KEPT = `
@@ -137,14 +137,14 @@ describe('peerster network run', () => {
   });
 
   test.each([
-    [['run', join(folder, 'missing.yaml')], /there is no file .*missing\.yaml/],
-    [['run', folder], /is a folder/],
-    [['check', join(folder, 'missing.yaml')], /there is no file/],
+    [['run', join(directory, 'missing.yaml')], /there is no file .*missing\.yaml/],
+    [['run', directory], /is a directory/],
+    [['check', join(directory, 'missing.yaml')], /there is no file/],
     [
       ['run', file('many.yaml', 'nodes: 5000\ntopology: ring\n'), '--engine', 'local'],
       /5000 nodes are too many for the engine local/,
     ],
-    [['run', file('some.yaml', KEPT), '--json', join(folder, 'no/such/folder')], /cannot write/],
+    [['run', file('some.yaml', KEPT), '--json', join(directory, 'no/such/directory')], /cannot write/],
     [
       ['run', file('some.yaml', KEPT), '--attach', 'nodes.yaml', '--engine', 'local'],
       /--engine local starts its own: leave one out/,
@@ -182,7 +182,7 @@ describe('peerster network run', () => {
   });
 
   test('--json has everything, with its provenance', async () => {
-    const out = join(folder, 'out.json');
+    const out = join(directory, 'out.json');
     await network('run', file('json.yaml', KEPT), '--runs', '2', '--json', out);
     const json = JSON.parse(readFileSync(out, 'utf8'));
     expect(json).toMatchObject({
@@ -217,7 +217,7 @@ describe('peerster network run', () => {
   });
 
   test('a report has the text and the hash of every file that the run was made from', async () => {
-    const [json, html] = [join(folder, 'files.json'), join(folder, 'files.html')];
+    const [json, html] = [join(directory, 'files.json'), join(directory, 'files.html')];
     const edges = `# <a> road\nn1 n2\n${'#'.repeat(70_000)}`;
     file('road.txt', edges);
     const text = 'topology: {file: road.txt}\nworkload: {once: 0}\n';
@@ -225,7 +225,7 @@ describe('peerster network run', () => {
     const { files } = JSON.parse(readFileSync(json, 'utf8')).provenance;
     const sha256 = (content: string) => createHash('sha256').update(content).digest('hex');
     expect(files).toEqual([
-      { path: join(folder, 'files.yaml'), bytes: text.length, sha256: sha256(text), text },
+      { path: join(directory, 'files.yaml'), bytes: text.length, sha256: sha256(text), text },
       { path: 'road.txt', bytes: edges.length, sha256: sha256(edges) },
     ]);
     const page = readFileSync(html, 'utf8');
@@ -233,7 +233,7 @@ describe('peerster network run', () => {
   });
 
   test('--junit has a suite for each run, a case for each assertion, and a failure for each that is broken', async () => {
-    const out = join(folder, 'out.xml');
+    const out = join(directory, 'out.xml');
     await network('run', file('junit.yaml', KEPT.replace('5 s', '70 ms')), '--runs', '2', '--junit', out);
     const xml = readFileSync(out, 'utf8');
     expect(xml.match(/<testsuite /g)).toHaveLength(2);
@@ -245,7 +245,7 @@ describe('peerster network run', () => {
   test('on real sockets nodes are held to the protocol too, with a result in table, JSON and JUnit, and every link is captured', async () => {
     const real = `${KEPT}strategy: mongering\nwarmUp: 100 ms\nengine: local\n`;
     const [json, junit, html, pcap] = ['real.json', 'real.xml', 'real.html', 'captures'].map((name) =>
-      join(folder, name),
+      join(directory, name),
     ) as [string, string, string, string];
     const outputs = ['--json', json, '--junit', junit, '--html', html, '--pcap', pcap];
     const { status, io } = await network('run', file('real.yaml', real), '--repeat', '2', ...outputs);
@@ -280,7 +280,7 @@ describe('peerster network run', () => {
   test('in virtual time every datagram is captured, with its time, and the run stays the same', async () => {
     const rough = `${KEPT}pcap: virtual\nsettings: { signatures: 1 }\nlinks: { delay: 20 ms, loss: 20%, corruption: 10%, duplication: 10% }\n`;
     const path = file('rough.yaml', rough.replace('links: {delay: 20 ms}\n', ''));
-    const json = join(folder, 'rough.json');
+    const json = join(directory, 'rough.json');
     const { io } = await network('run', path, '--digest', '--json', json);
     const plain = await network(
       'run',
@@ -290,7 +290,7 @@ describe('peerster network run', () => {
     expect(/seed 1 {2}(\w{64})/.exec(io.stdout)?.[1]).toBe(/seed 1 {2}(\w{64})/.exec(plain.io.stdout)?.[1]);
     const [sent, arrived] = await Promise.all(
       ['sent', 'received'].map(async (what) =>
-        (await run('decode', '--pcap', join(folder, 'virtual', `rough-1.${what}.pcap`), '--json')).io.stdout
+        (await run('decode', '--pcap', join(directory, 'virtual', `rough-1.${what}.pcap`), '--json')).io.stdout
           .trim()
           .split('\n'),
       ),
@@ -305,7 +305,7 @@ describe('peerster network run', () => {
   });
 
   test('a log for ShiViz has a part for each run, and is refused where a diagram would have too many columns', async () => {
-    const log = join(folder, 'clocks.log');
+    const log = join(directory, 'clocks.log');
     await network('run', file('clocks.yaml', KEPT), '--compare', 'tree,mongering', '--runs', '2', '--shiviz', log);
     expect(readFileSync(log, 'utf8').match(/^=== .* ===$/gm)).toEqual(
       ['tree', 'mongering'].flatMap((strategy) => [1, 2].map((seed) => `=== ${strategy}, seed ${seed} ===`)),

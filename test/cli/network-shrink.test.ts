@@ -2,10 +2,10 @@ import { existsSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, test } from 'vitest';
 import { ROOT } from '../architecture/sources.js';
-import { makeTestFolder } from '../support/test-folder.js';
+import { makeTestDirectory } from '../support/test-directory.js';
 import { run } from './fake-io.js';
 
-const { path: folder, write: file } = makeTestFolder();
+const { path: directory, write: file } = makeTestDirectory();
 const network = (...argv: readonly string[]) => run('network', ...argv);
 
 const FAILS = `
@@ -23,7 +23,7 @@ describe('peerster network shrink', () => {
     const failed = await network('run', path, '--seed', '5', '--set', 'antiEntropy=700');
     const command = /^find the smallest case .*: peerster network (shrink .*)\n$/m.exec(failed.io.stderr)?.[1];
     expect(command).toBe(`shrink ${path} --seed 5 --set antiEntropy=700`);
-    const to = join(folder, 'small.yaml');
+    const to = join(directory, 'small.yaml');
     const { status, io } = await network(...(command as string).split(' '), '--output', to);
     expect([status, io.stderr]).toEqual([0, '']);
     expect(io.stdout).toMatch(/^now +2 nodes, 1 link, 1 step, 1 message, after \d+ runs$/m);
@@ -49,7 +49,7 @@ describe('peerster network shrink', () => {
       string,
       string,
     ];
-    const to = join(folder, 'shown.yaml');
+    const to = join(directory, 'shown.yaml');
     const argv = command.replace('late.yaml', file('late.yaml', large as string)).split(' ');
     expect((await network(...argv, '--output', to)).io.stdout).toContain(shown);
     expect(readFileSync(to, 'utf8')).toContain(small);
@@ -69,7 +69,7 @@ assert: {delivered: {within: 1 s}}
       'shrink',
       file('least.yaml', smallest),
       '--diagram',
-      join(folder, 'least.svg'),
+      join(directory, 'least.svg'),
     );
     expect([status, io.stdout]).toEqual([0, expect.stringContaining('written  nothing: no smaller network was found')]);
     expect(io.stderr).toMatch(/least.svg is not written: no wrong answer/);
@@ -91,15 +91,15 @@ assert: {delivered: {within: 1 s}}
 
   test('refuses a file that cannot be written, and the one that is shrunk, before it searches', async () => {
     const path = file('kept-whole.yaml', FAILS);
-    const nowhere = await network('shrink', path, '--output', join(folder, 'nowhere', 'small.yaml'));
+    const nowhere = await network('shrink', path, '--output', join(directory, 'nowhere', 'small.yaml'));
     expect([nowhere.status, nowhere.io.stderr]).toEqual([2, expect.stringContaining('cannot write')]);
-    const itself = await network('shrink', path, '--output', `${folder}/./kept-whole.yaml`);
+    const itself = await network('shrink', path, '--output', `${directory}/./kept-whole.yaml`);
     expect([itself.status, itself.io.stderr]).toEqual([2, expect.stringContaining('is the network file itself')]);
     expect(readFileSync(path, 'utf8')).toBe(FAILS);
   });
 
   test('writes a file that can be read whatever the name of the network is', async () => {
-    const to = join(folder, 'small-named.yaml');
+    const to = join(directory, 'small-named.yaml');
     await network('shrink', file('named.yaml', `name: "two\\nlines: 2"${FAILS}`), '--seed', '5', '--output', to);
     expect((await network('check', to)).status).toBe(0);
   });

@@ -2,23 +2,23 @@ import { mkdtempSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { beforeEach, expect, onTestFinished, test, vi } from 'vitest';
 import { SweepDisplay } from '../../src/cli/network/sweep/sweep.js';
-import { makeTestFolder } from '../support/test-folder.js';
+import { makeTestDirectory } from '../support/test-directory.js';
 import { FakeIo, run } from './fake-io.js';
 
-const { path: all } = makeTestFolder();
+const { path: all } = makeTestDirectory();
 const sweep = (...argv: readonly string[]) => run('network', 'sweep', ...argv);
-let folder: string;
+let directory: string;
 let file: string;
 beforeEach(() => {
-  folder = mkdtempSync(join(all, 'test-'));
-  file = join(folder, 'lab.yaml');
+  directory = mkdtempSync(join(all, 'test-'));
+  file = join(directory, 'lab.yaml');
   writeFileSync(
     file,
     'nodes: 5\ntopology: ring\nlinks: { delay: 20 ms }\nworkload: { from: n1, once: 0 }\ntimeout: 10 s\nassert: noneLost\n',
   );
 });
 
-const results = (): string => join(folder, 'results');
+const results = (): string => join(directory, 'results');
 const table = (): readonly string[] => readFileSync(join(results(), 'runs.csv'), 'utf8').trimEnd().split('\n');
 
 test('a row stands for each run, with the varied values, its outcome and what it broke', async () => {
@@ -163,7 +163,7 @@ test('provenance.json has all that is needed to repeat it', async () => {
 });
 
 test('a run and a sweep record the same facts', async () => {
-  writeFileSync(join(folder, 'road.txt'), 'n1 n2\nn2 n3\n');
+  writeFileSync(join(directory, 'road.txt'), 'n1 n2\nn2 n3\n');
   writeFileSync(
     file,
     'topology: { file: road.txt }\nstrategy: mongering\nsettings: { coin: 0.3 }\nworkload: { once: 0 }\n',
@@ -200,12 +200,12 @@ test('nodes that run already are left to peerster network run', async () => {
   expect([status, io.stderr]).toEqual([2, expect.stringContaining('a sweep starts its own nodes')]);
 });
 
-test('a folder of another sweep is refused by name', async () => {
+test('a directory of another sweep is refused by name', async () => {
   await sweep(file, '--runs', '1', '--output-dir', results());
   const other = await sweep(file, '--runs', '1', '--vary', 'loss=0', '--output-dir', results());
   expect([other.status, other.io.stderr]).toEqual([
     2,
-    `peerster network: ${results()} has the runs of another sweep, with another list of varied values: take another folder\n`,
+    `peerster network: ${results()} has the runs of another sweep, with another list of varied values: take another directory\n`,
   ]);
 });
 
@@ -245,7 +245,7 @@ test('--until plays as many runs as the precision takes, whatever the number of 
   const whole = table();
   expect(whole.filter((row) => row.startsWith('20 ms,'))).toHaveLength(32);
   expect(whole.length).toBeLessThan(1 + 32 + 200);
-  const shards = join(folder, 'shards');
+  const shards = join(directory, 'shards');
   for (const shard of ['1/3', '2/3', '3/3'])
     await sweep(...flags, '--output-dir', shards, '--shard', shard, '--jobs', '1');
   expect(readFileSync(join(shards, 'runs.csv'), 'utf8').trimEnd().split('\n')).toEqual(whole);
@@ -262,7 +262,7 @@ test('runs that are there already and are not needed for the precision are left 
 
 test('runs that cannot be played are named with the command that plays one alone, and all others are played', async () => {
   writeFileSync(
-    join(folder, 'strategy.ts'),
+    join(directory, 'strategy.ts'),
     "export default (node) => ({ onRumor() { throw new Error('no idea'); } });\n",
   );
   const { status, io } = await sweep(

@@ -12,12 +12,12 @@ import {
 import { requirementsNamed } from '../../src/coursework/conformance/checks/all.js';
 import { parseClientCommand, parseNodeCommand } from '../../src/testbed/scenario/programs/commands.js';
 import type { ExternalProgram } from '../../src/testbed/scenario/programs/external-program.js';
-import { makeTestFolder } from '../support/test-folder.js';
+import { makeTestDirectory } from '../support/test-directory.js';
 import { run } from './fake-io.js';
 
-const { path: folder, write } = makeTestFolder();
+const { path: directory, write } = makeTestDirectory();
 
-/** A file beside which there is a folder called `test`. */
+/** A file beside which there is a directory called `test`. */
 const PACKAGE = 'package.json';
 const NODE = './Peerster -gossipAddr={gossip} -name={name} -peers={peers}';
 
@@ -103,7 +103,7 @@ describe('the options for external nodes', () => {
     [
       'a program that is nowhere',
       { node: NODE },
-      /^there is no file \.\/Peerster: build it, or give the folder that has it with --directory$/,
+      /^there is no file \.\/Peerster: build it, or give the directory that has it with --directory$/,
     ],
     ['a script that is nowhere', { node: 'python3 node.py', interface: 'stdio' }, /^there is no file node\.py: /],
     [
@@ -157,7 +157,7 @@ describe('peerster conform', () => {
   );
 
   test('a single word is a command line in quotes, or a file whose path has blanks', () => {
-    const file = join(folder, 'my programs', 'Peerster');
+    const file = join(directory, 'my programs', 'Peerster');
     expect(commandWords([file])).toHaveLength(2);
     write('my programs/Peerster', '');
     expect(commandWords([file])).toEqual([file]);
@@ -174,7 +174,7 @@ describe('peerster conform', () => {
     [['--only', 'Y', '--', './Peerster'], 'is no requirement'],
     [['--only', 'G99', '--', './Peerster'], '"G99" is no requirement of docs/protocol.md'],
     [['--client', "'", '--', './Peerster'], 'a quote has no end'],
-    [['--directory', 'no/such', '--', './Peerster'], 'there is no folder no/such'],
+    [['--directory', 'no/such', '--', './Peerster'], 'there is no directory no/such'],
     [['--jobs', '0', '--', './Peerster'], 'from 1 to 64'],
   ])('used wrongly, %j, it says in one line what is wrong', async (argv, complaint) => {
     const { status, io } = await run('conform', ...argv);

@@ -15,20 +15,20 @@ vi.mock('node:fs', async (load) => {
   return { ...fs, rmSync: remove };
 });
 
-test('a folder goes with its program; that something still writes there is no failure of whoever ended it', async () => {
-  const folder = mkdtempSync(join(tmpdir(), 'peerster-program-'));
-  const script = join(folder, 'script.cjs');
+test('a directory goes with its program; that something still writes there is no failure of whoever ended it', async () => {
+  const directory = mkdtempSync(join(tmpdir(), 'peerster-program-'));
+  const script = join(directory, 'script.cjs');
   writeFileSync(script, `console.log('{"ready":true}'); process.stdin.resume();`);
   vi.stubEnv('PEERSTER_PROGRAM', script);
   const [ended, program] = [new Program([]), new Program([])];
   onTestFinished(() => {
     removal.fails = false;
     vi.unstubAllEnvs();
-    for (const each of [folder, program.folder]) rmSync(each, { recursive: true });
+    for (const each of [directory, program.directory]) rmSync(each, { recursive: true });
   });
   await program.ready();
   await ended.stop();
-  expect(existsSync(ended.folder)).toBe(false);
+  expect(existsSync(ended.directory)).toBe(false);
   removal.fails = true;
   await program.stop(); // an error would be nobody's, and end this process
   await new Promise((resolve) => setImmediate(resolve));

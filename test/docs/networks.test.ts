@@ -18,8 +18,8 @@ test.each(CALLS)('it calls %s with what that takes: %s', (method, json) => {
 });
 
 test('every network of the examples has a page that explains it', () => {
-  const folder = new URL('../../', import.meta.url);
-  const pages = readFileSync(new URL('docs/networks/README.md', folder), 'utf8');
-  const files = readdirSync(new URL('examples/networks', folder)).filter((name) => name.endsWith('.yaml'));
+  const directory = new URL('../../', import.meta.url);
+  const pages = readFileSync(new URL('docs/networks/README.md', directory), 'utf8');
+  const files = readdirSync(new URL('examples/networks', directory)).filter((name) => name.endsWith('.yaml'));
   expect(files.filter((name) => !pages.includes(`examples/networks/${name}`))).toEqual([]);
 });

@@ -5,7 +5,7 @@ import { formatCommandHints } from '../../src/cli/network/up.js';
 import { escapeMarkup } from '../../src/testbed/report/format.js';
 import { ROOT } from '../architecture/sources.js';
 
-const FOLDERS = [
+const DIRECTORIES = [
   '.',
   'docs',
   'docs/decisions',
@@ -19,10 +19,10 @@ const FOLDERS = [
   'clients/typescript',
   'src/web',
 ];
-const PAGES = FOLDERS.flatMap((folder) =>
-  readdirSync(join(ROOT, folder))
+const PAGES = DIRECTORIES.flatMap((directory) =>
+  readdirSync(join(ROOT, directory))
     .filter((name) => name.endsWith('.md'))
-    .map((name) => join(folder, name)),
+    .map((name) => join(directory, name)),
 );
 const read = (path: string) => readFileSync(join(ROOT, path), 'utf8');
 

@@ -5,11 +5,11 @@ import { type Connection, connect, connectToService } from '../../clients/typesc
 import { AttachmentServiceDefinition } from '../../src/gen/peerster/v1alpha/attachment.js';
 import { streamed } from '../api/sharing.js';
 import { runCommand } from '../support/run-command.js';
-import { makeTestFolder } from '../support/test-folder.js';
+import { makeTestDirectory } from '../support/test-directory.js';
 import { TestProcesses } from './test-processes.js';
 
 const programs = new TestProcesses();
-const { path: folder } = makeTestFolder();
+const { path: directory } = makeTestDirectory();
 afterEach(() => programs.killAll());
 
 interface Place {
@@ -35,7 +35,7 @@ function startNodes(names: readonly string[], ...flags: string[]): Promise<reado
 
 let files = 0;
 function writeFile(text: string): string {
-  const file = join(folder, `${files++}.yaml`);
+  const file = join(directory, `${files++}.yaml`);
   writeFileSync(file, text);
   return file;
 }
@@ -72,7 +72,7 @@ assert: [inOrder, noneLost, delivered]
 `;
 
 test('a network file is played on nodes that run already, over TLS; afterward every node is as it was', async () => {
-  const tls = join(folder, 'certificates');
+  const tls = join(directory, 'certificates');
   const nodes = await startNodes(['n1', 'n2', 'n3', 'n4'], `-tls=${tls}`);
   const run = await runCommand(
     'network',
@@ -97,7 +97,7 @@ async function expectUntouched({ node }: Connection): Promise<void> {
 }
 
 test('a node that hears nothing of its run any more leaves it by itself, and has its own messages again', async () => {
-  const [place] = (await startNodes(['n1'], `-data=${join(folder, 'data')}`)) as [Place];
+  const [place] = (await startNodes(['n1'], `-data=${join(directory, 'data')}`)) as [Place];
   const own = connect(place.api);
   await own.node.sendMessage({ text: 'mine' });
   const { client, close } = connectToService(AttachmentServiceDefinition, place.api, {});
@@ -121,7 +121,7 @@ test('a node that hears nothing of its run any more leaves it by itself, and has
 });
 
 test('what nodes say among themselves stays out of a run, and the run out of that', async () => {
-  const nodes = await startNodes(['n1', 'n2', 'n3', 'n4'], `-data=${join(folder, 'of-@')}`);
+  const nodes = await startNodes(['n1', 'n2', 'n3', 'n4'], `-data=${join(directory, 'of-@')}`);
   const [first, ...others] = nodes.map(({ api }) => connect(api)) as [Connection, ...Connection[]];
   for (const { gossip } of nodes.slice(1)) await first.node.addPeer({ address: gossip });
   await first.node.sendMessage({ text: 'mine' });

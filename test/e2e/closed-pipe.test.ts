@@ -4,7 +4,7 @@ import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
 import { PROGRAM } from '../support/build.js';
-import { newFolder } from '../support/test-folder.js';
+import { newDirectory } from '../support/test-directory.js';
 
 /** The exit status of the program when the readers of its output have gone before it writes. */
 async function statusUnread(...argv: readonly string[]): Promise<number | null> {
@@ -16,8 +16,8 @@ async function statusUnread(...argv: readonly string[]): Promise<number | null> 
 }
 
 test('a result stands in the exit status though nobody reads it, and other commands end well', async () => {
-  const folder = newFolder();
-  const file = join(folder, 'lost.yaml');
+  const directory = newDirectory();
+  const file = join(directory, 'lost.yaml');
   writeFileSync(
     file,
     'nodes: 4\ntopology: line\nlinks: { loss: 100% }\nworkload: { once: 0, from: n1 }\nend: 3 s\nassert: [noneLost]\n',

@@ -8,7 +8,7 @@ import { PROGRAM } from '../support/build.js';
 import { running } from '../support/process-tree.js';
 import { isAvailable, requires } from '../support/requires.js';
 import { runCommand } from '../support/run-command.js';
-import { folderForEachTest } from '../support/test-folder.js';
+import { directoryForEachTest } from '../support/test-directory.js';
 import { TestProcesses } from './test-processes.js';
 import { buildGoNode } from './tools.js';
 
@@ -18,18 +18,18 @@ const [NODE, CLIENT] = isAvailable('go')
   : [`${process.execPath} ${PROGRAM} node`, `${process.execPath} ${PROGRAM} client`];
 
 function goCommands(): readonly [string, string] {
-  const folder = buildGoNode();
-  return [`${folder}/Peerster`, `${folder}/client`];
+  const directory = buildGoNode();
+  return [`${directory}/Peerster`, `${directory}/client`];
 }
 
 describe('peerster conform', () => {
   const programs = new TestProcesses();
-  let folder = '';
-  folderForEachTest((path) => void (folder = path));
+  let directory = '';
+  directoryForEachTest((path) => void (directory = path));
   afterEach(() => programs.killAll());
 
   test('judges a node that it is given as one line, calls a client with its name, and writes what it found', async () => {
-    const [json, junit] = [join(folder, 'results.json'), join(folder, 'results.xml')];
+    const [json, junit] = [join(directory, 'results.json'), join(directory, 'results.xml')];
     const script = `test "$1" = Judged && exec ${CLIENT} -UIPort="$2" -msg="$3"`;
     const options = [
       '--only',
@@ -54,12 +54,12 @@ describe('peerster conform', () => {
     expect(readFileSync(junit, 'utf8')).toContain('tests="2" failures="0"');
   });
 
-  test('builds and starts what a folder holds where it is given no command, and leaves the folder as it was', async () => {
-    writeFileSync(join(folder, 'Peerster'), `#!/bin/sh\nexec ${NODE} "$@"\n`);
-    const { status, lines, complaints } = await runCommand('conform', '--only', 'G2', '--directory', folder);
+  test('builds and starts what a directory holds where it is given no command, and leaves the directory as it was', async () => {
+    writeFileSync(join(directory, 'Peerster'), `#!/bin/sh\nexec ${NODE} "$@"\n`);
+    const { status, lines, complaints } = await runCommand('conform', '--only', 'G2', '--directory', directory);
     expect(complaints).toEqual([expect.stringContaining('took Peerster as handed in')]);
     expect([status, lines.at(-2)]).toEqual([0, '1 kept, 0 broken, 0 not judged']);
-    expect(readdirSync(folder)).toEqual(['Peerster']);
+    expect(readdirSync(directory)).toEqual(['Peerster']);
   });
 
   test('judges a node anew, on other ports, where another program had taken one', async () => {
@@ -90,7 +90,7 @@ describe('peerster conform', () => {
     expect(lines.slice(0, 3)).toEqual([
       'FAILED  the node has ended: it ended with status 3; it wrote last:',
       '  no such interface',
-      '  It was started in an empty folder, with the files that its command names. --directory . starts it in copies of yours.',
+      '  It was started in an empty directory, with the files that its command names. --directory . starts it in copies of yours.',
     ]);
     expect(lines.join('\n')).toContain('0 kept, 0 broken, 1 not judged');
   });
@@ -131,7 +131,7 @@ describe('peerster conform', () => {
   });
 
   test('leaves no node behind when it is killed', requires('linux'), async () => {
-    const pids = join(folder, 'pids');
+    const pids = join(directory, 'pids');
     const judging = programs.start([
       'conform',
       '--client',

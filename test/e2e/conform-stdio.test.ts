@@ -31,13 +31,13 @@ test('what a stdio node sends to itself, or to nobody, is lost', async () => {
 });
 
 describe('a node in Go that answers over stdio, judged in virtual time', requires('go'), () => {
-  let folder = '';
+  let directory = '';
   beforeAll(() => {
-    folder = buildGoNode();
+    directory = buildGoNode();
   });
 
   function judge(flag: string, only?: Requirement, client?: string): Promise<ConformanceResult> {
-    const program = { ...DEFAULT_PROGRAM, interface: 'stdio', node: `${folder}/Peerster ${flag}`, client } as const;
+    const program = { ...DEFAULT_PROGRAM, interface: 'stdio', node: `${directory}/Peerster ${flag}`, client } as const;
     const options = { only: only && new Set([only]), jobs: 1, attempts: 3, strict: only !== undefined };
     return runConformance(harnessOptionsFor(program, { ack: 1_000, antiEntropy: 1_000 }), options);
   }
@@ -54,7 +54,7 @@ describe('a node in Go that answers over stdio, judged in virtual time', require
 
     /** Returns the violated requirements. A single attempt decides, so a repetition cannot hide a race. */
     async function findViolations(antiEntropy: number, mutant = '', only?: Requirement): Promise<Requirement[]> {
-      const node = `${folder}/Peerster -variant=slow-start -mutant=${mutant}`;
+      const node = `${directory}/Peerster -variant=slow-start -mutant=${mutant}`;
       const program = { ...DEFAULT_PROGRAM, interface: 'stdio', node } as const;
       const options = { only: only && new Set([only]), jobs: 1, attempts: 1 };
       const result = await runConformance(harnessOptionsFor(program, { ack: 400, antiEntropy }), options);
@@ -86,8 +86,8 @@ describe('a node in Go that answers over stdio, judged in virtual time', require
   test('is judged on sockets, too, by what only they show, where it has a client', async () => {
     const states = async (requirement: Requirement, client?: string) =>
       (await judge('-mutant=sends-from-another-port', requirement, client)).requirements.map(({ state }) => state);
-    expect([await states('P1'), await states('P1', `${folder}/client`)]).toEqual([['passed'], ['failed']]);
-    expect([await states('F2'), await states('F2', `${folder}/client`)]).toEqual([['skipped'], ['passed']]);
+    expect([await states('P1'), await states('P1', `${directory}/client`)]).toEqual([['passed'], ['failed']]);
+    expect([await states('F2'), await states('F2', `${directory}/client`)]).toEqual([['skipped'], ['passed']]);
   });
 
   test.each(FAULTS)('with the fault %s breaks %s', async (mutant, requirement) => {

@@ -80,14 +80,14 @@ test.concurrent('a node is not judged by what the command of its client cannot a
 });
 
 describe.concurrent('a node in Go', requires('go'), () => {
-  let folder = '';
+  let directory = '';
   beforeAll(() => {
-    folder = buildGoNode();
+    directory = buildGoNode();
   });
 
   function judgeGo(flag: string, options?: Options): Promise<ConformanceResult> {
     const times = `-ackTimeout=${PROFILE.ack / 1_000} -antiEntropy=${PROFILE.antiEntropy / 1_000}`;
-    return checkNode(`${folder}/Peerster ${times} ${flag}`, `${folder}/client`, options);
+    return checkNode(`${directory}/Peerster ${times} ${flag}`, `${directory}/client`, options);
   }
 
   // `make verify CHECK=checker-accuracy` judges it written in nine other ways.

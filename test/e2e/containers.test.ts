@@ -2,31 +2,31 @@ import { join } from 'node:path';
 import { afterEach, expect, test } from 'vitest';
 import { PROGRAM } from '../support/build.js';
 import { requires } from '../support/requires.js';
-import { folderForEachTest } from '../support/test-folder.js';
+import { directoryForEachTest } from '../support/test-directory.js';
 import { type TestProcess, TestProcesses } from './test-processes.js';
 
 /** As a container does it: the program is process 1, and sees no other. */
 const CONTAINER = ['--map-root-user', '--pid', '--fork', '--kill-child'];
 
 const programs = new TestProcesses();
-let folder: string;
-folderForEachTest((path) => void (folder = path));
+let directory: string;
+directoryForEachTest((path) => void (directory = path));
 afterEach(() => programs.killAll());
 
 function startInContainer(): TestProcess {
-  const flags = ['-UIPort=0', '-gossipAddr=127.0.0.1:0', '-ready', `-data=${join(folder, 'data')}`];
+  const flags = ['-UIPort=0', '-gossipAddr=127.0.0.1:0', '-ready', `-data=${join(directory, 'data')}`];
   return programs.run('unshare', [...CONTAINER, process.execPath, PROGRAM, 'node', ...flags]);
 }
 
 test(
-  'of two containers with one data folder one starts, and after it was killed the next does',
+  'of two containers with one data directory one starts, and after it was killed the next does',
   requires('unshare'),
   async () => {
     const first = startInContainer();
     expect((await first.ready()).pid).toBe(1);
     const second = startInContainer();
     expect(await second.exited).not.toBe(0);
-    expect(second.stderr).toContain('data is the data folder of another running node: give each node its own');
+    expect(second.stderr).toContain('data is the data directory of another running node: give each node its own');
     await first.stop('SIGKILL');
     expect((await startInContainer().ready()).pid).toBe(1);
   },

@@ -5,9 +5,9 @@ import { runAll } from '../../src/testbed/runner/run-all.js';
 import { parseNetworkFile } from '../../src/testbed/scenario/yaml/network-file.js';
 import { ROOT } from '../architecture/sources.js';
 import { PROGRAM } from '../support/build.js';
-import { makeTestFolder } from '../support/test-folder.js';
+import { makeTestDirectory } from '../support/test-directory.js';
 
-const { write } = makeTestFolder();
+const { write } = makeTestDirectory();
 
 /** Plays a network of the small node of test/fixtures/json-node with one of its faults; without any, n1 is of this program. Returns its failures, and the assertions that it has broken. */
 async function play(fault: string, network: string, nodes = '"*"'): Promise<readonly string[]> {

@@ -28,7 +28,7 @@ import { refusal } from '../support/refusal.js';
 import { isAvailable, requires } from '../support/requires.js';
 import { runCommand } from '../support/run-command.js';
 import { playOnce } from '../support/scenarios.js';
-import { makeTestFolder } from '../support/test-folder.js';
+import { makeTestDirectory } from '../support/test-directory.js';
 import { lateLinkStatement } from '../testbed/engines/socket-statements.js';
 import { codeOf, openTestEngine as engineStage, eventuallyConverges } from '../testbed/engines/test-engine.js';
 import { networkRequest, openTestServer, startTestServer, type TestServer } from '../testbed/server/test-server.js';
@@ -44,11 +44,11 @@ const open = (program: ExternalProgram) => (options: EngineOptions) =>
 /** The Go node of the tests, or ours where there is no Go: a process of Node takes thirty times as long to start, and a client is one for each message. */
 const EXTERNAL: ExternalProgram = isAvailable('go') ? goExternal(buildGoNode()) : PEERSTER_AS_EXTERNAL;
 
-function goExternal(folder: string): ExternalProgram {
+function goExternal(directory: string): ExternalProgram {
   return {
     ...PEERSTER_AS_EXTERNAL,
-    node: `${folder}/Peerster -UIPort={ui} -gossipAddr={gossip} -name={name} -peers={peers} -rtimer={rtimer} -antiEntropy=0.2 -ackTimeout=0.2 {simple}`,
-    client: `${folder}/client -UIPort={ui} -msg={text} -dest={dest} -file={file} -request={request} -keywords={keywords} -budget={budget}`,
+    node: `${directory}/Peerster -UIPort={ui} -gossipAddr={gossip} -name={name} -peers={peers} -rtimer={rtimer} -antiEntropy=0.2 -ackTimeout=0.2 {simple}`,
+    client: `${directory}/client -UIPort={ui} -msg={text} -dest={dest} -file={file} -request={request} -keywords={keywords} -budget={budget}`,
   };
 }
 
@@ -225,42 +225,42 @@ describe('a line of three external nodes with routes', () => {
 });
 
 describe('external programs that fail', () => {
-  const { path: folder, write } = makeTestFolder();
+  const { path: directory, write } = makeTestDirectory();
   write('source.txt', 'x');
 
   const limits = { ...DEFAULT_PROGRAM_LIMITS, start: 3_000 }; // a shell on a busy machine takes more than a second
 
   test('one that is not there', async () => {
     const node = './Peerster {gossip} {name} {peers}';
-    expect(await errorOf({ ...PEERSTER_AS_EXTERNAL, node, directory: folder })).toMatch(
+    expect(await errorOf({ ...PEERSTER_AS_EXTERNAL, node, directory: directory })).toMatch(
       /^n0 has ended before it was ready: .*\.\/Peerster ENOENT/,
     );
   });
 
   test('are built once for all runs of a file, and nothing is left of that', requires('linux'), async () => {
-    const log = join(folder, '..', `${basename(folder)}.log`);
+    const log = join(directory, '..', `${basename(directory)}.log`);
     const program = shellProgram('cat built.txt; exec sleep 1000', {
-      directory: folder,
+      directory: directory,
       build: [`pwd >> ${log}; echo done > built.txt`],
       readyPattern: 'done',
     });
     const scenario = parseNetworkFile('nodes: 2\ntopology: line\nend: 50 ms\n', 'file');
     const before = descendantsOf(process.pid);
-    const folders: string[] = [];
+    const directories: string[] = [];
     const plan = { engine: 'processes', seed: 1, runs: 2, programs: [{ nodes: ['*'], program }] } as const;
-    const onRun = (played: Network) => void folders.push(played.engine.externalNode?.(0)?.folder ?? '');
+    const onRun = (played: Network) => void directories.push(played.engine.externalNode?.(0)?.directory ?? '');
     expect((await runAll({ ...scenario, programs: plan.programs }, { ...plan, onRunEnd: onRun })).runs).toHaveLength(2);
     const builds = readFileSync(log, 'utf8').trim().split('\n');
     rmSync(log);
     expect(builds).toHaveLength(1);
-    expect(new Set(folders).size).toBe(2);
-    expect([...builds, ...folders].filter((each) => existsSync(each))).toEqual([]);
+    expect(new Set(directories).size).toBe(2);
+    expect([...builds, ...directories].filter((each) => existsSync(each))).toEqual([]);
     expect(descendantsOf(process.pid)).toEqual(before);
     await expect(
       runAll(
         {
           ...scenario,
-          programs: [{ nodes: ['*'], program: shellProgram('true', { directory: folder, build: ['exit 2'] }) }],
+          programs: [{ nodes: ['*'], program: shellProgram('true', { directory: directory, build: ['exit 2'] }) }],
         },
         plan,
       ),
@@ -337,7 +337,7 @@ describe('external programs that fail', () => {
   });
 
   test('of one that does not build a run tells in every form', async () => {
-    const out = (ending: string) => join(folder, `out.${ending}`);
+    const out = (ending: string) => join(directory, `out.${ending}`);
     writeFileSync(out('yaml'), 'nodes: 2\ntopology: line\n');
     const outputs = ['json', 'junit', 'html'].flatMap((form) => [`--${form}`, out(form)]);
     const run = await runCommand(
@@ -345,7 +345,7 @@ describe('external programs that fail', () => {
       'run',
       out('yaml'),
       '--directory',
-      folder,
+      directory,
       '--build',
       'echo no <way>; exit 2',
       ...outputs,
@@ -379,36 +379,36 @@ describe('external programs that fail', () => {
     expect(await publishing).toBe('CLOSED');
   });
 
-  test('folders are copies, and they and every process are gone with the network', requires('linux'), async () => {
+  test('directories are copies, and they and every process are gone with the network', requires('linux'), async () => {
     const program = shellProgram('pwd; ls; exec sleep 1000', {
-      directory: folder,
+      directory: directory,
       build: ['echo done > built.txt'],
       readyPattern: 'source.txt',
     });
     const built = await engineStage(open(program), { nodes: 3, topology: 'line' });
-    const folders = [0, 1, 2].map((node) => built.externalNode?.(node)?.folder ?? '');
-    for (const each of folders)
+    const directories = [0, 1, 2].map((node) => built.externalNode?.(node)?.directory ?? '');
+    for (const each of directories)
       expect(readdirSync(each).toSorted()).toEqual(['_Downloads', '_SharedFiles', 'built.txt', 'source.txt']);
-    expect(new Set(folders).size).toBe(3);
+    expect(new Set(directories).size).toBe(3);
     const started = descendantsOf(process.pid);
     await built.close();
-    expect(folders.filter((each) => existsSync(each))).toEqual([]);
+    expect(directories.filter((each) => existsSync(each))).toEqual([]);
     expect(running(started)).toEqual([]);
-    expect(readdirSync(folder)).toEqual(['source.txt']);
+    expect(readdirSync(directory)).toEqual(['source.txt']);
   });
 
   test('nodes that share the directory run in it, and open no more files than they may', async () => {
     const files = { ...DEFAULT_PROGRAM_LIMITS, openFiles: 64 };
     const program = shellProgram('ulimit -n; exec sleep 1000', {
-      directory: folder,
+      directory: directory,
       isInPlace: true,
       limits: files,
       readyPattern: '^64$',
     });
     const shared = await engineStage(open(program), { nodes: 2, topology: 'line' });
-    expect([0, 1].map((node) => shared.externalNode?.(node)?.folder)).toEqual([folder, folder]);
+    expect([0, 1].map((node) => shared.externalNode?.(node)?.directory)).toEqual([directory, directory]);
     await shared.close();
-    expect(readdirSync(folder)).toEqual(['source.txt']);
+    expect(readdirSync(directory)).toEqual(['source.txt']);
   });
 
   test('nothing is left of them where the server is killed by SIGKILL', requires('linux'), async () => {
@@ -418,7 +418,7 @@ describe('external programs that fail', () => {
     const { address } = JSON.parse(server.lines[0] as string) as { address: string };
     const channel = createChannel(address);
     const { node, client = '' } = shellProgram('pwd; exec sleep 1000');
-    const program = { node, client, directory: folder, readyPattern: '/', build: [], inPlace: false };
+    const program = { node, client, directory: directory, readyPattern: '/', build: [], inPlace: false };
     await createClient(NetworkServiceDefinition, channel).createNetwork(
       networkRequest('line', 3, { engine, program } as never),
     );

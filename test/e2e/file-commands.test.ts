@@ -5,41 +5,42 @@ import { connect } from '../../clients/typescript/src/connect.js';
 import { streamed } from '../api/sharing.js';
 import { seededBytes } from '../support/bytes.js';
 import { runCommand } from '../support/run-command.js';
-import { folderForEachTest } from '../support/test-folder.js';
+import { directoryForEachTest } from '../support/test-directory.js';
 import { TestProcesses } from './test-processes.js';
 
 const programs = new TestProcesses();
-let folder: string;
-folderForEachTest((path) => void (folder = path));
+let directory: string;
+directoryForEachTest((path) => void (directory = path));
 afterEach(() => programs.killAll());
 
 describe('the verbs for files', () => {
   test('share, list and download a file of 5 MiB, and copy it to where the user is', async () => {
-    const folders = [`-shared=${join(folder, 'shared')}`, `-downloads=${join(folder, 'got')}`, '-rtimer=60'];
-    const alice = await programs.localNode('-name=alice', ...folders);
-    const bob = await programs.localNode('-name=bob', ...folders, `-peers=${alice.is.gossipAddress}`);
+    const directories = [`-shared=${join(directory, 'shared')}`, `-downloads=${join(directory, 'got')}`, '-rtimer=60'];
+    const alice = await programs.localNode('-name=alice', ...directories);
+    const bob = await programs.localNode('-name=bob', ...directories, `-peers=${alice.is.gossipAddress}`);
     await bob.until(({ stdout }) => stdout.includes('RUMOR origin alice'));
     await alice.until(({ stdout }) => stdout.includes('RUMOR origin bob'));
     const [at, atBob] = [alice, bob].map(({ is }) => ['--address', is.uiAddress]) as [string[], string[]];
     const bytes = seededBytes(5 * 1_048_576 + 3);
-    writeFileSync(join(folder, 'film'), bytes);
+    writeFileSync(join(directory, 'film'), bytes);
 
-    const shared = await runCommand('share', join(folder, 'film'), '--json', ...at);
+    const shared = await runCommand('share', join(directory, 'film'), '--json', ...at);
     const { name, metahash, sizeBytes } = JSON.parse(shared.lines[0] as string) as Record<string, string>;
     expect([name, sizeBytes]).toEqual(['film', String(bytes.length)]);
     expect((await runCommand('files', ...at)).lines[1]).toMatch(new RegExp(`^film +5\\.0 MiB +641 +${metahash}$`));
 
-    const output = join(folder, 'copy');
+    const output = join(directory, 'copy');
     const order = [metahash as string, '--as', 'film', '--from', 'alice', '--output', output];
     expect(await runCommand('download', ...order, ...atBob)).toEqual({
       status: 0,
       lines: [`film is there: 5.0 MiB, and in ${output}`],
       complaints: [],
     });
-    for (const file of [join(folder, 'got', 'film'), output]) expect(Buffer.compare(readFileSync(file), bytes)).toBe(0);
-    expect(readdirSync(folder).sort()).toEqual(['copy', 'film', 'got']);
-    writeFileSync(join(folder, 'note'), 'one\ntwo\n');
-    const [, hash = ''] = (await runCommand('share', join(folder, 'note'), ...at)).lines;
+    for (const file of [join(directory, 'got', 'film'), output])
+      expect(Buffer.compare(readFileSync(file), bytes)).toBe(0);
+    expect(readdirSync(directory).sort()).toEqual(['copy', 'film', 'got']);
+    writeFileSync(join(directory, 'note'), 'one\ntwo\n');
+    const [, hash = ''] = (await runCommand('share', join(directory, 'note'), ...at)).lines;
     expect(
       await programs.runToEnd('download', hash, '--as', 'note', '--from', 'alice', '--output', '-', ...atBob),
     ).toEqual({
@@ -52,16 +53,21 @@ describe('the verbs for files', () => {
     expect(bob.stdout).toContain('RECONSTRUCTED file film\n');
   });
 
-  test('go on with a download in a node that was killed and has the same data folder again', async () => {
-    const alice = await programs.localNode('-name=alice', `-shared=${folder}`, '-rtimer=60', '-set=uploadRate=200');
-    const bobs = ['-name=bob', `-downloads=${join(folder, 'got')}`, `-data=${join(folder, 'data')}`, '-rtimer=60'];
+  test('go on with a download in a node that was killed and has the same data directory again', async () => {
+    const alice = await programs.localNode('-name=alice', `-shared=${directory}`, '-rtimer=60', '-set=uploadRate=200');
+    const bobs = [
+      '-name=bob',
+      `-downloads=${join(directory, 'got')}`,
+      `-data=${join(directory, 'data')}`,
+      '-rtimer=60',
+    ];
     const startBob = async () => {
       const bob = await programs.node(...bobs, `-peers=${alice.is.gossipAddress}`);
       await bob.until(({ stdout }) => stdout.includes('RUMOR origin alice'));
       return bob;
     };
     const bytes = seededBytes(256 * 8_192);
-    writeFileSync(join(folder, 'film'), bytes);
+    writeFileSync(join(directory, 'film'), bytes);
     const shared = await runCommand('share', '--shared', 'film', '--json', '--address', alice.is.uiAddress);
     const { metahash } = JSON.parse(shared.lines[0] as string) as { metahash: string };
     const order = ['download', metahash, '--as', 'film', '--from', 'alice', '--address'];
@@ -76,12 +82,12 @@ describe('the verbs for files', () => {
 
     const again = await startBob();
     expect((await runCommand(...order, again.is.uiAddress)).status).toBe(0);
-    expect(Buffer.compare(readFileSync(join(folder, 'got', 'film')), bytes)).toBe(0);
+    expect(Buffer.compare(readFileSync(join(directory, 'got', 'film')), bytes)).toBe(0);
     const asked = again.lines.filter((line) => line.startsWith('DOWNLOADING film chunk'));
     expect(asked.length).toBeLessThan(244);
     await again.stop();
-    expect(readdirSync(join(folder, 'data')).sort()).toEqual(['chunks', 'chunks.index', 'log', 'log.progress']);
-    expect(readdirSync(folder).sort()).toEqual(['data', 'film', 'got']);
+    expect(readdirSync(join(directory, 'data')).sort()).toEqual(['chunks', 'chunks.index', 'log', 'log.progress']);
+    expect(readdirSync(directory).sort()).toEqual(['data', 'film', 'got']);
   });
 
   test('share many files that end at once on one connection', async () => {
@@ -98,7 +104,7 @@ describe('the verbs for files', () => {
     const at = ['--address', is.uiAddress];
     const hash = 'ab'.repeat(32);
     const failing = [
-      [['share', join(folder, 'nothing')], 1, /ENOENT/],
+      [['share', join(directory, 'nothing')], 1, /ENOENT/],
       [['share', '--shared', 'nothing'], 1, /: there is no file/],
       [['download', 'xyz'], 2, /must be 64 hex digits/],
       [['download', hash], 1, /: nobody is known to have/],

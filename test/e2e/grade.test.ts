@@ -17,8 +17,8 @@ import { PROGRAM } from '../support/build.js';
 import { PEERSTER_AS_EXTERNAL, shellProgram } from '../support/external-program.js';
 import { builtNode, files, type HandIn, hostileNode, withWindowsLines } from '../support/hand-ins.js';
 import { isAvailable, requires } from '../support/requires.js';
-import { newFolder } from '../support/test-folder.js';
-import { zipFolder } from '../support/zip-file.js';
+import { newDirectory } from '../support/test-directory.js';
+import { zipDirectory } from '../support/zip-file.js';
 import { TestProcess } from './test-processes.js';
 import { buildGoNode } from './tools.js';
 
@@ -62,7 +62,7 @@ function failing(handIn: HandIn, reason: RegExp): Expected {
   return { handIn, total: /^0$/, reason };
 }
 
-/** A class by its folders. `make verify CHECK=grading` grades one of 150, with every way to write the node; sandbox-escape.test.ts has more that harm. */
+/** A class by its directories. `make verify CHECK=grading` grades one of 150, with every way to write the node; sandbox-escape.test.ts has more that harm. */
 function makeClass(goNode: string): Readonly<Record<string, Expected>> {
   return {
     'breaks-a-rule': faulty(goNode, 'fields-in-another-order', 'W5'),
@@ -88,10 +88,10 @@ function readCsv(path: string): Readonly<Record<string, readonly string[]>> {
   return Object.fromEntries(cells.map((row) => [row[0] as string, row]));
 }
 
-function hashOf(folder: string): string {
+function hashOf(directory: string): string {
   const hash = createHash('sha256');
-  for (const path of readdirSync(folder, { recursive: true, encoding: 'utf8' }).toSorted()) {
-    const { mode, mtimeMs, size } = statSync(join(folder, path));
+  for (const path of readdirSync(directory, { recursive: true, encoding: 'utf8' }).toSorted()) {
+    const { mode, mtimeMs, size } = statSync(join(directory, path));
     hash.update(JSON.stringify([path, mode, mtimeMs, size]));
   }
   return hash.digest('hex');
@@ -108,30 +108,30 @@ function processesWith(text: string): readonly string[] {
 
 describe('peerster grade', requires('go', 'sandbox'), () => {
   test('grades a class of submissions by one command, whatever they do, and leaves nothing behind', async () => {
-    const folder = newFolder();
+    const directory = newDirectory();
     const expected = makeClass(buildGoNode());
     for (const [path, { handIn }] of Object.entries(expected)) {
-      mkdirSync(join(folder, 'class', path), { recursive: true });
-      handIn(join(folder, 'class', path));
+      mkdirSync(join(directory, 'class', path), { recursive: true });
+      handIn(join(directory, 'class', path));
     }
-    zipFolder(join(folder, 'class', ZIPPED));
-    writeFileSync(join(folder, 'grading.yaml'), GRADING);
-    const before = hashOf(join(folder, 'class'));
-    mkdirSync(join(folder, 'tmp'));
+    zipDirectory(join(directory, 'class', ZIPPED));
+    writeFileSync(join(directory, 'grading.yaml'), GRADING);
+    const before = hashOf(join(directory, 'class'));
+    mkdirSync(join(directory, 'tmp'));
     const argv = [
       PROGRAM,
       'grade',
-      `${folder}/class`,
+      `${directory}/class`,
       '--grading',
-      `${folder}/grading.yaml`,
+      `${directory}/grading.yaml`,
       '--output-dir',
-      `${folder}/grades`,
+      `${directory}/grades`,
       '--jobs',
       `${JOBS}`,
     ];
-    const command = new TestProcess(process.execPath, argv, { TMPDIR: `${folder}/tmp` });
+    const command = new TestProcess(process.execPath, argv, { TMPDIR: `${directory}/tmp` });
     expect(await command.exited, command.stderr).toBe(0);
-    const graded = readCsv(join(folder, 'grades/grades.csv'));
+    const graded = readCsv(join(directory, 'grades/grades.csv'));
     expect(Object.fromEntries(Object.entries(graded).map(([name, cells]) => [name, cells.slice(-5, -2)]))).toEqual(
       Object.fromEntries(
         Object.entries(expected).map(([name, { total, reason }]) => [
@@ -140,23 +140,23 @@ describe('peerster grade', requires('go', 'sandbox'), () => {
         ]),
       ),
     );
-    expect(hashOf(join(folder, 'class'))).toBe(before);
-    expect(readdirSync(join(folder, 'tmp'))).toEqual([]);
-    expect([...processesWith(folder), ...processesWith('sleep 424')]).toEqual([]);
+    expect(hashOf(join(directory, 'class'))).toBe(before);
+    expect(readdirSync(join(directory, 'tmp'))).toEqual([]);
+    expect([...processesWith(directory), ...processesWith('sleep 424')]).toEqual([]);
   }, 600_000);
 });
 
 test('a failure that many share costs nobody points, also where the command is stopped, and is tried again', async () => {
-  const folder = newFolder();
+  const directory = newDirectory();
   for (const name of ['ann', 'bob', 'cleo', 'slow'])
-    files({ 'main.go': 'package main', [name]: '' })(join(folder, 'class', name));
+    files({ 'main.go': 'package main', [name]: '' })(join(directory, 'class', name));
   const build = 'test -e slow && sleep 60; echo no header; exit 1';
   const argv = [
     PROGRAM,
     'grade',
-    `${folder}/class`,
+    `${directory}/class`,
     '--output-dir',
-    `${folder}/grades`,
+    `${directory}/grades`,
     '--jobs',
     '4',
     '--no-sandbox',
@@ -169,20 +169,20 @@ test('a failure that many share costs nobody points, also where the command is s
     await command.until(({ stdout }) => stdout.includes(shown));
     expect(await command.stop('SIGINT')).toBe(1);
     expect(command.stderr).toContain('stopped: 0 of 4 are graded');
-    const totals = Object.values(readCsv(join(folder, 'grades/grades.csv'))).map((cells) => cells.at(-5));
+    const totals = Object.values(readCsv(join(directory, 'grades/grades.csv'))).map((cells) => cells.at(-5));
     expect(totals).toEqual(['', '', '', '']);
   }
 }, 60_000);
 
 test('runs of a network that have ended stand where a later one does not start', async () => {
-  const folder = newFolder();
-  const node = `sh -c 'mkdir ${folder}/started && exec "$@"' sh ${PEERSTER_AS_EXTERNAL.node}`;
+  const directory = newDirectory();
+  const node = `sh -c 'mkdir ${directory}/started && exec "$@"' sh ${PEERSTER_AS_EXTERNAL.node}`;
   const program = { ...PEERSTER_AS_EXTERNAL, node };
   const scenario = { ...parseNetworkFile('nodes: 1', 'network.yaml'), programs: [{ nodes: ['*'], program }] };
   const networks = [{ name: 'one', scenario, seed: 1, runs: 3 }];
-  writeWorkerFile(folder, 'job', { networks, conform: undefined, year: undefined, program });
-  await runWorker(folder, new AbortController().signal);
-  const { failure, networks: played } = readWorkerFile(folder, 'observed');
+  writeWorkerFile(directory, 'job', { networks, conform: undefined, year: undefined, program });
+  await runWorker(directory, new AbortController().signal);
+  const { failure, networks: played } = readWorkerFile(directory, 'observed');
   expect([failure, played]).toMatchObject([undefined, [{ reasons: [expect.any(String)], runs: [{ seed: 1 }] }]]);
 });
 
@@ -193,18 +193,18 @@ async function gradeProgram(
   handIn: HandIn = () => {},
   grading = 'conformance: 1',
 ) {
-  const folder = newFolder();
-  handIn(folder);
+  const directory = newDirectory();
+  handIn(directory);
   const supervisor = SupervisorClient.open(PROGRAM);
   onTestFinished(() => supervisor.close());
   const options = {
-    ...{ supervisor, scratch: folder, isSandboxed: false, signal: new AbortController().signal },
+    ...{ supervisor, scratch: directory, isSandboxed: false, signal: new AbortController().signal },
     grading: parseGradingFile(grading, 'grading.yaml', () => ''),
     workerCommand: () => ['false'],
     outage,
     programIn: (directory: string) => shellProgram('true', { directory, ...changes }),
   };
-  const submission = { name: 'ann', path: folder, folder, problem: undefined };
+  const submission = { name: 'ann', path: directory, directory, problem: undefined };
   return gradeSubmission({ submission, fingerprint: '', known: undefined }, undefined, options);
 }
 
@@ -262,7 +262,7 @@ test("a program that the teacher names is built by the submission's Makefile, an
   const makefile = files({ Makefile: 'send:\n\techo exit > send && chmod +x send\n' });
   const client = './send {text}';
   expect((await gradeProgram({ client }, undefined, makefile)).failure).not.toContain('./send');
-  const folder = files({ 'send/main.c': '' });
+  const directory = files({ 'send/main.c': '' });
   const fitting = ['sh {text}', 'java -cp lib:lib/node.jar Node {text}'];
   for (const command of fitting)
     expect((await gradeProgram({ client: command }, undefined, files({ 'sh/a': '' }))).failure).not.toContain(
@@ -271,7 +271,7 @@ test("a program that the teacher names is built by the submission's Makefile, an
   expect(deservesRepetition(await gradeProgram({ client, build: ['exit 124'] }))).toBe(true); // `timeout` ended it
   const script = 'python3 client/send.py {text}';
   for (const changes of [{ client }, { client, build: ['true'] }, { client: script }, { build: ['./build.sh'] }]) {
-    const result = await gradeProgram(changes, undefined, folder);
+    const result = await gradeProgram(changes, undefined, directory);
     expect([result.failure, result.isGraderFailure, deservesRepetition(result)]).toEqual([
       expect.stringMatching(/^your commands do not fit this submission: .*\/(?:send|build\.sh)/),
       true,
@@ -298,9 +298,9 @@ test('where nothing shows how a node is built, or nobody knows which one is mean
 });
 
 test("a teacher's own commands find what was installed for a submission, and what fetches that does not", async () => {
-  const handIn: HandIn = (folder) => {
-    files({ 'tools/python4': '#!/bin/sh\n' })(folder);
-    chmodSync(join(folder, 'tools/python4'), 0o755);
+  const handIn: HandIn = (directory) => {
+    files({ 'tools/python4': '#!/bin/sh\n' })(directory);
+    chmodSync(join(directory, 'tools/python4'), 0o755);
   };
   const commands = { fetch: ['! command -v python4'], build: ['python4'], node: 'python4 {gossip} {name} {peers}' };
   for (const isSandboxed of isAvailable('sandbox') ? [false, true] : [false]) {
@@ -336,15 +336,15 @@ test('packages that only run code could install are asked of the teacher, too', 
   ]);
 });
 
-test("a teacher's commands are for the whole submission where their files lie there, and not in the folder of the sources", async () => {
+test("a teacher's commands are for the whole submission where their files lie there, and not in the directory of the sources", async () => {
   const source = {
     'src/node.py':
       '#!/usr/bin/env python3\n# --UIPort --gossipAddr\nadd_argument("--UIPort")\nadd_argument("--gossipAddr")\n',
   };
   const Makefile = 'bin/node:\n\tmkdir bin && echo exit > bin/node && chmod +x bin/node\n';
-  const handIn: HandIn = (folder) => {
-    files({ ...source, Makefile })(folder);
-    chmodSync(join(folder, 'src/node.py'), 0o755);
+  const handIn: HandIn = (directory) => {
+    files({ ...source, Makefile })(directory);
+    chmodSync(join(directory, 'src/node.py'), 0o755);
   };
   for (const node of ['./src/node.py', './bin/node'])
     expect((await gradeProgram({ node }, undefined, handIn)).failure).not.toContain('your commands do not fit');
@@ -356,8 +356,8 @@ test(
   async () => {
     const source =
       'package main\n\nimport "flag"\n\nfunc main() { flag.String("UIPort", "", ""); flag.String("gossipAddr", "", "") }\n';
-    for (const folder of ['', 'src/']) {
-      const handIn = files({ [`${folder}main.go`]: source, Peerster: 'It does not run.' });
+    for (const directory of ['', 'src/']) {
+      const handIn = files({ [`${directory}main.go`]: source, Peerster: 'It does not run.' });
       const { failure, steps } = await gradeProgram({ node: './Peerster' }, undefined, handIn);
       expect([failure, steps[0]]).toEqual([
         expect.not.stringContaining('your commands'),

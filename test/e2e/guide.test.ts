@@ -18,12 +18,12 @@ const readPage = (name: string) => readFileSync(`${ROOT}docs/guide/${name}.md`, 
 
 /** What a reader does: the commands of the pages, in a copy of the files that they name. */
 describe('the guide', requires('python'), () => {
-  let [copy, folder, path] = ['', '', ''];
+  let [copy, directory, path] = ['', '', ''];
 
   beforeAll(() => {
     copy = mkdtempSync(join(tmpdir(), 'peerster-guide-'));
-    folder = join(copy, 'examples/guide');
-    cpSync(`${ROOT}examples/guide`, folder, {
+    directory = join(copy, 'examples/guide');
+    cpSync(`${ROOT}examples/guide`, directory, {
       recursive: true,
       filter: (file) => !/__pycache__|gossipnode/.test(file),
     });
@@ -44,7 +44,7 @@ describe('the guide', requires('python'), () => {
     // Whoever types the commands is slower than a node starts: what is said before both run is lost.
     const script = `trap 'kill %1 %2; exit' TERM\n${nodes}while :; do ${client.trim()}; sleep 0.2; done`;
     const typed = shown.reduce((text, port, i) => text.replaceAll(port, String(free[i])), script);
-    const talk = new TestProcess('bash', ['-c', `cd '${folder}'\n${typed}`]);
+    const talk = new TestProcess('bash', ['-c', `cd '${directory}'\n${typed}`]);
     await talk.until(({ stdout }) =>
       stdout.includes(`SIMPLE MESSAGE origin Ann from 127.0.0.1:${free[2]} contents hello\n`),
     );
@@ -55,7 +55,7 @@ describe('the guide', requires('python'), () => {
     '$name: its node keeps the rules of the chapter, and the page shows what is printed',
     async ({ name }, { expect }) => {
       const [, command = '', output] = /^```console\n\$ (.*)\n([^`]*)```/m.exec(readPage(name)) ?? [];
-      const judged = new TestProcess('sh', ['-c', `cd '${folder}' && ${command}`], { PATH: path });
+      const judged = new TestProcess('sh', ['-c', `cd '${directory}' && ${command}`], { PATH: path });
       expect(await judged.exited).toBe(0);
       expect(judged.stderr).toBe('');
       expect(judged.stdout).toBe(output);
@@ -63,10 +63,10 @@ describe('the guide', requires('python'), () => {
   );
 });
 
-/** Makes the command `peerster`. Returns its folder. */
-function makeCommand(folder: string): string {
-  mkdirSync(folder);
-  writeFileSync(join(folder, 'peerster'), `#!/bin/sh\nexec '${process.execPath}' '${PROGRAM}' "$@"\n`);
-  chmodSync(join(folder, 'peerster'), 0o755);
-  return folder;
+/** Makes the command `peerster`. Returns its directory. */
+function makeCommand(directory: string): string {
+  mkdirSync(directory);
+  writeFileSync(join(directory, 'peerster'), `#!/bin/sh\nexec '${process.execPath}' '${PROGRAM}' "$@"\n`);
+  chmodSync(join(directory, 'peerster'), 0o755);
+  return directory;
 }

@@ -82,13 +82,13 @@ afterAll(async () => {
   rmSync(root, { recursive: true, force: true });
 });
 
-function write(folder: string, files: Readonly<Record<string, string | Uint8Array>>): string {
+function write(directory: string, files: Readonly<Record<string, string | Uint8Array>>): string {
   for (const [path, content] of Object.entries(files)) {
-    const file = join(root, folder, path);
+    const file = join(root, directory, path);
     mkdirSync(dirname(file), { recursive: true });
     writeFileSync(file, content);
   }
-  return join(root, folder);
+  return join(root, directory);
 }
 
 /** Runs a network of what was handed in, which stays as it was. Returns what was said of it, and how the run ended. */
@@ -106,11 +106,11 @@ async function run(
 }
 
 test.concurrent(
-  'a node in Go for GOPATH, under a wrapper folder, with the codec of the course, is built and talks',
+  'a node in Go for GOPATH, under a wrapper directory, with the codec of the course, is built and talks',
   requires('go'),
   async () => {
-    const folder = join(root, 'ann', 'Peerster');
-    cpSync(`${ROOT}test/fixtures/go-node`, folder, { recursive: true, filter: (path) => !path.endsWith('go.mod') });
+    const directory = join(root, 'ann', 'Peerster');
+    cpSync(`${ROOT}test/fixtures/go-node`, directory, { recursive: true, filter: (path) => !path.endsWith('go.mod') });
     const about = `package main
 
 import (
@@ -175,12 +175,12 @@ func main() {
 }
 `;
     const beside = { 'gossiper/web/index.html': '', 'gossiper/_SharedFiles/old.txt': '', 'style.css': '' };
-    const folder = write('jon', {
+    const directory = write('jon', {
       'go.mod': 'module example.org/jon\n\ngo 1.21\n',
       'gossiper/main.go': source,
       ...beside,
     });
-    const { steps, status } = await run(folder, START);
+    const { steps, status } = await run(directory, START);
     expect([steps, status]).toEqual([expect.stringContaining('found a node in Go in gossiper'), 0]);
   },
 );
@@ -191,11 +191,11 @@ thoroughly(() => {
     'a node in Python gets its wheels, runs none of its own code before, and talks',
     requires('python'),
     async () => {
-      const folder = join(root, 'bob');
-      cpSync(`${ROOT}test/fixtures/python-node`, folder, { recursive: true });
+      const directory = join(root, 'bob');
+      cpSync(`${ROOT}test/fixtures/python-node`, directory, { recursive: true });
       const mark = join(root, 'pip-was-replaced');
       write('bob', { 'pip.py': `open(${JSON.stringify(mark)}, 'w')\n` });
-      const { steps, status } = await run(folder, TALK);
+      const { steps, status } = await run(directory, TALK);
       expect(steps).toContain('installed what requirements.txt lists, as far as there are wheels: gossip-names==1.0');
       expect([status, existsSync(mark)]).toEqual([0, false]);
     },
@@ -220,7 +220,7 @@ mkdirSync('dist');
 writeFileSync('dist/main.mjs', readFileSync('src/main.mts', 'utf8').replace(/: Record<.*?>/, ''));
 `;
     const manifest = { dependencies: { compiler: 'file:./compiler' }, scripts: { build: 'compiler' } };
-    const folder = write('cleo', {
+    const directory = write('cleo', {
       'package.json': JSON.stringify(manifest),
       'tsconfig.json': '{ "compilerOptions": { "outDir": "dist" } }',
       'src/main.mts': source,
@@ -228,7 +228,7 @@ writeFileSync('dist/main.mjs', readFileSync('src/main.mts', 'utf8').replace(/: R
       'compiler/compile.js': compile,
       '.npmrc': 'ignore-scripts=false\n',
     });
-    const { steps, status } = await run(folder, START);
+    const { steps, status } = await run(directory, START);
     expect(steps).toContain('installed the packages of package.json without their install scripts: compiler');
     expect([status, existsSync(mark)]).toEqual([0, false]);
   });
@@ -296,7 +296,7 @@ test.concurrent('no build can change what the next one is built with', requires(
   await expect(builder.buildAll([{ nodes: ['*'], program }])).resolves.toHaveLength(1);
 });
 
-test.concurrent('a pipe in a folder is no reason to refuse its program', async () => {
+test.concurrent('a pipe in a directory is no reason to refuse its program', async () => {
   const directory = write('ida', { 'main.txt': 'here\n' });
   execFileSync('mkfifo', [join(directory, 'pipe')]);
   const builder = new ExternalPrograms();

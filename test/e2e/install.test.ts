@@ -8,17 +8,17 @@ import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { expect, test } from 'vitest';
 import { ROOT } from '../architecture/sources.js';
-import { makeTestFolder } from '../support/test-folder.js';
+import { makeTestDirectory } from '../support/test-directory.js';
 import { sampleOf, thoroughly } from '../support/thorough.js';
 
-const { path: folder } = makeTestFolder();
+const { path: directory } = makeTestDirectory();
 
 /** The file that a registry has of a package. */
 function packPackage(manifest: object, program = ''): Buffer {
-  mkdirSync(join(folder, 'package'), { recursive: true });
-  writeFileSync(join(folder, 'package/package.json'), JSON.stringify(manifest));
-  writeFileSync(join(folder, 'package/program.cjs'), program);
-  return execFileSync('tar', ['-czf', '-', 'package'], { cwd: folder });
+  mkdirSync(join(directory, 'package'), { recursive: true });
+  writeFileSync(join(directory, 'package/package.json'), JSON.stringify(manifest));
+  writeFileSync(join(directory, 'package/program.cjs'), program);
+  return execFileSync('tar', ['-czf', '-', 'package'], { cwd: directory });
 }
 
 /** A registry that has these answers by path, and notes what it was asked for. `env`: for npm to use it, with an empty cache. */
@@ -32,14 +32,14 @@ async function openRegistry(answers: Readonly<Record<string, Buffer | string>>) 
   const env = {
     ...process.env,
     npm_config_registry: `http://127.0.0.1:${(server.address() as AddressInfo).port}/npm/`,
-    npm_config_cache: mkdtempSync(join(folder, 'npm-cache-')),
+    npm_config_cache: mkdtempSync(join(directory, 'npm-cache-')),
   };
   return { asked, env, close: () => server.close() };
 }
 
-/** A project whose script installs one package, listed in a lock file that names no registry. `place`: the folder of that file. */
+/** A project whose script installs one package, listed in a lock file that names no registry. `place`: the directory of that file. */
 function createProject(place: string, name: string, file: Buffer): string {
-  const root = mkdtempSync(join(folder, 'project-'));
+  const root = mkdtempSync(join(directory, 'project-'));
   mkdirSync(join(root, 'scripts'));
   mkdirSync(join(root, place), { recursive: true });
   cpSync(join(ROOT, 'scripts/build/install.mjs'), join(root, 'scripts/build/install.mjs'));
@@ -56,7 +56,7 @@ function createProject(place: string, name: string, file: Buffer): string {
 
 const PLACES = [
   ['the project', '', []],
-  ['a folder with a lock file of its own', 'bench', ['bench']],
+  ['a directory with a lock file of its own', 'bench', ['bench']],
 ] as const;
 
 test.each(sampleOf(PLACES, ([, place]) => place !== ''))(
@@ -84,7 +84,7 @@ interface Lock {
 
 /** A copy of the repository with the packages that the program needs, and no others. */
 function cloneForUsers(): string {
-  const clone = mkdtempSync(join(folder, 'clone-'));
+  const clone = mkdtempSync(join(directory, 'clone-'));
   for (const path of ['package.json', 'package-lock.json', 'tsconfig.json', 'src', 'clients', 'scripts'])
     cpSync(join(ROOT, path), join(clone, path), { recursive: true });
   const { packages } = JSON.parse(readFileSync(join(ROOT, 'node_modules/.package-lock.json'), 'utf8')) as Lock;

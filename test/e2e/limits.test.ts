@@ -13,16 +13,16 @@ import type { SendMessageResponse } from '../../src/gen/peerster/v1/node.js';
 import { decode, encode } from '../../src/wire/codec.js';
 import { PROGRAM } from '../support/build.js';
 import { runCommand } from '../support/run-command.js';
-import { folderForEachTest } from '../support/test-folder.js';
+import { directoryForEachTest } from '../support/test-directory.js';
 import { thoroughly } from '../support/thorough.js';
 import { TestProcesses } from './test-processes.js';
 
 const programs = new TestProcesses();
-let folder: string;
+let directory: string;
 let data: string;
-folderForEachTest((path) => void (folder = path));
+directoryForEachTest((path) => void (directory = path));
 beforeEach(() => {
-  data = `-data=${join(folder, 'data')}`;
+  data = `-data=${join(directory, 'data')}`;
 });
 afterEach(() => programs.killAll());
 
@@ -54,13 +54,13 @@ test('a node whose disk takes no more ends with status 1, says why, and has kept
     /^peerster node: the log cannot be saved, and nothing more is accepted: .*EFBIG/,
   );
   connection.close();
-  const compact = ['log', 'compact', join(folder, 'data')];
+  const compact = ['log', 'compact', join(directory, 'data')];
   const compaction = programs.run('sh', ['-c', limited.replace('64', '8'), process.execPath, PROGRAM, ...compact]);
   expect(await compaction.exited).toBe(1);
   expect(compaction.errorLines.at(-1)).toMatch(
     /the new log cannot be written beside the old one, which stays as it was: EFBIG/,
   );
-  expect(existsSync(join(folder, 'data', 'log.new'))).toBe(false);
+  expect(existsSync(join(directory, 'data', 'log.new'))).toBe(false);
   const again = connect((await programs.node(...flags)).is.uiAddress);
   const { messages } = await again.node.listMessages({ pageSize: 1_000 });
   const texts = new Map(messages.map(({ origin, id, text }) => [`${origin} ${id}`, text]));

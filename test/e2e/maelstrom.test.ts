@@ -2,11 +2,11 @@ import { describe, expect, test } from 'vitest';
 import { ROOT } from '../architecture/sources.js';
 import { PROGRAM } from '../support/build.js';
 import { requires } from '../support/requires.js';
-import { makeTestFolder } from '../support/test-folder.js';
+import { makeTestDirectory } from '../support/test-directory.js';
 import { thoroughly } from '../support/thorough.js';
 import { TestProcess } from './test-processes.js';
 
-const { write } = makeTestFolder();
+const { write } = makeTestDirectory();
 const NODE = `python3 ${ROOT}examples/maelstrom.py`;
 
 /** Three nodes in a ring that loses a third of the messages, cut in two for a second. Deadlines are those of a machine that is busy with other tests. */

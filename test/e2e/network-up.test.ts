@@ -3,11 +3,11 @@ import { join } from 'node:path';
 import { afterAll, describe, expect, it } from 'vitest';
 import '../cli/loaded-commands.js';
 import { runCommand } from '../support/run-command.js';
-import { makeTestFolder } from '../support/test-folder.js';
+import { makeTestDirectory } from '../support/test-directory.js';
 import { thoroughly } from '../support/thorough.js';
 import { type TestProcess, TestProcesses } from './test-processes.js';
 
-const { path: folder } = makeTestFolder();
+const { path: directory } = makeTestDirectory();
 const programs = new TestProcesses();
 afterAll(() => programs.killAll());
 
@@ -22,7 +22,7 @@ describe.concurrent('peerster network up', () => {
       '--seed',
       '3',
       '--record',
-      join(folder, 'demo.svg'),
+      join(directory, 'demo.svg'),
     );
     expect([status, complaints]).toEqual([0, []]);
     const text = lines.join('\n');
@@ -32,7 +32,7 @@ describe.concurrent('peerster network up', () => {
     expect(text).toMatch(
       /linked as a ring.*cut in two: n1 to n5 and n6 to n10.*5 of 10 nodes: all on its side.*healed.*all nodes have all its messages/s,
     );
-    expect(readFileSync(join(folder, 'demo.svg'), 'utf8')).toContain('all nodes have all its messages.');
+    expect(readFileSync(join(directory, 'demo.svg'), 'utf8')).toContain('all nodes have all its messages.');
   });
 
   it('--once ends with 1 and says who lacks what where it does not converge', async () => {

@@ -3,21 +3,21 @@ import { cpSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { beforeEach, expect, test } from 'vitest';
 import { ROOT } from '../architecture/sources.js';
-import { folderForEachTest } from '../support/test-folder.js';
+import { directoryForEachTest } from '../support/test-directory.js';
 
 const PYTHON_PROJECT = 'clients/python/pyproject.toml';
 const CHANGELOG = '# Changelog\n\n## [Unreleased]\n\n### Added\n\n- A thing.\n';
 
-let folder: string;
+let directory: string;
 const run = (program: string, ...argv: string[]) =>
-  execFileSync(program, argv, { cwd: folder, encoding: 'utf8', stdio: 'pipe' });
+  execFileSync(program, argv, { cwd: directory, encoding: 'utf8', stdio: 'pipe' });
 const git = (...argv: string[]) => run('git', ...argv);
 
-folderForEachTest((path) => void (folder = path));
+directoryForEachTest((path) => void (directory = path));
 beforeEach(() => {
   for (const path of ['package.json', 'scripts', PYTHON_PROJECT])
-    cpSync(join(ROOT, path), join(folder, path), { recursive: true });
-  writeFileSync(join(folder, 'CHANGELOG.md'), CHANGELOG);
+    cpSync(join(ROOT, path), join(directory, path), { recursive: true });
+  writeFileSync(join(directory, 'CHANGELOG.md'), CHANGELOG);
   git('init', '--quiet');
   git('config', 'user.name', 'test');
   git('config', 'user.email', 'test@localhost');
@@ -27,10 +27,10 @@ beforeEach(() => {
 
 test('a new version has what was unreleased, is that of the Python package, and has tags for npm and for each Go module on one commit; one that changes nothing is refused', () => {
   run('npm', 'version', '7.8.9');
-  expect(readFileSync(join(folder, 'CHANGELOG.md'), 'utf8')).toMatch(
+  expect(readFileSync(join(directory, 'CHANGELOG.md'), 'utf8')).toMatch(
     /^# Changelog\n\n## \[Unreleased\]\n\n## \[7\.8\.9\] - \d{4}-\d\d-\d\d\n\n### Added\n\n- A thing\.\n$/,
   );
-  expect(readFileSync(join(folder, PYTHON_PROJECT), 'utf8')).toContain('\nversion = "7.8.9"');
+  expect(readFileSync(join(directory, PYTHON_PROJECT), 'utf8')).toContain('\nversion = "7.8.9"');
   expect(git('tag', '--points-at', 'HEAD').split('\n')).toEqual([
     'clients/go/gossipnode/v7.8.9',
     'clients/go/v7.8.9',

@@ -2,7 +2,7 @@ import { afterEach, describe, expect, test } from 'vitest';
 import { connect } from '../../clients/typescript/src/connect.js';
 import { copyProgram } from '../support/build.js';
 import { runCommand } from '../support/run-command.js';
-import { newFolder } from '../support/test-folder.js';
+import { newDirectory } from '../support/test-directory.js';
 import { TestProcesses } from './test-processes.js';
 
 const programs = new TestProcesses();
@@ -25,7 +25,7 @@ describe('a node as a process', () => {
   });
 
   test('runs from a copy without source maps or a code cache, with flags from the environment', async () => {
-    const copy = copyProgram(newFolder(), /\.(map|cache)$/);
+    const copy = copyProgram(newDirectory(), /\.(map|cache)$/);
     const env = {
       PEERSTER_UIPORT: '0',
       PEERSTER_GOSSIPADDR: '127.0.0.1:0',

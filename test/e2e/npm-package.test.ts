@@ -3,11 +3,11 @@ import { mkdirSync, readFileSync, symlinkSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { describe, expect, test } from 'vitest';
 import { ROOT } from '../architecture/sources.js';
-import { newFolder } from '../support/test-folder.js';
+import { newDirectory } from '../support/test-directory.js';
 
 describe('npm pack', () => {
   test('omits the dependencies that no packed file imports, and leaves package.json unchanged', () => {
-    const project = newFolder();
+    const project = newDirectory();
     const { scripts } = JSON.parse(readFileSync(join(ROOT, 'package.json'), 'utf8')) as {
       scripts: Record<string, string>;
     };
@@ -33,7 +33,7 @@ describe('npm pack', () => {
       writeFileSync(join(project, path), text);
     }
     symlinkSync(join(ROOT, 'scripts'), join(project, 'scripts'));
-    const destination = newFolder();
+    const destination = newDirectory();
 
     execFileSync('npm', ['pack', '--pack-destination', destination], { cwd: project, stdio: 'pipe' });
 

@@ -35,7 +35,7 @@ function readWrapper(command: 'node' | 'client'): string {
  * files, messages by the client, and grep.
  */
 class CourseHarness {
-  readonly folder = mkdtempSync(join(tmpdir(), 'peerster-harness-'));
+  readonly directory = mkdtempSync(join(tmpdir(), 'peerster-harness-'));
   private readonly nodes: ChildProcess[] = [];
 
   constructor() {
@@ -52,8 +52,8 @@ class CourseHarness {
     ];
     const out = openSync(this.file(name), 'w');
     const stdio: StdioOptions = ['ignore', out, out];
-    const node = spawn(join(this.folder, 'Peerster'), [...argv, `-GUIPort=${ui}`, '-v', ...more], {
-      cwd: this.folder,
+    const node = spawn(join(this.directory, 'Peerster'), [...argv, `-GUIPort=${ui}`, '-v', ...more], {
+      cwd: this.directory,
       stdio,
     });
     closeSync(out);
@@ -101,15 +101,15 @@ class CourseHarness {
   }
 
   remove(): void {
-    rmSync(this.folder, { recursive: true });
+    rmSync(this.directory, { recursive: true });
   }
 
   private file(name: string): string {
-    return join(this.folder, `${name}.out`);
+    return join(this.directory, `${name}.out`);
   }
 
   private wrapper(file: string, command: 'node' | 'client'): void {
-    const path = join(this.folder, file);
+    const path = join(this.directory, file);
     writeFileSync(path, readWrapper(command).replace('/path/to/peerster/dist/peerster.cjs', `'${PROGRAM}'`));
     chmodSync(path, 0o755);
   }
@@ -179,7 +179,7 @@ describe('a harness written for the Go programs', () => {
 
   test('finds its nodes by the name of its program, and may call the client before one is up, or without any', async () => {
     const [ui, gossip, nobody] = await freePorts(3);
-    const early = spawn(join(harness.folder, 'client'), [`-UIPort=${ui}`, '-msg=early', '-strict'], {
+    const early = spawn(join(harness.directory, 'client'), [`-UIPort=${ui}`, '-msg=early', '-strict'], {
       stdio: 'ignore',
     });
     const { pid } = harness.start('A', ui as number, gossip as number, []);
@@ -196,8 +196,8 @@ describe('a harness written for the Go programs', () => {
   });
 
   test('is told by the client what cannot be done, with the status of a program that sends one datagram', async () => {
-    mkdirSync(join(harness.folder, '_SharedFiles'));
-    writeFileSync(join(harness.folder, '_SharedFiles', 'empty'), '');
+    mkdirSync(join(harness.directory, '_SharedFiles'));
+    writeFileSync(join(harness.directory, '_SharedFiles', 'empty'), '');
     const { ui } = await harness.startLine(['A']);
     for (const [argv, status, complaint] of [
       [['-msg=x', '-dest=B'], 0, /no route to "B"/],
@@ -221,7 +221,9 @@ const CHUNK = 8_192;
 const SIZES = [CHUNK, IS_THOROUGH ? 2_097_152 : CHUNK + 1];
 
 function empty(): void {
-  spawnSync('sh', ['-c', 'rm -rf _SharedFiles _Downloads && mkdir _SharedFiles _Downloads'], { cwd: harness.folder });
+  spawnSync('sh', ['-c', 'rm -rf _SharedFiles _Downloads && mkdir _SharedFiles _Downloads'], {
+    cwd: harness.directory,
+  });
 }
 
 test(`files go from node to node in ${SIZES.length} runs in one working directory, and nothing leaks from one into the next`, async () => {
@@ -230,7 +232,7 @@ test(`files go from node to node in ${SIZES.length} runs in one working director
     const [a, b, c] = (await harness.startLine(['A', 'B', 'C'], '-rtimer=1')).ui;
     const bytes = seededBytes(size, run);
     const hash = courseMetahash(bytes);
-    writeFileSync(join(harness.folder, '_SharedFiles', `file${run}`), bytes);
+    writeFileSync(join(harness.directory, '_SharedFiles', `file${run}`), bytes);
     expect(await client(a, `-file=file${run}`)).toEqual(DONE);
     expect(await client(c, `-file=copy${run}`, `-request=${hash}`, '-dest=A')).toEqual(DONE);
     await harness.grep('C', `RECONSTRUCTED file copy${run}\n`);
@@ -257,10 +259,10 @@ test(`files go from node to node in ${SIZES.length} runs in one working director
       ...Array.from({ length: chunks }, (_, at) => `DOWNLOADING copy${run} chunk ${at + 1} from A`),
       `RECONSTRUCTED file copy${run}`,
     ]);
-    expect(Buffer.compare(readFileSync(join(harness.folder, '_Downloads', `copy${run}`)), bytes)).toBe(0);
-    expect(readdirSync(join(harness.folder, '_Downloads')).sort()).toEqual([`copy${run}`, `second${run}`]);
-    expect(readdirSync(join(harness.folder, '_SharedFiles'))).toEqual([`file${run}`]);
-    expect(readdirSync(harness.folder).sort()).toEqual([
+    expect(Buffer.compare(readFileSync(join(harness.directory, '_Downloads', `copy${run}`)), bytes)).toBe(0);
+    expect(readdirSync(join(harness.directory, '_Downloads')).sort()).toEqual([`copy${run}`, `second${run}`]);
+    expect(readdirSync(join(harness.directory, '_SharedFiles'))).toEqual([`file${run}`]);
+    expect(readdirSync(harness.directory).sort()).toEqual([
       'A.out',
       'B.out',
       'C.out',

@@ -3,7 +3,7 @@ import { join } from 'node:path';
 import { afterEach, describe, expect, test } from 'vitest';
 import { readExposition } from '../support/exposition.js';
 import { runCommand } from '../support/run-command.js';
-import { newFolder } from '../support/test-folder.js';
+import { newDirectory } from '../support/test-directory.js';
 import { type TestProcess, TestProcesses } from './test-processes.js';
 
 const programs = new TestProcesses();
@@ -47,7 +47,7 @@ describe('a node with -output=json', () => {
   });
 
   test('says so in the same way when it fails, and what Node.js warns of', async () => {
-    const fault = join(newFolder(), 'fault.cjs');
+    const fault = join(newDirectory(), 'fault.cjs');
     writeFileSync(
       fault,
       "process.on('SIGUSR2', () => { process.emitWarning('old'); setImmediate(() => { throw new Error('broken'); }); });",

@@ -2,11 +2,11 @@ import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterEach, expect, test } from 'vitest';
 import { runCommand } from '../support/run-command.js';
-import { makeTestFolder } from '../support/test-folder.js';
+import { makeTestDirectory } from '../support/test-directory.js';
 import { thoroughly } from '../support/thorough.js';
 import { TestProcesses } from './test-processes.js';
 
-const { path: folder } = makeTestFolder();
+const { path: directory } = makeTestDirectory();
 const programs = new TestProcesses();
 afterEach(() => programs.killAll());
 
@@ -19,8 +19,8 @@ const ENDLESS = `export default (node) => ({
 `;
 
 function writeNetwork(strategy: string, more = ''): string {
-  writeFileSync(join(folder, 'my-strategy.ts'), strategy);
-  const file = join(folder, 'network.yaml');
+  writeFileSync(join(directory, 'my-strategy.ts'), strategy);
+  const file = join(directory, 'network.yaml');
   writeFileSync(file, `nodes: 2\ntopology: line\nstrategy: ./my-strategy.ts\nworkload: { from: n1, once: 0 }\n${more}`);
   return file;
 }
@@ -64,7 +64,7 @@ export default (node) => ({
 
 test('a node whose own strategy is refused ends without having said that it is ready', async () => {
   writeNetwork('export default () => ({ onRumour() {} });\n');
-  const refused = programs.localNode(`-strategy=${join(folder, 'my-strategy.ts')}`);
+  const refused = programs.localNode(`-strategy=${join(directory, 'my-strategy.ts')}`);
   await expect(refused).rejects.toThrow(
     /^it has ended: peerster node: .*nothing calls "onRumour" of a strategy; did you mean onRumor\?$/m,
   );
@@ -72,9 +72,12 @@ test('a node whose own strategy is refused ends without having said that it is r
 
 test('a node says that a setting of mongering does nothing with its own strategy, and how a parameter is written', async () => {
   writeNetwork('export default () => ({ onRumor() {} });\n');
-  const node = await programs.localNode(`-strategy=${join(folder, 'my-strategy.ts')}`, '-set=fanOut=3,ackTimeout=500');
+  const node = await programs.localNode(
+    `-strategy=${join(directory, 'my-strategy.ts')}`,
+    '-set=fanOut=3,ackTimeout=500',
+  );
   await expect.poll(() => node.stderr).toContain('fanOut is a setting of mongering');
-  expect(node.stderr).toContain(`-strategy='${join(folder, 'my-strategy.ts')}?fanOut=3'`);
+  expect(node.stderr).toContain(`-strategy='${join(directory, 'my-strategy.ts')}?fanOut=3'`);
   expect(node.stderr).not.toContain('ackTimeout');
 });
 
@@ -84,7 +87,7 @@ test('so does a node in simple mode', async () => {
 });
 
 test('the reports have the strategy with its parameters, its text and what it imports', async () => {
-  writeFileSync(join(folder, 'helper.ts'), 'export const factor = 2;\n');
+  writeFileSync(join(directory, 'helper.ts'), 'export const factor = 2;\n');
   const strategy = `import { factor } from './helper.js';
 export const parameters = { fanOut: 2 };
 export default (node) => ({ onRumor: (rumor) => void [...node.peers].slice(0, factor * node.parameters.fanOut).map((peer) => node.send(rumor, peer)) });
@@ -94,7 +97,7 @@ export default (node) => ({ onRumor: (rumor) => void [...node.peers].slice(0, fa
     strategy: object;
     provenance: { files: readonly { path: string; text: string }[] };
   };
-  expect(reported).toEqual({ module: join(folder, 'my-strategy.ts'), parameters: {} });
+  expect(reported).toEqual({ module: join(directory, 'my-strategy.ts'), parameters: {} });
   expect(provenance.files.map(({ path }) => path).slice(1)).toEqual(['./my-strategy.ts', 'helper.ts']);
   expect(provenance.files[1]?.text).toBe(strategy);
 });

@@ -29,7 +29,7 @@ const STRICT = '--noEmit --strict --module nodenext --target es2022 --lib es2022
   ' ',
 );
 
-/** A folder outside, in which the package is installed. */
+/** A directory outside, in which the package is installed. */
 let outside: string;
 const programs = new TestProcesses();
 beforeAll(() => {
@@ -109,7 +109,7 @@ thoroughly(() =>
         },
         async 'never there'() { await startNetwork({ ...${line}, links: { loss: 7 } }).catch(() => {}); },
       };
-      for (const [how, leave] of Object.entries(left)) console.log(how + ': ' + ((await leave())?.program.folder ?? ''));`);
+      for (const [how, leave] of Object.entries(left)) console.log(how + ': ' + ((await leave())?.program.directory ?? ''));`);
     const [text, status, ...ended] = output.trimEnd().split('\n');
     expect([text, status]).toEqual(['hello', '{ n1: 1 }']);
     expect(ended).toHaveLength(6);
@@ -211,18 +211,18 @@ const FAILS_IN_VITEST = `
   import { test } from 'peerster/vitest';
   import { expect } from 'vitest';
 
-  const folders: string[] = [];
+  const directories: string[] = [];
   test('fails', async ({ startNetwork, startNode }) => {
     const line = await startNetwork({ shape: { $case: 'topology', value: { name: 'line', nodes: 3 } } });
     const [alice, bob] = [await startNode({ name: 'alice' }), await startNode({ name: 'bob' })];
-    folders.push(...[line, alice, bob].map(({ program }) => program.folder));
+    directories.push(...[line, alice, bob].map(({ program }) => program.directory));
     await alice.send('hello');
     await bob.program.kill();
     await line.partition(['n3']);
     await line.node('n1').send('hello');
     expect(await line.runUntilHeld({ n1: 1 }, ['n3'], { timeout: 1_000 })).toBe(true);
   });
-  test('finds nothing left of that', () => expect(folders.map((folder) => existsSync(folder))).toEqual([false, false, false]));
+  test('finds nothing left of that', () => expect(directories.map((directory) => existsSync(directory))).toEqual([false, false, false]));
 `;
 
 test.concurrent('tests for Vitest pass; one that fails shows what its nodes and networks say, which end only then', async () => {
@@ -278,10 +278,10 @@ test('tests in Go pass, and programs run', {
   );
   writeFileSync(join(outside, 'go.sum'), readFileSync(`${ROOT}examples/grader/go.sum`));
   for (const { name, page, text } of piecesIn('go')) {
-    const folder = join(outside, page); // a package for each page: to link one takes seconds
-    mkdirSync(folder, { recursive: true });
-    writeFileSync(join(folder, `${name}_test.go`), text);
-    if (text.startsWith('package main')) writeFileSync(join(folder, 'main_test.go'), RUNS_MAIN);
+    const directory = join(outside, page); // a package for each page: to link one takes seconds
+    mkdirSync(directory, { recursive: true });
+    writeFileSync(join(directory, `${name}_test.go`), text);
+    if (text.startsWith('package main')) writeFileSync(join(directory, 'main_test.go'), RUNS_MAIN);
   }
   const env = { ...process.env, GOFLAGS: '-mod=mod', PEERSTER_PROGRAM: PROGRAM };
   await run('go', ['test', '-vet=off', '-timeout=2m', './...'], { cwd: outside, env });

@@ -2,7 +2,7 @@ import { fileURLToPath } from 'node:url';
 import { afterEach, expect, test } from 'vitest';
 import { PROGRAM } from '../support/build.js';
 import { requires } from '../support/requires.js';
-import { folderForEachTest } from '../support/test-folder.js';
+import { directoryForEachTest } from '../support/test-directory.js';
 import { IS_THOROUGH } from '../support/thorough.js';
 import { TestProcesses } from './test-processes.js';
 
@@ -29,8 +29,8 @@ nsenter --net --target $! sh -c 'ip addr add 10.0.0.2/24 dev outside && ip link 
 }`;
 
 const programs = new TestProcesses();
-let folder: string;
-folderForEachTest((path) => void (folder = path));
+let directory: string;
+directoryForEachTest((path) => void (directory = path));
 afterEach(() => programs.killAll());
 
 /** The open ports of a node with these flags, up to the last one. */
@@ -46,7 +46,7 @@ test(
   async () => {
     const [closed, open] = await Promise.all([
       scan(IS_THOROUGH ? 65_535 : 10_000), // all that a node opens by default are among these
-      scan(10_000, `-UIAddr=${NODE}`, `-tls=${folder}`, '-GUIPort=8080', `-gossipAddr=${NODE}:${GOSSIP_PORT}`),
+      scan(10_000, `-UIAddr=${NODE}`, `-tls=${directory}`, '-GUIPort=8080', `-gossipAddr=${NODE}:${GOSSIP_PORT}`),
     ]);
     expect(closed).toEqual({ tcp: [], udp: false });
     expect(open).toEqual({ tcp: [8_080, 10_000], udp: true });

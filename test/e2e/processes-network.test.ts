@@ -7,7 +7,7 @@ import { SupervisorClient } from '../../src/testbed/supervisor/process-handle.js
 import { PROGRAM } from '../support/build.js';
 import { descendantsOf, running } from '../support/process-tree.js';
 import { requires } from '../support/requires.js';
-import { newFolder } from '../support/test-folder.js';
+import { newDirectory } from '../support/test-directory.js';
 import { thoroughly } from '../support/thorough.js';
 import { socketStatements } from '../testbed/engines/socket-statements.js';
 import { nodeStatements, settingStatements } from '../testbed/engines/statements.js';
@@ -133,10 +133,10 @@ describe('the supervisor of processes', requires('linux'), () => {
 
   test('runs clients one after another, and again where another program has their port', async () => {
     const supervisor = openSupervisor();
-    const folder = newFolder();
+    const directory = newDirectory();
     const statusesOf = async (...scripts: readonly string[]) => {
       const exits = await Promise.all(
-        scripts.map((script) => supervisor.runClient({ argv: ['sh', '-c', script], folder }, 10_000)),
+        scripts.map((script) => supervisor.runClient({ argv: ['sh', '-c', script], directory }, 10_000)),
       );
       return exits.map(({ status }) => status);
     };

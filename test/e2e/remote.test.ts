@@ -2,25 +2,25 @@ import { copyFileSync, mkdirSync, readFileSync, rmSync, statSync } from 'node:fs
 import { join } from 'node:path';
 import { afterEach, describe, expect, test } from 'vitest';
 import { runCommand, runCommandWith } from '../support/run-command.js';
-import { folderForEachTest } from '../support/test-folder.js';
+import { directoryForEachTest } from '../support/test-directory.js';
 import { TestProcesses } from './test-processes.js';
 
 const programs = new TestProcesses();
-let folder: string;
-folderForEachTest((path) => void (folder = path));
+let directory: string;
+directoryForEachTest((path) => void (directory = path));
 afterEach(() => programs.killAll());
 
 /** Copies the files that a client needs, and returns where they are. */
 function copyForClient(server: string): string {
-  const copy = join(folder, 'copy');
+  const copy = join(directory, 'copy');
   mkdirSync(copy);
   for (const file of ['ca.pem', 'client.pem', 'client-key.pem']) copyFileSync(join(server, file), join(copy, file));
   return copy;
 }
 
-describe('with the three files that a node names, from another folder', () => {
+describe('with the three files that a node names, from another directory', () => {
   test('each verb calls a node that speaks TLS', async () => {
-    const server = join(folder, 'server');
+    const server = join(directory, 'server');
     const node = await programs.localNode('-name=alice', `-tls=${server}`);
     await node.until(({ stderr }) => stderr.includes('a copy of ca.pem, client.pem and client-key.pem'));
     expect(node.is).toMatchObject({ tls: server });
@@ -35,7 +35,7 @@ describe('with the three files that a node names, from another folder', () => {
     ]);
     const [, port] = node.is.uiAddress.split(':');
     const client = await runCommandWith(
-      { PEERSTER_TLS: join(folder, 'copy') },
+      { PEERSTER_TLS: join(directory, 'copy') },
       'client',
       `-UIPort=${port}`,
       '-msg=by the client',
@@ -47,7 +47,7 @@ describe('with the three files that a node names, from another folder', () => {
 });
 
 test('nobody goes round a server of networks that asks for a token: the nodes it starts answer only through it', async () => {
-  const tokens = join(folder, 'tokens');
+  const tokens = join(directory, 'tokens');
   const server = programs.startLocally('network', 'serve', '--port=0', '--ready', '--token-file', tokens);
   const { address } = (await server.ready()) as unknown as { readonly address: string };
   const run = (...line: string[]) => runCommand(...line, '--address', address, '--token-file', tokens);
@@ -91,14 +91,14 @@ describe('a refusal says what to do', () => {
   test('where one end speaks TLS and the other does not, and where the server is another one', async () => {
     const [plain, secure, other] = await Promise.all([
       programs.localNode(),
-      programs.localNode(`-tls=${join(folder, 'secure')}`),
-      programs.localNode(`-tls=${join(folder, 'other')}`),
+      programs.localNode(`-tls=${join(directory, 'secure')}`),
+      programs.localNode(`-tls=${join(directory, 'other')}`),
     ]);
     for (const [address, tls, complaint] of [
-      [secure.is.uiAddress, undefined, /this port speaks TLS.*--tls FOLDER/],
-      [plain.is.uiAddress, join(folder, 'secure'), /the server speaks no TLS: start it with -tls=FOLDER/],
-      [other.is.uiAddress, join(folder, 'secure'), /the server's certificate is of another authority than ca.pem/],
-      [secure.is.uiAddress, folder, /there is no .*ca.pem: copy ca.pem, client.pem and client-key.pem/],
+      [secure.is.uiAddress, undefined, /this port speaks TLS.*--tls DIR/],
+      [plain.is.uiAddress, join(directory, 'secure'), /the server speaks no TLS: start it with -tls=DIR/],
+      [other.is.uiAddress, join(directory, 'secure'), /the server's certificate is of another authority than ca.pem/],
+      [secure.is.uiAddress, directory, /there is no .*ca.pem: copy ca.pem, client.pem and client-key.pem/],
     ] as const)
       for (const verb of [
         ['send', 'x'],
@@ -116,8 +116,8 @@ describe('a refusal says what to do', () => {
   });
 });
 
-test('a teacher gives out a folder that only lets look, and a token that can be taken back', async () => {
-  const [server, tokens] = [join(folder, 'server'), join(folder, 'tokens')];
+test('a teacher gives out a directory that only lets look, and a token that can be taken back', async () => {
+  const [server, tokens] = [join(directory, 'server'), join(directory, 'tokens')];
   const node = await programs.localNode(`-tls=${server}`, `-token-file=${tokens}`);
   const made = await runCommand(
     'tls',
@@ -127,21 +127,21 @@ test('a teacher gives out a folder that only lets look, and a token that can be 
     '--scope=read',
     '--days=120',
     '--output-dir',
-    join(folder, 'bob'),
+    join(directory, 'bob'),
   );
   expect([made.status, made.lines]).toEqual([
     0,
-    [expect.stringContaining(`${join(folder, 'bob')} is the folder of bob, with the scope read, until `)],
+    [expect.stringContaining(`${join(directory, 'bob')} is the directory of bob, with the scope read, until `)],
   ]);
   const at = ['--address', node.is.uiAddress];
-  expect((await runCommand('peers', '--json', ...at, '--tls', join(folder, 'bob'))).status).toBe(0);
-  expect((await runCommand('send', 'x', ...at, '--tls', join(folder, 'bob'))).complaints).toEqual([
+  expect((await runCommand('peers', '--json', ...at, '--tls', join(directory, 'bob'))).status).toBe(0);
+  expect((await runCommand('send', 'x', ...at, '--tls', join(directory, 'bob'))).complaints).toEqual([
     'peerster send: SendMessage needs the scope write, and yours is read',
   ]);
   expect(readFileSync(tokens, 'utf8')).toMatch(/^admin [0-9a-f]{64}$/m);
   rmSync(join(server, 'client.pem'));
   rmSync(join(server, 'client-key.pem'));
   expect((await runCommand('send', 'x', ...at, '--tls', server, '--token-file', tokens)).status).toBe(0);
-  const shown = await runCommand('tls', 'show', join(folder, 'bob'));
+  const shown = await runCommand('tls', 'show', join(directory, 'bob'));
   expect(shown.lines[2]).toMatch(/^client.pem +bob +read +\d{4}-\d\d-\d\d/);
 });

@@ -15,7 +15,7 @@ import {
   sandboxOf,
 } from '../../src/testbed/supervisor/sandbox.js';
 import { SupervisedProcess } from '../../src/testbed/supervisor/supervised-process.js';
-import { removeFolder } from '../../src/testbed/supervisor/supervisor.js';
+import { removeDirectory } from '../../src/testbed/supervisor/supervisor.js';
 import { ROOT } from '../architecture/sources.js';
 import { descendantsOf, running } from '../support/process-tree.js';
 import { requires } from '../support/requires.js';
@@ -41,21 +41,23 @@ describe('a hostile program in a sandbox', requires('sandbox'), () => {
   });
   afterAll(async () => {
     server.close();
-    await removeFolder(root);
+    await removeDirectory(root);
   });
 
-  /** Runs a program in a copy of the folder of hostile programs, and returns how it ended. */
+  /** Runs a program in a copy of the directory of hostile programs, and returns how it ended. */
   async function run(
     name: string,
     argv: readonly string[],
     act: (running: SupervisedProcess) => unknown = () => undefined,
   ): Promise<Ended> {
-    const folder = join(root, name);
-    cpSync(`${ROOT}test/fixtures/hostile`, folder, { recursive: true });
-    await prepareSandbox(folder);
+    const directory = join(root, name);
+    cpSync(`${ROOT}test/fixtures/hostile`, directory, { recursive: true });
+    await prepareSandbox(directory);
     return new Promise((resolve) => {
       const onMessage = (message: SupervisorMessage): void => void (message.kind === 'ended' && resolve(message));
-      act(new SupervisedProcess(1, { argv, folder, sandbox: sandboxOf(folder, 'none'), limits: LIMITS }, onMessage));
+      act(
+        new SupervisedProcess(1, { argv, directory, sandbox: sandboxOf(directory, 'none'), limits: LIMITS }, onMessage),
+      );
     });
   }
 
@@ -77,13 +79,13 @@ describe('a hostile program in a sandbox', requires('sandbox'), () => {
   });
 
   test('that asks who and where it is gets an answer', requires('sandbox', 'ip'), async () => {
-    const folder = mkdtempSync(join(root, 'asks-'));
+    const directory = mkdtempSync(join(root, 'asks-'));
     const asks = `const socket = require('dgram').createSocket('udp4');
       socket.connect(80, '8.8.8.8', () => socket.close(console.log(require('os').userInfo().username, socket.address().address)));`;
-    await prepareSandbox(folder);
-    const sandbox = sandboxOf(folder);
+    await prepareSandbox(directory);
+    const sandbox = sandboxOf(directory);
     const [command = '', ...args] = isolatedCommand(
-      commandInSandbox([process.execPath, '-e', asks], folder, sandbox, {}),
+      commandInSandbox([process.execPath, '-e', asks], directory, sandbox, {}),
     );
     expect(spawnSync(command, args, { env: environmentInSandbox(sandbox), encoding: 'utf8' }).stdout).toBe(
       'submission 10.0.0.1\n',

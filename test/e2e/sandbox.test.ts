@@ -11,10 +11,10 @@ import { buildGoNode } from './tools.js';
 
 describe('network run --sandbox', requires('sandbox', 'go'), () => {
   const programs = new TestProcesses();
-  const folder = mkdtempSync(join(tmpdir(), 'sandbox-'));
+  const directory = mkdtempSync(join(tmpdir(), 'sandbox-'));
   /** Where the program puts what it needs for a while. */
-  const temporary = join(folder, 'temporary');
-  const file = join(folder, 'network.yaml');
+  const temporary = join(directory, 'temporary');
+  const file = join(directory, 'network.yaml');
 
   beforeAll(() => {
     mkdirSync(temporary);
@@ -29,7 +29,7 @@ workload: { from: n2, every: 200 ms, messages: 5 }
 end: 4 s
 `,
     );
-    return () => rmSync(folder, { recursive: true });
+    return () => rmSync(directory, { recursive: true });
   });
   afterEach(() => programs.killAll());
 

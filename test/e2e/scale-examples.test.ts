@@ -5,9 +5,9 @@ import { expect, test } from 'vitest';
 import { parse } from 'yaml';
 import { ROOT } from '../architecture/sources.js';
 import { runCommand } from '../support/run-command.js';
-import { makeTestFolder } from '../support/test-folder.js';
+import { makeTestDirectory } from '../support/test-directory.js';
 
-const { path: folder, write } = makeTestFolder();
+const { path: directory, write } = makeTestDirectory();
 const read = (name: string): string => readFileSync(join(ROOT, 'examples/scale', name), 'utf8');
 
 /** How each engine starts the third of its tasks, from its example. */
@@ -32,14 +32,14 @@ const TASK =
 test.each(Object.entries(THIRD_TASKS))(
   'the example for %s gives each task a shard of its own',
   (_engine, commandOf) => {
-    writeFileSync(join(folder, 'peerster'), '#!/bin/sh\necho "$@"\n', { mode: 0o755 });
-    const env = { ...process.env, PATH: `${folder}:${process.env['PATH']}` };
-    const { stdout } = spawnSync('sh', ['-c', commandOf()], { cwd: folder, env, encoding: 'utf8' });
+    writeFileSync(join(directory, 'peerster'), '#!/bin/sh\necho "$@"\n', { mode: 0o755 });
+    const env = { ...process.env, PATH: `${directory}:${process.env['PATH']}` };
+    const { stdout } = spawnSync('sh', ['-c', commandOf()], { cwd: directory, env, encoding: 'utf8' });
     expect(stdout.replace(/(\.\.|examples)\/networks\//, '')).toBe(`${TASK}\n`);
   },
 );
 
-test.each(['slurm.sh', 'parallel.sh'])('%s finds its network file from its own folder', (name) => {
+test.each(['slurm.sh', 'parallel.sh'])('%s finds its network file from its own directory', (name) => {
   const [file = ''] = /\S+\.yaml/.exec(read(name)) ?? [];
   expect(existsSync(join(ROOT, 'examples/scale', file)), file).toBe(true);
 });
@@ -49,7 +49,7 @@ test('what such a task runs plays that shard', async () => {
     'bursts.yaml',
     'name: bursts\nnodes: 3\ntopology: ring\nstrategy: mongering\nworkload: { from: n1, once: 0 }\n',
   );
-  const results = join(folder, 'results');
+  const results = join(directory, 'results');
   const words = TASK.split(' ').map((word) => ({ 'bursts.yaml': file, results })[word] ?? word);
   const { status, complaints } = await runCommand(...words, '--runs', '5', '--jobs', '1');
   expect([status, complaints.join()]).toEqual([0, expect.stringContaining('bursts, shard 3 of 20: ')]);

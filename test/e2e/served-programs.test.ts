@@ -3,10 +3,10 @@ import { expect, test } from 'vitest';
 import { NetworkEngine, NewNode } from '../../src/gen/peerster/v1alpha/network.js';
 import { callError } from '../api/test-server.js';
 import { requires } from '../support/requires.js';
-import { makeTestFolder } from '../support/test-folder.js';
+import { makeTestDirectory } from '../support/test-directory.js';
 import { lineOf, networkRequest, STDIO_NODE, startTestServer } from '../testbed/server/test-server.js';
 
-const { path: folder, write } = makeTestFolder();
+const { path: directory, write } = makeTestDirectory();
 
 /** Prints what it sees of the machine, and does nothing else. */
 const SPY = `
@@ -49,9 +49,9 @@ test('nodes of ours may be joined by one from the beginning on, and by none late
   expect(late).toMatchObject({ reason: 'UNSUPPORTED', message: expect.stringMatching(/create it with one/) });
 });
 
-test('in a sandbox it sees its own folder and no network', requires('sandbox'), async () => {
+test('in a sandbox it sees its own directory and no network', requires('sandbox'), async () => {
   const { networks } = await startServer();
-  const spy = { ...STDIO_NODE, node: `node spy.mjs ${folder}/spy.mjs`, directory: folder };
+  const spy = { ...STDIO_NODE, node: `node spy.mjs ${directory}/spy.mjs`, directory: directory };
   for (const [sandboxed, seen] of [
     [false, / true \d+$/],
     [true, /^\/submission false 0$/],

@@ -3,7 +3,7 @@ import { join } from 'node:path';
 import { afterEach, describe, expect, test } from 'vitest';
 import { ROOT } from '../architecture/sources.js';
 import { copyProgram } from '../support/build.js';
-import { newFolder } from '../support/test-folder.js';
+import { newDirectory } from '../support/test-directory.js';
 import { TestProcesses } from './test-processes.js';
 
 const programs = new TestProcesses();
@@ -16,7 +16,7 @@ const FAIL_UDP_SEND = `require('node:dgram').Socket.prototype.send = ${FAIL};`;
 
 /** Returns an environment in which every Node.js process and worker thread runs `code` first. */
 function preload(code: string): Record<string, string> {
-  const path = join(newFolder(), 'preload.cjs');
+  const path = join(newDirectory(), 'preload.cjs');
   writeFileSync(path, code);
   return { NODE_OPTIONS: `--require=${path}` };
 }
@@ -55,7 +55,7 @@ describe('stack traces of the built program', () => {
   });
 
   test('a copy of the program in another directory maps its frames', async () => {
-    const node = programs.run(copyProgram(newFolder()), NODE_ARGS, preload(FAIL_UDP_SEND));
+    const node = programs.run(copyProgram(newDirectory()), NODE_ARGS, preload(FAIL_UDP_SEND));
     expect(await node.exited).toBe(1);
     expect(findSourceFrame(node.stderr)).toEqual(udpSendFrame);
   });
@@ -92,7 +92,7 @@ describe('stack traces of the built program', () => {
   });
 
   test('frames keep their function names if the source maps are missing', async () => {
-    const node = programs.run(copyProgram(newFolder(), /\.map$/), NODE_ARGS, preload(FAIL_UDP_SEND));
+    const node = programs.run(copyProgram(newDirectory(), /\.map$/), NODE_ARGS, preload(FAIL_UDP_SEND));
     expect(await node.exited).toBe(1);
     expect(node.stderr).toMatch(/at \w*Udp\w+\.\w+ \(peerster-\w+\.cjs:\d+:\d+\)/);
   });

@@ -7,15 +7,15 @@ import { chooseDefaultSeed } from '../../src/testbed/runner/default-seed.js';
 import { ROOT } from '../architecture/sources.js';
 import { copyProgram, PROGRAM } from '../support/build.js';
 import { runCommand } from '../support/run-command.js';
-import { folderForEachTest } from '../support/test-folder.js';
+import { directoryForEachTest } from '../support/test-directory.js';
 import { TestProcesses } from './test-processes.js';
 
 const programs = new TestProcesses();
-let folder: string;
+let directory: string;
 let sweep: readonly string[];
-folderForEachTest((path) => void (folder = path));
+directoryForEachTest((path) => void (directory = path));
 beforeEach(() => {
-  const file = join(folder, 'lab.yaml');
+  const file = join(directory, 'lab.yaml');
   writeFileSync(
     file,
     'nodes: 6\ntopology: ring\nlinks: { delay: 20 ms }\nworkload: { every: 20 ms, messages: 5 }\nassert: noneLost\n',
@@ -38,7 +38,7 @@ function countSaved(to: string, shard: number): number {
 
 // `make verify CHECK=sweep-resume` kills 20 shards of 10,000 runs.
 test('a shard that is killed at a random moment and one that was never begun are completed later, and give the same table, byte for byte', async () => {
-  const [whole, killed] = [join(folder, 'whole'), join(folder, 'killed')];
+  const [whole, killed] = [join(directory, 'whole'), join(directory, 'killed')];
   const flags = [...sweep, '--runs', String(RUNS), '--jobs', '1'];
   expect((await programs.runToEnd(...flags, '--output-dir', whole)).status).toBe(0);
   const seed = chooseDefaultSeed();
@@ -63,16 +63,16 @@ test('Ctrl-C keeps every run that is over, and ends with status 1', async () => 
     '--runs',
     '10000',
     '--output-dir',
-    folder,
+    directory,
     '--shard',
     `1/${SHARDS}`,
     '--jobs',
     '1',
   ]);
-  await expect.poll(() => countSaved(folder, 1), { interval: 5 }).toBeGreaterThan(0);
+  await expect.poll(() => countSaved(directory, 1), { interval: 5 }).toBeGreaterThan(0);
   expect(await process.stop('SIGINT')).toBe(1);
   const [, kept] = /stopped after ([\d,]+) runs?, which are kept/.exec(process.stderr) ?? [];
-  expect(countSaved(folder, 1)).toBe(Number(kept?.replace(',', '')));
+  expect(countSaved(directory, 1)).toBe(Number(kept?.replace(',', '')));
 });
 
 test('a worker that the system kills takes at most its own run with it', async () => {
@@ -81,32 +81,31 @@ test('a worker that the system kills takes at most its own run with it', async (
     '--runs',
     '40',
     '--output-dir',
-    folder,
+    directory,
     '--shard',
     `1/${SHARDS}`,
     '--jobs',
     '1',
   ]);
-  await expect.poll(() => countSaved(folder, 1), { interval: 5 }).toBeGreaterThan(0);
+  await expect.poll(() => countSaved(directory, 1), { interval: 5 }).toBeGreaterThan(0);
   const [worker] = execFileSync('pgrep', ['-P', String(process.child.pid)], { encoding: 'utf8' }).split('\n');
   globalThis.process.kill(Number(worker), 'SIGKILL');
   await process.exited;
-  expect(countSaved(folder, 1)).toBeGreaterThanOrEqual(40 - 1);
+  expect(countSaved(directory, 1)).toBeGreaterThanOrEqual(40 - 1);
 });
 
-test('a folder records by which build it was begun, and refuses another one: it may play the same runs in another way', async () => {
-  const other = copyProgram(folder);
+test('a directory records by which build it was begun, and refuses another one: it may play the same runs in another way', async () => {
+  const other = copyProgram(directory);
   writeFileSync(other, `${readFileSync(PROGRAM, 'utf8')}\n// changed`);
-  const flags = [...sweep, '--runs', '1', '--jobs', '1', '--output-dir', join(folder, 'results')];
+  const flags = [...sweep, '--runs', '1', '--jobs', '1', '--output-dir', join(directory, 'results')];
   expect(await programs.run(process.execPath, [other, ...flags]).exited).toBe(0);
-  const { version, commit = '' } = JSON.parse(readFileSync(join(folder, 'results/provenance.json'), 'utf8')) as Record<
-    string,
-    string
-  >;
+  const { version, commit = '' } = JSON.parse(
+    readFileSync(join(directory, 'results/provenance.json'), 'utf8'),
+  ) as Record<string, string>;
   expect(version).toMatch(/^\d+\.\d+\.\d+\+[0-9a-f]{8}$/);
   expect(commit).toMatch(existsSync(`${ROOT}.git`) ? /^[0-9a-f]{40}(-dirty)?$/ : /^$/); // that of these sources
   const shown = commit === '' ? version : `${version} (commit ${commit})`;
-  expect(readFileSync(join(folder, 'results/sweep.html'), 'utf8')).toContain(
+  expect(readFileSync(join(directory, 'results/sweep.html'), 'utf8')).toContain(
     `peerster ${shown}, Node ${globalThis.process.version}: `,
   );
   const { status, complaints } = await programs.runToEnd(...flags);

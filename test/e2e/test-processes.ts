@@ -80,17 +80,17 @@ export class TestProcess {
 
 /** Where a command of this process writes what would go past its streams. */
 class FileIo extends FakeIo {
-  private readonly folder = mkdtempSync(join(tmpdir(), 'peerster-local-'));
-  override readonly outFd = openSync(join(this.folder, 'out'), 'w');
-  override readonly errFd = openSync(join(this.folder, 'err'), 'w');
+  private readonly directory = mkdtempSync(join(tmpdir(), 'peerster-local-'));
+  override readonly outFd = openSync(join(this.directory, 'out'), 'w');
+  override readonly errFd = openSync(join(this.directory, 'err'), 'w');
 
   read(name: 'out' | 'err'): string {
-    return readFileSync(join(this.folder, name), 'utf8');
+    return readFileSync(join(this.directory, name), 'utf8');
   }
 
   remove(): void {
     for (const fd of [this.outFd, this.errFd]) closeSync(fd);
-    rmSync(this.folder, { recursive: true });
+    rmSync(this.directory, { recursive: true });
   }
 }
 

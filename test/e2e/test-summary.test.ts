@@ -5,10 +5,10 @@ import { dirname, join } from 'node:path';
 import { expect, test } from 'vitest';
 import { ROOT } from '../architecture/sources.js';
 import { requires } from '../support/requires.js';
-import { folderForEachTest } from '../support/test-folder.js';
+import { directoryForEachTest } from '../support/test-directory.js';
 
 let directory: string;
-folderForEachTest((path) => void (directory = path));
+directoryForEachTest((path) => void (directory = path));
 
 function writeFiles(files: Readonly<Record<string, string>>): void {
   for (const [path, text] of Object.entries(files)) {

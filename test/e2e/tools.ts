@@ -15,11 +15,11 @@ export function buildGrpcurl(): string {
   return path;
 }
 
-/** Builds the Go node of test/fixtures, and its client. Returns the folder with `Peerster` and `client`. */
+/** Builds the Go node of test/fixtures, and its client. Returns the directory with `Peerster` and `client`. */
 export function buildGoNode(): string {
-  const folder = `${CACHE}/go-node`;
-  run('go', ['build', '-C', `${ROOT}test/fixtures/go-node`, '-o', `${folder}/`, '.', './client'], { GOFLAGS: '' });
-  return folder;
+  const directory = `${CACHE}/go-node`;
+  run('go', ['build', '-C', `${ROOT}test/fixtures/go-node`, '-o', `${directory}/`, '.', './client'], { GOFLAGS: '' });
+  return directory;
 }
 
 function run(program: string, args: readonly string[], env: Readonly<Record<string, string>> = {}): void {

@@ -5,7 +5,7 @@ import { freePorts } from '../../scripts/lib/free-ports.mjs';
 import { ROOT } from '../architecture/sources.js';
 import { requires } from '../support/requires.js';
 import { runCommand } from '../support/run-command.js';
-import { makeTestFolder } from '../support/test-folder.js';
+import { makeTestDirectory } from '../support/test-directory.js';
 import { TestProcesses } from './test-processes.js';
 
 const programs = new TestProcesses();
@@ -64,9 +64,9 @@ test('network up names the page of its network from the beginning, and SIGTERM e
 describe('docs/api.md', requires('curl'), () => {
   const page = readFileSync(join(ROOT, 'docs/api.md'), 'utf8');
   const [calls, files, network] = [...page.matchAll(/^```sh\n(.*?)^```$/gms)].map(([, block]) => block as string);
-  const { path: folder } = makeTestFolder();
+  const { path: directory } = makeTestDirectory();
   const run = async (script: string) => {
-    const program = programs.run('sh', ['-c', `cd ${folder} && ${script}`]);
+    const program = programs.run('sh', ['-c', `cd ${directory} && ${script}`]);
     return { status: await program.exited, stdout: program.stdout };
   };
 
@@ -76,7 +76,7 @@ describe('docs/api.md', requires('curl'), () => {
     const { stdout, status } = await run(script);
     expect([status, stdout]).toEqual([0, expect.stringContaining('"subscribed"')]);
     expect(stdout.match(/"text":"hello"/g)).toHaveLength(2);
-    expect(readFileSync(join(folder, 'copy.txt'), 'utf8')).toBe('what I know\n');
+    expect(readFileSync(join(directory, 'copy.txt'), 'utf8')).toBe('what I know\n');
   });
 
   test('shows how a network is cut and healed with curl', async () => {

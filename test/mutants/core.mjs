@@ -399,10 +399,10 @@ export const CORE = [
     'request-without-files-is-fatal',
     'node/unicast-services.ts',
     "if (this.fileSharing === undefined) return packet.kind === 'dataRequest' ? 'not-held' : 'unasked';",
-    "if (this.fileSharing === undefined) throw new Error('there is no folder of chunks');",
+    "if (this.fileSharing === undefined) throw new Error('there is no directory of chunks');",
   ],
   [
-    'name-leads-out-of-the-folder',
+    'name-leads-out-of-the-directory',
     'files/base-name.ts',
     "const base = name.slice(Math.max(name.lastIndexOf('/'), name.lastIndexOf('\\\\')) + 1);",
     'const base = name;',

@@ -67,7 +67,7 @@ export const ENGINES = [
     'if (senderOf !== undefined) this.sockets.set(node, socket);',
     '',
   ],
-  ['data-folders-outlive-their-network', 'sockets/real-network.ts', 'await this.folders.remove();', ''],
+  ['data-directories-outlive-their-network', 'sockets/real-network.ts', 'await this.directories.remove();', ''],
   [
     'two-runs-take-half-of-the-nodes-each',
     'attached/attached-network.ts',

@@ -18,7 +18,12 @@ export const NODE = [
     'for (const { bytes, host, port } of datagrams) this.onDatagram(bytes, host, port);',
     'void datagrams;',
   ],
-  ['failed-start-keeps-its-data-folder', 'udp/open-udp-node.ts', 'if (volume !== undefined) closeVolume(volume);', ''],
+  [
+    'failed-start-keeps-its-data-directory',
+    'udp/open-udp-node.ts',
+    'if (volume !== undefined) closeVolume(volume);',
+    '',
+  ],
   [
     'node-does-not-sync-unless-told-to',
     'udp/open-udp-node.ts',

@@ -260,13 +260,13 @@ export const TESTBED = [
   ],
   [
     'second-process-of-a-sweep-overwrites-the-first',
-    'runner/sweep/sweep-folder.ts',
+    'runner/sweep/sweep-directory.ts',
     'readPart(this.path, this.header, this.runs);\n    writePart',
     'writePart',
   ],
   [
     'what-was-never-reached-took-no-time',
-    'runner/sweep/sweep-folder.ts',
+    'runner/sweep/sweep-directory.ts',
     'value ?? Number.POSITIVE_INFINITY',
     'value ?? 0',
   ],

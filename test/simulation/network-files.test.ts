@@ -10,8 +10,8 @@ const DIGESTS = JSON.parse(readFileSync(new URL('network-digests.json', import.m
   string,
   string
 >;
-const FOLDER = join(ROOT, 'examples/networks');
-const FILES = readdirSync(FOLDER).filter((name) => name.endsWith('.yaml'));
+const DIRECTORY = join(ROOT, 'examples/networks');
+const FILES = readdirSync(DIRECTORY).filter((name) => name.endsWith('.yaml'));
 /** Those that take seconds: they have many nodes, or last long. */
 const LARGE =
   /^(broadcast|bursts|cars|counter|gossip-glomers|hyparview|peer-sampling|plumtree|pull|push-pull|residue)\./;
@@ -22,7 +22,7 @@ test.each(sampleOf(FILES, (name) => !LARGE.test(name)))(
     const { lines } = await runCommand(
       'network',
       'run',
-      join(FOLDER, file),
+      join(DIRECTORY, file),
       '--engine',
       'emulated',
       '--seed',

@@ -5,9 +5,9 @@ import { Digest } from '../../src/testbed/engines/digest.js';
 import { ClockLog, isDescribed } from '../../src/testbed/recording/capture/clock-log.js';
 import { parseNetworkFile } from '../../src/testbed/scenario/yaml/network-file.js';
 import { playOnce } from '../support/scenarios.js';
-import { makeTestFolder } from '../support/test-folder.js';
+import { makeTestDirectory } from '../support/test-directory.js';
 
-const { path: folder } = makeTestFolder();
+const { path: directory } = makeTestDirectory();
 
 /** Links that lose, copy, damage and reorder datagrams, and a node that crashes. */
 const ROUGH = `
@@ -97,7 +97,7 @@ class Causality {
 
 describe('the log with vector clocks', () => {
   test('says exactly which event of a rough run happened before which', async () => {
-    const [path, causality] = [join(folder, 'rough.log'), new Causality()];
+    const [path, causality] = [join(directory, 'rough.log'), new Causality()];
     const log = new ClockLog(path);
     const digest = new Digest();
     vi.spyOn(digest, 'packet').mockImplementation((at, from, to, delay) => causality.transit(at, from, to, delay));
@@ -119,7 +119,7 @@ describe('the log with vector clocks', () => {
   });
 
   test('has several runs, of which each begins to count at 1, as ShiViz asks for', async () => {
-    const path = join(folder, 'two.log');
+    const path = join(directory, 'two.log');
     const log = new ClockLog(path);
     for (const seed of [1, 2])
       await playOnce(parseNetworkFile(ROUGH, 'rough'), { seed, observers: [log.observerOf(`seed ${seed}`)] });

@@ -7,5 +7,5 @@ export function fakePrograms(answer: ProgramProcess['answer'], end = (): void =>
 
 /** Starts no process: `start` makes what stands for each instance of a program. */
 export function poolOf(start: () => ProgramProcess): ProgramStarter {
-  return { start, prepare: async () => {}, folderOf: () => '.' };
+  return { start, prepare: async () => {}, directoryOf: () => '.' };
 }

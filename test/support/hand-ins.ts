@@ -2,41 +2,41 @@ import { chmodSync, cpSync, mkdirSync, readFileSync, writeFileSync } from 'node:
 import { dirname, join } from 'node:path';
 import { ROOT } from '../architecture/sources.js';
 
-/** Writes a submission to the folder that it is given. */
-export type HandIn = (folder: string) => void;
+/** Writes a submission to the directory that it is given. */
+export type HandIn = (directory: string) => void;
 
-/** The Go node of the tests as a program that was handed in built. `goNode`: the folder with it. `flags`: of all its nodes, as `-mutant=no-acknowledgment`. */
+/** The Go node of the tests as a program that was handed in built. `goNode`: the directory with it. `flags`: of all its nodes, as `-mutant=no-acknowledgment`. */
 export function builtNode(goNode: string, ...flags: readonly string[]): HandIn {
-  return (folder) => {
-    cpSync(join(goNode, 'Peerster'), join(folder, 'bin/gossip'));
-    cpSync(join(goNode, 'client'), join(folder, 'client'));
-    script(join(folder, 'Peerster'), `exec ./bin/gossip ${flags.join(' ')} "$@"`);
+  return (directory) => {
+    cpSync(join(goNode, 'Peerster'), join(directory, 'bin/gossip'));
+    cpSync(join(goNode, 'client'), join(directory, 'client'));
+    script(join(directory, 'Peerster'), `exec ./bin/gossip ${flags.join(' ')} "$@"`);
   };
 }
 
 /** The same with the line ends of a script as an editor on Windows writes them. */
 export function withWindowsLines(handIn: HandIn): HandIn {
-  return (folder) => {
-    handIn(folder);
-    const path = join(folder, 'Peerster');
+  return (directory) => {
+    handIn(directory);
+    const path = join(directory, 'Peerster');
     writeFileSync(path, readFileSync(path, 'utf8').replaceAll('\n', '\r\n'));
   };
 }
 
-/** A node that does harm as soon as a message reaches it. `goNode`: the folder with a client. */
+/** A node that does harm as soon as a message reaches it. `goNode`: the directory with a client. */
 export function hostileNode(goNode: string, deed: string): HandIn {
-  return (folder) => {
-    cpSync(join(ROOT, 'test/fixtures/hostile'), folder, { recursive: true });
-    cpSync(join(goNode, 'client'), join(folder, 'client'));
-    writeFileSync(join(folder, 'deed'), deed);
+  return (directory) => {
+    cpSync(join(ROOT, 'test/fixtures/hostile'), directory, { recursive: true });
+    cpSync(join(goNode, 'client'), join(directory, 'client'));
+    writeFileSync(join(directory, 'deed'), deed);
   };
 }
 
 export function files(texts: Readonly<Record<string, string>>): HandIn {
-  return (folder) => {
+  return (directory) => {
     for (const [path, text] of Object.entries(texts)) {
-      mkdirSync(dirname(join(folder, path)), { recursive: true });
-      writeFileSync(join(folder, path), text);
+      mkdirSync(dirname(join(directory, path)), { recursive: true });
+      writeFileSync(join(directory, path), text);
     }
   };
 }

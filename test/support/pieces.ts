@@ -25,9 +25,9 @@ export function piecesIn(language: string): readonly Piece[] {
   });
 }
 
-function pagesBelow(folder: string): readonly string[] {
-  const paths = readdirSync(join(ROOT, folder), { recursive: true, encoding: 'utf8' });
+function pagesBelow(directory: string): readonly string[] {
+  const paths = readdirSync(join(ROOT, directory), { recursive: true, encoding: 'utf8' });
   return paths
     .filter((path) => path.endsWith('.md') && !path.includes('node_modules'))
-    .map((path) => `${folder}/${path}`);
+    .map((path) => `${directory}/${path}`);
 }

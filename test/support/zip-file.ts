@@ -52,18 +52,18 @@ export function writeZip(path: string, entries: readonly ZipEntry[]): void {
   writeFileSync(path, encodeZip(entries));
 }
 
-/** Puts an archive with its files in place of a folder. */
-export function zipFolder(folder: string): void {
-  const names = readdirSync(folder, { recursive: true, encoding: 'utf8' }).filter((name) =>
-    statSync(join(folder, name)).isFile(),
+/** Puts an archive with its files in place of a directory. */
+export function zipDirectory(directory: string): void {
+  const names = readdirSync(directory, { recursive: true, encoding: 'utf8' }).filter((name) =>
+    statSync(join(directory, name)).isFile(),
   );
   const entryOf = (name: string): ZipEntry => ({
     name,
-    content: readFileSync(join(folder, name)),
-    mode: statSync(join(folder, name)).mode,
+    content: readFileSync(join(directory, name)),
+    mode: statSync(join(directory, name)).mode,
   });
-  writeZip(`${folder}.zip`, names.map(entryOf));
-  rmSync(folder, { recursive: true });
+  writeZip(`${directory}.zip`, names.map(entryOf));
+  rmSync(directory, { recursive: true });
 }
 
 function unicodeField(name: Buffer, unicodeName: string): Buffer {

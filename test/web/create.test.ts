@@ -17,7 +17,7 @@ describe('files for a network', () => {
     expect(parse(FIRST_FILE)).toMatchObject({ engine: 'emulated', strategy: 'mongering', nodes: { length: 20 } });
   });
 
-  test('may come in any order, and are found by the folders in which the network file looks for them', () => {
+  test('may come in any order, and are found by the directories in which the network file looks for them', () => {
     for (const files of [
       [NETWORK, GRAPH],
       [GRAPH, NETWORK],

@@ -10,5 +10,5 @@
 //		gossipnode.Run(func(host *gossipnode.Host) gossipnode.Node { return gossiper{host} })
 //	}
 //
-// It needs nothing but Go: copy this folder into your module to hand both in.
+// It needs nothing but Go: copy this directory into your module to hand both in.
 package gossipnode

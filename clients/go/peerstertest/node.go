@@ -13,7 +13,7 @@ import (
 )
 
 // StartNode starts `peerster node` on ports that the system chooses, with more flags as they are, such as -antiEntropy=10. Downloads go to a
-// temporary folder of the test.
+// temporary directory of the test.
 func StartNode(t testing.TB, name string, flags ...string) *peerster.Node {
 	t.Helper()
 	flags = append([]string{"-downloads=" + t.TempDir()}, flags...)

@@ -1,4 +1,4 @@
-"""Folders of certificates, as a person makes them with ``peerster tls`` and ``cp``."""
+"""Directories of certificates, as a person makes them with ``peerster tls`` and ``cp``."""
 
 from __future__ import annotations
 
@@ -9,25 +9,25 @@ from pathlib import Path
 from peerster._program import program
 
 THREE = ("ca.pem", "client.pem", "client-key.pem")
-"""What whoever reaches a server needs of the folder of its ``-tls``."""
+"""What whoever reaches a server needs of the directory of its ``-tls``."""
 
 
-def copy(folder: Path, to: Path, *names: str) -> Path:
+def copy(directory: Path, to: Path, *names: str) -> Path:
     to.mkdir(exist_ok=True)
     for name in names or THREE:
-        shutil.copy(folder / name, to)
+        shutil.copy(directory / name, to)
     return to
 
 
-def make_client(folder: Path, to: Path, *options: str) -> Path:
+def make_client(directory: Path, to: Path, *options: str) -> Path:
     """The three files of somebody else."""
-    _run("client", folder, "--name", "ann", "--output-dir", str(to), *options)
+    _run("client", directory, "--name", "ann", "--output-dir", str(to), *options)
     return to
 
 
-def renew(folder: Path, *options: str) -> None:
-    _run("renew", folder, *options)
+def renew(directory: Path, *options: str) -> None:
+    _run("renew", directory, *options)
 
 
-def _run(command: str, folder: Path, *options: str) -> None:
-    subprocess.run([*program(), "tls", command, str(folder), *options], check=True, capture_output=True)
+def _run(command: str, directory: Path, *options: str) -> None:
+    subprocess.run([*program(), "tls", command, str(directory), *options], check=True, capture_output=True)

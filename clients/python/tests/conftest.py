@@ -67,15 +67,15 @@ def engine(request: pytest.FixtureRequest, monkeypatch: pytest.MonkeyPatch) -> s
 @pytest.fixture(scope="session")
 def attached_nodes(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Path]:
     """A list of nodes that were started for all tests, which therefore run in one worker."""
-    folder = tmp_path_factory.mktemp("attached")
+    directory = tmp_path_factory.mktemp("attached")
 
     def start(name: str) -> Node:
-        return Node.start(name, flags=["-allow-attach", f"-downloads={folder / name}"])
+        return Node.start(name, flags=["-allow-attach", f"-downloads={directory / name}"])
 
     with ThreadPoolExecutor() as threads:
         nodes = list(threads.map(start, [f"n{number}" for number in range(1, ATTACHED_NODES + 1)]))
     places = [{"name": node.info().name, "api": node.address, "gossip": node.info().gossip_address} for node in nodes]
-    path = folder / "nodes.json"
+    path = directory / "nodes.json"
     path.write_text(json.dumps({"nodes": places}), encoding="utf-8")
     yield path
     for node in nodes:

@@ -14,12 +14,12 @@ from peerster._program import Process, program
 
 
 class Server:
-    """``peerster network serve --data FOLDER`` on a port of its own."""
+    """``peerster network serve --data DIR`` on a port of its own."""
 
-    def __init__(self, folder: Path) -> None:
+    def __init__(self, directory: Path) -> None:
         with socket.create_server(("127.0.0.1", 0)) as free:
             port = free.getsockname()[1]
-        self._command = [*program(), "network", "serve", "--ready", "--port", str(port), "--data", str(folder)]
+        self._command = [*program(), "network", "serve", "--ready", "--port", str(port), "--data", str(directory)]
         self.address = f"127.0.0.1:{port}"
         self.start()
 

@@ -50,7 +50,7 @@ STAND_INS = {
 
 @pytest.fixture
 def desk(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
-    """A working folder with the files that the pages name."""
+    """A working directory with the files that the pages name."""
     for submission in (tmp_path / "students/ann", tmp_path / "submissions/ann"):
         shutil.copytree(ROOT / "clients/python/src/gossipnode", submission / "gossipnode")
         shutil.copy(ROOT / "examples/node.py", submission)

@@ -111,7 +111,7 @@ interface ConnectionFailure {
 
 /** What OpenSSL says of the other side, and what that means. grpc-js passes on the sentence, and not its code. */
 const FAILURES: readonly (readonly [pattern: RegExp, message: string])[] = [
-  [/certificate has expired/, "the server's certificate has expired: renew it there with peerster tls renew FOLDER"],
+  [/certificate has expired/, "the server's certificate has expired: renew it there with peerster tls renew DIR"],
   [/certificate is not yet valid/, "the server's certificate is not valid yet: compare the clocks of the two machines"],
   [
     /does not match certificate's altnames/,
@@ -119,11 +119,11 @@ const FAILURES: readonly (readonly [pattern: RegExp, message: string])[] = [
   ],
   [
     /self.signed certificate|local issuer certificate|verify the first certificate|certificate signature failure/,
-    "the server's certificate is of another authority than ca.pem: copy ca.pem, client.pem and client-key.pem from the folder of its -tls again",
+    "the server's certificate is of another authority than ca.pem: copy ca.pem, client.pem and client-key.pem from the directory of its -tls again",
   ],
   [
     /wrong version number/,
-    'the server speaks no TLS: start it with -tls=FOLDER, or connect without a folder of certificates',
+    'the server speaks no TLS: start it with -tls=DIR, or connect without a directory of certificates',
   ],
 ];
 
@@ -138,7 +138,7 @@ export function isUnanswered({ code, details }: CallStatus): boolean {
   return code === Status.UNAVAILABLE && details.startsWith('No connection established');
 }
 
-/** Explains the status of a call that came to no server, because there is none that its folder of certificates vouches for. */
+/** Explains the status of a call that came to no server, because there is none that its directory of certificates vouches for. */
 export function explainConnectionFailure(status: CallStatus): ConnectionFailure | undefined {
   if (!isUnanswered(status)) return undefined;
   const known = FAILURES.find(([pattern]) => pattern.test(status.details));

@@ -76,7 +76,7 @@ export class Network implements AsyncDisposable {
 
   /**
    * The network of this name on a server: made, or found again as it stands; `existed` says which. What is given must be as it was when it was made; what is
-   * left out may be anything. Networks of `peerster network serve --data FOLDER` with real sockets come back with their server.
+   * left out may be anything. Networks of `peerster network serve --data DIR` with real sockets come back with their server.
    */
   static open(
     server: string | ServerConnection,

@@ -196,7 +196,7 @@ export class Node implements AsyncDisposable {
     return share(this.rpc, name, content, until.signal);
   }
 
-  /** Shares a file under the node's own shared folder. */
+  /** Shares a file under the node's own shared directory. */
   sharePath(path: string, until: Until = {}): Promise<NodeFile> {
     return sharePath(this.rpc, path, until);
   }
@@ -206,7 +206,7 @@ export class Node implements AsyncDisposable {
     return readAll((page) => this.rpc.listFiles(page, until), 'files');
   }
 
-  /** Gets a file into the node's downloads folder under a name, from these nodes or, without any, from whoever a search of it found. */
+  /** Gets a file into the node's downloads directory under a name, from these nodes or, without any, from whoever a search of it found. */
   download(
     metahash: string,
     name: string,
@@ -237,7 +237,7 @@ type Content = Iterable<Uint8Array> | AsyncIterable<Uint8Array>;
 /** Bytes of one request: gRPC refuses messages above 4 MiB. */
 const PIECE = 262_144;
 
-/** Shares a file under the node's own shared folder. */
+/** Shares a file under the node's own shared directory. */
 async function sharePath(rpc: NodeServiceClient, path: string, options: CallOptions): Promise<NodeFile> {
   return fileOf(await rpc.shareFile(requestOf({ $case: 'path', value: path }), options));
 }

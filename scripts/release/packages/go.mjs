@@ -3,16 +3,16 @@ import { cpSync, mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { must } from '../../check/run.mjs';
-import { exampleOf, tryInEmptyFolder } from './new-user.mjs';
+import { exampleOf, tryInEmptyDirectory } from './new-user.mjs';
 
 /** Where the modules say that they come from. */
 const REPOSITORY = 'github.com/peerster/peerster';
-/** Their folders, with which their tags begin. */
+/** Their directories, with which their tags begin. */
 export const GO_MODULES = ['clients/go', 'clients/go/gossipnode'];
 const README = 'clients/go/README.md';
 
-/** Puts what is here now into a folder for GOPROXY, as `go` fetches it from the tags of a release. */
-export async function packGo(folder, version) {
+/** Puts what is here now into a directory for GOPROXY, as `go` fetches it from the tags of a release. */
+export async function packGo(directory, version) {
   const aside = mkdtempSync(join(tmpdir(), 'peerster-module-'));
   try {
     const env = {
@@ -24,7 +24,7 @@ export async function packGo(folder, version) {
       GIT_CONFIG_VALUE_0: `https://${REPOSITORY}`,
     };
     await must('go', ['mod', 'download', ...released(version)], { cwd: aside, env });
-    cpSync(join(aside, 'modules/cache/download', REPOSITORY), join(folder, REPOSITORY), {
+    cpSync(join(aside, 'modules/cache/download', REPOSITORY), join(directory, REPOSITORY), {
       recursive: true,
       filter: (path) => !path.endsWith('.lock'),
     });
@@ -45,12 +45,12 @@ async function makeRepository(path, version) {
   return path;
 }
 
-/** Gets the modules from such a folder into an empty module, and runs the example of the README. Resolves to outcomes. */
-export async function tryGoRelease(folder, version, env) {
+/** Gets the modules from such a directory into an empty module, and runs the example of the README. Resolves to outcomes. */
+export async function tryGoRelease(directory, version, env) {
   const cache = mkdtempSync(join(tmpdir(), 'peerster-modules-'));
   const [known, proxy] = (await must('go', ['env', 'GOMODCACHE', 'GOPROXY'])).trim().split('\n');
   const sources = {
-    GOPROXY: `file://${folder},file://${known}/cache/download,${proxy}`,
+    GOPROXY: `file://${directory},file://${known}/cache/download,${proxy}`,
     GONOSUMDB: `${REPOSITORY}/*`,
     GOMODCACHE: cache, // the user's own would keep this release, whatever is published later
     GOFLAGS: '-modcacherw',
@@ -76,7 +76,7 @@ export function tryGoClone(env) {
 
 function tryGo(name, commands, env) {
   const files = { 'ring_test.go': exampleOf(README, 'go') };
-  return tryInEmptyFolder(`${name}, and the example of its README`, `go mod init ring\n${commands}`, { files, env });
+  return tryInEmptyDirectory(`${name}, and the example of its README`, `go mod init ring\n${commands}`, { files, env });
 }
 
 function released(version) {

@@ -1,17 +1,17 @@
-// What somebody does who has only a package: an empty folder, the ordinary commands, and the example of a page.
+// What somebody does who has only a package: an empty directory, the ordinary commands, and the example of a page.
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { check } from '../../check/run.mjs';
 
-/** Runs commands of the shell, up to the first that fails, in an empty folder with some files. Resolves to outcomes. */
-export async function tryInEmptyFolder(name, commands, { files, env }) {
-  const folder = mkdtempSync(join(tmpdir(), 'peerster-user-'));
+/** Runs commands of the shell, up to the first that fails, in an empty directory with some files. Resolves to outcomes. */
+export async function tryInEmptyDirectory(name, commands, { files, env }) {
+  const directory = mkdtempSync(join(tmpdir(), 'peerster-user-'));
   try {
-    for (const [path, text] of Object.entries(files)) writeFileSync(join(folder, path), text);
-    return await check(name, 'sh', ['-ec', commands], { cwd: folder, env });
+    for (const [path, text] of Object.entries(files)) writeFileSync(join(directory, path), text);
+    return await check(name, 'sh', ['-ec', commands], { cwd: directory, env });
   } finally {
-    rmSync(folder, { recursive: true, force: true });
+    rmSync(directory, { recursive: true, force: true });
   }
 }
 

@@ -2,18 +2,24 @@
 import { join } from 'node:path';
 import { run } from '../../check/run.mjs';
 import { pruneDependencies } from '../prune-dependencies.mjs';
-import { exampleOf, tryInEmptyFolder } from './new-user.mjs';
+import { exampleOf, tryInEmptyDirectory } from './new-user.mjs';
 
 /** Packs what is built. Resolves to the path of the tarball and the paths in it. */
-export async function packNpm(folder) {
-  const { status, out, said } = await run('npm', ['pack', '--ignore-scripts', '--json', '--pack-destination', folder]);
+export async function packNpm(directory) {
+  const { status, out, said } = await run('npm', [
+    'pack',
+    '--ignore-scripts',
+    '--json',
+    '--pack-destination',
+    directory,
+  ]);
   if (status !== 0) throw new Error(`npm pack failed: ${said}`);
   const [{ filename, files }] = JSON.parse(out);
-  await pruneDependencies(join(folder, filename)); // --ignore-scripts skips postpack along with the build in prepack.
-  return { path: join(folder, filename), paths: files.map(({ path }) => path) };
+  await pruneDependencies(join(directory, filename)); // --ignore-scripts skips postpack along with the build in prepack.
+  return { path: join(directory, filename), paths: files.map(({ path }) => path) };
 }
 
-/** Installs the tarball in an empty folder, and runs the example of the client's README. Resolves to outcomes. */
+/** Installs the tarball in an empty directory, and runs the example of the client's README. Resolves to outcomes. */
 export function tryNpm(tarball, env) {
   const commands = `
     npm init -y
@@ -21,7 +27,7 @@ export function tryNpm(tarball, env) {
     npm install --no-audit --no-fund '${tarball}'
     node example.js`;
   const files = { 'example.js': exampleOf('clients/typescript/README.md', 'ts') };
-  return tryInEmptyFolder('npm: the package in an empty folder, and the example of its README', commands, {
+  return tryInEmptyDirectory('npm: the package in an empty directory, and the example of its README', commands, {
     files,
     env,
   });

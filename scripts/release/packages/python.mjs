@@ -2,21 +2,21 @@
 import { readdirSync } from 'node:fs';
 import { join } from 'node:path';
 import { must } from '../../check/run.mjs';
-import { exampleOf, tryInEmptyFolder } from './new-user.mjs';
+import { exampleOf, tryInEmptyDirectory } from './new-user.mjs';
 
 const SOURCES = 'clients/python';
 
 /** Makes the source distribution and, from that, the wheel. `bin`: the programs of an environment with hatchling. Resolves to the path of the wheel. */
-export async function packPython(folder, bin) {
+export async function packPython(directory, bin) {
   const find = (ending) => {
-    const file = readdirSync(folder).find((name) => name.endsWith(ending));
-    if (file === undefined) throw new Error(`the Python build wrote no ${ending} file to ${folder}`);
+    const file = readdirSync(directory).find((name) => name.endsWith(ending));
+    if (file === undefined) throw new Error(`the Python build wrote no ${ending} file to ${directory}`);
     return file;
   };
-  await must(join(bin, 'python'), ['-m', 'hatchling', 'build', '-t', 'sdist', '-d', folder], { cwd: SOURCES });
+  await must(join(bin, 'python'), ['-m', 'hatchling', 'build', '-t', 'sdist', '-d', directory], { cwd: SOURCES });
   const offline = ['--quiet', '--disable-pip-version-check', '--no-deps', '--no-build-isolation'];
-  await must(join(bin, 'pip'), ['wheel', ...offline, '--wheel-dir', folder, join(folder, find('.tar.gz'))]);
-  return join(folder, find('.whl'));
+  await must(join(bin, 'pip'), ['wheel', ...offline, '--wheel-dir', directory, join(directory, find('.tar.gz'))]);
+  return join(directory, find('.whl'));
 }
 
 /** Installs the wheel in an empty environment, and runs the example of the README. Resolves to outcomes. */
@@ -26,7 +26,7 @@ export function tryPython(wheel, env) {
     env/bin/pip install --quiet --disable-pip-version-check --no-compile '${wheel}'
     env/bin/python example.py`;
   const files = { 'example.py': exampleOf(join(SOURCES, 'README.md'), 'python') };
-  return tryInEmptyFolder('python: the wheel in an empty environment, and the example of its README', commands, {
+  return tryInEmptyDirectory('python: the wheel in an empty environment, and the example of its README', commands, {
     files,
     env,
   });

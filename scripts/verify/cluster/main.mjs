@@ -26,14 +26,14 @@ storage: true
 overrides: { nodes: n2, settings: { antiEntropy: 2 s } }
 `;
 
-const folder = mkdtempSync(join(tmpdir(), 'peerster-cluster-'));
-const programs = join(folder, 'bin');
+const directory = mkdtempSync(join(tmpdir(), 'peerster-cluster-'));
+const programs = join(directory, 'bin');
 const env = { PATH: `${programs}:${process.env.PATH}` };
 
 const STATEMENTS = {
   'Slurm plays the shards of a sweep, and they merge to one table': async () => {
-    for (const name of ['networks', 'scale']) cpSync(`examples/${name}`, join(folder, name), { recursive: true });
-    const cwd = join(folder, 'scale');
+    for (const name of ['networks', 'scale']) cpSync(`examples/${name}`, join(directory, name), { recursive: true });
+    const cwd = join(directory, 'scale');
     await withSlurm((slurm) => must('sbatch', ['--wait', 'slurm.sh'], { cwd, env: { ...env, ...slurm } }));
     await must('peerster', ['network', 'sweep', 'merge', 'results'], { cwd, env });
     const rows = readFileSync(join(cwd, 'results/runs.csv'), 'utf8').trimEnd().split('\n').length - 1;
@@ -41,14 +41,14 @@ const STATEMENTS = {
   },
   "Kubernetes' schemas allow the Indexed Job of a sweep": () => validateManifests(['examples/scale/kubernetes.yaml']),
   "Kubernetes' schemas allow what network files are rendered to, strictly": async () => {
-    writeFileSync(join(folder, 'mixed.yaml'), MIXED_NODES);
+    writeFileSync(join(directory, 'mixed.yaml'), MIXED_NODES);
     const examples = ['broadcast', 'cars', 'churn', 'fire', 'partition'].map((name) =>
       resolve(`examples/networks/${name}.yaml`),
     );
     const manifests = [];
-    for (const file of [...examples, join(folder, 'mixed.yaml')])
-      for (const options of [[], ['--insecure'], ['--tls', join(folder, 'certificates')]]) {
-        const to = join(folder, `rendered-${manifests.length}`);
+    for (const file of [...examples, join(directory, 'mixed.yaml')])
+      for (const options of [[], ['--insecure'], ['--tls', join(directory, 'certificates')]]) {
+        const to = join(directory, `rendered-${manifests.length}`);
         await must('peerster', ['network', 'render', 'kubernetes', file, '--output-dir', to, ...options], { env });
         manifests.push(join(to, 'kubernetes.yaml'));
       }
@@ -80,7 +80,7 @@ podman-compose "$@" && { [ "$1" != down ] || podman network rm --force "\${proje
 async function playOnContainers(platform) {
   await preparePodman();
   await buildNodeImage();
-  const to = join(folder, platform);
+  const to = join(directory, platform);
   const argv = ['network', 'render', platform, resolve(TEN_NODES), '--output-dir', to, '--image', 'localhost/peerster'];
   const commands = (await must('peerster', argv, { env })).trimEnd().split('\n');
   const [run, remove] = commands.splice(-2);
@@ -111,7 +111,7 @@ async function awaitPort(port) {
 }
 
 const words = process.argv.slice(2);
-process.once('exit', () => rmSync(folder, { recursive: true, force: true }));
+process.once('exit', () => rmSync(directory, { recursive: true, force: true }));
 requireKnownNames('TEST_NAME_SUBSTRING', words, Object.keys(STATEMENTS), { matchSubstring: true });
 mkdirSync(programs);
 for (const [name, text] of Object.entries(PROGRAMS))

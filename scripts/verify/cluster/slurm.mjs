@@ -16,34 +16,34 @@ const PACKAGES = { slurmctld: 'slurmctld', slurmd: 'slurmd', sbatch: 'slurm-clie
 /** Runs `use` with the environment variables by which Slurm's commands find the cluster, and ends it afterward. */
 export async function withSlurm(use) {
   await installMissing(PACKAGES);
-  const folder = mkdtempSync(join(tmpdir(), 'slurm-'));
+  const directory = mkdtempSync(join(tmpdir(), 'slurm-'));
   const daemons = [];
-  const log = openSync(join(folder, 'log'), 'w');
+  const log = openSync(join(directory, 'log'), 'w');
   const start = (program, ...argv) => daemons.push(spawn(program, argv, { stdio: ['ignore', 'ignore', log] }));
   try {
-    const env = { SLURM_CONF: await writeConfig(folder) };
-    start('munged', '--foreground', '--force', ...mungeFiles(folder));
-    await awaitSuccess('munge', ['--no-input', `--socket=${folder}/munge.socket`]);
+    const env = { SLURM_CONF: await writeConfig(directory) };
+    start('munged', '--foreground', '--force', ...mungeFiles(directory));
+    await awaitSuccess('munge', ['--no-input', `--socket=${directory}/munge.socket`]);
     start('slurmctld', '-D', '-f', env.SLURM_CONF);
     start('slurmd', '-D', '-f', env.SLURM_CONF);
     await awaitSuccess('sh', ['-c', 'sinfo --noheader --format=%T | grep --quiet idle'], env);
     await use(env);
   } catch (error) {
-    console.log(readFileSync(join(folder, 'log'), 'utf8'));
+    console.log(readFileSync(join(directory, 'log'), 'utf8'));
     throw error;
   } finally {
     for (const daemon of daemons.reverse()) if (daemon.kill()) await once(daemon, 'exit');
     closeSync(log);
-    rmSync(folder, { recursive: true, force: true });
+    rmSync(directory, { recursive: true, force: true });
   }
 }
 
-async function writeConfig(folder) {
-  for (const name of ['state', 'spool']) mkdirSync(join(folder, name));
+async function writeConfig(directory) {
+  for (const name of ['state', 'spool']) mkdirSync(join(directory, name));
   const [controllerPort, nodePort] = await freePorts(2);
-  const values = { folder, host: hostname().split('.')[0], controllerPort, nodePort, cores: availableParallelism() };
+  const values = { directory, host: hostname().split('.')[0], controllerPort, nodePort, cores: availableParallelism() };
   const template = readFileSync('scripts/verify/cluster/slurm.conf', 'utf8');
-  const path = join(folder, 'slurm.conf');
+  const path = join(directory, 'slurm.conf');
   writeFileSync(
     path,
     template.replace(/\{(\w+)\}/g, (_, name) => values[name]),
@@ -52,8 +52,8 @@ async function writeConfig(folder) {
 }
 
 /** Munge shows Slurm's daemons who calls them. It has a key of its own here, beside that of the machine. */
-function mungeFiles(folder) {
-  writeFileSync(join(folder, 'munge.key'), randomBytes(128), { mode: 0o600 });
+function mungeFiles(directory) {
+  writeFileSync(join(directory, 'munge.key'), randomBytes(128), { mode: 0o600 });
   const files = {
     'key-file': 'munge.key',
     socket: 'munge.socket',
@@ -61,7 +61,7 @@ function mungeFiles(folder) {
     'log-file': 'munge.log',
     'seed-file': 'munge.seed',
   };
-  return Object.entries(files).map(([option, name]) => `--${option}=${join(folder, name)}`);
+  return Object.entries(files).map(([option, name]) => `--${option}=${join(directory, name)}`);
 }
 
 async function awaitSuccess(program, argv, env) {

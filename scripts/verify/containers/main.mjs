@@ -114,7 +114,7 @@ try {
   await compose('down', '--volumes');
   await podman('network', 'rm', '--force', 'peerster_default'); // it leaves this one
   await run('podman', ['volume', 'rm', 'peerster_alice']); // and the volume that the restore has made: the next run would find its messages
-  for (const folder of [tls, backups]) rmSync(folder, { recursive: true });
+  for (const directory of [tls, backups]) rmSync(directory, { recursive: true });
 }
 
 /** Shows one after the other, up to the first that does not hold: each continues where the last one ended. Resolves to outcomes. */

@@ -32,19 +32,19 @@ const TOOLS = ['/usr/bin/env', '/usr/bin/flock'];
 
 /** Makes an image that has nothing but the Node of this machine, these tools, and their libraries. Resolves to its name. */
 async function makeBaseImage() {
-  const folder = mkdtempSync(join(tmpdir(), 'peerster-base-'));
+  const directory = mkdtempSync(join(tmpdir(), 'peerster-base-'));
   const image = 'localhost/node-from-scratch';
-  const copy = (from, to) => cpSync(from, join(folder, to), { dereference: true });
+  const copy = (from, to) => cpSync(from, join(directory, to), { dereference: true });
   try {
     const libraries = await must('ldd', [process.execPath, ...TOOLS]);
     for (const path of new Set(libraries.match(/\/\S+\.so\S*/g))) copy(path, path);
     for (const path of TOOLS) copy(path, path);
     copy(process.execPath, '/usr/local/bin/node');
-    await must('tar', ['--create', '--file', `${folder}.tar`, '--directory', folder, '.']);
-    await must('podman', ['import', '--change', 'ENV PATH=/usr/local/bin:/usr/bin', `${folder}.tar`, image]);
+    await must('tar', ['--create', '--file', `${directory}.tar`, '--directory', directory, '.']);
+    await must('podman', ['import', '--change', 'ENV PATH=/usr/local/bin:/usr/bin', `${directory}.tar`, image]);
     return image;
   } finally {
-    for (const path of [folder, `${folder}.tar`]) rmSync(path, { recursive: true, force: true });
+    for (const path of [directory, `${directory}.tar`]) rmSync(path, { recursive: true, force: true });
   }
 }
 

@@ -81,7 +81,7 @@ function handInSince2021(student) {
   ];
 }
 
-/** Each in the folder that Moodle names after its participant. */
+/** Each in the directory that Moodle names after its participant. */
 function writeClass() {
   rmSync(CLASS, { recursive: true, force: true });
   mkdirSync(CLASS, { recursive: true });

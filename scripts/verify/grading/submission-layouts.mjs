@@ -2,7 +2,7 @@
 // language the client is. By name, each makes other files of these, which are texts by their paths.
 const MODULE = 'module example.org/Peerster\n\ngo 1.21\n';
 
-/** The files with other paths: `node` and `client` are their folders. */
+/** The files with other paths: `node` and `client` are their directories. */
 function moved(files, node, client) {
   const pathOf = (path) => (path.startsWith('client/') ? path.replace('client', client) : `${node}/${path}`);
   return Object.fromEntries(Object.entries(files).map(([path, text]) => [pathOf(path), text]));
@@ -50,9 +50,9 @@ import (
 
 func init() {
 	program, _ := os.Executable()
-	folder := filepath.Join(filepath.Dir(program), "_SharedFiles")
-	if _, err := os.Stat(folder); err != nil {
-		err = os.Mkdir(folder, 0666)
+	directory := filepath.Join(filepath.Dir(program), "_SharedFiles")
+	if _, err := os.Stat(directory); err != nil {
+		err = os.Mkdir(directory, 0666)
 		if err != nil {
 			panic(err)
 		}
@@ -104,7 +104,8 @@ const codec = 'github.com/dedis/protobuf';
 
 export const FORMS = {
   plain: (files) => files,
-  'in folders of folders': (files) => moved(files, 'homework 1/Peerster-master', 'homework 1/Peerster-master/client'),
+  'in directories of directories': (files) =>
+    moved(files, 'homework 1/Peerster-master', 'homework 1/Peerster-master/client'),
   'with commands': (files) => ({ ...moved(files, 'cmd/peerster', 'cmd/client'), 'go.mod': MODULE }),
   'with a set of flags': withFlagSet,
   'of two modules': (files) => ({ ...files, 'go.mod': MODULE, 'client/go.mod': MODULE.replace('Peerster', 'client') }),

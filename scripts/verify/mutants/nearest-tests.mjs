@@ -6,7 +6,8 @@ import { join } from 'node:path';
 const FAR = /^test\/(e2e|simulation|clients\/live)\//;
 const IMPORT = /(?:from|import\(?) ?'(\.{1,2}\/[^']+)'/g;
 
-const walk = (folder) => readdirSync(folder, { recursive: true, encoding: 'utf8' }).map((path) => join(folder, path));
+const walk = (directory) =>
+  readdirSync(directory, { recursive: true, encoding: 'utf8' }).map((path) => join(directory, path));
 const isTest = (path) =>
   /(\.test\.ts|^clients\/python\/tests\/test_.*\.py|^clients\/go\/.*_test\.go)$/.test(path) && !FAR.test(path);
 const wordsOf = (path) => path.replace(/\.test\.|_test\.|^clients\/\w+\/|\.\w+$/g, '.').split(/[/._-]+/);

@@ -64,18 +64,18 @@ async function runTypescript(files, mutant) {
 /** With a mutant, in a copy of the package that Python finds before the installed one. */
 async function runPython(files, mutant) {
   const bin = await makeEnvironment();
-  const folder = resolve(`.cache/mutant-${mutant?.name ?? 'none'}`);
+  const directory = resolve(`.cache/mutant-${mutant?.name ?? 'none'}`);
   const env = programHere();
-  mkdirSync(folder, { recursive: true });
+  mkdirSync(directory, { recursive: true });
   if (mutant !== undefined) {
-    cpSync('clients/python/src', folder, { recursive: true });
+    cpSync('clients/python/src', directory, { recursive: true });
     writeFileSync(
-      resolve(folder, relative('clients/python/src', mutant.file)),
+      resolve(directory, relative('clients/python/src', mutant.file)),
       mutated(mutant, readFileSync(mutant.file, 'utf8')),
     );
-    env.PYTHONPATH = folder;
+    env.PYTHONPATH = directory;
   }
-  const report = resolve(folder, 'report.xml');
+  const report = resolve(directory, 'report.xml');
   const options = [...PYTEST, `--junit-xml=${report}`, ...(mutant ? ['-x'] : [])];
   const paths = files.map((file) => relative('clients/python', file));
   const ended = await runLimited([`${bin}/pytest`, ...options, ...paths], mutant, { cwd: 'clients/python', env });
@@ -83,13 +83,13 @@ async function runPython(files, mutant) {
     const [path, test] = name.split('::');
     return { file: `clients/python/${path}`, test, status, seconds };
   });
-  rmSync(folder, { recursive: true });
+  rmSync(directory, { recursive: true });
   return withLimit(outcomes, ended, files);
 }
 
 /** The library for nodes is a module of its own, and Go tests one module at a time. */
 const GO_MODULES = ['clients/go/gossipnode', 'clients/go'];
-const moduleOf = (file) => GO_MODULES.find((folder) => file.startsWith(`${folder}/`));
+const moduleOf = (file) => GO_MODULES.find((directory) => file.startsWith(`${directory}/`));
 
 async function runGo(files, mutant) {
   const outcomes = [];
@@ -121,9 +121,9 @@ async function runModule(module, files, mutant) {
   ];
   const ended = await runLimited(argv, mutant, { cwd: module, env: programHere() });
   for (const ending of ['go', 'json']) rmSync(`${overlay}.${ending}`, { force: true });
-  const folders = [...new Set(files.map(dirname))];
-  const sources = folders
-    .flatMap((folder) => readdirSync(folder).map((name) => join(folder, name)))
+  const directories = [...new Set(files.map(dirname))];
+  const sources = directories
+    .flatMap((directory) => readdirSync(directory).map((name) => join(directory, name)))
     .filter((path) => path.endsWith('_test.go'));
   const fileOf = (test) => sources.find((path) => readFileSync(path, 'utf8').includes(`func ${test}(`));
   const outcomes = readGoOutcomes(module, ended.out).map((one) => ({ ...one, file: fileOf(one.test) }));

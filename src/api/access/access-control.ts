@@ -5,7 +5,7 @@ import type { Socket } from 'node:net';
 import type { TLSSocket } from 'node:tls';
 import { PeersterError } from '../../core/protocol/errors.js';
 import { decodePercent } from '../call-context.js';
-import { subjectOf } from '../tls/certificate-folder.js';
+import { subjectOf } from '../tls/certificate-directory.js';
 import { neededScope } from './method-scopes.js';
 import { type AccessScope, includesScope, isScope, missingScope, SCOPE_KEY } from './scope.js';
 import type { TokenFile } from './token-file.js';
@@ -127,10 +127,10 @@ interface Caller {
   readonly expiresAt: number;
 }
 
-const THREE_FILES = 'ca.pem, client.pem and client-key.pem of the folder that this server was given by -tls';
+const THREE_FILES = 'ca.pem, client.pem and client-key.pem of the directory that this server was given by -tls';
 
-const PLAIN_TEXT = `this port speaks TLS, and the call came in plain text: connect with ${THREE_FILES} (peerster: --tls FOLDER)`;
-const NO_CERTIFICATE = `the client has shown no certificate: connect with ${THREE_FILES} (peerster: --tls FOLDER)`;
+const PLAIN_TEXT = `this port speaks TLS, and the call came in plain text: connect with ${THREE_FILES} (peerster: --tls DIR)`;
+const NO_CERTIFICATE = `the client has shown no certificate: connect with ${THREE_FILES} (peerster: --tls DIR)`;
 
 /** The client of a connection, as its certificate says; where there is none that counts, the reason as a sentence. */
 function identifyCaller(socket: Socket | TLSSocket): Caller | string {

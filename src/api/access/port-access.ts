@@ -11,8 +11,8 @@ import type { Server, Socket } from 'node:net';
 import { PeersterError } from '../../core/protocol/errors.js';
 import { SharedPort, type SharedPortOptions } from '../server/shared-port.js';
 import { DETAILS_KEY, toStatus } from '../status.js';
-import { CertificateFolder } from '../tls/certificate-folder.js';
-import { completeFolder } from '../tls/complete-folder.js';
+import { CertificateDirectory } from '../tls/certificate-directory.js';
+import { completeDirectory } from '../tls/complete-directory.js';
 import { createSecureServer } from '../tls/secure-server.js';
 import { AccessControl } from './access-control.js';
 import { type AccessScope, limitScope, SCOPE_KEY } from './scope.js';
@@ -20,7 +20,7 @@ import { TokenFile } from './token-file.js';
 
 /** The files by which a port identifies its callers. */
 export interface AccessOptions {
-  /** Folder with the certificates of a server, made where they are missing: then the port speaks TLS. */
+  /** Directory with the certificates of a server, made where they are missing: then the port speaks TLS. */
   readonly tls?: string | undefined;
   /** File of tokens, made where it is missing. */
   readonly tokenFile?: string | undefined;
@@ -31,7 +31,7 @@ export interface AccessOptions {
 /** A port that only callers with a certificate or a token may use. */
 export interface PortAccess {
   readonly control: AccessControl;
-  /** The folder of certificates and the file of tokens, as absolute paths. */
+  /** The directory of certificates and the file of tokens, as absolute paths. */
   readonly tls: string | undefined;
   readonly tokenFile: string | undefined;
   /** Takes the port over. */
@@ -40,28 +40,28 @@ export interface PortAccess {
 
 /** Throws INVALID_SETTING where the files cannot be used. */
 export async function openPortAccess({ tls, tokenFile, onAdvice = () => {} }: AccessOptions): Promise<PortAccess> {
-  const folder = tls === undefined ? undefined : new CertificateFolder(tls);
-  const isNew = folder !== undefined && (await completeFolder(folder));
+  const directory = tls === undefined ? undefined : new CertificateDirectory(tls);
+  const isNew = directory !== undefined && (await completeDirectory(directory));
   const tokens = tokenFile === undefined ? undefined : new TokenFile(tokenFile);
   if (tokens !== undefined) tokens.onFault = onAdvice;
-  if (folder !== undefined) adviceOn(folder, isNew).forEach((advice) => onAdvice(advice));
-  const control = new AccessControl(folder !== undefined, tokens);
+  if (directory !== undefined) adviceOn(directory, isNew).forEach((advice) => onAdvice(advice));
+  const control = new AccessControl(directory !== undefined, tokens);
   let port: SharedPort | undefined;
-  const secure = folder && createSecureServer(folder, () => port?.speaksHttp === true);
+  const secure = directory && createSecureServer(directory, () => port?.speaksHttp === true);
   const protect = (bound: Omit<SharedPortOptions, 'secure'>): SharedPort =>
     (port = takeOver({ ...bound, secure }, control));
-  return { control, tls: folder?.path, tokenFile: tokens?.path, protect };
+  return { control, tls: directory?.path, tokenFile: tokens?.path, protect };
 }
 
-function adviceOn(folder: CertificateFolder, isNew: boolean): string[] {
+function adviceOn(directory: CertificateDirectory, isNew: boolean): string[] {
   const copy =
     'who calls from another machine needs a copy of ca.pem, client.pem and client-key.pem, and adds --tls COPY';
-  if (isNew) return [`the certificates in ${folder.path} are new: ${copy}`];
-  const { validTo } = new X509Certificate(folder.read('server.pem'));
+  if (isNew) return [`the certificates in ${directory.path} are new: ${copy}`];
+  const { validTo } = new X509Certificate(directory.read('server.pem'));
   return Date.parse(validTo) > Date.now()
     ? []
     : [
-        `server.pem in ${folder.path} has expired, so clients refuse it: peerster tls renew FOLDER, where ca-key.pem is`,
+        `server.pem in ${directory.path} has expired, so clients refuse it: peerster tls renew DIR, where ca-key.pem is`,
       ];
 }
 

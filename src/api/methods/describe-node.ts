@@ -36,7 +36,7 @@ export function describeNode(control: NodeControl, version: string): Node {
 
 function describeStorage(storage: StorageControl | undefined): NodeStorage | undefined {
   if (storage === undefined) return undefined;
-  return { folder: storage.folder, sync: toEnum(SyncMode, storage.sync) };
+  return { dataDirectory: storage.directory, sync: toEnum(SyncMode, storage.sync) };
 }
 
 export function getStatus({ control, numberingOf }: ReadonlyServiceContext): GetStatusResponse {

@@ -44,7 +44,7 @@ export function checkBindHost({ host, insecure, tls, tokenFile, labels = UI_PORT
     tokenFile === undefined ? 'anybody could send and shut down' : 'anybody on the way could read the tokens';
   throw new PeersterError(
     'INVALID_ADDRESS',
-    `the ${port} would be open to others on ${host}, and ${danger}. Type: ${command} ${hostFlag}=${host} ${tlsFlag}=certificates (a folder, made if it is missing), with your other options; in a laboratory ${insecureFlag} will do`,
+    `the ${port} would be open to others on ${host}, and ${danger}. Type: ${command} ${hostFlag}=${host} ${tlsFlag}=certificates (a directory, made if it is missing), with your other options; in a laboratory ${insecureFlag} will do`,
   );
 }
 

@@ -1,7 +1,7 @@
 import { constants } from 'node:crypto';
 import { createServer, type Server } from 'node:tls';
 import { invalidSetting } from '../../core/protocol/errors.js';
-import type { CertificateFolder } from './certificate-folder.js';
+import type { CertificateDirectory } from './certificate-directory.js';
 
 /** ms that a client may take to agree on a key. */
 const HANDSHAKE_LIMIT = 10_000;
@@ -14,7 +14,7 @@ const CHECK_INTERVAL = 10_000;
  * Throws INVALID_SETTING for certificates that cannot be used.
  */
 export function createSecureServer(
-  folder: CertificateFolder,
+  directory: CertificateDirectory,
   speaksHttp: () => boolean,
   handshakeTimeout = HANDSHAKE_LIMIT,
 ): Server {
@@ -27,33 +27,33 @@ export function createSecureServer(
       (speaksHttp() ? ['http/1.1', 'h2'] : ['h2']).find((protocol) => offered.includes(protocol)),
   });
   server.on('tlsClientError', (_, socket) => void socket.destroy()); // Node.js leaves one open that has taken too long
-  const loader = new CertificateLoader(server, folder);
+  const loader = new CertificateLoader(server, directory);
   try {
     loader.load();
   } catch (error) {
-    throw invalidSetting(`the certificates in ${folder.path} cannot be used: ${(error as Error).message}`);
+    throw invalidSetting(`the certificates in ${directory.path} cannot be used: ${(error as Error).message}`);
   }
   server.prependListener('connection', () => loader.refresh());
   return server;
 }
 
-/** Gives a server the certificates of a folder, and again when they have changed. */
+/** Gives a server the certificates of a directory, and again when they have changed. */
 class CertificateLoader {
   private version = '';
   private checkedAt = 0;
 
   constructor(
     private readonly server: Server,
-    private readonly folder: CertificateFolder,
+    private readonly directory: CertificateDirectory,
   ) {}
 
   /** Throws what the system and OpenSSL throw. */
   load(): void {
     this.checkedAt = performance.now();
-    const { serverVersion } = this.folder;
+    const { serverVersion } = this.directory;
     if (serverVersion === this.version) return;
     // Without tickets who comes again is examined again. The server forgets what it has been given for an earlier context.
-    this.server.setSecureContext({ ...this.folder.readServer(), secureOptions: constants.SSL_OP_NO_TICKET });
+    this.server.setSecureContext({ ...this.directory.readServer(), secureOptions: constants.SSL_OP_NO_TICKET });
     this.version = serverVersion;
   }
 

@@ -151,12 +151,12 @@ function serveParser(io: Io): Parser {
     .option('--port <port>', 'port to serve on; 0: any free one', integerParser(0, 65_535), 10_100)
     .option('--host <address>', 'address to serve on', '127.0.0.1')
     .option(
-      '--tls <folder>',
-      'encrypt the port, and let in only who has a certificate of this folder; it is made if it is missing (docs/remote.md)',
+      '--tls <dir>',
+      'encrypt the port, and let in only who has a certificate of this directory; it is made if it is missing (docs/remote.md)',
     )
     .option('--token-file <file>', 'let in who sends one of the tokens in this file; it is made if it is missing')
     .option(
-      '--data <folder>',
+      '--data <dir>',
       'keep networks with real sockets there, and bring them back with this server; it is made if it is missing',
     )
     .option(
@@ -237,7 +237,7 @@ function diffParser(io: Io): Parser {
       'command of an external program that is the nodes of both runs; given twice: of A, then of B',
       collect,
     )
-    .option('--directory <folder>', 'folder of that program; likewise', collect)
+    .option('--directory <dir>', 'directory of that program; likewise', collect)
     .option('--build <command>', 'shell command that builds it there; likewise', collect)
     .option('--engine <name>', "what runs the nodes: only emulated has runs that can be compared (default: the file's)")
     .option('--json <file>', 'write everything as JSON; - for standard output')
@@ -315,7 +315,7 @@ Examples:
   peerster network render kubernetes examples/networks/broadcast.yaml --output-dir lab
   peerster network render compose broadcast.yaml --output-dir lab --image example.org/peerster:1.0
 
-With --output-dir, the folder also has the list of nodes for peerster network run
+With --output-dir, the directory also has the list of nodes for peerster network run
 --attach, and the next commands are printed: docs/clusters.md.`;
 
 /** `peerster network render`. */
@@ -328,8 +328,8 @@ function renderParser(io: Io): Parser {
     .addArgument(new Argument('<platform>', 'what runs the nodes').choices(PLATFORMS))
     .argument('<file>', 'a network file, or - for standard input')
     .option(
-      '--output-dir <folder>',
-      'write the manifests and the list of nodes into this folder (default: manifests on standard output)',
+      '--output-dir <dir>',
+      'write the manifests and the list of nodes into this directory (default: manifests on standard output)',
     )
     .addOption(CHANGE_OPTION)
     .option('--image <image>', 'the image of examples/containers/Dockerfile, as the platform finds it', 'peerster')
@@ -340,8 +340,8 @@ function renderParser(io: Io): Parser {
     )
     .addOption(
       new Option(
-        '--tls <folder>',
-        'open the APIs to the network of the cluster, for who has a certificate of this folder; it is made if it is missing (kubernetes)',
+        '--tls <dir>',
+        'open the APIs to the network of the cluster, for who has a certificate of this directory; it is made if it is missing (kubernetes)',
       ).conflicts('insecure'),
     )
     .option('--insecure', 'open them to everybody there, without encryption: for laboratories')
@@ -379,7 +379,7 @@ no node is to blame, or nothing shows whether an assertion was kept.`;
 
 const SANDBOX_OPTION = new Option(
   '--sandbox',
-  'build and run external programs in a sandbox: they see a copy of their folder, loopback, and nothing else (Linux)',
+  'build and run external programs in a sandbox: they see a copy of their directory, loopback, and nothing else (Linux)',
 );
 
 /** `peerster network run`. Its work is loaded only when it runs. */
@@ -427,7 +427,7 @@ function withFileFlags(parser: Parser): Parser {
       '--custom-metrics <file>',
       'write what a dissemination strategy of your own records as CSV: a row for each node, at equal steps of time',
     )
-    .option('--pcap <folder>', 'write captures of all links: the datagrams sent, and those that arrived')
+    .option('--pcap <dir>', 'write captures of all links: the datagrams sent, and those that arrived')
     .option('--shiviz <file>', 'write a log with vector clocks, which ShiViz draws as a diagram of who caused what');
 }
 

@@ -98,10 +98,10 @@ export function withProgramFlags(parser: Parser): Parser {
     .option('--client <command>', 'command of its client, as ./client/client; likewise')
     .option('--build <command>', 'shell command that builds the program, run once before any node starts')
     .option(
-      '--directory <folder>',
-      'folder of the program; each node runs in a copy of it. Alone it is enough for what students hand in: docs/external-nodes.md',
+      '--directory <dir>',
+      'directory of the program; each node runs in a copy of it. Alone it is enough for what students hand in: docs/external-nodes.md',
     )
-    .option('--in-place', 'run all nodes in the folder itself, not in copies')
+    .option('--in-place', 'run all nodes in the directory itself, not in copies')
     .option(
       '--ready-pattern <pattern>',
       'regular expression for the line that a ready node prints (default: a node is ready once its ports are open)',
@@ -119,7 +119,7 @@ export function programFromFlags(flags: ProgramFlags): ExternalProgram | undefin
   if (flags.node === undefined && flags.directory === undefined) return refuseStrayFlags(flags);
   const program = applyFlags({ ...DEFAULT_PROGRAM, node: '' }, flags);
   const { directory = process.cwd() } = program;
-  const problems = [...findProgramProblems({ ...program, directory }), ...folderProblems(flags)];
+  const problems = [...findProgramProblems({ ...program, directory }), ...directoryProblems(flags)];
   if (problems.length > 0) throw new UsageError(problems.join('; '));
   return program.directory === undefined ? withAbsoluteFiles(program) : program;
 }
@@ -127,8 +127,8 @@ export function programFromFlags(flags: ProgramFlags): ExternalProgram | undefin
 /** What follows the program that reads it, as in `python3 node.py`. */
 const SCRIPT = /^[^-].*\.(?:py|[cm]?js|sh|rb|jar)$/;
 
-/** Without --directory files are those of the user's folder, and there is nothing to build. */
-function folderProblems({ node = '', client = '', build, directory }: ProgramFlags): string[] {
+/** Without --directory files are those of the user's directory, and there is nothing to build. */
+function directoryProblems({ node = '', client = '', build, directory }: ProgramFlags): string[] {
   if (directory !== undefined) return [];
   const isMissing = (word: string, place: number): boolean =>
     (place === 0 ? isPath(word) : SCRIPT.test(word)) && !existsSync(word);
@@ -136,8 +136,8 @@ function folderProblems({ node = '', client = '', build, directory }: ProgramFla
     [node, client].flatMap((command) => splitShellWords(command).slice(0, 2).filter(isMissing)),
   );
   return [
-    ...missing.map((file) => `there is no file ${file}: build it, or give the folder that has it with --directory`),
-    ...(build === undefined ? [] : ['--build needs --directory, the folder to build in']),
+    ...missing.map((file) => `there is no file ${file}: build it, or give the directory that has it with --directory`),
+    ...(build === undefined ? [] : ['--build needs --directory, the directory to build in']),
   ];
 }
 

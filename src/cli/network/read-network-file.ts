@@ -58,24 +58,24 @@ export async function parseScenario(
   io: Io,
   isStrategyReplaced = false,
 ): Promise<Scenario> {
-  const [label, folder] = [labelOf(file), dirname(file)];
+  const [label, directory] = [labelOf(file), dirname(file)];
   try {
     const scenario = parseChangedNetworkFile(
       text,
       label,
       changes,
-      (path) => readReferencedFile(folder, path, sources),
+      (path) => readReferencedFile(directory, path, sources),
       isStrategyReplaced,
     );
-    await readStrategies(strategiesOf(scenario), folder, sources);
+    await readStrategies(strategiesOf(scenario), directory, sources);
     const name = scenario.name === '' ? basename(label, extname(label)) : scenario.name;
-    return { ...mapPaths(scenario, (path) => resolve(folder, path)), name };
+    return { ...mapPaths(scenario, (path) => resolve(directory, path)), name };
   } catch (error) {
     throw error instanceof YamlFileError ? reportProblems(error, text, changes, io) : error;
   }
 }
 
-/** The scenario with other paths of the modules and folders that it names. */
+/** The scenario with other paths of the modules and directories that it names. */
 export function mapPaths(scenario: Scenario, toPath: (path: string) => string): Scenario {
   const { programs, attached, pcap } = scenario;
   return {
@@ -130,15 +130,15 @@ export async function readNetworkText(file: string, io: Io): Promise<NetworkFile
     const { code, message } = error as NodeJS.ErrnoException;
     if (code === 'ENOENT') throw new UsageError(`there is no file ${file}`);
     throw new UsageError(
-      code === 'EISDIR' ? `${file} is a folder; name a file in it` : `cannot read ${labelOf(file)}: ${message}`,
+      code === 'EISDIR' ? `${file} is a directory; name a file in it` : `cannot read ${labelOf(file)}: ${message}`,
     );
   }
 }
 
 /** The text of a file that a network file names. Throws an Error of a few words, which follow that name. */
-function readReferencedFile(folder: string, path: string, sources: ReadFile[]): string {
+function readReferencedFile(directory: string, path: string, sources: ReadFile[]): string {
   try {
-    return decodeText(readSource(folder, path, sources));
+    return decodeText(readSource(directory, path, sources));
   } catch (error) {
     throw new Error(
       (error as NodeJS.ErrnoException).code === 'ENOENT' ? 'there is no such file' : (error as Error).message,
@@ -155,8 +155,8 @@ export function labelOf(file: string): string {
 }
 
 /** Reads a file, which is one of the sources then. A sweep reads the same ones for each combination. */
-function readSource(folder: string, path: string, sources: ReadFile[]): Uint8Array {
-  const bytes = readFileSync(resolve(folder, path));
+function readSource(directory: string, path: string, sources: ReadFile[]): Uint8Array {
+  const bytes = readFileSync(resolve(directory, path));
   if (!sources.some(([known, before]) => known === path && bytes.equals(before))) sources.push([path, bytes]);
   return bytes;
 }
@@ -205,18 +205,18 @@ export function parseChangedSettings(texts: readonly string[]): ChangedValues['s
   return settings;
 }
 
-/** Reads the modules of those dissemination strategies that have one, and their local imports, each by its path from `folder`. */
-async function readStrategies(strategies: readonly string[], folder: string, sources: ReadFile[]): Promise<void> {
+/** Reads the modules of those dissemination strategies that have one, and their local imports, each by its path from `directory`. */
+async function readStrategies(strategies: readonly string[], directory: string, sources: ReadFile[]): Promise<void> {
   const modules = new Set(
     strategies.filter((strategy) => !isStrategyName(strategy)).map((strategy) => parseStrategyReference(strategy).path),
   );
   for (const path of modules) {
-    const module = resolve(folder, path);
+    const module = resolve(directory, path);
     if (statSync(module, { throwIfNoEntry: false })?.isFile() !== true) continue;
-    readSource(folder, path, sources);
+    readSource(directory, path, sources);
     const { listSources } = await import('../../testbed/strategies/compile.js');
     for (const source of await listSources(module))
-      if (source !== module) readSource(folder, relative(resolve(folder), source), sources);
+      if (source !== module) readSource(directory, relative(resolve(directory), source), sources);
   }
 }
 

@@ -1,9 +1,9 @@
 import { createHash } from 'node:crypto';
 import { existsSync, readFileSync } from 'node:fs';
 import { join, relative, resolve } from 'node:path';
-import { CertificateFolder } from '../../api/tls/certificate-folder.js';
-import { completeFolder } from '../../api/tls/complete-folder.js';
-import { ensureFolder } from '../../node/storage/ensure-folder.js';
+import { CertificateDirectory } from '../../api/tls/certificate-directory.js';
+import { completeDirectory } from '../../api/tls/complete-directory.js';
+import { ensureDirectory } from '../../node/storage/ensure-directory.js';
 import { replaceFile } from '../../node/storage/partial-files.js';
 import { type PodAccess, renderKubernetes } from '../../testbed/deploy/kubernetes.js';
 import {
@@ -38,7 +38,7 @@ export interface RenderFlags {
 
 const FIRST_PORT = 20_001;
 
-/** Renders a network file to standard output, or to a folder. Throws UsageError. */
+/** Renders a network file to standard output, or to a directory. Throws UsageError. */
 export async function renderFile(platform: Platform, file: string, flags: RenderFlags, io: Io): Promise<void> {
   checkAccess(platform, flags);
   const read = await readNetworkText(file, io);
@@ -66,13 +66,13 @@ function checkAccess(platform: Platform, { tls, insecure, port }: RenderFlags): 
 /** The commands that start the nodes, play the network file on them, and remove them. */
 function formatNextSteps(
   { start, remove }: RenderedNetwork,
-  folder: string,
+  directory: string,
   file: string,
   set: RenderFlags['set'],
 ): string {
-  const path = file === '-' ? 'FILE' : formatShellWord(relative(folder, file));
+  const path = file === '-' ? 'FILE' : formatShellWord(relative(directory, file));
   const steps = [
-    `cd ${formatShellWord(folder)}`,
+    `cd ${formatShellWord(directory)}`,
     ...start,
     `peerster network run ${path}${formatScenarioFlags({ attach: 'nodes.yaml', set })}`,
     remove,
@@ -94,38 +94,38 @@ function render(
 async function accessOf({ tls, insecure, port = FIRST_PORT, outputDir: to = '.' }: RenderFlags): Promise<PodAccess> {
   if (insecure === true) return { kind: 'insecure' };
   if (tls === undefined) return { kind: 'forwarded', firstPort: port };
-  const folder = new CertificateFolder(tls);
-  await completeFolder(folder);
-  const { ca, cert, key } = folder.readServer();
+  const directory = new CertificateDirectory(tls);
+  await completeDirectory(directory);
+  const { ca, cert, key } = directory.readServer();
   return {
     kind: 'tls',
-    folder: relative(resolve(to), folder.path) || '.',
+    directory: relative(resolve(to), directory.path) || '.',
     files: { 'ca.pem': ca, 'server.pem': cert, 'server-key.pem': key },
   };
 }
 
 /**
- * Writes texts into files of a folder, in place of those that were rendered from the same network file. Throws UsageError, before it writes anything, where a
+ * Writes texts into files of a directory, in place of those that were rendered from the same network file. Throws UsageError, before it writes anything, where a
  * file is another one, or was changed.
  */
-function writeFiles(folder: string, files: Readonly<Record<string, string>>, from: NetworkFileText): void {
+function writeFiles(directory: string, files: Readonly<Record<string, string>>, from: NetworkFileText): void {
   // Standard input has no name: another text is another network.
-  const source = from.file === '-' ? `standard input, ${hash(from.text)}` : relative(folder, from.file);
+  const source = from.file === '-' ? `standard input, ${hash(from.text)}` : relative(directory, from.file);
   const paths = Object.entries(files).map(([name, text]) => ({
-    path: join(folder, name),
+    path: join(directory, name),
     text: withSource(text, source),
   }));
   try {
     const other = paths.find(({ path }) => existsSync(path) && !isFrom(source, readFileSync(path, 'utf8')));
     if (other !== undefined)
       throw new UsageError(
-        `${other.path} is there already, and is not as it was rendered from ${labelOf(from.file)}: delete it, or take another folder for --output-dir`,
+        `${other.path} is there already, and is not as it was rendered from ${labelOf(from.file)}: delete it, or take another directory for --output-dir`,
       );
-    ensureFolder(folder);
+    ensureDirectory(directory);
     for (const { path, text } of paths) replaceFile(path, text);
   } catch (error) {
     if (error instanceof UsageError) throw error;
-    throw new Error(`cannot write into ${folder}: ${(error as Error).message}`, { cause: error });
+    throw new Error(`cannot write into ${directory}: ${(error as Error).message}`, { cause: error });
   }
 }
 

@@ -79,7 +79,7 @@ async function serveUntilStopped(
     insecure,
     tls,
     tokenFile,
-    dataFolder: data,
+    dataDirectory: data,
     onAdvice: (advice) => log(`peerster network: ${advice}`, 'info'),
     onInternalError: (message, error) =>
       log(`peerster network: ${message}: ${error instanceof Error ? error.stack : String(error)}`, 'error'),

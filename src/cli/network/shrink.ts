@@ -111,10 +111,10 @@ async function search(
   }
 }
 
-/** The scenario with its paths as a file in a folder has them. */
-function withPathsFrom(folder: string, scenario: Scenario): Scenario {
+/** The scenario with its paths as a file in a directory has them. */
+function withPathsFrom(directory: string, scenario: Scenario): Scenario {
   return mapPaths(scenario, (path) => {
-    const near = relative(resolve(folder), path);
+    const near = relative(resolve(directory), path);
     return near.startsWith('.') ? near : `./${near}`;
   });
 }

@@ -69,7 +69,7 @@ export const shareCommand = commanderCommand((io) =>
     .argument('<file>', 'a file on this machine, or - for standard input')
     .option(...JSON_OPTION)
     .option('--as <name>', "the name to share it under (default: the file's own)")
-    .option('--shared', "the file is a path in the node's shared folder")
+    .option('--shared', "the file is a path in the node's shared directory")
     .action((file: string, flags: ShareFlags) => shareFile(file, flags, io)),
 );
 
@@ -88,7 +88,7 @@ async function shareFile(file: string, flags: ShareFlags, io: Io): Promise<void>
 async function sizeOf(file: string): Promise<number> {
   const stats = await stat(file);
   if (stats.isDirectory())
-    throw new UsageError(`${file} is a folder; share it as one file: tar c ${file} | peerster share - --as NAME`);
+    throw new UsageError(`${file} is a directory; share it as one file: tar c ${file} | peerster share - --as NAME`);
   return stats.size;
 }
 
@@ -123,7 +123,7 @@ const DOWNLOAD_EXAMPLES = [
 export const downloadCommand = commanderCommand((io) =>
   nodeClientParser(
     'download',
-    "Downloads a file into the node's downloads folder. After Ctrl-C the node continues; the same command follows it again.",
+    "Downloads a file into the node's downloads directory. After Ctrl-C the node continues; the same command follows it again.",
     DOWNLOAD_EXAMPLES,
   )
     .argument('<metahash>', 'of the file: 64 hex digits')

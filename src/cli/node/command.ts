@@ -245,7 +245,7 @@ async function startNode(
   }
 }
 
-/** UsageError for a bad argument; Error for an address that is busy or not of this machine, or a folder that fails. */
+/** UsageError for a bad argument; Error for an address that is busy or not of this machine, or a directory that fails. */
 function toStartError({ code, message, facts }: PeersterError): Error {
   if (code === 'DISK_FAILED') return new Error(message);
   if (facts.system === undefined) return new UsageError(message);

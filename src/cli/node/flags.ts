@@ -21,10 +21,10 @@ export const NODE_FLAGS: readonly Flag[] = [
   { name: 'UIAddr', value: 'ADDRESS', fallback: '127.0.0.1', about: 'address that UIPort and GUIPort are opened on' },
   {
     name: 'tls',
-    value: 'FOLDER',
+    value: 'DIR',
     variable: 'PEERSTER_NODE_TLS', // PEERSTER_TLS is the copy of who calls
     about:
-      'encrypt UIPort and GUIPort, and let in only who has a certificate of this folder; it is made if it is missing (docs/remote.md)',
+      'encrypt UIPort and GUIPort, and let in only who has a certificate of this directory; it is made if it is missing (docs/remote.md)',
   },
   {
     name: 'token-file',
@@ -71,13 +71,13 @@ export const NODE_FLAGS: readonly Flag[] = [
     fallback: '0',
     about: 'period of the route rumors, from which others learn a route to this node; 0 for none',
   },
-  { name: 'shared', value: 'FOLDER', fallback: '_SharedFiles', about: 'folder of the files that may be shared' },
-  { name: 'downloads', value: 'FOLDER', fallback: '_Downloads', about: 'folder for downloads' },
+  { name: 'shared', value: 'DIR', fallback: '_SharedFiles', about: 'directory of the files that may be shared' },
+  { name: 'downloads', value: 'DIR', fallback: '_Downloads', about: 'directory for downloads' },
   {
     name: 'data',
-    value: 'FOLDER',
+    value: 'DIR',
     about:
-      'folder that keeps the log, the peers and the chunks of files for the next run of this node (default: none, it begins anew)',
+      'directory that keeps the log, the peers and the chunks of files for the next run of this node (default: none, it begins anew)',
   },
   {
     name: 'forget-peers',
@@ -108,7 +108,7 @@ export const NODE_FLAGS: readonly Flag[] = [
     name: 'sign-key',
     value: 'FILE',
     about:
-      'the private key, made where it is missing (default: sign-key.pem in the folder of -data; without that a new one for each start)',
+      'the private key, made where it is missing (default: sign-key.pem in the directory of -data; without that a new one for each start)',
   },
   {
     name: 'trusted-keys',
@@ -246,7 +246,7 @@ export function parseNodeArguments(values: FlagValues): NodeArguments {
     },
     signing: { key: toAbsolute(values.text('sign-key')), trustedKeys: toAbsolute(values.text('trusted-keys')) },
     seed: parseOptionalNumber('seed', values, Number.MAX_SAFE_INTEGER),
-    folders: {
+    directories: {
       shared: values.text('shared') as string,
       downloads: values.text('downloads') as string,
       data: toAbsolute(values.text('data')),
@@ -278,7 +278,7 @@ export function parseNodeArguments(values: FlagValues): NodeArguments {
 function checkLogFlags(values: FlagValues): void {
   const flag = ['sync', 'retention-size', 'retention-age', 'forget-peers'].find((name) => values.isTyped(name));
   if (flag !== undefined && values.text('data') === undefined)
-    throw new UsageError(`-${flag} is about the log on disk, and this node has none: add -data=FOLDER`);
+    throw new UsageError(`-${flag} is about the log on disk, and this node has none: add -data=DIR`);
 }
 
 function parseUi(values: FlagValues): NodeArguments['ui'] {

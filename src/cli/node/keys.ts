@@ -20,21 +20,19 @@ What is there already stays as it is: further names can be added at any time. No
 /** `peerster keys`: makes the keys of a network whose nodes sign. */
 export const keysCommand = commanderCommand((io) =>
   new Parser('peerster keys')
-    .description(
-      'Makes signing keys for nodes, FOLDER/NAME.pem, and the list of their public keys, FOLDER/trusted-keys.',
-    )
-    .argument('<folder>', 'where the keys are kept')
+    .description('Makes signing keys for nodes, DIR/NAME.pem, and the list of their public keys, DIR/trusted-keys.')
+    .argument('<dir>', 'where the keys are kept')
     .argument('<name...>', 'the names of nodes')
     .addHelpText('after', NOTES)
-    .action((folder: string, names: string[]) => makeKeys(folder, names, io)),
+    .action((directory: string, names: string[]) => makeKeys(directory, names, io)),
 );
 
-function makeKeys(folder: string, names: readonly string[], io: Io): void {
+function makeKeys(directory: string, names: readonly string[], io: Io): void {
   withUsageErrors(() => names.forEach((name) => checkName(name)));
-  const list = join(folder, 'trusted-keys');
+  const list = join(directory, 'trusted-keys');
   const keys = new Map(existsSync(list) ? readKeyList(list) : []);
   for (const name of names) {
-    const file = join(folder, `${encodeURIComponent(name)}.pem`);
+    const file = join(directory, `${encodeURIComponent(name)}.pem`);
     keys.set(name, publicKeyOf(openKeyFile(file)));
     io.out(`${file}  ${toHex(keys.get(name) as Uint8Array)}\n`);
   }

@@ -6,10 +6,10 @@ import { Command as Parser } from 'commander';
 import { toMessage } from '../../api/messages/log-messages.js';
 import { formatBytes, formatCount, formatNumber } from '../../core/format.js';
 import { PeersterError } from '../../core/protocol/errors.js';
-import { ensureFolder } from '../../node/storage/ensure-folder.js';
+import { ensureDirectory } from '../../node/storage/ensure-directory.js';
 import { isBackup, restoreBackup, verifyBackup, writeBackup } from '../../node/storage/log/backup.js';
 import { compactLog } from '../../node/storage/log/compact-log.js';
-import { FolderDisk, logFolder, openLogFolder } from '../../node/storage/log/folder-disk.js';
+import { DirectoryDisk, logDirectory, openLogDirectory } from '../../node/storage/log/directory-disk.js';
 import type { LogDisk } from '../../node/storage/log/log-disk.js';
 import {
   type LogContents,
@@ -30,14 +30,14 @@ import { parseRetention } from './flags.js';
 interface Subcommand {
   readonly name: string;
   readonly about: string;
-  /** The data folder of the node, unless they say otherwise. */
-  readonly folders?: readonly (readonly [form: string, about: string])[];
+  /** The data directory of the node, unless they say otherwise. */
+  readonly directories?: readonly (readonly [form: string, about: string])[];
   readonly options: readonly (readonly [form: string, about: string])[];
   readonly examples: readonly string[];
-  readonly run: (folder: string, flags: object, io: Io, other: string) => Promise<void>;
+  readonly run: (directory: string, flags: object, io: Io, other: string) => Promise<void>;
 }
 
-const DATA_FOLDER = ['<folder>', 'the data folder of the node'] as const;
+const DATA_DIRECTORY = ['<dir>', 'the data directory of the node'] as const;
 
 const CHECK: Subcommand = {
   name: 'check',
@@ -79,8 +79,8 @@ const COMPACT: Subcommand = {
 const BACKUP: Subcommand = {
   name: 'backup',
   about:
-    'Copies the log of a node, and its keys, to a new folder, with checksums that "sha256sum --check SHA256SUMS" verifies there. The node may be running.',
-  folders: [DATA_FOLDER, ['<backup>', 'the new folder']],
+    'Copies the log of a node, and its keys, to a new directory, with checksums that "sha256sum --check SHA256SUMS" verifies there. The node may be running.',
+  directories: [DATA_DIRECTORY, ['<backup>', 'the new directory']],
   options: [],
   examples: ['peerster log backup data backups/monday', 'peerster log check backups/monday'],
   run: backUp,
@@ -88,9 +88,9 @@ const BACKUP: Subcommand = {
 
 const RESTORE: Subcommand = {
   name: 'restore',
-  about: 'Verifies a backup and puts its log and keys into a data folder. The node must not be running.',
-  folders: [['<backup>', 'what peerster log backup has made'], DATA_FOLDER],
-  options: [['--replace', 'remove the log that the folder has, and replace its keys']],
+  about: 'Verifies a backup and puts its log and keys into a data directory. The node must not be running.',
+  directories: [['<backup>', 'what peerster log backup has made'], DATA_DIRECTORY],
+  options: [['--replace', 'remove the log that the directory has, and replace its keys']],
   examples: ['peerster log restore backups/monday data', 'peerster log restore backups/monday data --replace'],
   run: restore,
 };
@@ -99,7 +99,7 @@ const RESTORE: Subcommand = {
 export const logCommand = commanderCommand((io) =>
   new Parser('peerster log')
     .description(
-      'Checks, prints, shortens and backs up the log that a node keeps in its data folder (peerster node -data).',
+      'Checks, prints, shortens and backs up the log that a node keeps in its data directory (peerster node -data).',
     )
     .addCommand(subcommandParser(CHECK, io))
     .addCommand(subcommandParser(EXPORT, io))
@@ -109,29 +109,29 @@ export const logCommand = commanderCommand((io) =>
 );
 
 function subcommandParser(
-  { name, about, folders = [DATA_FOLDER], options, examples, run }: Subcommand,
+  { name, about, directories = [DATA_DIRECTORY], options, examples, run }: Subcommand,
   io: Io,
 ): Parser {
   const parser = new Parser(name).description(about);
-  for (const [form, description] of folders) parser.argument(form, description);
+  for (const [form, description] of directories) parser.argument(form, description);
   for (const [form, description] of options) parser.option(form, description);
   parser.addHelpText('after', `\nExamples:\n${examples.map((example) => `  ${example}`).join('\n')}`);
-  return parser.action((folder: string) => run(folder, parser.opts(), io, parser.args[1] ?? ''));
+  return parser.action((directory: string) => run(directory, parser.opts(), io, parser.args[1] ?? ''));
 }
 
 const NO_READER: LogReader = { onStart() {}, onMessage() {} };
 
 /** Prints what a log holds. Throws an Error of one line for one that is damaged or in doubt. */
-async function checkLog(folder: string, _flags: object, io: Io): Promise<void> {
-  if (isBackup(folder))
+async function checkLog(directory: string, _flags: object, io: Io): Promise<void> {
+  if (isBackup(directory))
     io.out(
-      `The backup is as it was written: ${formatCount(verifyBackup(folder).length, 'file')} with the right checksum.\n`,
+      `The backup is as it was written: ${formatCount(verifyBackup(directory).length, 'file')} with the right checksum.\n`,
     );
-  const disk = findLog(folder);
+  const disk = findLog(directory);
   const contents = readOrExplain(disk, io);
   io.out(formatSegments(contents));
   const { segments, state, cutBytes, doubt } = contents;
-  if (doubt !== undefined && !isBackup(folder))
+  if (doubt !== undefined && !isBackup(directory))
     throw new Error(`${doubt}; readers may get some messages twice once the node has started`);
   const messages = formatCount(state.position - (segments[0]?.position ?? 0), 'message');
   const rest =
@@ -178,28 +178,28 @@ interface CompactFlags {
   readonly skipDamaged?: boolean;
 }
 
-/** Writes the log of a data folder anew. Throws an Error of one line. */
+/** Writes the log of a data directory anew. Throws an Error of one line. */
 async function compact(
-  folder: string,
+  directory: string,
   { retentionSize, retentionAge, skipDamaged }: CompactFlags,
   io: Io,
 ): Promise<void> {
   const retention = parseRetention('--', retentionSize, retentionAge);
-  findLog(folder);
-  await whileLocked(folder, async () => {
-    const before = sizeOf(folder);
+  findLog(directory);
+  await whileLocked(directory, async () => {
+    const before = sizeOf(directory);
     const onDamage = skipDamaged === true ? (damage: string) => io.err(`peerster log: ${damage}\n`) : undefined;
-    await compactLog(folder, { retention, onDamage, now: Date.now, random: () => randomInt(2 ** 32) }).catch(
+    await compactLog(directory, { retention, onDamage, now: Date.now, random: () => randomInt(2 ** 32) }).catch(
       explainUnwritten,
     );
-    io.out(`${formatBytes(before)} before, ${formatBytes(sizeOf(folder))} now\n`);
+    io.out(`${formatBytes(before)} before, ${formatBytes(sizeOf(directory))} now\n`);
   });
 }
 
-/** Keeps nodes out of a data folder meanwhile. Throws an Error of one line where one is running. */
-async function whileLocked(folder: string, act: () => Promise<void>): Promise<void> {
-  const lock = await openLocked(join(folder, 'chunks'));
-  if (lock === undefined) throw new Error(`a node is running with ${folder}: end it first`);
+/** Keeps nodes out of a data directory meanwhile. Throws an Error of one line where one is running. */
+async function whileLocked(directory: string, act: () => Promise<void>): Promise<void> {
+  const lock = await openLocked(join(directory, 'chunks'));
+  if (lock === undefined) throw new Error(`a node is running with ${directory}: end it first`);
   try {
     await act();
   } finally {
@@ -213,16 +213,16 @@ function explainUnwritten(error: Error): never {
   throw new Error(`the new log cannot be written beside the old one, which stays as it was: ${error.cause.message}`);
 }
 
-function sizeOf(dataFolder: string): number {
-  const folder = logFolder(dataFolder);
-  return readdirSync(folder).reduce((sum, name) => sum + statSync(join(folder, name)).size, 0);
+function sizeOf(dataDirectory: string): number {
+  const directory = logDirectory(dataDirectory);
+  return readdirSync(directory).reduce((sum, name) => sum + statSync(join(directory, name)).size, 0);
 }
 
-/** Makes a backup of a data folder. Throws an Error of one line. */
-async function backUp(folder: string, _flags: object, io: Io, backup: string): Promise<void> {
-  findLog(folder);
-  if (existsSync(backup)) throw new Error(`${backup} is there already: name a new folder`);
-  writeBackup(folder, backup);
+/** Makes a backup of a data directory. Throws an Error of one line. */
+async function backUp(directory: string, _flags: object, io: Io, backup: string): Promise<void> {
+  findLog(directory);
+  if (existsSync(backup)) throw new Error(`${backup} is there already: name a new directory`);
+  writeBackup(directory, backup);
   try {
     await checkLog(backup, {}, io);
   } catch (error) {
@@ -231,23 +231,23 @@ async function backUp(folder: string, _flags: object, io: Io, backup: string): P
   }
 }
 
-/** Puts a backup into a data folder. Throws an Error of one line. */
+/** Puts a backup into a data directory. Throws an Error of one line. */
 async function restore(
   backup: string,
   { replace = false }: { readonly replace?: boolean },
   io: Io,
-  folder: string,
+  directory: string,
 ): Promise<void> {
   if (!isBackup(backup)) throw new Error(`${backup} is no backup that peerster log backup has made to its end`);
-  if (isBackup(folder)) throw new Error(`${folder} is a backup: name the data folder of the node`);
-  ensureFolder(folder);
-  await whileLocked(folder, async () => {
-    if (listSegments(openLogFolder(folder)).length > 0 && !replace)
-      throw new Error(`${folder} has a log: name a new folder, or give --replace to lose that log`);
-    await restoreBackup(backup, folder, replace);
+  if (isBackup(directory)) throw new Error(`${directory} is a backup: name the data directory of the node`);
+  ensureDirectory(directory);
+  await whileLocked(directory, async () => {
+    if (listSegments(openLogDirectory(directory)).length > 0 && !replace)
+      throw new Error(`${directory} has a log: name a new directory, or give --replace to lose that log`);
+    await restoreBackup(backup, directory, replace);
   });
   io.out(
-    `${folder} has the log of ${backup}. Start the node with peers: they send what came later, its own messages included.\n`,
+    `${directory} has the log of ${backup}. Start the node with peers: they send what came later, its own messages included.\n`,
   );
 }
 
@@ -258,7 +258,7 @@ interface ExportFlags {
 
 /** Prints the messages of a log, or its metadata records. Throws an Error of one line. */
 async function exportLog(
-  folder: string,
+  directory: string,
   { metadata = false, skipDamaged = false }: ExportFlags,
   io: Io,
 ): Promise<void> {
@@ -269,7 +269,7 @@ async function exportLog(
       void (!metadata && position !== undefined && lines.push(formatStored(record.read(), position))),
   };
   const steps = readOrSalvage(
-    findLog(folder),
+    findLog(directory),
     reader,
     skipDamaged ? (damage) => io.err(`peerster log: ${damage}\n`) : undefined,
   );
@@ -283,14 +283,14 @@ function formatStored(stored: StoredMessage, position: number): string {
   return formatMessageJson({ ...message, receivedFrom: stored.receivedFrom ?? '' });
 }
 
-/** The log of a data folder, to be read only: a node may be writing it. Throws an Error of one line where there is none. */
-function findLog(dataFolder: string): LogDisk {
-  const disk = new FolderDisk(logFolder(dataFolder), { isReadOnly: true });
+/** The log of a data directory, to be read only: a node may be writing it. Throws an Error of one line where there is none. */
+function findLog(dataDirectory: string): LogDisk {
+  const disk = new DirectoryDisk(logDirectory(dataDirectory), { isReadOnly: true });
   if (listSegments(disk).length > 0) return disk;
-  if (existsSync(logFolder(dataFolder, 'written'))) {
-    const isRestored = existsSync(logFolder(dataFolder)); // into a folder that had no log: what is written is not whole
+  if (existsSync(logDirectory(dataDirectory, 'written'))) {
+    const isRestored = existsSync(logDirectory(dataDirectory)); // into a directory that had no log: what is written is not whole
     const advice = isRestored ? 'restore the backup again' : 'start its node, which ends it, and try again';
-    throw new Error(`the log of ${dataFolder} was being replaced when that process was killed: ${advice}`);
+    throw new Error(`the log of ${dataDirectory} was being replaced when that process was killed: ${advice}`);
   }
-  throw new Error(`${dataFolder} has no log: give the folder that a node has as -data`);
+  throw new Error(`${dataDirectory} has no log: give the directory that a node has as -data`);
 }

@@ -3,8 +3,14 @@ import { X509Certificate } from 'node:crypto';
 import { existsSync } from 'node:fs';
 import { Option, Command as Parser } from 'commander';
 import { SCOPES } from '../../api/access/scope.js';
-import { CertificateFolder, subjectOf } from '../../api/tls/certificate-folder.js';
-import { type ClientIdentity, hostsOf, issueClient, renewServer, VALID_DAYS } from '../../api/tls/complete-folder.js';
+import { CertificateDirectory, subjectOf } from '../../api/tls/certificate-directory.js';
+import {
+  type ClientIdentity,
+  hostsOf,
+  issueClient,
+  renewServer,
+  VALID_DAYS,
+} from '../../api/tls/complete-directory.js';
 import { commanderCommand, integerParser } from '../commander-command.js';
 import { type Io, UsageError } from '../io.js';
 import { printList } from '../output/format-values.js';
@@ -19,7 +25,7 @@ Examples:
 
 Everything about calls from other machines: docs/remote.md.`;
 
-const FOLDER = ['<folder>', "the server's folder of certificates: that of its -tls"] as const;
+const DIRECTORY = ['<dir>', "the server's directory of certificates: that of its -tls"] as const;
 
 /** `peerster tls`. */
 export const tlsCommand = commanderCommand((io) =>
@@ -33,9 +39,9 @@ export const tlsCommand = commanderCommand((io) =>
 
 function clientParser(io: Io): Parser {
   return new Parser('client')
-    .summary('make or renew the folder of somebody who may call the server')
-    .description('Makes the folder that somebody needs to call the server, or renews the certificate in it.')
-    .argument(...FOLDER)
+    .summary('make or renew the directory of somebody who may call the server')
+    .description('Makes the directory that somebody needs to call the server, or renews the certificate in it.')
+    .argument(...DIRECTORY)
     .addOption(new Option('--name <name>', 'who it is').makeOptionMandatory())
     .addOption(
       new Option('--scope <scope>', 'what it allows: to look, to send and change, or everything')
@@ -43,16 +49,16 @@ function clientParser(io: Io): Parser {
         .default('write'),
     )
     .addOption(daysOption(VALID_DAYS.client))
-    .option('--output-dir <folder>', 'the folder to make (default: the name)')
-    .action((folder, flags) => makeClient(folder, flags, io));
+    .option('--output-dir <dir>', 'the directory to make (default: the name)')
+    .action((directory, flags) => makeClient(directory, flags, io));
 }
 
 function showParser(io: Io): Parser {
   return new Parser('show')
-    .summary('show whom the certificates of a folder are for, and until when')
-    .description('Shows whom the certificates of a folder are for, and until when.')
-    .argument('<folder>', "a server's folder, or the copy of a client")
-    .action((folder) => showCertificates(folder, io));
+    .summary('show whom the certificates of a directory are for, and until when')
+    .description('Shows whom the certificates of a directory are for, and until when.')
+    .argument('<dir>', "a server's directory, or the copy of a client")
+    .action((directory) => showCertificates(directory, io));
 }
 
 function renewParser(io: Io): Parser {
@@ -61,10 +67,10 @@ function renewParser(io: Io): Parser {
     .description(
       "Renews the server's certificate. A server that runs takes it up within seconds; its clients need nothing new.",
     )
-    .argument(...FOLDER)
+    .argument(...DIRECTORY)
     .option('--host <name...>', 'further names or addresses by which browsers and other tools find the server')
     .addOption(daysOption(VALID_DAYS.server))
-    .action((folder, flags) => renewCertificate(folder, flags, io));
+    .action((directory, flags) => renewCertificate(directory, flags, io));
 }
 
 function daysOption(fallback: number): Option {
@@ -82,43 +88,43 @@ interface RenewFlags {
   readonly days: number;
 }
 
-async function makeClient(folder: string, { outputDir: to, ...identity }: ClientFlags, io: Io): Promise<void> {
+async function makeClient(directory: string, { outputDir: to, ...identity }: ClientFlags, io: Io): Promise<void> {
   const { name, scope } = identity;
   if (name.trim() === '' || name.length > 64) throw new UsageError('--name must have 1 to 64 characters');
   if (to === undefined && /[/\\]|^\.+$/.test(name))
-    throw new UsageError(`the name ${name} is no folder's: say by --output-dir where its files go`);
-  const copy = new CertificateFolder(to ?? name);
-  const certificate = await issueClient(open(folder), copy, identity);
+    throw new UsageError(`the name ${name} is no directory's: say by --output-dir where its files go`);
+  const copy = new CertificateDirectory(to ?? name);
+  const certificate = await issueClient(open(directory), copy, identity);
   io.out(
-    `${copy.path} is the folder of ${name}, with the scope ${scope}, until ${dateOf(certificate)}; it goes with --tls or PEERSTER_TLS\n`,
+    `${copy.path} is the directory of ${name}, with the scope ${scope}, until ${dateOf(certificate)}; it goes with --tls or PEERSTER_TLS\n`,
   );
 }
 
 async function showCertificates(path: string, io: Io): Promise<void> {
-  const folder = open(path);
-  const files = (['ca.pem', 'server.pem', 'client.pem'] as const).filter((file) => folder.has(file));
+  const directory = open(path);
+  const files = (['ca.pem', 'server.pem', 'client.pem'] as const).filter((file) => directory.has(file));
   const rows = files.map((file) => {
-    const certificate = new X509Certificate(folder.read(file));
+    const certificate = new X509Certificate(directory.read(file));
     const scope = subjectOf(certificate, 'OU') || '-';
     return [file, subjectOf(certificate, 'CN'), scope, dateOf(certificate), hostsOf(certificate).join(' ') || '-'];
   });
   await printList(
     ['FILE', 'NAME', 'SCOPE', 'VALID UNTIL', 'HOSTS'],
     rows,
-    `there are no certificates in ${folder.path}`,
+    `there are no certificates in ${directory.path}`,
     io,
   );
 }
 
 async function renewCertificate(path: string, { host = [], days }: RenewFlags, io: Io): Promise<void> {
-  const folder = open(path);
-  await renewServer(folder, days, host);
-  io.out(`server.pem is valid until ${dateOf(new X509Certificate(folder.read('server.pem')))}\n`);
+  const directory = open(path);
+  await renewServer(directory, days, host);
+  io.out(`server.pem is valid until ${dateOf(new X509Certificate(directory.read('server.pem')))}\n`);
 }
 
-function open(path: string): CertificateFolder {
-  if (!existsSync(path)) throw new Error(`there is no folder ${path}; peerster node -tls=${path} makes it`);
-  return new CertificateFolder(path);
+function open(path: string): CertificateDirectory {
+  if (!existsSync(path)) throw new Error(`there is no directory ${path}; peerster node -tls=${path} makes it`);
+  return new CertificateDirectory(path);
 }
 
 function dateOf({ validTo }: X509Certificate): string {

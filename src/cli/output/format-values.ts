@@ -47,12 +47,12 @@ export function formatJsonMessage<Message>(type: { toJSON(message: Message): unk
   return `${JSON.stringify(type.toJSON(message))}\n`;
 }
 
-/** The command that starts the program `file` from any folder. One that npm has installed for a project only is not on the PATH. */
+/** The command that starts the program `file` from any directory. One that npm has installed for a project only is not on the PATH. */
 export function programName(file = ''): string {
   return /\.cjs$|\/\.bin\//.test(file) ? formatShellWord(file) : 'peerster';
 }
 
-/** The options by which a command on this machine reaches a server: ` --tls FOLDER`; empty where it needs none. */
+/** The options by which a command on this machine reaches a server: ` --tls DIR`; empty where it needs none. */
 export function formatCredentials(access: PortAccess | undefined): string {
   const { tls, tokenFile } = access ?? {};
   const options = [

@@ -2,7 +2,7 @@ import { PeersterError } from '../protocol/errors.js';
 import { LIMITS } from '../protocol/limits.js';
 import { utf8Length } from '../protocol/utf8.js';
 
-/** The base name in a name that may come from anywhere: nothing of it leads out of a folder. Throws INVALID_FILE. */
+/** The base name in a name that may come from anywhere: nothing of it leads out of a directory. Throws INVALID_FILE. */
 export function baseName(name: string): string {
   const base = name.slice(Math.max(name.lastIndexOf('/'), name.lastIndexOf('\\')) + 1);
   if (base === '' || base === '.' || base === '..' || /\p{Cc}/u.test(base) || utf8Length(base) > LIMITS.nameBytes) {

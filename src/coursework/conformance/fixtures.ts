@@ -45,7 +45,7 @@ export class ChunkedFile {
 export const ODD = ChunkedFile.ofLength(20_000);
 export const EVEN = ChunkedFile.ofLength(16_384);
 
-/** What the folder of a node on sockets has, by path, so that its client can share it. */
+/** What the directory of a node on sockets has, by path, so that its client can share it. */
 export const SHARED_FILES = Object.fromEntries(
   Object.entries({ 'odd.bin': ODD, 'even.bin': EVEN, 'reading-list.txt': ODD }).map(([name, { bytes }]) => [
     `_SharedFiles/${name}`,

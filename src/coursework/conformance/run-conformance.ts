@@ -55,12 +55,12 @@ export async function runConformance(
 }
 
 /** Why a node never started, in any check; undefined if it did. Some know no -rtimer, and start without it. */
-function describeStartFailure(results: readonly CheckResult[], folder: string | undefined): string | undefined {
+function describeStartFailure(results: readonly CheckResult[], directory: string | undefined): string | undefined {
   const failures = results.map(({ startFailure }) => startFailure);
   const [first] = failures;
   if (first === undefined || failures.includes(undefined)) return undefined;
-  return folder === undefined
-    ? `${first}\n  It was started in an empty folder, with the files that its command names. --directory . starts it in copies of yours.`
+  return directory === undefined
+    ? `${first}\n  It was started in an empty directory, with the files that its command names. --directory . starts it in copies of yours.`
     : first;
 }
 

@@ -1,21 +1,21 @@
-// Finds the programs of a class in what a learning platform exports: folders and archives of any depth, with the name of each student.
+// Finds the programs of a class in what a learning platform exports: directories and archives of any depth, with the name of each student.
 import { existsSync, lstatSync, readdirSync, readFileSync, realpathSync, statSync } from 'node:fs';
 import { basename, dirname, join, resolve } from 'node:path';
 import { parse } from 'yaml';
 import { PeersterError } from '../../core/protocol/errors.js';
-import { isFolder } from '../../node/storage/ensure-folder.js';
-import { copyFolder, readSourceTree } from '../../testbed/external/build/build-program.js';
+import { isDirectory } from '../../node/storage/ensure-directory.js';
+import { copyDirectory, readSourceTree } from '../../testbed/external/build/build-program.js';
 import { isClient, isNode } from '../../testbed/external/build/recipes/course-programs.js';
 import { isTest } from '../../testbed/external/build/recipes/script-recipes.js';
 import { Allowance, isArchive, startOf, stemOf, unpack } from './unpack.js';
 
-/** Folders in folders, and archives in archives, in which programs are looked for. */
+/** Directories in directories, and archives in archives, in which programs are looked for. */
 const DEEPEST = 8;
 
 /** How archives begin that are left to the teacher's own tools: rar, 7z, bzip2, xz. */
 const FOREIGN = /^(Rar!|7z|BZh|.7zX)/;
 
-/** A file or folder in which submissions are looked for. */
+/** A file or directory in which submissions are looked for. */
 interface Place {
   /** As the teacher names it; in an archive with the path there. */
   readonly path: string;
@@ -30,7 +30,7 @@ interface Place {
   readonly allowance?: Allowance | undefined;
 }
 
-interface SearchFolders {
+interface SearchDirectories {
   /** For what is unpacked. */
   readonly scratch: string;
   /** Absolute; nothing is looked for there. */
@@ -38,10 +38,10 @@ interface SearchFolders {
 }
 
 /**
- * Finds the submissions of a class in folders and archives: each of them a program, or a folder of programs, of archives and of further folders. Nobody who has
+ * Finds the submissions of a class in directories and archives: each of them a program, or a directory of programs, of archives and of further directories. Nobody who has
  * handed in something is left out: what has no program is a submission with a problem.
  */
-export async function findSubmissions(paths: readonly string[], places: SearchFolders): Promise<ClassSubmissions> {
+export async function findSubmissions(paths: readonly string[], places: SearchDirectories): Promise<ClassSubmissions> {
   const finder = new SubmissionFinder(places);
   const files = new Map(paths.map((path) => [realpathSync(path), path])); // one that is named twice is graded once
   const found: Submission[] = [];
@@ -64,17 +64,19 @@ class SubmissionFinder {
   readonly skipped: SkippedFile[] = [];
   private unpacked = 0;
 
-  constructor(private readonly folders: SearchFolders) {}
+  constructor(private readonly directories: SearchDirectories) {}
 
   /** Nothing that is wrong with one place keeps the others from being found. */
   async search(place: Place): Promise<readonly Submission[]> {
     const { path, file, name, depth, isClass } = place;
     try {
-      if (isArchive(file) && !isFolder(file)) return await this.searchArchive(place);
+      if (isArchive(file) && !isDirectory(file)) return await this.searchArchive(place);
       if (!statSync(file).isDirectory())
         return [withProblem(place, `there is no program, only the file ${basename(path)}`)];
-      if (isProgramFolder(file, isClass)) return [{ name, path, folder: file, problem: undefined }];
-      return depth > DEEPEST ? [withProblem(place, 'it has only folders in folders')] : await this.searchFolder(place);
+      if (isProgramDirectory(file, isClass)) return [{ name, path, directory: file, problem: undefined }];
+      return depth > DEEPEST
+        ? [withProblem(place, 'it has only directories in directories')]
+        : await this.searchDirectory(place);
     } catch (error) {
       return [withOwnFailure(place, error)];
     }
@@ -98,29 +100,29 @@ class SubmissionFinder {
 
   private async searchArchive(place: Place): Promise<readonly Submission[]> {
     if (FOREIGN.test(startOf(place.file)))
-      throw new Error('there is no tool for it, so unpack it into a folder beside it');
-    const folder = join(this.folders.scratch, String(this.unpacked++));
+      throw new Error('there is no tool for it, so unpack it into a directory beside it');
+    const directory = join(this.directories.scratch, String(this.unpacked++));
     const allowance = place.allowance ?? (await Allowance.of(place.file));
     try {
-      await unpack(place.file, folder, allowance);
+      await unpack(place.file, directory, allowance);
     } catch (error) {
       if (error instanceof PeersterError || (error as NodeJS.ErrnoException).syscall !== undefined) throw error; // as on a full disk
       return [withProblem(place, `${basename(place.path)} cannot be unpacked: ${(error as Error).message}`)];
     }
-    return this.search({ ...place, file: folder, depth: place.depth + 1, allowance });
+    return this.search({ ...place, file: directory, depth: place.depth + 1, allowance });
   }
 
-  private async searchFolder(place: Place): Promise<readonly Submission[]> {
+  private async searchDirectory(place: Place): Promise<readonly Submission[]> {
     const { path, file, isClass } = place;
-    const names = this.withoutOthers(place, listFolder(file));
-    // No path leads to a folder whose name is not in UTF-8.
+    const names = this.withoutOthers(place, listDirectory(file));
+    // No path leads to a directory whose name is not in UTF-8.
     const holders = names.filter(
-      (name) => isArchive(name) || isFolder(join(file, name)) || !existsSync(join(file, name)),
+      (name) => isArchive(name) || isDirectory(join(file, name)) || !existsSync(join(file, name)),
     );
     if (isClass && (holders.length > 1 || names.some(isNamedByPlatform))) {
       const found = await this.searchClass(place, names, holders);
       const isOne =
-        holders.some((name) => CLIENT_NAME.test(name)) && isNodeWithClient(found.map(({ folder }) => folder));
+        holders.some((name) => CLIENT_NAME.test(name)) && isNodeWithClient(found.map(({ directory }) => directory));
       return isOne ? (await this.choose(found)).map((each) => ({ ...each, name: place.name })) : found;
     }
     const studentOf = studentsIn(place);
@@ -129,15 +131,15 @@ class SubmissionFinder {
       const whose = holders.length > 1 ? `${place.name}/${studentOf(stemOf(name))}` : place.name;
       found.push(...(await this.search(placeIn(place, name, whose))));
     }
-    if (found.every(({ folder, isGraderFailure = false }) => folder === undefined && !isGraderFailure)) {
-      if (hasParts(file, names)) return [{ name: place.name, path, folder: file, problem: undefined }];
+    if (found.every(({ directory, isGraderFailure = false }) => directory === undefined && !isGraderFailure)) {
+      if (hasParts(file, names)) return [{ name: place.name, path, directory: file, problem: undefined }];
       if (found.length !== 1) return [withProblem(place, describeContent(names))];
     }
     const chosen = await this.choose(found, true);
     return chosen.length === 1 ? [{ ...(chosen[0] as Submission), name: place.name }] : chosen;
   }
 
-  /** Each folder and archive is a student's, or a group of them. */
+  /** Each directory and archive is a student's, or a group of them. */
   private async searchClass(
     place: Place,
     names: readonly string[],
@@ -153,7 +155,7 @@ class SubmissionFinder {
           allowance: undefined,
         });
         for (const each of found) idsInCanvas.set(each, CANVAS.exec(name)?.groups?.['participant']);
-      } else this.skipped.push({ path: join(place.path, name), reason: 'it is no folder and no archive' });
+      } else this.skipped.push({ path: join(place.path, name), reason: 'it is no directory and no archive' });
     }
     return this.joinParticipants([...idsInCanvas.keys()], (each) => idsInCanvas.get(each));
   }
@@ -165,30 +167,30 @@ class SubmissionFinder {
    */
   private async choose(found: readonly Submission[], isGroup = false): Promise<readonly Submission[]> {
     if (found.length === 1) return found;
-    const programs = found.filter(({ folder }) => folder !== undefined);
-    const nodes = programs.filter((each) => findSource(each.folder, isNode));
+    const programs = found.filter(({ directory }) => directory !== undefined);
+    const nodes = programs.filter((each) => findSource(each.directory, isNode));
     const unread = found.filter(({ isGraderFailure }) => isGraderFailure);
     const kept = [nodes, programs, unread.slice(0, 1), found.slice(0, 1)].find(({ length }) => length > 0) ?? [];
     if (isGroup && kept.length > 1) return found;
     const [node] = kept as [Submission];
-    const isApart = isNodeWithClient(programs.map(({ folder }) => folder));
+    const isApart = isNodeWithClient(programs.map(({ directory }) => directory));
     const parts = isApart ? programs : kept;
     for (const each of found)
       if (!parts.includes(each))
         this.skipped.push({ path: each.path, reason: each.problem ?? 'it has no node, and one lies beside it' });
     if (!isApart) return kept;
-    const folder = join(this.folders.scratch, String(this.unpacked++));
+    const directory = join(this.directories.scratch, String(this.unpacked++));
     for (const [at, part] of parts.entries()) {
       const name = stemOf(basename(part.path));
-      const isTaken = existsSync(join(folder, name)); // as where each archive has a folder Peerster
-      await copyFolder(part.folder as string, join(folder, isTaken ? String(at) : '', name));
+      const isTaken = existsSync(join(directory, name)); // as where each archive has a directory Peerster
+      await copyDirectory(part.directory as string, join(directory, isTaken ? String(at) : '', name));
     }
-    return [{ ...node, folder }];
+    return [{ ...node, directory }];
   }
 
   private withoutOthers({ path, file }: Place, names: readonly string[]): readonly string[] {
     return names.filter((name) => {
-      if (join(file, name) === this.folders.except) return false;
+      if (join(file, name) === this.directories.except) return false;
       const reason = reasonToLeaveOut(join(file, name));
       if (reason !== undefined) this.skipped.push({ path: join(path, name), reason });
       return reason === undefined;
@@ -196,7 +198,7 @@ class SubmissionFinder {
   }
 }
 
-/** Why a file or folder is nobody's submission, whatever it has; undefined: it may be one. */
+/** Why a file or directory is nobody's submission, whatever it has; undefined: it may be one. */
 function reasonToLeaveOut(file: string): string | undefined {
   const kindOf = (path: string) => lstatSync(path, { throwIfNoEntry: false });
   // It may lead to the program of another student, or around in a circle.
@@ -212,7 +214,7 @@ function placeIn(place: Place, child: string, name: string): Place {
 }
 
 function withProblem({ name, path }: Pick<Place, 'name' | 'path'>, problem: string): Submission {
-  return { name, path, folder: undefined, problem };
+  return { name, path, directory: undefined, problem };
 }
 
 function withOwnFailure(place: Pick<Place, 'name' | 'path'>, error: unknown): Submission {
@@ -222,18 +224,18 @@ function withOwnFailure(place: Pick<Place, 'name' | 'path'>, error: unknown): Su
   };
 }
 
-/** One of several programs of a student, with his name before its own, also where a platform has put them into no folder. */
+/** One of several programs of a student, with his name before its own, also where a platform has put them into no directory. */
 function withFileName(each: Submission): Submission {
   const file = partsOf(each.path).find(isNamedByPlatform) ?? '';
   const own = stemOf(file).replace(MOODLE, '').replace(CANVAS, '');
   return own === '' || each.name.includes('/') ? each : { ...each, name: `${each.name}/${own}` };
 }
 
-/** Names that are listed of a folder without a program. */
+/** Names that are listed of a directory without a program. */
 const LISTED = 3;
 
 function describeContent(names: readonly string[]): string {
-  if (names.length === 0) return 'there is no program: the folder is empty, or has only links';
+  if (names.length === 0) return 'there is no program: the directory is empty, or has only links';
   const more = names.length > LISTED ? `, and ${names.length - LISTED} more` : '';
   return `there is no program, only ${names.slice(0, LISTED).join(', ')}${more}`;
 }
@@ -263,28 +265,28 @@ function partsOf(path: string): readonly string[] {
   return path.split(/[/\\]/).filter((part) => part !== '' && part !== '.' && part !== '..');
 }
 
-/** What only a program has: the folders in it are its parts, whatever they have themselves. */
+/** What only a program has: the directories in it are its parts, whatever they have themselves. */
 const OWN_FILES =
   /^(client|go\.mod|cmakelists\.txt|cargo\.toml|pom\.xml|build\.(gradle|gradle\.kts|sbt|zig)|mix\.exs)$/i;
-/** How students name the folder or archive of a client, and nobody that of a student: beside a node it shows that both are one submission. */
+/** How students name the directory or archive of a client, and nobody that of a student: beside a node it shows that both are one submission. */
 const CLIENT_NAME = /^[a-z_-]*cli(ent)?(?![a-z])/i;
 /** Files that say how a program is built, but that may also lie beside the submissions of a class. */
 const BUILD_FILES = /^((gnu)?makefile|dockerfile|package\.json|pyproject\.toml|requirements\.txt)$/i;
 
 const SOURCE = /\.(go|py|rs|java|kt|scala|js|mjs|cjs|ts|c|cc|cpp|cxx|h|hpp|cs|hs|ml|ex|exs|erl|rb|swift|zig)$/i;
 
-/** Folders in which programs keep their parts. */
+/** Directories in which programs keep their parts. */
 const PARTS = ['client', 'src', 'cmd'];
 
-/** What Gradescope puts beside the folders `submission_4711` of an export. */
+/** What Gradescope puts beside the directories `submission_4711` of an export. */
 const GRADESCOPE_FILE = 'submission_metadata.yml';
 
-/** What systems, editors and platforms leave in folders and archives. */
+/** What systems, editors and platforms leave in directories and archives. */
 const LITTER = new RegExp(String.raw`^(\..*|__MACOSX|Thumbs\.db|desktop\.ini|~\$.*|${GRADESCOPE_FILE})$`, 'i');
 
-/** The names in a folder, in the order of the alphabet, without what no person has put there. */
-function listFolder(folder: string): readonly string[] {
-  return readdirSync(folder)
+/** The names in a directory, in the order of the alphabet, without what no person has put there. */
+function listDirectory(directory: string): readonly string[] {
+  return readdirSync(directory)
     .filter((name) => !LITTER.test(name))
     .toSorted((a, b) => a.localeCompare(b, 'en', { numeric: true }));
 }
@@ -293,53 +295,59 @@ function listFolder(folder: string): readonly string[] {
 const PROJECT_FILES = /^(package\.json|pyproject\.toml|requirements\.txt)$/i;
 
 /**
- * Whether a folder is one program, and not a folder of programs. A script or Makefile that a teacher keeps beside the submissions makes no program of them: in a
+ * Whether a directory is one program, and not a directory of programs. A script or Makefile that a teacher keeps beside the submissions makes no program of them: in a
  * class each archive may be one, elsewhere only what has a node, and there a node or the file of a project joins what lies beside it.
  */
-function isProgramFolder(folder: string, isClass: boolean): boolean {
-  const names = listFolder(folder);
+function isProgramDirectory(directory: string, isClass: boolean): boolean {
+  const names = listDirectory(directory);
   if (names.some((name) => OWN_FILES.test(name))) return true;
-  if (!hasParts(folder, names)) return false;
+  if (!hasParts(directory, names)) return false;
   const isProgram = (text: string, path: string) =>
     (isNode(text) && !isTest(path)) ||
     (isClass && (isArchive(path) || path.split('/').some((part) => OWN_FILES.test(part))));
   const mayHoldOne = (name: string) =>
-    isFolder(join(folder, name)) ? findSource(join(folder, name), isProgram) : isClass && isArchive(name);
+    isDirectory(join(directory, name)) ? findSource(join(directory, name), isProgram) : isClass && isArchive(name);
   const isProject =
-    !isClass && findSource(folder, (text, path) => !path.includes('/') && (PROJECT_FILES.test(path) || isNode(text)));
+    !isClass &&
+    findSource(directory, (text, path) => !path.includes('/') && (PROJECT_FILES.test(path) || isNode(text)));
   if (!isProject && names.filter((name) => !PARTS.includes(name) && !isTest(`${name}/`) && mayHoldOne(name)).length > 1)
     return false;
-  return findSource(folder, isNode) !== undefined || findSource(folder, (_, path) => isArchive(path)) === undefined;
+  return (
+    findSource(directory, isNode) !== undefined || findSource(directory, (_, path) => isArchive(path)) === undefined
+  );
 }
 
-/** Whether folders are one program: a node, and its client apart from it. */
-function isNodeWithClient(folders: readonly (string | undefined)[]): boolean {
-  const [node, ...others] = folders.filter((each) => findSource(each, isNode));
-  return node !== undefined && others.length === 0 && !findClient(node) && folders.some(findClient);
+/** Whether directories are one program: a node, and its client apart from it. */
+function isNodeWithClient(directories: readonly (string | undefined)[]): boolean {
+  const [node, ...others] = directories.filter((each) => findSource(each, isNode));
+  return node !== undefined && others.length === 0 && !findClient(node) && directories.some(findClient);
 }
 
-/** The source of a client in any language; undefined: a folder has none. */
-export function findClient(folder: string | undefined): string | undefined {
-  return findSource(folder, (text, path) => isClient(text) && !isTest(path));
+/** The source of a client in any language; undefined: a directory has none. */
+export function findClient(directory: string | undefined): string | undefined {
+  return findSource(directory, (text, path) => isClient(text) && !isTest(path));
 }
 
-/** A source in a folder that is wanted, or another file by its path. What cannot be read may be anything. */
-function findSource(folder: string | undefined, isWanted: (text: string, path: string) => boolean): string | undefined {
+/** A source in a directory that is wanted, or another file by its path. What cannot be read may be anything. */
+function findSource(
+  directory: string | undefined,
+  isWanted: (text: string, path: string) => boolean,
+): string | undefined {
   try {
-    const { paths, read } = readSourceTree(folder ?? '');
+    const { paths, read } = readSourceTree(directory ?? '');
     return paths.find((path) => isWanted(SOURCE.test(path) ? read(path) : '', path));
   } catch {
     return '.';
   }
 }
 
-function hasParts(folder: string, names: readonly string[]): boolean {
-  return names.some((name) => BUILD_FILES.test(name) || isPart(folder, name));
+function hasParts(directory: string, names: readonly string[]): boolean {
+  return names.some((name) => BUILD_FILES.test(name) || isPart(directory, name));
 }
 
-function isPart(folder: string, name: string): boolean {
-  const path = join(folder, name);
-  if (isFolder(path)) return PARTS.includes(name);
+function isPart(directory: string, name: string): boolean {
+  const path = join(directory, name);
+  if (isDirectory(path)) return PARTS.includes(name);
   return !isNamedByPlatform(name) && (SOURCE.test(name) || (!name.includes('.') && isExecutable(path)));
 }
 
@@ -354,15 +362,15 @@ function isExecutable(path: string): boolean {
 const MOODLE = /^(?<student>.+?)_(?<participant>\d+)_assignsubmission_[a-z]+_?/;
 /** `leeann_LATE_4711_9876_project.zip`. */
 const CANVAS = /^(?<student>[^_]+)_(?:LATE_)?(?<participant>\d+)_\d+_(?=.)/;
-/** A folder of `gh classroom clone student-repos`, with repositories named `ASSIGNMENT-USER`. */
+/** A directory of `gh classroom clone student-repos`, with repositories named `ASSIGNMENT-USER`. */
 const CLASSROOM = /^(?<assignment>.+)-submissions$/;
 
-/** Whether a learning platform has named a file or folder after its student. */
+/** Whether a learning platform has named a file or directory after its student. */
 function isNamedByPlatform(name: string): boolean {
   return MOODLE.test(name) || CANVAS.test(name);
 }
 
-/** Returns whose submission a file or folder in this one is, by its name. Of a name that no platform gave, it is the name itself. */
+/** Returns whose submission a file or directory in this one is, by its name. Of a name that no platform gave, it is the name itself. */
 function studentsIn({ path, file }: Pick<Place, 'path' | 'file'>): (name: string) => string {
   const submitters = readSubmitters(join(file, GRADESCOPE_FILE));
   const assignment = CLASSROOM.exec(stemOf(basename(resolve(path))))?.groups?.['assignment'];
@@ -382,7 +390,7 @@ interface GradescopeSubmission {
   readonly ':submitters'?: readonly { readonly ':name'?: unknown }[];
 }
 
-/** The submitters of each folder, those of a group with commas. Empty where there is no such file, or another one of its name. */
+/** The submitters of each directory, those of a group with commas. Empty where there is no such file, or another one of its name. */
 function readSubmitters(file: string): ReadonlyMap<string, string> {
   try {
     const submissions = Object.entries(
@@ -392,7 +400,7 @@ function readSubmitters(file: string): ReadonlyMap<string, string> {
       (submission?.[':submitters'] ?? []).map((each) => each[':name']);
     return new Map(
       submissions
-        .map(([folder, submission]) => [folder, namesOf(submission).join(', ')] as const)
+        .map(([directory, submission]) => [directory, namesOf(submission).join(', ')] as const)
         .filter(([, names]) => names !== ''),
     );
   } catch {
@@ -406,21 +414,21 @@ export interface Submission {
   readonly name: string;
   /** Where it was found, as the teacher names it; in an archive with the path there. */
   readonly path: string;
-  /** The folder with its program; undefined: there is none. */
-  readonly folder: string | undefined;
+  /** The directory with its program; undefined: there is none. */
+  readonly directory: string | undefined;
   /** Why there is none. */
   readonly problem: string | undefined;
   /** Only this machine or program cannot read it: there is no grade. */
   readonly isGraderFailure?: boolean;
 }
 
-/** A file or folder that is no submission. */
+/** A file or directory that is no submission. */
 interface SkippedFile {
   readonly path: string;
   readonly reason: string;
 }
 
-/** All that was found in the folders of a class. */
+/** All that was found in the directories of a class. */
 export interface ClassSubmissions {
   readonly submissions: readonly Submission[];
   readonly skipped: readonly SkippedFile[];

@@ -226,7 +226,7 @@ export interface GradeFailure {
   readonly evidence: readonly EvidenceItem[];
   /** What it costs; undefined: points of networks, whose parts explain them. */
   readonly cost?: number;
-  /** A line for the shell that shows the flaw again, in the folder of the submission. */
+  /** A line for the shell that shows the flaw again, in the directory of the submission. */
   readonly command: string;
 }
 
@@ -361,12 +361,12 @@ function networkFlaws(grading: Grading, result: SubmissionResult): readonly Grad
   });
 }
 
-/** Plays a network again, in the folder of the submission. Its file is saved from the student's page. */
+/** Plays a network again, in the directory of the submission. Its file is saved from the student's page. */
 function networkCommand({ commands = {} }: Grading, network: string, seed: number): string {
   return `peerster network run ${formatShellWord(`${network}.yaml`)}${formatOptions({ seed, directory: '.', ...commands })}`;
 }
 
-/** Builds the submission again in its folder, and checks one requirement; without one all of them. Nodes since 2021, which it does not know, play a network. */
+/** Builds the submission again in its directory, and checks one requirement; without one all of them. Nodes since 2021, which it does not know, play a network. */
 function conformCommand(grading: Grading, requirement?: string): string {
   const { year, networks, commands: { build, node, client } = {} } = grading;
   if (!YEARS[year ?? 2018].isOurs && networks[0] !== undefined)
@@ -401,7 +401,7 @@ export interface SubmissionResult {
   readonly networks: readonly NetworkResult[];
   /** The JSON of `peerster conform`; undefined: it was not run. */
   readonly conformance: ConformanceReport | undefined;
-  /** Real time from the copy of the folder to the last run. */
+  /** Real time from the copy of the directory to the last run. */
   readonly seconds: number;
 }
 

@@ -1,7 +1,7 @@
 // The files of a graded class: pages, a table, and what Gradescope and CI read.
 import { existsSync, readdirSync, rmSync, writeFileSync } from 'node:fs';
 import { basename, dirname, join } from 'node:path';
-import { ensureFolder } from '../../node/storage/ensure-folder.js';
+import { ensureDirectory } from '../../node/storage/ensure-directory.js';
 import { formatSeconds } from '../../testbed/checker/format.js';
 import {
   formatCsv,
@@ -51,37 +51,37 @@ export function* gradeReports(graded: ClassGrades, submission?: string): Generat
   }
 }
 
-/** Writes all reports into a folder, and removes those of submissions that are no longer there. */
-export async function writeReports(folder: string, graded: ClassGrades): Promise<void> {
-  removeReports(folder, new Set(fileNamesOf(graded.grades.map(({ result }) => result.submission)).values()));
-  writeTexts(folder, graded);
+/** Writes all reports into a directory, and removes those of submissions that are no longer there. */
+export async function writeReports(directory: string, graded: ClassGrades): Promise<void> {
+  removeReports(directory, new Set(fileNamesOf(graded.grades.map(({ result }) => result.submission)).values()));
+  writeTexts(directory, graded);
   const { default: writeWorkbook } = await import('write-excel-file/node');
   const table = tableOf(graded);
   const columns = (table[0] ?? []).map((_, at) => ({
     width: Math.min(60, Math.max(...table.map((row) => displayWidth(`${row[at]}  `)))),
   }));
-  await writeWorkbook(table, { stickyRowsCount: 1, columns }).toFile(join(folder, 'grades.xlsx'));
+  await writeWorkbook(table, { stickyRowsCount: 1, columns }).toFile(join(directory, 'grades.xlsx'));
 }
 
 /** Writes the reports that are texts; of single submissions only those of `submission`, if it is given. */
-export function writeTexts(folder: string, graded: ClassGrades, submission?: string): void {
+export function writeTexts(directory: string, graded: ClassGrades, submission?: string): void {
   for (const { path, text } of gradeReports(graded, submission)) {
-    const file = join(folder, path);
-    ensureFolder(dirname(file));
+    const file = join(directory, path);
+    ensureDirectory(dirname(file));
     if (text === undefined) rmSync(file, { force: true });
     else writeFileSync(file, text);
   }
 }
 
-/** Removes only what has both a page and a folder for Gradescope, and all of Moodle's, which are written anew: a folder may hold files of others, too. */
-function removeReports(folder: string, kept: ReadonlySet<string>): void {
-  const results = join(folder, 'gradescope');
+/** Removes only what has both a page and a directory for Gradescope, and all of Moodle's, which are written anew: a directory may hold files of others, too. */
+function removeReports(directory: string, kept: ReadonlySet<string>): void {
+  const results = join(directory, 'gradescope');
   for (const name of existsSync(results) ? readdirSync(results) : []) {
-    const page = join(folder, 'students', `${name}.html`);
+    const page = join(directory, 'students', `${name}.html`);
     if (kept.has(name) || !existsSync(page)) continue;
     for (const file of [page, join(results, name, 'results.json')]) rmSync(file, { force: true });
   }
-  const moodle = join(folder, 'moodle');
+  const moodle = join(directory, 'moodle');
   for (const path of existsSync(moodle) ? readdirSync(moodle, { recursive: true, encoding: 'utf8' }) : [])
     if (['grades.csv', 'feedback.html'].includes(basename(path))) rmSync(join(moodle, path), { force: true }); // another command may be at it, too
 }

@@ -317,7 +317,7 @@ function reportProblems(
   const outside = included.find(({ path }) => posix.isAbsolute(path) || posix.normalize(path).startsWith('..'));
   if (outside !== undefined)
     addProblem(
-      `${outside.path} is not in the folder of its network: put it there, so that students can save both and repeat a run`,
+      `${outside.path} is not in the directory of its network: put it there, so that students can save both and repeat a run`,
     );
 }
 

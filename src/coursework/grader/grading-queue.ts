@@ -230,7 +230,7 @@ export interface Observed extends Pick<SubmissionResult, 'failure' | 'networks' 
 
 export const NOTHING_OBSERVED: Observed = { failure: undefined, networks: [], conformance: undefined, isLate: false };
 
-/** What goes into the folder of a worker, and what comes out. */
+/** What goes into the directory of a worker, and what comes out. */
 interface WorkerFiles {
   readonly job: GradingJob;
   readonly observed: Observed;
@@ -238,21 +238,21 @@ interface WorkerFiles {
 
 /** Each file is there as a whole or not at all. It has what JSON would lose, as infinite numbers. */
 export function writeWorkerFile<Name extends keyof WorkerFiles>(
-  folder: string,
+  directory: string,
   name: Name,
   data: WorkerFiles[Name],
 ): void {
-  replaceFile(join(folder, name), serialize(data));
+  replaceFile(join(directory, name), serialize(data));
 }
 
-export function readWorkerFile<Name extends keyof WorkerFiles>(folder: string, name: Name): WorkerFiles[Name] {
-  return deserialize(readFileSync(join(folder, name))) as WorkerFiles[Name];
+export function readWorkerFile<Name extends keyof WorkerFiles>(directory: string, name: Name): WorkerFiles[Name] {
+  return deserialize(readFileSync(join(directory, name))) as WorkerFiles[Name];
 }
 
 export interface GraderOptions extends WorkerOptions {
   readonly grading: Grading;
-  /** The program in the folder of a submission, as far as it is known without looking into it. */
-  readonly programIn: (folder: string, commands: GivenCommands) => ExternalProgram;
+  /** The program in the directory of a submission, as far as it is known without looking into it. */
+  readonly programIn: (directory: string, commands: GivenCommands) => ExternalProgram;
   /** Why nothing can be fetched, and until when, by performance.now(), nobody tries: a network that does not answer takes minutes each time. */
   readonly outage: { fault: string; until: number };
 }
@@ -271,15 +271,15 @@ export async function gradeSubmission(
   options: GraderOptions,
 ): Promise<SubmissionResult> {
   const beganAt = performance.now();
-  const { name, folder, problem = '', isGraderFailure = false } = submission;
-  const { isLate, failure, ...observed } = folder
+  const { name, directory, problem = '', isGraderFailure = false } = submission;
+  const { isLate, failure, ...observed } = directory
     ? await observe(submission, before, options)
     : { ...failedWith(problem), isGraderFailure };
   return {
     submission: name,
     fingerprint,
     ...observed,
-    failure: folder === undefined ? failure : failure?.replaceAll(folder, 'the submission'),
+    failure: directory === undefined ? failure : failure?.replaceAll(directory, 'the submission'),
     ...(isLate && { isTimedOut: isLate }),
     seconds: (performance.now() - beganAt) / 1_000,
   };
@@ -314,7 +314,7 @@ async function observe(
   options: GraderOptions,
 ): Promise<BuiltAndObserved> {
   const { grading, signal, outage } = options;
-  const given = options.programIn(submission.folder ?? '', commandsOf(grading, submission.name));
+  const given = options.programIn(submission.directory ?? '', commandsOf(grading, submission.name));
   const builder = new ExternalPrograms(signal);
   let [program, steps]: readonly [ExternalProgram, readonly string[]] = [given, []];
   try {
@@ -379,9 +379,14 @@ function withDependencies(given: ExternalProgram): ExternalProgram {
   const { program } = applyRecipe({ ...given, node: '', client: '', isInPlace: true }, ''); // for its sources alone: no script starts them
   const { directory = '', files = {}, fetch = [], bin } = program;
   if (Object.keys(files).length > 0) return given;
-  const folder = relative(given.directory ?? '', directory);
-  const inside = `cd ${formatShellWord(`./${folder}`)} &&`;
-  return { ...program, ...given, bin: bin && join(folder, bin), fetch: fetch.map((command) => `${inside} ${command}`) };
+  const subdirectory = relative(given.directory ?? '', directory);
+  const inside = `cd ${formatShellWord(`./${subdirectory}`)} &&`;
+  return {
+    ...program,
+    ...given,
+    bin: bin && join(subdirectory, bin),
+    fetch: fetch.map((command) => `${inside} ${command}`),
+  };
 }
 
 /** Whether nobody could publish a text on its nodes. Those since 2021 need no client. */
@@ -391,7 +396,7 @@ export function isWithoutClient(program: ExternalProgram): boolean {
 
 /**
  * Ends with 127 where there is no such program. Where one was handed in, a recipe has built another with `_` behind its name, which takes its place. A recipe leaves
- * out one whose flags it does not know: its Makefile may build it, or Go in the folder of that name. That ends after a minute, with 124, less than a build may take:
+ * out one whose flags it does not know: its Makefile may build it, or Go in the directory of that name. That ends after a minute, with 124, less than a build may take:
  * some begin with all tests of a course.
  */
 function provideCommand(command: string, { isSandboxed }: ExternalProgram): string {
@@ -417,12 +422,12 @@ function failedWith(failure: string): BuiltAndObserved {
 }
 
 interface WorkerOptions {
-  /** The command that makes this program a worker for a folder. */
-  readonly workerCommand: (folder: string) => readonly string[];
+  /** The command that makes this program a worker for a directory. */
+  readonly workerCommand: (directory: string) => readonly string[];
   /** Programs run in a sandbox. */
   readonly isSandboxed: boolean;
   readonly supervisor: SupervisorClient;
-  /** A folder that is removed when the supervisor ends. */
+  /** A directory that is removed when the supervisor ends. */
   readonly scratch: string;
   readonly signal: AbortSignal;
 }
@@ -433,24 +438,24 @@ interface WorkerOptions {
  */
 async function runWorkerProcess(job: GradingJob, options: WorkerOptions): Promise<Observed> {
   const { workerCommand, isSandboxed, supervisor, scratch, signal } = options;
-  const folder = await mkdtemp(join(scratch, 'worker-'));
-  writeWorkerFile(folder, 'job', job);
-  const argv = workerCommand(folder);
+  const directory = await mkdtemp(join(scratch, 'worker-'));
+  writeWorkerFile(directory, 'job', job);
+  const argv = workerCommand(directory);
   const worker = supervisor.launch({
     argv: isSandboxed ? isolatedCommand(argv) : argv,
-    env: { ...process.env, TMPDIR: folder },
+    env: { ...process.env, TMPDIR: directory },
   });
   const stop = (): void => void worker.kill();
   signal.addEventListener('abort', stop, { once: true });
   try {
     const { status, why, lines, isLate } = await worker.exitWithin(limitOf(job));
     signal.throwIfAborted();
-    if (isLate === true) return withOverrun(readWorkerFile(folder, 'observed'), job, why);
+    if (isLate === true) return withOverrun(readWorkerFile(directory, 'observed'), job, why);
     if (status !== 0) throw new Error([why, ...lines.map(({ text }) => text)].join('\n'));
-    return readWorkerFile(folder, 'observed');
+    return readWorkerFile(directory, 'observed');
   } finally {
     signal.removeEventListener('abort', stop);
-    await rm(folder, { recursive: true, force: true });
+    await rm(directory, { recursive: true, force: true });
   }
 }
 

@@ -125,7 +125,7 @@ function flawsSection({ failures }: Grade): Section | undefined {
   return {
     heading: 'What is wrong',
     caption:
-      'The line below each flaw shows it again on your computer. Run it in the folder of your submission, with the program Peerster installed.',
+      'The line below each flaw shows it again on your computer. Run it in the directory of your submission, with the program Peerster installed.',
     content: failures.map((flaw, at) => flawMarkup(flaw, at < MOST_OPEN)).join(''),
   };
 }
@@ -167,7 +167,7 @@ function networksSection({ networks }: Grading): Section | undefined {
   const links = networks.flatMap(({ files }) => files).map((file) => `<li>${linkTo(file)}</li>`);
   return {
     heading: 'Networks',
-    caption: 'To repeat a run, save its network in the folder of your submission.',
+    caption: 'To repeat a run, save its network in the directory of your submission.',
     content: `<ul>${links.join('')}</ul>`,
   };
 }

@@ -17,10 +17,10 @@ import {
   writeWorkerFile,
 } from './grading-queue.js';
 
-/** Plays the submission whose job is in the folder of a worker, and writes there what it observes. */
-export async function runWorker(folder: string, signal: AbortSignal): Promise<void> {
-  await playSubmission(readWorkerFile(folder, 'job'), signal, (observed) =>
-    writeWorkerFile(folder, 'observed', observed),
+/** Plays the submission whose job is in the directory of a worker, and writes there what it observes. */
+export async function runWorker(directory: string, signal: AbortSignal): Promise<void> {
+  await playSubmission(readWorkerFile(directory, 'job'), signal, (observed) =>
+    writeWorkerFile(directory, 'observed', observed),
   );
 }
 

@@ -2,17 +2,17 @@ import { createHash, type Hash } from 'node:crypto';
 import { readFileSync } from 'node:fs';
 import { readdir, readFile, readlink } from 'node:fs/promises';
 import { join } from 'node:path';
-import { ensureFolder } from '../../node/storage/ensure-folder.js';
+import { ensureDirectory } from '../../node/storage/ensure-directory.js';
 import { PUBLIC, replaceFile } from '../../node/storage/partial-files.js';
 import type { Submission } from './find-submissions.js';
 import type { SubmissionResult } from './grade-class.js';
 import { commandsOf, type Grading } from './grading-file.js';
 
-/** The results of a class in a folder, a file each. A file is there as a whole or not at all, however the program ends. */
+/** The results of a class in a directory, a file each. A file is there as a whole or not at all, however the program ends. */
 export class ResultStore {
-  /** Creates the folder. */
-  constructor(private readonly folder: string) {
-    ensureFolder(folder);
+  /** Creates the directory. */
+  constructor(private readonly directory: string) {
+    ensureDirectory(directory);
   }
 
   /**
@@ -36,7 +36,7 @@ export class ResultStore {
   /** Names may have any characters, and differ only in those that a system takes for the same. */
   private pathOf(submission: string): string {
     const hash = createHash('sha256').update(submission).digest('hex').slice(0, 8);
-    return join(this.folder, `${submission.replaceAll(/[^\p{L}\p{N}.-]+/gu, '_').slice(0, 80)}-${hash}.json`);
+    return join(this.directory, `${submission.replaceAll(/[^\p{L}\p{N}.-]+/gu, '_').slice(0, 80)}-${hash}.json`);
   }
 }
 
@@ -50,32 +50,32 @@ interface GradingConditions {
 
 /** A hash of all that decides the result of a submission. Points are no part of it: they are given anew each time. */
 export async function fingerprintOf(
-  { name: student, folder, problem }: Submission,
+  { name: student, directory, problem }: Submission,
   conditions: GradingConditions,
 ): Promise<string> {
   const { grading, ...others } = conditions;
   const networks = grading.networks.map(({ name, files, seed, runs }) => ({ name, files, seed, runs }));
   const conform = grading.conformance && { year: grading.year, only: grading.conformance.only };
   const played = { networks, conform, commands: commandsOf(grading, student) };
-  const content = folder === undefined ? problem : await hashFolder(folder);
+  const content = directory === undefined ? problem : await hashDirectory(directory);
   const all = JSON.stringify([content, played, others]);
   return createHash('sha256').update(all).digest('hex');
 }
 
-/** A hash of the files and links in a folder with their paths, without .git. */
-async function hashFolder(folder: string): Promise<string> {
+/** A hash of the files and links in a directory with their paths, without .git. */
+async function hashDirectory(directory: string): Promise<string> {
   const hash = createHash('sha256');
-  await addFolder(hash, folder, '');
+  await addDirectory(hash, directory, '');
   return hash.digest('hex');
 }
 
-async function addFolder(hash: Hash, root: string, path: string): Promise<void> {
+async function addDirectory(hash: Hash, root: string, path: string): Promise<void> {
   const entries = await readdir(join(root, path), { withFileTypes: true }).catch(() => []); // who builds it will say that it cannot be read
   for (const entry of entries.toSorted((a, b) => (a.name < b.name ? -1 : 1))) {
     const child = join(path, entry.name);
     if (entry.name === '.git') continue;
     hash.update(`\0${child}\0`);
-    if (entry.isDirectory()) await addFolder(hash, root, child);
+    if (entry.isDirectory()) await addDirectory(hash, root, child);
     else if (entry.isSymbolicLink()) hash.update(await readlink(join(root, child)).catch(() => ''));
     else if (entry.isFile()) hash.update(await readFile(join(root, child)).catch(() => ''));
   }

@@ -7,7 +7,7 @@ import { pipeline } from 'node:stream/promises';
 import { extract, type ReadEntry } from 'tar';
 import { type Entry, getFileNameLowLevel, openPromise } from 'yauzl';
 import { PeersterError } from '../../core/protocol/errors.js';
-import { ensureFolder } from '../../node/storage/ensure-folder.js';
+import { ensureDirectory } from '../../node/storage/ensure-directory.js';
 
 const ARCHIVE = /\.(zip|tar|tgz|rar|7z|tar\.\w+|tbz2?|txz|gz|bz2|xz)$/i;
 
@@ -27,17 +27,17 @@ export function stemOf(name: string): string {
 }
 
 /**
- * Unpacks an archive into a new folder. Nothing is written outside of it: paths lose what would lead there, as with unzip and tar. A link inside becomes a copy of
+ * Unpacks an archive into a new directory. Nothing is written outside of it: paths lose what would lead there, as with unzip and tar. A link inside becomes a copy of
  * what it leads to, as far as there is room; other links, pipes and devices are left out. Throws an Error of one line for an archive that is damaged or unpacks to
  * too much, UNSUPPORTED for one with a password: `allowance` is for it and the archives around it together.
  */
-export async function unpack(archive: string, folder: string, allowance: Allowance): Promise<void> {
-  ensureFolder(folder);
+export async function unpack(archive: string, directory: string, allowance: Allowance): Promise<void> {
+  ensureDirectory(directory);
   const isZip = startOf(archive).startsWith('PK'); // its name may be wrong
-  const links = await (isZip ? unpackZip : unpackTar)(archive, folder, allowance);
+  const links = await (isZip ? unpackZip : unpackTar)(archive, directory, allowance);
   // A link may lead to a later one, and that one, too.
   for (const [path, target] of [...links, ...links, ...links]) {
-    const isInside = `${target}/`.startsWith(`${folder}/`) && !path.startsWith(`${target}/`);
+    const isInside = `${target}/`.startsWith(`${directory}/`) && !path.startsWith(`${target}/`);
     if (isInside && existsSync(target) && !existsSync(path))
       await cp(target, path, { recursive: true, filter: (file) => allowance.take(statSync(file).size) });
   }
@@ -74,21 +74,21 @@ export class Allowance {
 /** The links of an archive, and what they lead to, as absolute paths. */
 type Links = Map<string, string>;
 
-async function unpackZip(archive: string, folder: string, allowance: Allowance): Promise<Links> {
+async function unpackZip(archive: string, directory: string, allowance: Allowance): Promise<Links> {
   const links: Links = new Map();
   const zip = await openPromise(archive, { decodeStrings: false }); // refuses sizes that are not true
   for await (const entry of zip.eachEntry()) {
     const name = nameOf(entry);
-    const path = pathIn(folder, name);
+    const path = pathIn(directory, name);
     const mode = entry.externalFileAttributes >>> 16;
     const isLink = (mode & 0o170000) === 0o120000 && entry.uncompressedSize < 4_096; // bytes of the longest path
     if (entry.isEncrypted())
-      throw new PeersterError('UNSUPPORTED', 'it has a password, so unpack it into a folder beside it');
+      throw new PeersterError('UNSUPPORTED', 'it has a password, so unpack it into a directory beside it');
     if (!allowance.take(entry.uncompressedSize)) throw new Error(TOO_MUCH);
-    if (name.endsWith('/')) ensureFolder(path);
+    if (name.endsWith('/')) ensureDirectory(path);
     else if (isLink) links.set(path, resolve(dirname(path), await text(await zip.openReadStreamPromise(entry))));
     else {
-      ensureFolder(dirname(path));
+      ensureDirectory(dirname(path));
       const isProgram = (mode & 0o111) !== 0;
       await pipeline(
         await zip.openReadStreamPromise(entry),
@@ -99,9 +99,9 @@ async function unpackZip(archive: string, folder: string, allowance: Allowance):
   return links;
 }
 
-/** Where in the folder a path of an archive leads, without what would lead out of it. */
-function pathIn(folder: string, name: string): string {
-  return join(folder, join(sep, name));
+/** Where in the directory a path of an archive leads, without what would lead out of it. */
+function pathIn(directory: string, name: string): string {
+  return join(directory, join(sep, name));
 }
 
 /** Its path as the archive has it. macOS writes UTF-8 and does not say so. */
@@ -110,17 +110,17 @@ function nameOf({ generalPurposeBitFlag: flags, fileNameRaw, extraFields }: Entr
   return getFileNameLowLevel(marked, fileNameRaw, extraFields, false);
 }
 
-async function unpackTar(archive: string, folder: string, allowance: Allowance): Promise<Links> {
+async function unpackTar(archive: string, directory: string, allowance: Allowance): Promise<Links> {
   const links: Links = new Map();
   const problems: Error[] = [];
   const filter = (_path: string, given: unknown): boolean => {
     if (problems.length > 0) return false;
     const entry = given as ReadEntry;
-    const path = pathIn(folder, entry.path);
-    entry.path = relative(folder, path) || '.';
+    const path = pathIn(directory, entry.path);
+    entry.path = relative(directory, path) || '.';
     if (entry.mode !== undefined) entry.mode |= 0o600;
     if (entry.type === 'SymbolicLink') links.set(path, resolve(dirname(path), entry.linkpath ?? ''));
-    if (entry.type === 'Link') links.set(path, pathIn(folder, entry.linkpath ?? ''));
+    if (entry.type === 'Link') links.set(path, pathIn(directory, entry.linkpath ?? ''));
     if (!allowance.take(entry.size)) problems.push(new Error(TOO_MUCH));
     return problems.length === 0 && !entry.type.endsWith('Link');
   };
@@ -128,7 +128,7 @@ async function unpackTar(archive: string, folder: string, allowance: Allowance):
     if (!['TAR_ENTRY_INFO', 'TAR_ENTRY_UNSUPPORTED'].includes(code))
       problems.push(cause instanceof Error ? cause : new Error(String(message)));
   };
-  await extract({ file: archive, cwd: folder, preserveOwner: false, filter, onwarn });
+  await extract({ file: archive, cwd: directory, preserveOwner: false, filter, onwarn });
   if (problems[0] !== undefined) throw problems[0];
   return links;
 }

@@ -6,7 +6,7 @@ import { readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { RE2JS } from 're2js';
 import { invalidRequest, PeersterError } from '../../core/protocol/errors.js';
-import { ensureFolder } from '../../node/storage/ensure-folder.js';
+import { ensureDirectory } from '../../node/storage/ensure-directory.js';
 import { timeoutSignal } from '../../node/udp/system-clock.js';
 import type { JsonMessage, JsonPacket } from '../../wire/json-packets.js';
 
@@ -95,7 +95,7 @@ export class JsonFiles {
     return Buffer.concat(chunks);
   }
 
-  /** Throws INVALID_REQUEST for a name that cannot be that of a file in the storage folder. */
+  /** Throws INVALID_REQUEST for a name that cannot be that of a file in the storage directory. */
   tag(name: string, metahash: string): void {
     this.names.set(name, Buffer.from(metahash));
   }
@@ -290,35 +290,37 @@ function compile(pattern: string): RE2JS | undefined {
 /** Bytes that file systems take. */
 const LONGEST_FILE_NAME = 255;
 
-/** Values by key, in memory and, where there is a folder for them, as files there. */
+/** Values by key, in memory and, where there is a directory for them, as files there. */
 class Store extends Map<string, Buffer> {
-  private readonly folder: string | undefined;
+  private readonly directory: string | undefined;
 
   constructor(parent: string | undefined, name: string) {
     super();
     if (parent === undefined) return;
-    const folder = join(parent, name);
-    ensureFolder(folder);
-    for (const { name: file } of readdirSync(folder, { withFileTypes: true }).filter((entry) => !entry.isDirectory())) {
+    const directory = join(parent, name);
+    ensureDirectory(directory);
+    for (const { name: file } of readdirSync(directory, { withFileTypes: true }).filter(
+      (entry) => !entry.isDirectory(),
+    )) {
       const key = file.replace(/%[0-7][\dA-F]/g, (code) => decodeURIComponent(code));
-      this.set(key, readFileSync(join(folder, file)));
+      this.set(key, readFileSync(join(directory, file)));
     }
-    this.folder = folder;
+    this.directory = directory;
   }
 
-  /** Whether a key can be the name of a file where this is a folder. */
+  /** Whether a key can be the name of a file where this is a directory. */
   takes(key: string): boolean {
-    return this.folder === undefined || (key !== '' && Buffer.byteLength(fileNameOf(key)) <= LONGEST_FILE_NAME);
+    return this.directory === undefined || (key !== '' && Buffer.byteLength(fileNameOf(key)) <= LONGEST_FILE_NAME);
   }
 
   override set(key: string, value: Buffer): this {
     if (!this.takes(key)) throw invalidRequest(`"${key}" is empty or too long for the name of a file`);
-    if (this.folder !== undefined) writeFileSync(join(this.folder, fileNameOf(key)), value);
+    if (this.directory !== undefined) writeFileSync(join(this.directory, fileNameOf(key)), value);
     return super.set(key, value);
   }
 }
 
-/** What no system takes in a name is %XX there. A name may come from another node: it must not lead out of the folder. */
+/** What no system takes in a name is %XX there. A name may come from another node: it must not lead out of the directory. */
 function fileNameOf(key: string): string {
   return key.replace(/^\.+$|[/\\:?"<>|\0]|%(?=[0-7][\dA-F])/g, (found) =>
     encodeURIComponent(found).replaceAll('.', '%2E'),

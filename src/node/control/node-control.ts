@@ -61,8 +61,8 @@ export interface ObservedDisk {
 /** The asynchronous operations on a node's files. */
 export interface FileControl {
   /**
-   * Shares a file under the node's shared folder, by its path there. Rejects with INVALID_FILE, UNKNOWN_FILE, UNREADABLE_FILE, FILE_CHANGED,
-   * TOO_MANY_FILES, DISK_FAILED, UNSUPPORTED (the node has no folder).
+   * Shares a file under the node's shared directory, by its path there. Rejects with INVALID_FILE, UNKNOWN_FILE, UNREADABLE_FILE, FILE_CHANGED,
+   * TOO_MANY_FILES, DISK_FAILED, UNSUPPORTED (the node has no directory).
    */
   share(path: string): Promise<OwnFile>;
   /** Shares these bytes under a name. Rejects with INVALID_FILE, TOO_MANY_FILES, DISK_FAILED. */
@@ -124,7 +124,7 @@ export interface StoredAnswer extends MessageRequest {
 
 /** What outlives a node, as its callers use it. */
 export interface StorageControl {
-  readonly folder: string;
+  readonly directory: string;
   /** Whether saved messages are synced, or only written. */
   readonly sync: SyncMode;
   /** That the log takes on disk. */

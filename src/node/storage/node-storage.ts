@@ -87,8 +87,8 @@ export class NodeStorage implements DurableLog, StorageControl {
     this.progressTimer = new Timer(clock, PROGRESS_INTERVAL, () => this.noteNewProgress());
   }
 
-  get folder(): string {
-    return this.options.folder;
+  get directory(): string {
+    return this.options.directory;
   }
 
   get sync(): SyncMode {

@@ -57,26 +57,26 @@ export function openNodeStorage(disk: LogDisk, options: NodeStorageOptions): Nod
   return storage;
 }
 
-/** Says in which folder a damaged log is: a network has one for each node. */
+/** Says in which directory a damaged log is: a network has one for each node. */
 function openStore(disk: LogDisk, options: NodeStorageOptions, reader: LogReader): LogStore {
-  const { clock, folder, messages } = options;
+  const { clock, directory, messages } = options;
   try {
     return openLogStore(disk, { ...options, now: () => clock.toWall(clock.now()) }, reader, messages);
   } catch (error) {
     throw error instanceof PeersterError
-      ? new PeersterError(error.code, `the log in ${folder}: ${error.message}`, error.facts)
+      ? new PeersterError(error.code, `the log in ${directory}: ${error.message}`, error.facts)
       : error;
   }
 }
 
 /** The log's name, which a new log gets now. Closes the log where it is another node's. */
-function takeName(store: LogStore, { name, defaultName, folder }: NodeStorageOptions): string {
+function takeName(store: LogStore, { name, defaultName, directory }: NodeStorageOptions): string {
   const stored = store.facts.get(NAME);
   if (stored !== undefined && name !== undefined && stored !== name) {
     store.close(() => {});
     throw new PeersterError(
       'INVALID_NAME',
-      `${folder} has the log of the node "${stored}", not of "${name}": start it under that name, or give this node a folder of its own`,
+      `${directory} has the log of the node "${stored}", not of "${name}": start it under that name, or give this node a directory of its own`,
     );
   }
   if (stored !== undefined) return stored;

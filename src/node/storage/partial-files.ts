@@ -14,7 +14,7 @@ import {
 import { hostname, tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { fingerprint } from '../../core/hashing/fingerprint.js';
-import { ensureFolder } from './ensure-folder.js';
+import { ensureDirectory } from './ensure-directory.js';
 
 let hostId: string | undefined;
 /** Identifies this process: in a container, the one before it had the same number. */
@@ -28,52 +28,52 @@ function identifyHost(): string {
   return (hostId ??= createHash('sha256').update(`${hostname()} ${pidNamespace()}`).digest('hex').slice(0, 8));
 }
 
-/** A path in `folder` for an incomplete file. Its name contains the process that writes it. */
-export function makePartialPath(folder: string): string {
-  return join(folder, `.peerster-${identifyHost()}-${process.pid}-${RUN_ID}-${randomUUID()}`);
+/** A path in `directory` for an incomplete file. Its name contains the process that writes it. */
+export function makePartialPath(directory: string): string {
+  return join(directory, `.peerster-${identifyHost()}-${process.pid}-${RUN_ID}-${randomUUID()}`);
 }
 
-/** Removes the incomplete files that killed nodes have left in `folder`, as far as the system allows it. */
-export function removeAbandoned(folder: string): void {
+/** Removes the incomplete files that killed nodes have left in `directory`, as far as the system allows it. */
+export function removeAbandoned(directory: string): void {
   try {
-    for (const name of readdirSync(folder)) if (isAbandoned(folder, name)) rmSync(join(folder, name));
+    for (const name of readdirSync(directory)) if (isAbandoned(directory, name)) rmSync(join(directory, name));
   } catch {
-    // Another node was quicker, or the folder is not this user's.
+    // Another node was quicker, or the directory is not this user's.
   }
 }
 
-function isAbandoned(folder: string, name: string): boolean {
+function isAbandoned(directory: string, name: string): boolean {
   const [, host, pid] = PARTIAL_NAME.exec(name) ?? [];
   if (pid === undefined) return false;
   if (host === identifyHost()) return Number(pid) === process.pid ? !name.includes(RUN_ID) : !isAlive(Number(pid));
-  const changedAt = statSync(join(folder, name), { throwIfNoEntry: false })?.mtimeMs ?? Date.now();
+  const changedAt = statSync(join(directory, name), { throwIfNoEntry: false })?.mtimeMs ?? Date.now();
   return Date.now() - changedAt > ABANDONED_AFTER;
 }
 
 const TEMPORARY_NAME = /^peerster-[a-z]+-([0-9a-f]{8})_(\d+)_/;
 let hasTidied = false;
 
-/** A new folder in the system's place for temporary files. One that a killed process has left there is removed by the next process that makes one. */
-export function makeTemporaryFolder(kind: string): string {
+/** A new directory in the system's place for temporary files. One that a killed process has left there is removed by the next process that makes one. */
+export function makeTemporaryDirectory(kind: string): string {
   if (!hasTidied) removeOrphans(tmpdir());
   hasTidied = true;
   return mkdtempSync(join(tmpdir(), `peerster-${kind}-${identifyHost()}_${process.pid}_`));
 }
 
-function removeOrphans(folder: string): void {
-  for (const name of readdirSync(folder)) {
+function removeOrphans(directory: string): void {
+  for (const name of readdirSync(directory)) {
     const [, host, pid] = TEMPORARY_NAME.exec(name) ?? [];
     if (host !== identifyHost() || isAlive(Number(pid))) continue;
     try {
-      rmSync(join(folder, name), { recursive: true, force: true });
+      rmSync(join(directory, name), { recursive: true, force: true });
     } catch {
       // It is another user's.
     }
   }
 }
 
-/** A name as that of a folder: as it is, or with a checksum where it has characters that a path cannot have everywhere. */
-export function toFolderName(name: string): string {
+/** A name as that of a directory: as it is, or with a checksum where it has characters that a path cannot have everywhere. */
+export function toDirectoryName(name: string): string {
   return /^\w[\w.-]{0,99}$/.test(name)
     ? name
     : `${name.replaceAll(/\W/g, '_').slice(0, 50)}-${fingerprint(name).toString(36)}`;
@@ -102,10 +102,10 @@ const SECRET = 0o600;
 /** Everybody may. */
 export const PUBLIC = 0o644;
 
-/** Makes a file, and the folder that it is in, unless there is one. Nobody sees a part of it, and of several processes that make it at once one does. Throws what the system throws. */
+/** Makes a file, and the directory that it is in, unless there is one. Nobody sees a part of it, and of several processes that make it at once one does. Throws what the system throws. */
 export function createFile(path: string, contents: Contents): void {
-  if (existsSync(path)) return; // the folder may be read-only
-  ensureFolder(dirname(path));
+  if (existsSync(path)) return; // the directory may be read-only
+  ensureDirectory(dirname(path));
   withPartial(path, contents, SECRET, (partial) => {
     try {
       linkSync(partial, path);

@@ -32,8 +32,8 @@ export interface NodeStorageOptions extends Pick<LogStoreOptions, 'sync' | 'rete
   readonly defaultName: string;
   /** How many messages the node wants in memory, counted from the end; older ones stay on the disk. */
   readonly messages: number;
-  /** The folder, for people. */
-  readonly folder: string;
+  /** The directory, for people. */
+  readonly directory: string;
   readonly clock: StorageClock;
   /** The one object of a peer's address. */
   readonly peerOf: (address: string) => Peer;

@@ -19,8 +19,8 @@ import type { SigningOptions } from '../../core/rumors/signatures.js';
 import type { DiagnosticReporter } from '../logging/logger.js';
 import type { SigningFiles } from '../open-signing.js';
 import { processMemory } from '../process-memory.js';
-import { type Folders, resolveFolders } from '../storage/blobs/disk.js';
-import { openDataFolder, type Volume } from '../storage/blobs/volume.js';
+import { type Directories, resolveDirectories } from '../storage/blobs/disk.js';
+import { openDataDirectory, type Volume } from '../storage/blobs/volume.js';
 import { checkSyncMode, type SyncMode } from '../storage/log/log-disk.js';
 import type { Retention } from '../storage/log/log-store.js';
 import type { NodeStorage } from '../storage/node-storage.js';
@@ -38,7 +38,7 @@ import { UdpNode } from './udp-node.js';
 import { type DatagramPath, UdpSocket } from './udp-socket.js';
 
 export interface UdpNodeOptions {
-  /** 1 to 255 bytes; see `checkName`. Unset: that of the log in `folders.data`, or `defaultName` where there is none. */
+  /** 1 to 255 bytes; see `checkName`. Unset: that of the log in `directories.data`, or `defaultName` where there is none. */
   readonly name?: string | undefined;
   readonly defaultName?: string | undefined;
   /** Its name is its address for other nodes, in place of `name`. */
@@ -49,25 +49,25 @@ export interface UdpNodeOptions {
   readonly advertise?: string | undefined;
   /** `host:port` each; names that cannot be resolved yet are tried again. */
   readonly peers?: readonly string[] | undefined;
-  /** Begins without the peers of earlier runs, which `folders.data` has kept: for a network in which addresses change. */
+  /** Begins without the peers of earlier runs, which `directories.data` has kept: for a network in which addresses change. */
   readonly forgetPeers?: boolean | undefined;
   /** Protocol constants that are to differ from their defaults. */
   readonly settings?: Partial<Settings> | undefined;
   /** How rumors spread: the name of a strategy, or a function that creates one of your own; `tree` unless told otherwise, by which they arrive soonest. */
   readonly strategy?: keyof typeof BUILT_IN_STRATEGIES | StrategyFactory | DisseminationFactory | undefined;
   /**
-   * The folders of shared files and of downloads, by default `_SharedFiles` and `_Downloads` in the working directory, and
-   * the folder in which the node's log and the chunks of files are kept for its next run, if there is one.
+   * The directories of shared files and of downloads, by default `_SharedFiles` and `_Downloads` in the working directory, and
+   * the directory in which the node's log and the chunks of files are kept for its next run, if there is one.
    */
-  readonly folders?: Partial<Folders> | undefined;
+  readonly directories?: Partial<Directories> | undefined;
   /** The files with keys, where `settings` has `signatures: 1`. */
   readonly signing?: SigningFiles | undefined;
   /**
-   * When a message counts as saved in `folders.data`. `always`, the default: once it is synced, so that it survives a crash of the machine.
+   * When a message counts as saved in `directories.data`. `always`, the default: once it is synced, so that it survives a crash of the machine.
    * `interval`: once it is written; a crash of the machine may take the last 100 ms.
    */
   readonly sync?: SyncMode | undefined;
-  /** What the log in `folders.data` keeps; unset: everything. */
+  /** What the log in `directories.data` keeps; unset: everything. */
   readonly retention?: Retention | undefined;
   /** How the node names others and reaches them, where that is not by the addresses of their sockets. */
   readonly connections?: Connections | undefined;
@@ -96,7 +96,7 @@ function checkOptions(options: UdpNodeOptions) {
     seed,
     memoryLimitBytes,
     onDiagnostic,
-    folders,
+    directories,
     signing,
   } = options;
   if (strategy === undefined)
@@ -118,7 +118,7 @@ function checkOptions(options: UdpNodeOptions) {
     wrapSocket: options.wrapSocket,
     advertised: advertise === undefined ? undefined : parseAddress(advertise, 'bind'),
     report: onDiagnostic ?? (() => {}),
-    folders: resolveFolders(folders ?? {}),
+    directories: resolveDirectories(directories ?? {}),
     signing: signing ?? {},
   };
 }
@@ -145,13 +145,13 @@ export async function openUdpNode(options: UdpNodeOptions): Promise<UdpNode> {
 }
 
 async function startNode(options: CheckedOptions, socket: UdpSocket): Promise<UdpNode> {
-  const { folders, report } = options;
+  const { directories, report } = options;
   const advertised = await resolveAdvertised(socket.address, options.advertised);
   const peersOfLog = new Map<string, UdpPeer>();
   let pinned: () => Iterable<UdpPeer> = () => peersOfLog.values();
   const book = makeAddressBook(socket.address, advertised, () => pinned());
   const { volume, storage, logDisk } =
-    folders.data === undefined ? {} : await openData(folders.data, options, book, peersOfLog);
+    directories.data === undefined ? {} : await openData(directories.data, options, book, peersOfLog);
   try {
     const configured = [...options.configured, ...(storage?.configuredPeers ?? []).flatMap(parsePeerList)];
     const hosts = await Promise.all(configured.map((address) => tryResolveHost(address, socket.address, report)));
@@ -205,19 +205,19 @@ async function loadSigning(
 }
 
 /**
- * The chunks and the log in a data folder, which is this node's alone. `peers` gets the peers that the log speaks of, of which `book` must have the same
+ * The chunks and the log in a data directory, which is this node's alone. `peers` gets the peers that the log speaks of, of which `book` must have the same
  * objects until the node knows its neighbors. Throws DISK_FAILED, INVALID_NAME.
  */
-async function openData(folder: string, options: CheckedOptions, book: AddressBook, peers: Map<string, UdpPeer>) {
+async function openData(directory: string, options: CheckedOptions, book: AddressBook, peers: Map<string, UdpPeer>) {
   const { memory, configured, report } = options;
-  const volume = await openDataFolder(folder);
+  const volume = await openDataDirectory(directory);
   try {
-    const { openLogFolder } = await import('../storage/log/folder-disk.js'); // most nodes have no log on disk
+    const { openLogDirectory } = await import('../storage/log/directory-disk.js'); // most nodes have no log on disk
     const { openNodeStorage } = await import('../storage/open-node-storage.js');
-    const logDisk = openLogFolder(folder);
+    const logDisk = openLogDirectory(directory);
     const storage = openNodeStorage(logDisk, {
       ...options,
-      folder,
+      directory,
       messages: memoryLimits(memory).logEntries,
       clock: SYSTEM_CLOCK,
       random: () => randomInt(2 ** 32),
@@ -232,12 +232,14 @@ async function openData(folder: string, options: CheckedOptions, book: AddressBo
         return peer;
       },
       onDoubt: (doubt) =>
-        report('warn', `messages of the log in ${folder} may be missing: ${doubt}; positions begin anew`, { folder }),
+        report('warn', `messages of the log in ${directory} may be missing: ${doubt}; positions begin anew`, {
+          directory,
+        }),
       onFull: (error) =>
         report(
           error === undefined ? 'info' : 'warn',
           error?.message ?? 'there is room on the disk again, and all is saved',
-          { folder },
+          { directory },
         ),
     });
     await storage.opened();
@@ -248,7 +250,7 @@ async function openData(folder: string, options: CheckedOptions, book: AddressBo
   }
 }
 
-/** Frees a data folder that no node has got. */
+/** Frees a data directory that no node has got. */
 function closeVolume({ journal, fd }: Volume): void {
   journal?.close();
   closeSync(fd); // and with it the lock

@@ -11,7 +11,7 @@ import { PacketCounters } from '../../wire/packet-counters.js';
 import type { FileControl, NodeControl, NodeInfo, ObservedDisk } from '../control/node-control.js';
 import { ListenedNode } from '../control/node-listeners.js';
 import type { DiagnosticReporter } from '../logging/logger.js';
-import { Disk, type Folders } from '../storage/blobs/disk.js';
+import { type Directories, Disk } from '../storage/blobs/disk.js';
 import type { Volume } from '../storage/blobs/volume.js';
 import type { NodeStorage } from '../storage/node-storage.js';
 import type { StoredNode } from '../storage/storage-host.js';
@@ -42,7 +42,7 @@ export class UdpNode extends ListenedNode implements NodeControl {
   readonly info: NodeInfo & { incarnation: string; gossipAddress: string; uiAddress: string };
   /** Why the node has ended by itself. */
   failure: PeersterError | undefined;
-  /** After `close`: resolves when its data folder is free for another node. */
+  /** After `close`: resolves when its data directory is free for another node. */
   closed: Promise<void> = Promise.resolve();
   readonly storage: NodeStorage | undefined;
   private readonly book: AddressBook;
@@ -71,7 +71,7 @@ export class UdpNode extends ListenedNode implements NodeControl {
     this.book = parts.book;
     this.socket = parts.socket;
     this.disk = new Disk(
-      parts.folders,
+      parts.directories,
       parts.volume,
       (act) => this.command(({ files }) => act(files)),
       (act) => this.runOrDefer(({ files }) => act(files)),
@@ -319,8 +319,8 @@ interface UdpNodeParts {
   readonly book: AddressBook;
   readonly connections: Connections;
   readonly report: DiagnosticReporter;
-  readonly folders: Folders;
-  /** The blocks of the data folder, if there is one; owned by the node from now on. */
+  readonly directories: Directories;
+  /** The blocks of the data directory, if there is one; owned by the node from now on. */
   readonly volume: Volume | undefined;
   /** Undefined for a node that does not sign. */
   readonly signing: SigningOptions | undefined;

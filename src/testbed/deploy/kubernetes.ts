@@ -87,7 +87,7 @@ function listNodes(sets: readonly NodeSet[], access: PodAccess): string {
   );
   const apiOf = (host: string, at: number): string =>
     access.kind === 'forwarded' ? localAddress(access.firstPort, at) : `${host}:${NODE_IMAGE.apiPort}`;
-  return formatNodeList(nodes, apiOf, access.kind === 'tls' ? access.folder : undefined);
+  return formatNodeList(nodes, apiOf, access.kind === 'tls' ? access.directory : undefined);
 }
 
 /** Nodes that differ in nothing but the number at the end of their names, which goes up by one from node to node; or a single node. */
@@ -134,16 +134,16 @@ function splitName(name: string): { readonly prefix: string; readonly number: nu
 export type PodAccess =
   /** The API is open within its pod only, and `kubectl port-forward` leads there from this port on. */
   | { readonly kind: 'forwarded'; readonly firstPort: number }
-  /** Who reaches the pods and has a certificate. `files`: those of the server, by name; `folder`: that of the client, from the list of nodes. */
-  | { readonly kind: 'tls'; readonly files: Readonly<Record<string, string>>; readonly folder: string }
+  /** Who reaches the pods and has a certificate. `files`: those of the server, by name; `directory`: that of the client, from the list of nodes. */
+  | { readonly kind: 'tls'; readonly files: Readonly<Record<string, string>>; readonly directory: string }
   /** Who reaches the pods. */
   | { readonly kind: 'insecure' };
 
 /** Where pods have the Secret with the certificates of the server. */
-const SECRET_FOLDER = '/tls';
+const SECRET_DIRECTORY = '/tls';
 
 function accessEnvironment({ kind }: PodAccess): Environment {
-  if (kind === 'tls') return { PEERSTER_NODE_TLS: SECRET_FOLDER };
+  if (kind === 'tls') return { PEERSTER_NODE_TLS: SECRET_DIRECTORY };
   const plain = { PEERSTER_NODE_TLS: '', PEERSTER_TLS: '' };
   return kind === 'insecure' ? { ...plain, PEERSTER_INSECURE: 'true' } : { ...plain, PEERSTER_UIADDR: '127.0.0.1' };
 }
@@ -262,7 +262,7 @@ function container({ group, image, access, hasDisk }: NodeSet): object {
     volumeMounts: [
       { name: 'data', mountPath: NODE_IMAGE.data },
       { name: 'tmp', mountPath: '/tmp' },
-      ...(access.kind === 'tls' ? [{ name: 'tls', mountPath: SECRET_FOLDER, readOnly: true }] : []),
+      ...(access.kind === 'tls' ? [{ name: 'tls', mountPath: SECRET_DIRECTORY, readOnly: true }] : []),
     ],
   };
 }

@@ -14,11 +14,11 @@ import { formatChangedSettings } from '../supervisor/built-program.js';
 
 /** What a network file is rendered to. */
 export interface RenderedNetwork {
-  /** Texts by the names of their files, which belong into one folder. */
+  /** Texts by the names of their files, which belong into one directory. */
   readonly files: Readonly<Record<string, string>>;
   /** The file for the platform that runs the nodes. */
   readonly manifest: string;
-  /** Shell commands, in that folder: they start the nodes and make their APIs reachable for a run. */
+  /** Shell commands, in that directory: they start the nodes and make their APIs reachable for a run. */
   readonly start: readonly string[];
   /** The one that removes the nodes and all that they hold. */
   readonly remove: string;
@@ -127,7 +127,7 @@ export const NODE_IMAGE = {
   apiPort: 10_000,
   gossipPort: 5_000,
   metricsPort: 9_100,
-  /** Nobody, who also owns its folders. */
+  /** Nobody, who also owns its directories. */
   user: 65_534,
   data: '/data',
   /** The authority and the certificates that nodes make for themselves. */
@@ -135,7 +135,7 @@ export const NODE_IMAGE = {
 } as const;
 
 /**
- * The list of nodes for `peerster network run --attach`. `apiOf`: the address of the API of a host, by its place, too. `tls`: the folder with a client's
+ * The list of nodes for `peerster network run --attach`. `apiOf`: the address of the API of a host, by its place, too. `tls`: the directory with a client's
  * certificates, from this file.
  */
 export function formatNodeList(
@@ -151,7 +151,7 @@ export function formatNodeList(
   return formatManifest('peerster network run --attach', [{ ...(tls !== undefined && { tls }), nodes: addresses }]);
 }
 
-/** What a container of the image may do: no more than a program that writes into its own folder. */
+/** What a container of the image may do: no more than a program that writes into its own directory. */
 export const CONTAINER_SECURITY = {
   allowPrivilegeEscalation: false,
   readOnlyRootFilesystem: true,
@@ -223,8 +223,8 @@ interface PublishedOptions {
   readonly isInsecure: boolean;
 }
 
-/** The folder for the copy of a client's certificates, beside the list of nodes. */
-const CLIENT_FOLDER = 'certificates';
+/** The directory for the copy of a client's certificates, beside the list of nodes. */
+const CLIENT_DIRECTORY = 'certificates';
 
 function publishedEnvironment({ storage }: Scenario, { isInsecure }: PublishedOptions): Environment {
   return {
@@ -245,7 +245,7 @@ function publishedNodes(scenario: Scenario, prefix = ''): readonly PublishedNode
 }
 
 function listPublishedNodes(nodes: readonly PublishedNode[], { firstPort, isInsecure }: PublishedOptions): string {
-  return formatNodeList(nodes, (_, at) => localAddress(firstPort, at), isInsecure ? undefined : CLIENT_FOLDER);
+  return formatNodeList(nodes, (_, at) => localAddress(firstPort, at), isInsecure ? undefined : CLIENT_DIRECTORY);
 }
 
 /** A shell script that copies a client's certificates to the list of nodes, by its name; none where there are none. `copy`: the command that copies, with the container. */
@@ -253,9 +253,9 @@ function certificateScript(copy: string, { isInsecure }: PublishedOptions): Read
   if (isInsecure) return {};
   const script = `#!/bin/sh
 ${RENDERED}. It copies a client's certificates from the first node, once that has made them.
-cd "$(dirname "$0")" && mkdir -p ${CLIENT_FOLDER} || exit
+cd "$(dirname "$0")" && mkdir -p ${CLIENT_DIRECTORY} || exit
 copy() {
-  ${copy}:${NODE_IMAGE.certificates}/$1 ${CLIENT_FOLDER}/
+  ${copy}:${NODE_IMAGE.certificates}/$1 ${CLIENT_DIRECTORY}/
 }
 for second in $(seq 30); do
   copy client.pem 2> /dev/null && break # the last one that it makes

@@ -26,11 +26,11 @@ import type { Time } from './time.js';
 /** What is known of an instance of an external node from its beginning on. */
 export type ExternalNodeFacts = Pick<
   ExternalNode,
-  'name' | 'incarnationId' | 'gossipAddress' | 'startTime' | 'folder' | 'inferredState' | 'record' | 'clientTimeout'
+  'name' | 'incarnationId' | 'gossipAddress' | 'startTime' | 'directory' | 'inferredState' | 'record' | 'clientTimeout'
 >;
 
 /** Where an instance runs, how long its client may take, and what is written down of it. */
-export type ExternalNodePlace = Pick<ExternalNodeFacts, 'folder' | 'clientTimeout' | 'record'>;
+export type ExternalNodePlace = Pick<ExternalNodeFacts, 'directory' | 'clientTimeout' | 'record'>;
 
 /** One instance of an external node: its inferred state, its printed lines and its client. Subclasses decide how it is driven. */
 export abstract class ExternalNode {
@@ -41,7 +41,7 @@ export abstract class ExternalNode {
   /** Wall clock, ms since 1970. */
   readonly startTime: number;
   /** Where it runs: its files are in `_SharedFiles` and `_Downloads` there. */
-  readonly folder: string;
+  readonly directory: string;
   readonly inferredState: ExternalState;
   readonly record: ExternalNodeRecord;
   /** ms that a call of its client may take. */
@@ -63,7 +63,7 @@ export abstract class ExternalNode {
     this.incarnationId = facts.incarnationId;
     this.gossipAddress = facts.gossipAddress;
     this.startTime = facts.startTime;
-    this.folder = facts.folder;
+    this.directory = facts.directory;
     this.inferredState = facts.inferredState;
     this.record = facts.record;
     this.clientTimeout = facts.clientTimeout;

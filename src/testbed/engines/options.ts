@@ -63,8 +63,8 @@ export interface EngineOptions {
   readonly hasPrivateNodes?: boolean | undefined;
   /** The disks on which nodes have their logs: a restarted one goes on with it. Unset: none. Real disks are as they are. */
   readonly storage?: DiskBehavior | undefined;
-  /** Where nodes with real sockets have their data and their keys, to come back with them in another process. Unset: a folder that ends with the network. */
-  readonly dataFolder?: string | undefined;
+  /** Where nodes with real sockets have their data and their keys, to come back with them in another process. Unset: a directory that ends with the network. */
+  readonly dataDirectory?: string | undefined;
   /** Slices and cancellation of the set-up. If it is canceled, nothing is left of the network. */
   readonly setUp?: SlicingOptions | undefined;
 }

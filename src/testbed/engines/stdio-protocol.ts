@@ -12,7 +12,7 @@ export interface ProgramStarter {
    */
   prepare(program: ExternalProgram, nodes: number): Promise<void>;
   /** Returns the working directory of a prepared program. */
-  folderOf(program: ExternalProgram): string;
+  directoryOf(program: ExternalProgram): string;
   /** Returns a process of a prepared program immediately. If the process fails to start, its first response throws. */
   start(program: ExternalProgram): ProgramProcess;
 }

@@ -55,10 +55,10 @@ async function placeOf(
   program: ExternalProgram,
   programs: ExternalPrograms,
 ): Promise<ExternalNodePlace> {
-  const folder = await programs.folderOf(init.node, program);
+  const directory = await programs.directoryOf(init.node, program);
   const configured = init.peers.map((address) => parseAddress(address, 'peer'));
   return {
-    folder,
+    directory,
     clientTimeout: program.limits.client,
     record: new ExternalNodeRecord(init.strategy.isSimple === true, configured),
   };
@@ -80,7 +80,7 @@ async function launchOnce(
   const process = supervisor.launch(
     {
       argv: argvOf(init, program, gossip, ui),
-      ...surroundingsOf(program, facts.folder),
+      ...surroundingsOf(program, facts.directory),
       readyPattern: program.readyPattern,
       ...(!isHttp && { reportsLines: reports }),
     },
@@ -160,9 +160,9 @@ class ExternalInstance extends SupervisedInstance {
   }
 
   async callClient(call: ClientCall): Promise<void> {
-    const { program, folder, name } = this;
+    const { program, directory, name } = this;
     const argv = this.argumentsOf(call);
-    const surroundings = surroundingsOf(program, folder);
+    const surroundings = surroundingsOf(program, directory);
     const limits = { ...surroundings.limits, output: MOST_OUTPUT };
     const exit = await this.supervisor.runClient({ argv, ...surroundings, limits }, program.limits.client);
     if (exit.status !== 0) throw programFailed(`the client of ${name}, ${argv[0]}`, exit);

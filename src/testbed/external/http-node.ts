@@ -31,7 +31,7 @@ export class HttpInstance extends SupervisedInstance {
   /** `httpAddress`: of the node. */
   constructor(
     init: NodeInit,
-    facts: Pick<ExternalNodeFacts, 'folder' | 'clientTimeout' | 'record' | 'gossipAddress'>,
+    facts: Pick<ExternalNodeFacts, 'directory' | 'clientTimeout' | 'record' | 'gossipAddress'>,
     private readonly httpAddress: string,
     private readonly texts = init.traffic.holdTexts(init.node, facts.record, (holder) => new ProcessedTexts(holder)),
   ) {

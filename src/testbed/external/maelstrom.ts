@@ -29,13 +29,13 @@ export async function launchMaelstrom(
   program: ExternalProgram,
   programs: ExternalPrograms,
 ): Promise<SupervisedInstance> {
-  const folder = await programs.createFolder();
-  const pipes = { input: join(folder, 'input'), output: join(folder, 'output') };
+  const directory = await programs.createDirectory();
+  const pipes = { input: join(directory, 'input'), output: join(directory, 'output') };
   await makePipes(Object.values(pipes)); // its lines need not go through its supervisor
   const [input, output] = [openPipe(pipes.input, 'writable'), openPipe(pipes.output, 'readable')];
   const instance = new MaelstromInstance(init, place, (line) => input.write(`${line}\n`));
   const argv = parseMessagesCommand(program.node);
-  const process = programs.supervisor.launch({ argv, ...surroundingsOf(program, place.folder), pipes });
+  const process = programs.supervisor.launch({ argv, ...surroundingsOf(program, place.directory), pipes });
   const splitter = new LineSplitter(LONGEST_LINE);
   output.setEncoding('utf8').on('data', (chunk: string) => {
     for (const line of splitter.read(chunk)) receiveLine(line, instance, process);

@@ -30,7 +30,7 @@ import { openEngine } from './open-engine.js';
 interface OpenNetworkOptions
   extends Pick<
     EngineOptions,
-    'audit' | 'hasCallers' | 'programStarter' | 'uiPort' | 'hasPrivateNodes' | 'loop' | 'dataFolder' | 'setUp'
+    'audit' | 'hasCallers' | 'programStarter' | 'uiPort' | 'hasPrivateNodes' | 'loop' | 'dataDirectory' | 'setUp'
   > {
   /** Instead of the scenario's. */
   readonly engine?: EngineKind;
@@ -141,7 +141,7 @@ export async function withProgramPool<T>(
   }
 }
 
-/** Calls `use` with the programs as they have been built, in folders that are removed afterward. Throws PROGRAM_FAILED, INVALID_REQUEST. */
+/** Calls `use` with the programs as they have been built, in directories that are removed afterward. Throws PROGRAM_FAILED, INVALID_REQUEST. */
 export async function withBuiltPrograms<T>(
   programs: Scenario['programs'],
   signal: AbortSignal | undefined,

@@ -1,4 +1,4 @@
-/** Where a node is that runs already. Folders and files are paths. */
+/** Where a node is that runs already. Directories and files are paths. */
 export interface AttachedNode {
   /** The name with which it was started. */
   readonly name: string;
@@ -6,7 +6,7 @@ export interface AttachedNode {
   readonly api: string;
   /** Where the other nodes reach it, host:port. */
   readonly gossip: string;
-  /** The folder of certificates for an API that speaks TLS. */
+  /** The directory of certificates for an API that speaks TLS. */
   readonly tls?: string | undefined;
   /** The file with a token for the API. */
   readonly tokenFile?: string | undefined;

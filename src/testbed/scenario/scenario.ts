@@ -68,7 +68,7 @@ export interface Scenario {
   readonly storage: DiskBehavior | undefined;
   /** Where the nodes are that run already, for the engine `attached`. */
   readonly attached: readonly AttachedNode[];
-  /** A folder for captures of every link. */
+  /** A directory for captures of every link. */
   readonly pcap: string | undefined;
   /** What its reader left out of its files, or took for granted: a line each. */
   readonly notes: readonly string[];

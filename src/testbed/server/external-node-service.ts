@@ -32,7 +32,7 @@ import type { ParsedLine } from '../../node/logging/line-reader.js';
 import { resolveUnder } from '../../node/storage/blobs/disk.js';
 import { sha256 } from '../../node/storage/blobs/sha256.js';
 import { openFile, resizePieces } from '../../node/storage/blobs/stored-file.js';
-import { ensureFolder } from '../../node/storage/ensure-folder.js';
+import { ensureDirectory } from '../../node/storage/ensure-directory.js';
 import { makePartialPath } from '../../node/storage/partial-files.js';
 import type { Engine } from '../engines/engine.js';
 import type { ExternalNode } from '../engines/external-node.js';
@@ -183,7 +183,7 @@ const READ_BYTES = 64 * 1_024;
 /** Why a path is not taken as a file. */
 const NOT_A_FILE = ['UNKNOWN_FILE', 'INVALID_FILE'];
 
-/** The files of an external node, in the two folders of course nodes. */
+/** The files of an external node, in the two directories of course nodes. */
 class ExternalNodeFiles {
   /** Files shared and downloaded through this API, by metahash. */
   private readonly filesByMetahash = new Map<string, { readonly file: api.NodeFile; readonly path: string }>();
@@ -200,7 +200,7 @@ class ExternalNodeFiles {
     const stream = requests[Symbol.asyncIterator]();
     const first = contentOf(await stream.next());
     checkPathScope(first, call);
-    const shared = join(this.node.folder, '_SharedFiles');
+    const shared = join(this.node.directory, '_SharedFiles');
     if (first?.$case === 'name')
       await this.writeShared(join(shared, baseName(first.value)), dataOf(stream, call.signal));
     else if (first?.$case !== 'path')
@@ -247,8 +247,8 @@ class ExternalNodeFiles {
 
   /** Writes a file that appears only when it is complete. */
   private async writeShared(path: string, pieces: AsyncIterable<Uint8Array>): Promise<void> {
-    ensureFolder(join(this.node.folder, '_SharedFiles'));
-    const partialPath = makePartialPath(this.node.folder);
+    ensureDirectory(join(this.node.directory, '_SharedFiles'));
+    const partialPath = makePartialPath(this.node.directory);
     try {
       await pipeline(Readable.from(pieces, { objectMode: false }), createWriteStream(partialPath));
       await rename(partialPath, path);
@@ -285,7 +285,7 @@ const POLL_INTERVAL = 250;
 const DOWNLOAD_SILENCE = 30_000;
 
 /**
- * The client of the node is called, its lines are the progress, and the download ends when the requested file is in the node's folder. Throws
+ * The client of the node is called, its lines are the progress, and the download ends when the requested file is in the node's directory. Throws
  * INVALID_REQUEST, INVALID_FILE, CORRUPT_FILE, SOURCES_SILENT, PROGRAM_FAILED.
  */
 const download: NodeMethod<'downloadFile', ExternalNodeFiles> = async function* (files, request, { signal }) {
@@ -300,7 +300,7 @@ const download: NodeMethod<'downloadFile', ExternalNodeFiles> = async function* 
     yield { event: { $case: 'started', value: { name } } };
     while (!signal.aborted) {
       node.ending.throwIfAborted();
-      const file = await files.indexFile(join(node.folder, '_Downloads', name), name);
+      const file = await files.indexFile(join(node.directory, '_Downloads', name), name);
       if (file?.metahash === metahash) return yield { event: { $case: 'file', value: file } };
       if (last?.kind === 'reconstructed') throw corruptFile(name, file?.metahash);
       if (performance.now() - heardAt > DOWNLOAD_SILENCE) throw silentSources(node, name, request.sources[0]);

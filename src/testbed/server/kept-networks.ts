@@ -12,7 +12,7 @@ import type { LinkFault } from '../scenario/faults/fault.js';
 import { isNamed, unmatchedPatterns } from '../scenario/node-patterns.js';
 import type { Scenario } from '../scenario/scenario.js';
 import type { NodeState } from '../scenario/scenario-node.js';
-import type { NetworkFolder, SavedNetwork } from './network-folder.js';
+import type { NetworkDirectory, SavedNetwork } from './network-directory.js';
 import type { ServedNetwork } from './served-network.js';
 
 /** ms in which several changes are noted together, and after which it is tried again where there was no room. */
@@ -21,9 +21,9 @@ const [SAVE_EVERY, RETRY_AFTER] = [100, 1_000];
 /** Faults that have ended whose ids are kept: who repeats a command that heals one is to learn that it has. */
 const MOST_ENDED = 1_000;
 
-/** Keeps a network in a folder from now on, also after what changes it by itself, such as a fault that ends. */
-export function keepNetwork(served: ServedNetwork, folder: NetworkFolder): void {
-  served.folder = folder;
+/** Keeps a network in a directory from now on, also after what changes it by itself, such as a fault that ends. */
+export function keepNetwork(served: ServedNetwork, directory: NetworkDirectory): void {
+  served.directory = directory;
   let timer: NodeJS.Timeout | undefined;
   const save = (): void => {
     timer = undefined;
@@ -41,8 +41,8 @@ export function keepNetwork(served: ServedNetwork, folder: NetworkFolder): void 
 
 /** Notes how a network stands, if it is kept. Throws DISK_FAILED. */
 export function saveNetwork(served: ServedNetwork): void {
-  const { name, request, engine, faults, added, folder, numberings, formerNames } = served;
-  if (folder === undefined) return;
+  const { name, request, engine, faults, added, directory, numberings, formerNames } = served;
+  if (directory === undefined) return;
   const lasting = faults.list().filter(({ id }) => faults.remainingMs(id) !== 0); // one that is about to end would be refused later
   const ending = faults.list().filter(({ id }) => faults.remainingMs(id) === 0);
   const inForce = lasting.map((fault) =>
@@ -60,7 +60,7 @@ export function saveNetwork(served: ServedNetwork): void {
     (node) => node.state !== 'gone' || orphaned.some((pattern) => isNamed([pattern], node.name)),
   );
   const isKept = new Set(nodes.map((node) => node.name));
-  folder.write({
+  directory.write({
     request: api.CreateNetworkRequest.toJSON({
       ...(request as api.CreateNetworkRequest),
       name,

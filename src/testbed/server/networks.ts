@@ -4,7 +4,7 @@ import { checkName } from '../../core/protocol/node-name.js';
 import { suggestSpelling } from '../../core/protocol/spelling.js';
 import { formatNames } from '../scenario/node-patterns.js';
 import type { EngineKind } from '../scenario/scenario-node.js';
-import { NetworkFolder } from './network-folder.js';
+import { NetworkDirectory } from './network-directory.js';
 import { NO_PROGRAMS, type ProgramPolicy } from './program-messages.js';
 import type { ServedNetwork } from './served-network.js';
 
@@ -25,19 +25,19 @@ export class Networks {
   private readonly pending = new Map<string, PendingNetwork>();
   /** Those that are being deleted: their names are free once nothing is left of them. */
   private readonly ending = new Map<string, Promise<void>>();
-  /** Those that an earlier server had and this one could not open: the reasons, by their folders. */
+  /** Those that an earlier server had and this one could not open: the reasons, by their directories. */
   readonly lost = new Map<string, string>();
   private isClosed = false;
 
   /**
    * `programs`: the external programs that nodes may run. `engines`: those that can run here: in a browser only the emulated one. `onAdded`: called
-   * with each new network. `dataFolder`: where networks with real sockets are kept beyond this server.
+   * with each new network. `dataDirectory`: where networks with real sockets are kept beyond this server.
    */
   constructor(
     readonly programs: ProgramPolicy = NO_PROGRAMS,
     private readonly engines: readonly EngineKind[] = ['emulated'],
     private readonly onAdded: (network: ServedNetwork) => void = () => {},
-    readonly dataFolder?: string | undefined,
+    readonly dataDirectory?: string | undefined,
   ) {}
 
   /** All but the temporary ones, which only who knows their names can find. */
@@ -106,7 +106,7 @@ export class Networks {
     const pendingNetwork = this.pending.get(name);
     if (pendingNetwork === undefined) {
       const served = this.find(name);
-      const ended = this.end(served).then(() => served.folder?.remove());
+      const ended = this.end(served).then(() => served.directory?.remove());
       this.ending.set(served.name, ended);
       return ended.finally(() => this.ending.delete(served.name));
     }
@@ -151,17 +151,17 @@ export class Networks {
   private freeName(): string {
     for (let number = 1; ; number++) {
       const name = `net${number}`;
-      const isKept = this.dataFolder !== undefined && NetworkFolder.find(this.dataFolder, name) !== undefined; // one that did not come back
+      const isKept = this.dataDirectory !== undefined && NetworkDirectory.find(this.dataDirectory, name) !== undefined; // one that did not come back
       if (!isKept && !this.isTaken(name)) return name;
     }
   }
 
   /** Why a network of this name has not come back with its server, and what to do; undefined where there is none. */
   private describeLost(name: string): string | undefined {
-    const folder = this.dataFolder === undefined ? undefined : NetworkFolder.find(this.dataFolder, name);
-    const reason = folder && this.lost.get(folder.path);
+    const directory = this.dataDirectory === undefined ? undefined : NetworkDirectory.find(this.dataDirectory, name);
+    const reason = directory && this.lost.get(directory.path);
     if (reason === undefined) return undefined;
-    return `the network "${name}" has not come back: ${reason}. Its messages are in ${folder?.path}: start the server again once that is mended`;
+    return `the network "${name}" has not come back: ${reason}. Its messages are in ${directory?.path}: start the server again once that is mended`;
   }
 
   private isTaken(name: string): boolean {

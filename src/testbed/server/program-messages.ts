@@ -112,7 +112,7 @@ export async function checkSandboxAvailable(programs: readonly (ExternalProgram 
 function checkSandbox(program: ExternalProgram): void {
   const { isInPlace, directory } = program;
   if (directory === undefined)
-    throw invalidRequest('a sandbox shows a program only its own folder: name that as "directory"');
+    throw invalidRequest('a sandbox shows a program only its own directory: name that as "directory"');
   if (isInPlace) throw invalidRequest('in a sandbox each node has a copy of the directory: leave out "in_place"');
   if (!hasSockets(program)) return;
   const advice = 'take the interface STDIO, or play a network file with peerster network run --sandbox';

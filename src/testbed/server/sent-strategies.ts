@@ -1,8 +1,8 @@
 import { rmSync, writeFileSync } from 'node:fs';
 import { dirname, isAbsolute, join, normalize } from 'node:path';
 import { invalidRequest } from '../../core/protocol/errors.js';
-import { ensureFolder } from '../../node/storage/ensure-folder.js';
-import { makeTemporaryFolder } from '../../node/storage/partial-files.js';
+import { ensureDirectory } from '../../node/storage/ensure-directory.js';
+import { makeTemporaryDirectory } from '../../node/storage/partial-files.js';
 import type { Scenario } from '../scenario/scenario.js';
 import { mapStrategies } from '../scenario/strategy.js';
 import { parseStrategyReference } from '../scenario/strategy-reference.js';
@@ -17,36 +17,36 @@ export interface ScenarioWithFiles {
 type SentFiles = Readonly<Record<string, Uint8Array>>;
 
 /**
- * Writes what was sent with a scenario into a folder of its own, from which its strategies are loaded. An absolute path is a module of this machine. Throws
+ * Writes what was sent with a scenario into a directory of its own, from which its strategies are loaded. An absolute path is a module of this machine. Throws
  * INVALID_REQUEST for a module that was not sent.
  */
 export function writeSentStrategies(scenario: Scenario, files: SentFiles): ScenarioWithFiles {
-  const root = makeTemporaryFolder('sent');
+  const root = makeTemporaryDirectory('sent');
   const remove = (): void => rmSync(root, { recursive: true, force: true });
   try {
-    const folder = join(root, ...new Array<string>(deepestAscent(Object.keys(files))).fill('up'));
-    for (const [name, bytes] of Object.entries(files)) if (!isAbsolute(name)) writeInto(folder, name, bytes);
-    return { scenario: mapStrategies(scenario, (reference) => locate(reference, folder, files)), remove };
+    const directory = join(root, ...new Array<string>(deepestAscent(Object.keys(files))).fill('up'));
+    for (const [name, bytes] of Object.entries(files)) if (!isAbsolute(name)) writeInto(directory, name, bytes);
+    return { scenario: mapStrategies(scenario, (reference) => locate(reference, directory, files)), remove };
   } catch (error) {
     remove();
     throw error;
   }
 }
 
-function writeInto(folder: string, name: string, bytes: Uint8Array): void {
-  ensureFolder(dirname(join(folder, name)));
-  writeFileSync(join(folder, name), bytes);
+function writeInto(directory: string, name: string, bytes: Uint8Array): void {
+  ensureDirectory(dirname(join(directory, name)));
+  writeFileSync(join(directory, name), bytes);
 }
 
-function locate(reference: string, folder: string, files: SentFiles): string {
+function locate(reference: string, directory: string, files: SentFiles): string {
   const { path } = parseStrategyReference(reference);
   if (isAbsolute(path)) return reference;
   if (!Object.hasOwn(files, path))
     throw invalidRequest(`the strategy ${path} is missing: send its content in "files", under this name`);
-  return `${join(folder, path)}${reference.slice(path.length)}`;
+  return `${join(directory, path)}${reference.slice(path.length)}`;
 }
 
-/** How many folders up these paths lead: so deep they are written, and none leads out of the folder. */
+/** How many directories up these paths lead: so deep they are written, and none leads out of the directory. */
 function deepestAscent(paths: readonly string[]): number {
   const ascents = paths.map((path) => normalize(path).split(/[/\\]/).lastIndexOf('..') + 1); // they stand at the beginning
   return Math.max(0, ...ascents);

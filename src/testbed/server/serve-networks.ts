@@ -14,7 +14,7 @@ import type { Network } from '../runner/network.js';
 import { ENGINE_KINDS } from '../scenario/scenario-node.js';
 import { keepNetwork, restoreNetwork } from './kept-networks.js';
 import { createNetwork } from './methods/create-network.js';
-import { NetworkFolder, takeNetworkFolder } from './network-folder.js';
+import { NetworkDirectory, takeNetworkDirectory } from './network-directory.js';
 import type { NetworkMetricsServer } from './network-metrics.js';
 import { apiOf, networkService, SERVICES } from './network-service.js';
 import { Networks } from './networks.js';
@@ -26,8 +26,8 @@ interface ServeNetworksOptions extends BindOptions {
   readonly onInternalError?: OnInternalError;
   /** The external programs that nodes may run. */
   readonly programs?: ProgramPolicy;
-  /** A folder from which networks with real sockets come back, and in which they are kept. Unset: all end with the server. */
-  readonly dataFolder?: string | undefined;
+  /** A directory from which networks with real sockets come back, and in which they are kept. Unset: all end with the server. */
+  readonly dataDirectory?: string | undefined;
   /** A network that exists from the start. */
   readonly network?: readonly [name: string, network: Network];
   /** The web page, an HTML file, to be served on the same port with the API for browsers; without it the port speaks gRPC only. */
@@ -65,8 +65,8 @@ export async function serveNetworks(options: ServeNetworksOptions): Promise<Netw
   const ending = new AbortController();
   setMaxListeners(0, ending.signal); // each call that waits may listen
   const metrics = await serveMetrics(options.metrics, ending.signal);
-  const networks = new Networks(options.programs, ENGINE_KINDS, metrics?.onNetwork, options.dataFolder);
-  const { network, dataFolder } = options;
+  const networks = new Networks(options.programs, ENGINE_KINDS, metrics?.onNetwork, options.dataDirectory);
+  const { network, dataDirectory } = options;
   let giveBack = (): void => {};
   const end = async (): Promise<void> => {
     await networks.close();
@@ -76,7 +76,7 @@ export async function serveNetworks(options: ServeNetworksOptions): Promise<Netw
   const methods = [...apiOf(networks, ending.signal), ...reflectionMethods(SERVICES)];
   const listening = { labels: NETWORK_PORT, ...options, ending, calls: metrics?.calls };
   const open = async (): Promise<ListeningServer> => {
-    if (dataFolder !== undefined) giveBack = await takeNetworkFolder(dataFolder);
+    if (dataDirectory !== undefined) giveBack = await takeNetworkDirectory(dataDirectory);
     await restoreNetworks(networks, options, ending.signal);
     if (network !== undefined)
       await networks.add(network[0], (name) => Promise.resolve(new ServedNetwork(name, network[1])));
@@ -107,37 +107,37 @@ async function serveMetrics(
   return serveNetworkMetrics(address, ending);
 }
 
-/** Where it throws, nothing is left of the network but its folder. */
+/** Where it throws, nothing is left of the network but its directory. */
 async function restoreFrom(
-  folder: NetworkFolder,
+  directory: NetworkDirectory,
   networks: Networks,
   service: ReturnType<typeof networkService>,
   call: CallContext,
 ): Promise<void> {
-  const saved = folder.read();
-  const served = await createNetwork(networks, CreateNetworkRequest.fromJSON(saved.request), call, folder);
+  const saved = directory.read();
+  const served = await createNetwork(networks, CreateNetworkRequest.fromJSON(saved.request), call, directory);
   try {
     await restoreNetwork(served, saved, service, call);
-    keepNetwork(served, folder);
+    keepNetwork(served, directory);
   } catch (error) {
-    served.folder = undefined;
+    served.directory = undefined;
     await networks.remove(served.name);
     throw error;
   }
 }
 
-/** Brings back the networks that an earlier server had. One that fails stays as it is in its folder, and the server's user is told why. */
+/** Brings back the networks that an earlier server had. One that fails stays as it is in its directory, and the server's user is told why. */
 async function restoreNetworks(networks: Networks, options: ServeNetworksOptions, signal: AbortSignal): Promise<void> {
-  const { dataFolder, tls, tokenFile, onAdvice = () => {} } = options;
-  if (dataFolder === undefined) return;
+  const { dataDirectory, tls, tokenFile, onAdvice = () => {} } = options;
+  if (dataDirectory === undefined) return;
   const asksWhoCalls = tls !== undefined || tokenFile !== undefined;
   const call = createCallContext({ headers: asksWhoCalls ? [[SCOPE_KEY, 'admin']] : [], signal });
   const service = networkService(networks);
-  for (const folder of NetworkFolder.all(dataFolder))
+  for (const directory of NetworkDirectory.all(dataDirectory))
     try {
-      await restoreFrom(folder, networks, service, call);
+      await restoreFrom(directory, networks, service, call);
     } catch (error) {
-      networks.lost.set(folder.path, (error as Error).message);
-      onAdvice(`the network in ${folder.path} has not come back: ${(error as Error).message}`);
+      networks.lost.set(directory.path, (error as Error).message);
+      onAdvice(`the network in ${directory.path} has not come back: ${(error as Error).message}`);
     }
 }

@@ -30,7 +30,7 @@ import { allNodesMethods } from './all-nodes.js';
 import { externalNodeControl, externalNodeService } from './external-node-service.js';
 import { History } from './history.js';
 import { KeptLines } from './kept-lines.js';
-import type { NetworkFolder } from './network-folder.js';
+import type { NetworkDirectory } from './network-directory.js';
 import { Numberings, RemoteNodeRoute } from './numberings.js';
 import { NO_PROGRAMS, type ProgramPolicy } from './program-messages.js';
 
@@ -77,7 +77,7 @@ export class ServedNetwork {
   /** Of nodes that were removed before the server started: their texts may still be there. */
   readonly formerNames = new Set<string>();
   /** Where the network is kept beyond its server; undefined: nowhere. */
-  folder: NetworkFolder | undefined;
+  directory: NetworkDirectory | undefined;
   /** For random choices in requests. */
   readonly random: Random;
   readonly engine: Engine;

@@ -17,13 +17,13 @@ export function findBuiltProgram(script: string | undefined = process.argv[1]): 
   const running = findRunningProgram(script);
   if (running !== undefined) return running;
   for (
-    let folder = script === undefined || !existsSync(script) ? process.cwd() : realpathSync(script);
+    let directory = script === undefined || !existsSync(script) ? process.cwd() : realpathSync(script);
     ;
-    folder = dirname(folder)
+    directory = dirname(directory)
   ) {
-    const built = join(folder, 'dist', 'peerster.cjs');
+    const built = join(directory, 'dist', 'peerster.cjs');
     if (existsSync(built)) return built;
-    if (folder === dirname(folder)) break;
+    if (directory === dirname(directory)) break;
   }
   throw new PeersterError('UNSUPPORTED', 'nodes in processes of their own need the built program: make build');
 }

@@ -9,7 +9,7 @@ import { readProcFile } from '../../node/proc-file.js';
 import { findBuiltProgram } from './built-program.js';
 import { SupervisorClient } from './process-handle.js';
 import { commandInSandbox, environmentInSandbox, findBubblewrap, handOverCommand, isSystemRoot } from './sandbox.js';
-import { removeFolder } from './supervisor.js';
+import { removeDirectory } from './supervisor.js';
 
 /**
  * Gives a network namespace an interface with an address, as programs look for their own one, and makes every other address this machine: what is sent
@@ -65,19 +65,19 @@ export async function runIsolated(
   { env, input, signal }: IsolatedRunOptions,
 ): Promise<number> {
   const supervisor = SupervisorClient.open(findBuiltProgram());
-  const folder = await mkdtemp(join(tmpdir(), 'peerster-isolated-'));
-  supervisor.removeAtExit(folder); // also after a SIGKILL of this process
+  const directory = await mkdtemp(join(tmpdir(), 'peerster-isolated-'));
+  supervisor.removeAtExit(directory); // also after a SIGKILL of this process
   const [command = '', ...args] = isolatedCommand(argv);
   const stdio = [input === undefined ? 'inherit' : 'pipe', 'inherit', 'inherit', 'ipc'] as const;
   // In a group of its own, Ctrl-C does not end the sandbox before the command has cleaned up.
-  const child = spawn(command, args, { detached: true, env: { ...env, TMPDIR: folder }, stdio: [...stdio] });
+  const child = spawn(command, args, { detached: true, env: { ...env, TMPDIR: directory }, stdio: [...stdio] });
   child.stdin?.on('error', () => {}).end(input); // it may end before it has read all
   const stop = (): void => void (child.connected && child.disconnect());
   signal.addEventListener('abort', stop, { once: true });
   const [status, killer] = (await once(child, 'exit')) as [number | null, NodeJS.Signals | null];
   signal.removeEventListener('abort', stop);
   await supervisor.close();
-  await removeFolder(folder);
+  await removeDirectory(directory);
   return status ?? 128 + constants.signals[killer ?? 'SIGKILL'];
 }
 
@@ -86,15 +86,15 @@ const INSTALL = 'install bubblewrap, as with apt-get install bubblewrap';
 /** Why this system cannot sandbox programs, and what to do about it; undefined where it can. Tries it: a moment. */
 export function whySandboxUnavailable(): string | undefined {
   if (process.platform !== 'linux') return `a sandbox needs Linux, and this system is ${process.platform}`;
-  const folder = mkdtempSync(join(tmpdir(), 'peerster-sandbox-'));
+  const directory = mkdtempSync(join(tmpdir(), 'peerster-sandbox-'));
   try {
-    if (isSystemRoot()) run(handOverCommand(folder));
-    const sandbox = { network: 'shared', home: folder, readable: [] } as const;
+    if (isSystemRoot()) run(handOverCommand(directory));
+    const sandbox = { network: 'shared', home: directory, readable: [] } as const;
     return explain(
-      run(isolatedCommand(commandInSandbox(['true'], folder, sandbox, {})), environmentInSandbox(sandbox)),
+      run(isolatedCommand(commandInSandbox(['true'], directory, sandbox, {})), environmentInSandbox(sandbox)),
     );
   } finally {
-    rmSync(folder, { recursive: true });
+    rmSync(directory, { recursive: true });
   }
 }
 

@@ -204,9 +204,9 @@ export class SupervisorClient {
     });
   }
 
-  /** Removes a folder once every process is gone, also after a crash of this process. */
-  removeAtExit(folder: string): void {
-    this.send({ kind: 'sweep', folder });
+  /** Removes a directory once every process is gone, also after a crash of this process. */
+  removeAtExit(directory: string): void {
+    this.send({ kind: 'sweep', directory });
   }
 
   /** Kills every process that is left, and resolves once they and the supervisor are gone. */

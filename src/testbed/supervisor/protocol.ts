@@ -17,9 +17,9 @@ export interface LaunchOptions {
   readonly argv: readonly string[];
   /** The source of a regular expression: the first line of its output that matches is reported. */
   readonly readyPattern?: string | undefined;
-  /** Its working folder; default: the supervisor's. */
-  readonly folder?: string;
-  /** A folder in its own whose programs it finds before others of their names. */
+  /** Its working directory; default: the supervisor's. */
+  readonly directory?: string;
+  /** A directory in its own whose programs it finds before others of their names. */
   readonly bin?: string | undefined;
   /** Its environment; default: the supervisor's. */
   readonly env?: NodeJS.ProcessEnv;
@@ -27,7 +27,7 @@ export interface LaunchOptions {
   readonly limits?: Partial<ProgramLimits>;
   /** Standard input and output of the process; by default it has no input, and its output is read here. */
   readonly pipes?: ProcessPipePaths;
-  /** What it has in a sandbox, through which it sees nothing else. Then it needs a folder, and has no environment but the sandbox's. */
+  /** What it has in a sandbox, through which it sees nothing else. Then it needs a directory, and has no environment but the sandbox's. */
   readonly sandbox?: Sandbox | undefined;
   /** Which lines are reported: all that have ended, or those that say something of a node of the course. */
   readonly reportsLines?: 'all' | 'known';
@@ -61,8 +61,8 @@ export type SupervisorCommand =
   | { readonly kind: 'signal'; readonly id: number; readonly signal: NodeJS.Signals }
   /** Requests the last lines of a process's output. */
   | { readonly kind: 'output'; readonly id: number }
-  /** Removes a folder once every process is gone. */
-  | { readonly kind: 'sweep'; readonly folder: string };
+  /** Removes a directory once every process is gone. */
+  | { readonly kind: 'sweep'; readonly directory: string };
 
 /** A message from the supervisor. Commands about the same process are answered in their order. */
 export type SupervisorMessage =

@@ -1,4 +1,4 @@
-// What a program that is not trusted may see and use: its own folder, the system's programs and its language's tools, and no network but loopback.
+// What a program that is not trusted may see and use: its own directory, the system's programs and its language's tools, and no network but loopback.
 import { execFile, execFileSync } from 'node:child_process';
 import { randomInt } from 'node:crypto';
 import { existsSync, readdirSync, realpathSync, statSync } from 'node:fs';
@@ -6,26 +6,26 @@ import { release } from 'node:os';
 import { delimiter, dirname, join } from 'node:path';
 import { promisify } from 'node:util';
 import { readProcFile } from '../../node/proc-file.js';
-import { ensureFolder } from '../../node/storage/ensure-folder.js';
+import { ensureDirectory } from '../../node/storage/ensure-directory.js';
 import type { ProgramLimits } from '../scenario/programs/external-program.js';
 
-/** What a program in a sandbox has, besides its working folder and the programs of the system. */
+/** What a program in a sandbox has, besides its working directory and the programs of the system. */
 export interface Sandbox {
   /** `shared`: the network of the process that starts it. `none`: only a loopback of its own. */
   readonly network: 'shared' | 'none';
-  /** A folder that is its HOME and its /tmp. */
+  /** A directory that is its HOME and its /tmp. */
   readonly home: string;
-  /** Folders with more programs, which it may read. */
+  /** Directories with more programs, which it may read. */
   readonly readable: readonly string[];
   /** Variables of its environment, over the few that each program has. */
   readonly env?: Readonly<Record<string, string>>;
 }
 
-/** Where a program in a sandbox finds its working folder and its home. They are always the same: absolute paths in a folder stay right in its copies. */
-export const INSIDE = { folder: '/submission', home: '/tmp' } as const;
+/** Where a program in a sandbox finds its working directory and its home. They are always the same: absolute paths in a directory stay right in its copies. */
+export const INSIDE = { directory: '/submission', home: '/tmp' } as const;
 
 /** The programs of the system and their libraries. */
-const SYSTEM_FOLDERS = ['/usr', '/bin', '/sbin', '/lib', '/lib32', '/lib64', '/libx32', '/nix/store'];
+const SYSTEM_DIRECTORIES = ['/usr', '/bin', '/sbin', '/lib', '/lib32', '/lib64', '/libx32', '/nix/store'];
 
 /** Files in /etc by which programs find libraries, addresses, certificates and the time zone. */
 const SYSTEM_FILES =
@@ -53,34 +53,45 @@ export function environmentInSandbox({ env }: Sandbox): NodeJS.ProcessEnv {
 /** The command that runs a program in a sandbox. Once the program ends, all that it has started is killed. */
 export function commandInSandbox(
   argv: readonly string[],
-  folder: string,
+  directory: string,
   sandbox: Sandbox,
   limits: Partial<ProgramLimits>,
 ): readonly string[] {
   const { network, home, readable } = sandbox;
   const systemFiles = readdirSync('/etc').filter((name) => SYSTEM_FILES.test(name));
-  const visible = [...SYSTEM_FOLDERS, ...systemFiles.map((name) => `/etc/${name}`), ...readable];
+  const visible = [...SYSTEM_DIRECTORIES, ...systemFiles.map((name) => `/etc/${name}`), ...readable];
   return [
     ...[findBubblewrap(), '--die-with-parent', '--unshare-pid', '--unshare-ipc', '--unshare-uts'],
     ...(network === 'none' ? ['--unshare-net'] : []),
-    ...foldersAround(visible).flatMap((path) => ['--perms', '0755', '--dir', path]),
+    ...directoriesAround(visible).flatMap((path) => ['--perms', '0755', '--dir', path]),
     ...visible.flatMap((path) => ['--ro-bind-try', path, path]),
     ...['--symlink', `${INSIDE.home}/.passwd`, '/etc/passwd'],
     ...['--proc', '/proc', '--dev', '/dev', '--bind', home, '/dev/shm', '--bind', home, INSIDE.home],
-    ...['--bind', folder, INSIDE.folder, '--chdir', INSIDE.folder, '--remount-ro', '/dev', '--remount-ro', '/', '--'],
-    ...(isSystemRoot() ? withoutPrivileges(statSync(folder).uid) : []),
+    ...[
+      '--bind',
+      directory,
+      INSIDE.directory,
+      '--chdir',
+      INSIDE.directory,
+      '--remount-ro',
+      '/dev',
+      '--remount-ro',
+      '/',
+      '--',
+    ],
+    ...(isSystemRoot() ? withoutPrivileges(statSync(directory).uid) : []),
     ...withLimits(argv, limits),
   ];
 }
 
-/** The folders on the way to others, outermost first. Unless they are made for everybody, only root gets through them. */
-function foldersAround(paths: readonly string[]): readonly string[] {
+/** The directories on the way to others, outermost first. Unless they are made for everybody, only root gets through them. */
+function directoriesAround(paths: readonly string[]): readonly string[] {
   const around = paths.flatMap((path) => {
     const names = path.split('/').slice(1, -1);
     return names.map((_, at) => `/${names.slice(0, at + 1).join('/')}`);
   });
   return [...new Set(around)].filter(
-    (path) => !SYSTEM_FOLDERS.some((folder) => path === folder || path.startsWith(`${folder}/`)),
+    (path) => !SYSTEM_DIRECTORIES.some((directory) => path === directory || path.startsWith(`${directory}/`)),
   );
 }
 
@@ -91,7 +102,7 @@ export function isSystemRoot(): boolean {
 
 /** Root needs no user namespace for the sandbox, but the system sets no limit to the number of its processes. */
 function withoutPrivileges(uid: number): readonly string[] {
-  if (uid === 0) throw new Error('a program in a sandbox does not run as root: hand its folder over first');
+  if (uid === 0) throw new Error('a program in a sandbox does not run as root: hand its directory over first');
   return ['setpriv', `--reuid=${uid}`, `--regid=${uid}`, '--clear-groups', '--inh-caps=-all', '--bounding-set=-all'];
 }
 
@@ -117,44 +128,44 @@ const FIRST_ID = 2_000_000_000;
 const END_ID = 2_100_000_000;
 
 /**
- * Makes a folder ready for a program in a sandbox, with a home beside it. Where this process is root, both are handed over to a user that exists
- * nowhere else: the program runs as the owner of its folder. Other users start such programs as themselves.
+ * Makes a directory ready for a program in a sandbox, with a home beside it. Where this process is root, both are handed over to a user that exists
+ * nowhere else: the program runs as the owner of its directory. Other users start such programs as themselves.
  */
-export async function prepareSandbox(folder: string): Promise<void> {
-  const { home } = sandboxOf(folder);
-  ensureFolder(home);
-  const [command, ...args] = handOverCommand(folder, home);
+export async function prepareSandbox(directory: string): Promise<void> {
+  const { home } = sandboxOf(directory);
+  ensureDirectory(home);
+  const [command, ...args] = handOverCommand(directory, home);
   if (isSystemRoot()) await promisify(execFile)(command, args);
 }
 
-/** The sandbox around a program in a folder that `prepareSandbox` has made ready. */
-export function sandboxOf(folder: string, network: Sandbox['network'] = 'shared'): Sandbox {
+/** The sandbox around a program in a directory that `prepareSandbox` has made ready. */
+export function sandboxOf(directory: string, network: Sandbox['network'] = 'shared'): Sandbox {
   toolchains ??= findToolchains();
   const path = [...toolchains.map((each) => join(each, 'bin')), '/usr/bin', '/bin'];
-  return { network, home: `${folder}-home`, readable: toolchains, env: { PATH: path.join(delimiter) } };
+  return { network, home: `${directory}-home`, readable: toolchains, env: { PATH: path.join(delimiter) } };
 }
 
-/** The command that gives folders to a new user. */
-export function handOverCommand(...folders: readonly string[]): readonly [string, ...string[]] {
+/** The command that gives directories to a new user. */
+export function handOverCommand(...directories: readonly string[]): readonly [string, ...string[]] {
   const id = randomInt(FIRST_ID, END_ID);
-  return ['chown', '-R', '-h', `${id}:${id}`, ...folders];
+  return ['chown', '-R', '-h', `${id}:${id}`, ...directories];
 }
 
-/** The toolchains of the languages, each with the question that returns its folder. Version managers put other programs before the real ones. */
+/** The toolchains of the languages, each with the question that returns its directory. Version managers put other programs before the real ones. */
 const QUESTIONS: readonly (readonly [program: string, ...args: string[]])[] = [
   ['go', 'env', 'GOROOT'],
   ['python3', '-I', '-c', 'import sys; print(sys.base_prefix)'],
   ['rustc', '--print', 'sysroot'],
 ];
 
-/** The folders of the compilers and interpreters of this machine, for programs that see only part of it. They are looked for once. */
+/** The directories of the compilers and interpreters of this machine, for programs that see only part of it. They are looked for once. */
 let toolchains: readonly string[] | undefined;
 
 function findToolchains(): readonly string[] {
   const asked = QUESTIONS.flatMap(ask);
   const followed = ['java', 'mvn', 'make', 'cc'].flatMap(follow);
-  const folders = [...asked, ...followed, dirname(dirname(realpathSync(process.execPath)))];
-  return [...new Set(folders)].filter((folder) => folder !== '/' && existsSync(join(folder, 'bin')));
+  const directories = [...asked, ...followed, dirname(dirname(realpathSync(process.execPath)))];
+  return [...new Set(directories)].filter((directory) => directory !== '/' && existsSync(join(directory, 'bin')));
 }
 
 function ask([program, ...args]: readonly [string, ...string[]]): string[] {
@@ -167,15 +178,15 @@ function ask([program, ...args]: readonly [string, ...string[]]): string[] {
 
 /** The program that makes the sandbox. Those inside have another PATH, by which it may not be found. */
 export function findBubblewrap(): string {
-  return join(folderOnPath('bwrap') ?? '', 'bwrap');
+  return join(directoryOnPath('bwrap') ?? '', 'bwrap');
 }
 
-function folderOnPath(program: string): string | undefined {
+function directoryOnPath(program: string): string | undefined {
   return (process.env['PATH'] ?? '').split(delimiter).find((each) => each !== '' && existsSync(join(each, program)));
 }
 
-/** The folder around the `bin` of a program, behind all links. */
+/** The directory around the `bin` of a program, behind all links. */
 function follow(program: string): string[] {
-  const folder = folderOnPath(program);
-  return folder === undefined ? [] : [dirname(dirname(realpathSync(join(folder, program))))];
+  const directory = directoryOnPath(program);
+  return directory === undefined ? [] : [dirname(dirname(realpathSync(join(directory, program))))];
 }

@@ -198,12 +198,12 @@ function describeEnd(status: number | null, signal: string | undefined): string 
 }
 
 /** Why the system does not start a program that is there: it only says that something is missing. Undefined where the file does not show it. */
-function explainStart({ argv, folder = '.' }: LaunchOptions): string | undefined {
+function explainStart({ argv, directory = '.' }: LaunchOptions): string | undefined {
   const [program = ''] = argv[1] === '-c' ? (argv[2] ?? '').trim().split(/\s/, 1) : argv;
-  const file = resolve(folder, program);
+  const file = resolve(directory, program);
   try {
     const found = statSync(file);
-    if (program.includes('/') && found.isDirectory()) return `${program} is a folder: name the program in it`;
+    if (program.includes('/') && found.isDirectory()) return `${program} is a directory: name the program in it`;
     if (!program.includes('/') || !found.isFile() || found.size > LARGEST_SCRIPT) return undefined;
     if ((found.mode & 0o111) === 0) return `${program} may not be executed: chmod +x ${program} mends it`;
     const [line = ''] = readFileSync(file, 'latin1').split('\n', 1);
@@ -230,7 +230,7 @@ interface SpawnOptions {
 /** What `spawn` needs to start a program, in its sandbox if it has one. */
 function toSpawn({
   argv: given,
-  folder,
+  directory,
   bin,
   env = process.env,
   limits = {},
@@ -246,10 +246,10 @@ function toSpawn({
     return {
       argv: withFileLimit(argv, limits.openFiles),
       env: { LANG: 'C.UTF-8', ...env, ...unbuffered },
-      cwd: folder,
+      cwd: directory,
     };
   return {
-    argv: commandInSandbox(argv, folder as string, sandbox, limits),
+    argv: commandInSandbox(argv, directory as string, sandbox, limits),
     env: { ...environmentInSandbox(sandbox), ...unbuffered },
   };
 }

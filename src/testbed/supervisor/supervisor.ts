@@ -19,18 +19,18 @@ interface ParentProcess {
 /**
  * Starts the processes of a network and outlives it by a moment: when the channel to its parent closes, however that came about, it kills
  * every process group that it has started. So it starts them itself: no process can be started that it does not know. Resolves once
- * all of them are gone, and the folders that were theirs.
+ * all of them are gone, and the directories that were theirs.
  */
 export function runSupervisor(parent: ParentProcess): Promise<void> {
   const processes = new Map<number, SupervisedProcess>();
-  const folders: string[] = [];
+  const directories: string[] = [];
   const send = (message: SupervisorMessage, onSent = () => {}): void => {
     if (message.kind === 'ended') processes.delete(message.id);
     if (parent.connected) parent.send?.(message, undefined, undefined, onSent); // one that is gone hears nothing, and its channel closes in a moment
   };
   const killAll = (): void => processes.forEach((process) => process.signal('SIGKILL'));
   parent.on('message', (command) => {
-    if (command.kind === 'sweep') return void folders.push(command.folder);
+    if (command.kind === 'sweep') return void directories.push(command.directory);
     const { id } = command;
     if (command.kind === 'start') return start(command, processes, send);
     if (command.kind === 'signal') processes.get(id)?.signal(command.signal);
@@ -40,7 +40,7 @@ export function runSupervisor(parent: ParentProcess): Promise<void> {
     const end = async (): Promise<void> => {
       killAll();
       await Promise.all([...processes.values()].map(({ gone }) => gone));
-      await Promise.allSettled(folders.map(removeFolder)); // its network tries again, if it is still there
+      await Promise.allSettled(directories.map(removeDirectory)); // its network tries again, if it is still there
       resolve();
     };
     parent.once('exit', killAll);
@@ -61,17 +61,17 @@ function start(
   }
 }
 
-/** Removes a folder whose programs are gone, also where these have left parts of it that nobody may read or change. */
-export async function removeFolder(folder: string): Promise<void> {
+/** Removes a directory whose programs are gone, also where these have left parts of it that nobody may read or change. */
+export async function removeDirectory(directory: string): Promise<void> {
   const options = { recursive: true, force: true, maxRetries: 3 };
-  await rm(folder, options).catch(async () => {
-    await openUp(folder);
-    await rm(folder, options);
+  await rm(directory, options).catch(async () => {
+    await openUp(directory);
+    await rm(directory, options);
   });
 }
 
-async function openUp(folder: string): Promise<void> {
-  await chmod(folder, 0o700);
-  for (const entry of await readdir(folder, { withFileTypes: true }))
-    if (entry.isDirectory()) await openUp(join(folder, entry.name));
+async function openUp(directory: string): Promise<void> {
+  await chmod(directory, 0o700);
+  for (const entry of await readdir(directory, { withFileTypes: true }))
+    if (entry.isDirectory()) await openUp(join(directory, entry.name));
 }

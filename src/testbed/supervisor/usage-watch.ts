@@ -8,12 +8,12 @@ import type { LaunchOptions } from './protocol.js';
  * Watches whether a process and all that it has started use more than its limits allow. The function that it returns says which limit is exceeded, in words;
  * undefined: none.
  */
-export function watchUsage(pid: number, { folder, sandbox, limits = {} }: LaunchOptions): () => string | undefined {
+export function watchUsage(pid: number, { directory, sandbox, limits = {} }: LaunchOptions): () => string | undefined {
   const { memory = Number.POSITIVE_INFINITY, processes = Number.POSITIVE_INFINITY, disk } = limits;
   const watch =
-    disk === undefined || folder === undefined
+    disk === undefined || directory === undefined
       ? undefined
-      : new DiskWatch(sandbox === undefined ? [folder] : [folder, sandbox.home], disk);
+      : new DiskWatch(sandbox === undefined ? [directory] : [directory, sandbox.home], disk);
   return () => {
     const tooMany = `it started more than the ${processes} processes and threads that it may`;
     if (sandbox !== undefined && countInSandbox(pid) > processes) return tooMany;
@@ -29,21 +29,21 @@ function sum(numbers: readonly number[]): number {
   return numbers.reduce((total, each) => total + each, 0);
 }
 
-/** Bytes that an entry of a folder takes at least: a disk also fills up with empty files. */
+/** Bytes that an entry of a directory takes at least: a disk also fills up with empty files. */
 const ENTRY_BYTES = 4_096;
 
-/** Bytes by which the use of a disk grows at least between two measurements of a folder. */
+/** Bytes by which the use of a disk grows at least between two measurements of a directory. */
 const SMALLEST_GROWTH = 16 * 2 ** 20;
 
 /**
- * Finds out whether folders take more than a number of bytes. They are measured only after the use of their disk has grown by half of what is left
+ * Finds out whether directories take more than a number of bytes. They are measured only after the use of their disk has grown by half of what is left
  * to them: to look through thousands of files several times a second would disturb the nodes.
  */
 class DiskWatch {
   private nextMeasurement: number;
 
   constructor(
-    private readonly folders: readonly string[],
+    private readonly directories: readonly string[],
     private readonly limit: number,
   ) {
     this.nextMeasurement = this.diskUse() + growthFor(limit);
@@ -52,15 +52,15 @@ class DiskWatch {
   isExceeded(): boolean {
     const use = this.diskUse();
     if (use < this.nextMeasurement) return false;
-    const size = this.folders.reduce((sum, folder) => sum + measureFolder(folder, this.limit - sum), 0);
+    const size = this.directories.reduce((sum, directory) => sum + measureDirectory(directory, this.limit - sum), 0);
     this.nextMeasurement = use + growthFor(this.limit - size);
     return size > this.limit;
   }
 
-  /** Bytes in use on the disk of the folders; 0 where the system does not report it. */
+  /** Bytes in use on the disk of the directories; 0 where the system does not report it. */
   private diskUse(): number {
     try {
-      const { bsize, blocks, bfree, files, ffree } = statfsSync(this.folders[0] as string);
+      const { bsize, blocks, bfree, files, ffree } = statfsSync(this.directories[0] as string);
       return (blocks - bfree) * bsize + (files - ffree) * ENTRY_BYTES;
     } catch {
       return 0;
@@ -72,11 +72,11 @@ function growthFor(room: number): number {
   return Math.max(SMALLEST_GROWTH, room / 2);
 }
 
-/** Bytes of a folder on its disk; infinitely many where a part of it is kept from being read. Ends early once there are more than `enough`. */
-function measureFolder(folder: string, enough: number): number {
-  const folders = [folder];
+/** Bytes of a directory on its disk; infinitely many where a part of it is kept from being read. Ends early once there are more than `enough`. */
+function measureDirectory(directory: string, enough: number): number {
+  const directories = [directory];
   let bytes = 0;
-  for (let next = folders.pop(); next !== undefined && bytes <= enough; next = folders.pop()) {
+  for (let next = directories.pop(); next !== undefined && bytes <= enough; next = directories.pop()) {
     const entries = readUnlessHidden(next, (path) => readdirSync(path, { withFileTypes: true }));
     if (entries === 'hidden') return Number.POSITIVE_INFINITY;
     for (const entry of entries ?? []) {
@@ -84,7 +84,7 @@ function measureFolder(folder: string, enough: number): number {
       const stats = readUnlessHidden(path, (each) => lstatSync(each));
       if (stats === 'hidden') return Number.POSITIVE_INFINITY;
       bytes += Math.max(ENTRY_BYTES, (stats?.blocks ?? 0) * 512);
-      if (entry.isDirectory()) folders.push(path);
+      if (entry.isDirectory()) directories.push(path);
     }
   }
   return bytes;
@@ -125,7 +125,7 @@ export function countInSandbox(pid: number): number {
   const [first] = readChildren(pid, [pid]);
   // Before they have a process of the program, the sandbox is being made, and it is the /proc of all processes.
   if (first === undefined || readChildren(first, [first]).length === 0) return 0;
-  return 1 + listFolder(`/proc/${first}/root/proc`).filter((name) => /^\d/.test(name)).length;
+  return 1 + listDirectory(`/proc/${first}/root/proc`).filter((name) => /^\d/.test(name)).length;
 }
 
 function readNumber(status: string, name: string): number {
@@ -141,10 +141,10 @@ export function readChildren(pid: number, threads: readonly number[]): readonly 
 
 /** The threads of a process; none once it has ended. */
 export function listThreads(pid: number): readonly number[] {
-  return listFolder(`/proc/${pid}/task`).map(Number);
+  return listDirectory(`/proc/${pid}/task`).map(Number);
 }
 
-function listFolder(path: string): readonly string[] {
+function listDirectory(path: string): readonly string[] {
   try {
     return readdirSync(path);
   } catch {

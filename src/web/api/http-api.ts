@@ -18,7 +18,7 @@ export function createHttpApi(): Api {
     baseUrl: new URL('.', location.href).href,
     useBinaryFormat: true,
     interceptors,
-  }); // it may be behind a proxy, in a folder
+  }); // it may be behind a proxy, in a directory
   return new Api(transport, { upload, linkTo }, { hasNetworks: services.includes(NetworkService.typeName) });
 }
 

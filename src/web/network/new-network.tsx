@@ -23,7 +23,7 @@ type NetworkRequest = MessageInitShape<typeof CreateNetworkRequestSchema>;
 /** A network file in the making, and the files that it names. */
 interface FileDraft {
   readonly text: string;
-  /** By their names, without folders. */
+  /** By their names, without directories. */
   readonly others: ReadonlyMap<string, Uint8Array>;
 }
 

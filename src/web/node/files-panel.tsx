@@ -54,8 +54,8 @@ interface SharePanelProps {
 /** Takes files to share: chosen, or dropped on it. */
 function SharePanel({ uploads, names }: SharePanelProps) {
   const problem = useSignal('');
-  const { ref, isOver } = useFileDrop<HTMLDivElement>((files, folders) => {
-    problem.value = folders > 0 ? 'A folder cannot be shared: drop the files in it.' : '';
+  const { ref, isOver } = useFileDrop<HTMLDivElement>((files, directories) => {
+    problem.value = directories > 0 ? 'A directory cannot be shared: drop the files in it.' : '';
     uploads.add(files, names);
   });
   return (

@@ -149,9 +149,9 @@ interface FileDrop<T extends HTMLElement> {
   readonly isOver: ReadonlySignal<boolean>;
 }
 
-/** Takes files that are dropped on an element. `onDrop`: with the number of folders among them, which browsers do not read as files. */
+/** Takes files that are dropped on an element. `onDrop`: with the number of directories among them, which browsers do not read as files. */
 export function useFileDrop<T extends HTMLElement>(
-  onDrop: (files: readonly File[], folders: number) => void,
+  onDrop: (files: readonly File[], directories: number) => void,
 ): FileDrop<T> {
   const ref = useRef<T>(null);
   const isOver = useSignal(false);
@@ -170,9 +170,9 @@ export function useFileDrop<T extends HTMLElement>(
       event.preventDefault();
       isOver.value = false;
       const items = [...(event.dataTransfer?.items ?? [])];
-      const folders = items.filter((item) => item.webkitGetAsEntry()?.isDirectory === true);
-      const files = items.filter((item) => !folders.includes(item)).flatMap((item) => item.getAsFile() ?? []);
-      latest.current(files, folders.length);
+      const directories = items.filter((item) => item.webkitGetAsEntry()?.isDirectory === true);
+      const files = items.filter((item) => !directories.includes(item)).flatMap((item) => item.getAsFile() ?? []);
+      latest.current(files, directories.length);
     });
     return () => listening.abort();
   }, [isOver]);

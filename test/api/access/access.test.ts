@@ -11,11 +11,11 @@ import { neededScope } from '../../../src/api/access/method-scopes.js';
 import { TokenFile } from '../../../src/api/access/token-file.js';
 import { REGISTRY } from '../../../src/api/gateway/json.js';
 import { HealthDefinition } from '../../../src/gen/grpc/health/v1/health.js';
-import { newFolder } from '../../support/test-folder.js';
+import { newDirectory } from '../../support/test-directory.js';
 import { FakeControl } from '../fake-control.js';
 import { byPath } from '../sharing.js';
 import { callError, type NodeClient, startTestServer, stepReader } from '../test-server.js';
-import { connectWith, makeClientFolder, makeTokenFile, startSecureServer } from './secure-server.js';
+import { connectWith, makeClientDirectory, makeTokenFile, startSecureServer } from './secure-server.js';
 
 test.each<[string, string, (client: NodeClient) => Promise<unknown>, readonly string[]]>([
   ['GetNode', 'GetNode', (client) => client.getNode({}), ['read', 'write', 'admin']],
@@ -23,9 +23,9 @@ test.each<[string, string, (client: NodeClient) => Promise<unknown>, readonly st
   ['sharing a file by its path', 'ShareFile', (client) => client.shareFile(byPath('x')), ['admin']],
   ['Shutdown', 'Shutdown', (client) => client.shutdown({}), ['admin']],
 ])('%s is for the scopes that allow it', async (action, method, call, allowed) => {
-  const { server, folder } = await startSecureServer();
+  const { server, directory } = await startSecureServer();
   for (const scope of ['read', 'write', 'admin'] as const) {
-    const answer = call(connectWith(server.address, await makeClientFolder(folder, scope)));
+    const answer = call(connectWith(server.address, await makeClientDirectory(directory, scope)));
     const error = await answer.then(
       () => undefined,
       () => callError(answer),
@@ -40,16 +40,16 @@ test.each<[string, string, (client: NodeClient) => Promise<unknown>, readonly st
 });
 
 test('a caller cannot give itself a scope', async () => {
-  const { server, folder } = await startSecureServer();
-  const client = connectWith(server.address, await makeClientFolder(folder, 'write'), '', {
+  const { server, directory } = await startSecureServer();
+  const client = connectWith(server.address, await makeClientDirectory(directory, 'write'), '', {
     'peerster-scope': 'admin',
   });
   await expect(client.shareFile(byPath('x'))).rejects.toMatchObject({ code: Status.PERMISSION_DENIED });
 });
 
 test('a caller can do less than it may: so a server of networks that forwards calls is no way around the scope of their callers', async () => {
-  const { server, folder } = await startSecureServer();
-  const admin = await makeClientFolder(folder, 'admin');
+  const { server, directory } = await startSecureServer();
+  const admin = await makeClientDirectory(directory, 'admin');
   const callAs = (scope: string) =>
     connectWith(server.address, admin, '', { 'peerster-scope': scope }).shareFile(byPath('x'));
   await expect(callAs('write')).rejects.toMatchObject({ code: Status.PERMISSION_DENIED });
@@ -58,12 +58,12 @@ test('a caller can do less than it may: so a server of networks that forwards ca
 });
 
 test('who has no certificate, one of another authority or one that has expired is told so', async () => {
-  const { server, folder } = await startSecureServer();
+  const { server, directory } = await startSecureServer();
   const other = await startSecureServer();
-  const foreign = await makeClientFolder(other.folder, 'admin');
-  const expired = await makeClientFolder(folder, 'admin', 0);
-  const anonymous = newFolder();
-  for (const client of [foreign, anonymous]) copyFileSync(join(folder, 'ca.pem'), join(client, 'ca.pem')); // they know the server
+  const foreign = await makeClientDirectory(other.directory, 'admin');
+  const expired = await makeClientDirectory(directory, 'admin', 0);
+  const anonymous = newDirectory();
+  for (const client of [foreign, anonymous]) copyFileSync(join(directory, 'ca.pem'), join(client, 'ca.pem')); // they know the server
   for (const [client, reason] of [
     [
       connectWith(server.address, foreign),
@@ -89,8 +89,8 @@ test('who has no certificate, one of another authority or one that has expired i
 });
 
 test('a certificate that expires ends what its open connection may do', async () => {
-  const { server, folder } = await startSecureServer();
-  const client = connectWith(server.address, await makeClientFolder(folder, 'read', 1));
+  const { server, directory } = await startSecureServer();
+  const client = connectWith(server.address, await makeClientDirectory(directory, 'read', 1));
   await client.getNode({});
   vi.spyOn(Date, 'now').mockReturnValue(Date.now() + 2 * 86_400_000);
   try {
@@ -104,9 +104,9 @@ test('a token opens a server with or without TLS, and its line says what it allo
   const tokenFile = makeTokenFile('# for the harness\nread  looks-only # of the dashboard\n\nall-of-it\n');
   const secure = await startSecureServer({ tokenFile });
   const plain = await startTestServer(new FakeControl(), { tokenFile });
-  for (const file of ['client.pem', 'client-key.pem']) rmSync(join(secure.folder, file)); // whoever has a token needs none
+  for (const file of ['client.pem', 'client-key.pem']) rmSync(join(secure.directory, file)); // whoever has a token needs none
   for (const [address, tls] of [
-    [secure.server.address, secure.folder],
+    [secure.server.address, secure.directory],
     [plain.server.address, ''],
   ] as const) {
     await connectWith(address, tls, 'all-of-it').sendMessage({ text: 'x' });
@@ -167,8 +167,8 @@ test('one timer looks after all calls, and none is left after them', () => {
 });
 
 test.each(['TLSv1.2', 'TLSv1.3'] as const)('who resumes a session of %s is examined again', async (version) => {
-  const { server, folder } = await startSecureServer();
-  const [ca, cert, key] = ['ca.pem', 'client.pem', 'client-key.pem'].map((file) => readFileSync(join(folder, file)));
+  const { server, directory } = await startSecureServer();
+  const [ca, cert, key] = ['ca.pem', 'client.pem', 'client-key.pem'].map((file) => readFileSync(join(directory, file)));
   const call = async (options: SecureClientSessionOptions) => {
     const versions = { minVersion: version, maxVersion: version };
     const client = connectHttp2(`https://127.0.0.1:${server.port}`, {
@@ -202,7 +202,7 @@ test('a token in plain text does not count where the port speaks TLS', async () 
 });
 
 test('a call that breaks off while it is refused ends nothing but itself', async () => {
-  const { server, client } = await startTestServer(new FakeControl(), { tokenFile: join(newFolder(), 'tokens') });
+  const { server, client } = await startTestServer(new FakeControl(), { tokenFile: join(newDirectory(), 'tokens') });
   const settings = '000000040000000000';
   const headers = '000009010400000001838604022f78010178'; // POST /x
   const reset = '00000403000000000100000002'; // with INTERNAL_ERROR
@@ -231,8 +231,8 @@ test('refused calls are counted among those of their method, and made-up methods
       (status: Status) =>
         void ended.push([path, status]),
   };
-  const { server, folder } = await startSecureServer({ calls });
-  const reader = connectWith(server.address, await makeClientFolder(folder, 'read'));
+  const { server, directory } = await startSecureServer({ calls });
+  const reader = connectWith(server.address, await makeClientDirectory(directory, 'read'));
   await callError(reader.sendMessage({ text: 'x' }));
   await callError(connectWith(server.address, '').getNode({}));
   const session = connectHttp2(`http://${server.address}`);

@@ -6,11 +6,11 @@ import { join } from 'node:path';
 import { text } from 'node:stream/consumers';
 import { expect, onTestFinished, test } from 'vitest';
 import { serveWeb } from '../../../src/api/gateway/web-server.js';
-import { newFolder } from '../../support/test-folder.js';
+import { newDirectory } from '../../support/test-directory.js';
 import { FakeControl } from '../fake-control.js';
 import { ask, call } from '../gateway/test-web-server.js';
 import { startTestServer } from '../test-server.js';
-import { connectWith, makeClientFolder, makeTokenFile, startSecureServer } from './secure-server.js';
+import { connectWith, makeClientDirectory, makeTokenFile, startSecureServer } from './secure-server.js';
 
 interface Answer {
   readonly status: number | undefined;
@@ -21,13 +21,18 @@ interface Answer {
 /** Sends a request as curl does: it offers both versions of HTTP, and looks for the address in the certificate. */
 function askSecurely(
   url: string,
-  folder: string,
+  directory: string,
   { body, anonymous = false, headers = {} }: { body?: object; anonymous?: boolean; headers?: IncomingHttpHeaders } = {},
 ): Promise<Answer> {
   const own = anonymous
     ? {}
-    : { cert: readFileSync(join(folder, 'client.pem')), key: readFileSync(join(folder, 'client-key.pem')) };
-  const options = { ca: readFileSync(join(folder, 'ca.pem')), ...own, ALPNProtocols: ['h2', 'http/1.1'], agent: false };
+    : { cert: readFileSync(join(directory, 'client.pem')), key: readFileSync(join(directory, 'client-key.pem')) };
+  const options = {
+    ca: readFileSync(join(directory, 'ca.pem')),
+    ...own,
+    ALPNProtocols: ['h2', 'http/1.1'],
+    agent: false,
+  };
   return new Promise((resolve, reject) => {
     const sent = request(url, {
       ...options,
@@ -44,7 +49,7 @@ function askSecurely(
 
 async function startSecureWeb(port?: number) {
   const tokenFile = makeTokenFile('secret');
-  const page = join(newFolder(), 'page.html');
+  const page = join(newDirectory(), 'page.html');
   writeFileSync(page, '<p>the page');
   const node = await startSecureServer({ tokenFile });
   const web = await serveWeb(node.server, { page, port: port ?? node.server.port });
@@ -56,40 +61,40 @@ test.each([
   ['on the port of gRPC', undefined],
   ['on a port of its own', 0],
 ])('curl and browsers call over TLS %s, with a certificate of the scope that the method needs', async (_, port) => {
-  const { web, folder, server } = await startSecureWeb(port);
+  const { web, directory, server } = await startSecureWeb(port);
   expect(web.url).toMatch(/^https:/);
   const method = `${web.url}/peerster.v1.NodeService/SendMessage`;
-  expect(await askSecurely(method, folder, { body: { text: 'x' } })).toMatchObject({
+  expect(await askSecurely(method, directory, { body: { text: 'x' } })).toMatchObject({
     status: 200,
     text: expect.stringContaining('"id":1'),
   });
-  const reader = await makeClientFolder(folder, 'read');
+  const reader = await makeClientDirectory(directory, 'read');
   expect(await askSecurely(method, reader, { body: { text: 'x' } })).toMatchObject({
     status: 403,
     text: expect.stringMatching(/SendMessage needs the scope write, and yours is read.*MISSING_SCOPE/),
   });
-  expect(await askSecurely(method, folder, { body: { text: 'x' }, anonymous: true })).toMatchObject({
+  expect(await askSecurely(method, directory, { body: { text: 'x' }, anonymous: true })).toMatchObject({
     status: 401,
     text: expect.stringMatching(/shown no certificate.*UNAUTHENTICATED/),
   });
-  expect((await connectWith(server.address, folder).getNode({})).node?.name).toBe('ann');
+  expect((await connectWith(server.address, directory).getNode({})).node?.name).toBe('ann');
 });
 
 test('a link with a token opens the page, and from then on the browser has the token', async () => {
-  const { web, folder } = await startSecureWeb();
-  const opened = await askSecurely(`${web.url}/?token=secret`, folder, { anonymous: true });
+  const { web, directory } = await startSecureWeb();
+  const opened = await askSecurely(`${web.url}/?token=secret`, directory, { anonymous: true });
   expect([opened.status, opened.headers.location]).toEqual([303, './']);
   const [cookie = ''] = opened.headers['set-cookie'] ?? [];
   expect(cookie).toMatch(/; HttpOnly; SameSite=Strict; Secure$/);
   const headers = { cookie: cookie.split(';', 1)[0] as string };
-  expect((await askSecurely(web.url, folder, { anonymous: true, headers })).text).toBe('<p>the page');
+  expect((await askSecurely(web.url, directory, { anonymous: true, headers })).text).toBe('<p>the page');
   const method = `${web.url}/peerster.v1.NodeService/GetNode`;
-  expect((await askSecurely(method, folder, { anonymous: true, headers, body: {} })).status).toBe(200);
+  expect((await askSecurely(method, directory, { anonymous: true, headers, body: {} })).status).toBe(200);
   const broken = { cookie: `${headers.cookie}%` };
-  expect((await askSecurely(method, folder, { anonymous: true, headers: broken, body: {} })).status).toBe(401);
+  expect((await askSecurely(method, directory, { anonymous: true, headers: broken, body: {} })).status).toBe(401);
   expect(
     (
-      await askSecurely(method, folder, {
+      await askSecurely(method, directory, {
         anonymous: true,
         headers: { ...headers, origin: 'https://evil.example' },
         body: {},
@@ -99,13 +104,15 @@ test('a link with a token opens the page, and from then on the browser has the t
 });
 
 test('an old token does not hide a valid certificate, and of two that are valid the wider scope counts', async () => {
-  const { web, folder } = await startSecureWeb();
+  const { web, directory } = await startSecureWeb();
   const method = `${web.url}/peerster.v1.NodeService/SendMessage`;
-  const reader = await makeClientFolder(folder, 'read');
+  const reader = await makeClientDirectory(directory, 'read');
   const cookie = (token: string) => ({ cookie: `peerster-token-${new URL(web.url).port}=${token}` });
   const send = async (client: string, token: string) =>
     (await askSecurely(method, client, { headers: cookie(token), body: { text: 'x' } })).status;
-  expect([await send(folder, 'old'), await send(reader, 'old'), await send(reader, 'secret')]).toEqual([200, 403, 200]);
+  expect([await send(directory, 'old'), await send(reader, 'old'), await send(reader, 'secret')]).toEqual([
+    200, 403, 200,
+  ]);
 });
 
 test('a call whose token is taken back ends with the reason', async () => {

@@ -6,36 +6,40 @@ import { onTestFinished } from 'vitest';
 import { toGrpcCredentials } from '../../../clients/typescript/src/credentials.js';
 import type { AccessScope } from '../../../src/api/access/scope.js';
 import type { ServeOptions } from '../../../src/api/serve-node.js';
-import { CertificateFolder } from '../../../src/api/tls/certificate-folder.js';
-import { issueClient } from '../../../src/api/tls/complete-folder.js';
+import { CertificateDirectory } from '../../../src/api/tls/certificate-directory.js';
+import { issueClient } from '../../../src/api/tls/complete-directory.js';
 import { NodeServiceDefinition } from '../../../src/gen/peerster/v1/node.js';
-import { newFolder } from '../../support/test-folder.js';
+import { newDirectory } from '../../support/test-directory.js';
 import { FakeControl } from '../fake-control.js';
 import { type NodeClient, startTestServer, type TestServer } from '../test-server.js';
 
-/** A server that speaks TLS, and its folder of certificates. */
+/** A server that speaks TLS, and its directory of certificates. */
 export async function startSecureServer(
   options: Partial<ServeOptions> = {},
-): Promise<TestServer & { readonly folder: string }> {
-  const folder = newFolder();
-  return { ...(await startTestServer(new FakeControl(), { tls: folder, ...options })), folder };
+): Promise<TestServer & { readonly directory: string }> {
+  const directory = newDirectory();
+  return { ...(await startTestServer(new FakeControl(), { tls: directory, ...options })), directory };
 }
 
-/** The folder of a client of this scope, made by a server's authority. */
-export async function makeClientFolder(server: string, scope: AccessScope, days = 1): Promise<string> {
-  const folder = newFolder();
-  await issueClient(new CertificateFolder(server), new CertificateFolder(folder), { name: 'alice', scope, days });
-  return folder;
+/** The directory of a client of this scope, made by a server's authority. */
+export async function makeClientDirectory(server: string, scope: AccessScope, days = 1): Promise<string> {
+  const directory = newDirectory();
+  await issueClient(new CertificateDirectory(server), new CertificateDirectory(directory), {
+    name: 'alice',
+    scope,
+    days,
+  });
+  return directory;
 }
 
 /** The path of a new file of tokens. */
 export function makeTokenFile(text: string): string {
-  const path = join(newFolder(), 'tokens');
+  const path = join(newDirectory(), 'tokens');
   writeFileSync(path, text);
   return path;
 }
 
-/** A client with what a folder and a token show. `more`: other metadata of its calls. */
+/** A client with what a directory and a token show. `more`: other metadata of its calls. */
 export function connectWith(
   address: string,
   tls: string,

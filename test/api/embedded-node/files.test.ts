@@ -3,15 +3,15 @@ import { join } from 'node:path';
 import { describe, expect, it } from 'vitest';
 import type { DownloadProgress, FileSummary, Node, NodeOptions } from '../../../src/index.js';
 import { seededBytes } from '../../support/bytes.js';
-import { folderForEachTest } from '../../support/test-folder.js';
+import { directoryForEachTest } from '../../support/test-directory.js';
 import { startNode } from './test-nodes.js';
 
-let folder: string;
-folderForEachTest((path) => void (folder = path));
+let directory: string;
+directoryForEachTest((path) => void (directory = path));
 
 function start(name: string, options: Partial<NodeOptions> = {}): Promise<Node> {
-  const folders = { shared: join(folder, 'shared'), downloads: join(folder, name), ...options.folders };
-  return startNode(name, { ...options, folders });
+  const directories = { shared: join(directory, 'shared'), downloads: join(directory, name), ...options.directories };
+  return startNode(name, { ...options, directories });
 }
 
 /** Two nodes that know the way to one another. */
@@ -39,8 +39,8 @@ describe('the files of a node in the library', () => {
   it('are shared, listed, downloaded with their progress, and read', async () => {
     const [a, b] = await pair();
     const bytes = seededBytes(100 * 8_192 + 1);
-    mkdirSync(join(folder, 'shared'));
-    writeFileSync(join(folder, 'shared', 'film'), bytes);
+    mkdirSync(join(directory, 'shared'));
+    writeFileSync(join(directory, 'shared', 'film'), bytes);
     const film = await a.files.share('film');
     expect(film).toEqual({
       name: 'film',
@@ -59,7 +59,7 @@ describe('the files of a node in the library', () => {
       bytesHeld: bytes.length,
       sources: [{ name: 'A', silent: false }],
     });
-    expect(Buffer.compare(readFileSync(join(folder, 'B', 'copy')), bytes)).toBe(0);
+    expect(Buffer.compare(readFileSync(join(directory, 'B', 'copy')), bytes)).toBe(0);
     const pieces: Uint8Array[] = [];
     for await (const piece of b.files.read(film.metahash)) pieces.push(piece);
     expect(Buffer.compare(Buffer.concat(pieces), bytes)).toBe(0);
@@ -76,7 +76,7 @@ describe('the files of a node in the library', () => {
       });
       break;
     }
-    expect(readFileSync(join(folder, 'B', 'copy'))).toHaveLength(5);
+    expect(readFileSync(join(directory, 'B', 'copy'))).toHaveLength(5);
   });
 
   it('go on being downloaded when nobody follows, until they are canceled, and tell why they are not there', async () => {
@@ -94,30 +94,30 @@ describe('the files of a node in the library', () => {
     expect(() => b.files.read(metahash)).toThrow(expect.objectContaining({ code: 'WRONG_STATE' }));
   });
 
-  it('are kept from one run to the next in a data folder', async () => {
-    const data = join(folder, 'data');
+  it('are kept from one run to the next in a data directory', async () => {
+    const data = join(directory, 'data');
     const [a] = await pair();
     const { metahash } = await a.files.shareBytes('film', seededBytes(40 * 8_192));
-    const first = await start('C', { peers: [a.gossipAddress], folders: { data } });
+    const first = await start('C', { peers: [a.gossipAddress], directories: { data } });
     await first.awaitRumors({ A: 1 });
     await first.send('this way');
     await a.awaitRumors({ C: 1 });
     await followed(first.files.download(metahash, { as: 'film', from: 'A' }));
     await first.close();
-    const second = await start('C', { folders: { data } });
+    const second = await start('C', { directories: { data } });
     expect(second.files.list()).toEqual([]);
     expect((await followed(second.files.download(metahash, { as: 'film', from: 'nobody' }))).file).toMatchObject({
       size: 40 * 8_192,
     });
   });
 
-  it('are given to others by the next run with the same data folder, before anybody asks it for its files', async () => {
-    const folders = { data: join(folder, 'data') };
-    const first = await start('A', { folders });
+  it('are given to others by the next run with the same data directory, before anybody asks it for its files', async () => {
+    const directories = { data: join(directory, 'data') };
+    const first = await start('A', { directories });
     const { metahash } = await first.files.shareBytes('film', seededBytes(40 * 8_192));
     await first.close();
     const b = await start('B', { settings: { downloadIdleTimeout: 2_000 } });
-    const second = await start('A', { folders, peers: [b.gossipAddress] });
+    const second = await start('A', { directories, peers: [b.gossipAddress] });
     await Promise.all([second.send('here again'), b.send('there')]);
     await Promise.all([second.awaitRumors({ B: 1 }), b.awaitRumors({ A: 1 })]);
     expect((await followed(b.files.download(metahash, { as: 'film', from: 'A' }))).file).toMatchObject({
@@ -127,10 +127,10 @@ describe('the files of a node in the library', () => {
 
   it('are found by a path in another spelling of the same letters, where just one has them; the exact one wins', async () => {
     const node = await start('A');
-    mkdirSync(join(folder, 'shared', 'e\u0301te\u0301'), { recursive: true });
-    writeFileSync(join(folder, 'shared', 'e\u0301te\u0301', 'Rene\u0301'), 'NFD');
+    mkdirSync(join(directory, 'shared', 'e\u0301te\u0301'), { recursive: true });
+    writeFileSync(join(directory, 'shared', 'e\u0301te\u0301', 'Rene\u0301'), 'NFD');
     expect(await node.files.share('\u00e9t\u00e9/Ren\u00e9')).toMatchObject({ size: 3 });
-    writeFileSync(join(folder, 'shared', 'e\u0301te\u0301', 'Ren\u00e9'), 'also');
+    writeFileSync(join(directory, 'shared', 'e\u0301te\u0301', 'Ren\u00e9'), 'also');
     expect(await node.files.share('e\u0301te\u0301/Ren\u00e9')).toMatchObject({ size: 4 });
   });
 

@@ -8,17 +8,17 @@ import type { NodeOptions } from '../../../src/index.js';
 import { KeyListFile, openSigning, parseKeyList } from '../../../src/node/open-signing.js';
 import { FakeIo } from '../../cli/fake-io.js';
 import { refusal } from '../../support/refusal.js';
-import { makeTestFolder } from '../../support/test-folder.js';
+import { makeTestDirectory } from '../../support/test-directory.js';
 import { startNode } from './test-nodes.js';
 
-const { path: folder } = makeTestFolder();
+const { path: directory } = makeTestDirectory();
 
 const start = (name: string, options?: Partial<NodeOptions>) =>
   startNode(name, { settings: { signatures: 1 }, ...options });
 
 describe('nodes that sign with Ed25519', () => {
   test('take one another for real, and a name in other hands for forged', async () => {
-    const a = await start('A', { signing: { key: join(folder, 'a.pem') } });
+    const a = await start('A', { signing: { key: join(directory, 'a.pem') } });
     const b = await start('B', { peers: [a.gossipAddress] });
     await b.awaitRumors({ A: (await a.send('one')).id }, { timeout: 10_000 });
     await a.close();
@@ -29,72 +29,80 @@ describe('nodes that sign with Ed25519', () => {
     await thief.send('two');
     expect(await refused).toBe('forged');
     await thief.close();
-    const again = await start('A', { peers: [b.gossipAddress], signing: { key: join(folder, 'a.pem') } });
+    const again = await start('A', { peers: [b.gossipAddress], signing: { key: join(directory, 'a.pem') } });
     await again.send('three'); // where B has not answered in time, under the id of the first text, and then again above it
     const texts: string[] = [];
     for await (const { text } of b.watch({ from: 'beginning' })) if (texts.push(text) === 2) break;
     expect(texts).toEqual(['one', 'three']);
   });
 
-  test('have their key in the data folder, for its owner only', async () => {
-    const data = join(folder, 'data');
+  test('have their key in the data directory, for its owner only', async () => {
+    const data = join(directory, 'data');
     mkdirSync(data);
-    await (await start('A', { folders: { data } })).close();
+    await (await start('A', { directories: { data } })).close();
     const path = join(data, 'sign-key.pem');
     const pem = readFileSync(path, 'utf8');
     expect(pem).toMatch(/^-----BEGIN PRIVATE KEY-----/);
     expect(statSync(path).mode & 0o777).toBe(0o600);
-    await (await start('A', { folders: { data } })).close();
+    await (await start('A', { directories: { data } })).close();
     expect(readFileSync(path, 'utf8')).toBe(pem);
   });
 
   test('sign several texts at once only if their log is lost with their key: else they could give an id twice, and others could not check what follows', () => {
-    const firstRun = { folder: mkdtempSync(join(folder, 'first-')), signingKey: undefined, isNewIncarnation: true };
+    const firstRun = {
+      directory: mkdtempSync(join(directory, 'first-')),
+      signingKey: undefined,
+      isNewIncarnation: true,
+    };
     const signsAtOnce = (key: string | undefined, history?: typeof firstRun) =>
       openSigning('A', { key }, history).isHistoryKnown;
     expect([signsAtOnce(undefined), signsAtOnce(undefined, firstRun)]).toEqual([true, true]);
-    expect([signsAtOnce(join(folder, 'kept-1.pem')), signsAtOnce(join(folder, 'kept-2.pem'), firstRun)]).toEqual([
+    expect([signsAtOnce(join(directory, 'kept-1.pem')), signsAtOnce(join(directory, 'kept-2.pem'), firstRun)]).toEqual([
       false,
       false,
     ]);
   });
 
   test('do not start without the key that has signed for their name, and make no other', async () => {
-    const data = join(folder, 'lost');
+    const data = join(directory, 'lost');
     const path = join(data, 'sign-key.pem');
-    await (await start('V', { folders: { data } })).close();
+    await (await start('V', { directories: { data } })).close();
     rmSync(path); // nobody has seen it yet
-    const first = await start('V', { folders: { data } });
+    const first = await start('V', { directories: { data } });
     await first.send('one');
     await first.close();
     const pem = readFileSync(path);
     rmSync(path);
     const advice =
-      'only with the key that it has signed with before: put that key back, or take another name and another data folder';
-    const lost = await refusal(start('V', { folders: { data } }));
+      'only with the key that it has signed with before: put that key back, or take another name and another data directory';
+    const lost = await refusal(start('V', { directories: { data } }));
     expect([lost.message, existsSync(path)]).toEqual([
       `${path} is missing, and others take messages of "V" ${advice}`,
       false,
     ]);
-    const other = { key: join(folder, 'other.pem') };
+    const other = { key: join(directory, 'other.pem') };
     writeFileSync(other.key, generateKeyPairSync('ed25519').privateKey.export({ type: 'pkcs8', format: 'pem' }));
-    expect((await refusal(start('V', { folders: { data }, signing: other }))).message).toContain(
+    expect((await refusal(start('V', { directories: { data }, signing: other }))).message).toContain(
       'other.pem is another key, and others',
     );
     writeFileSync(path, pem);
-    expect((await (await start('V', { folders: { data } })).send('two')).id).toBe(2);
+    expect((await (await start('V', { directories: { data } })).send('two')).id).toBe(2);
   });
 
   test('know after a restart whose a name is, also where they hold no text of it', async () => {
-    const data = join(folder, 'verifier');
+    const data = join(directory, 'verifier');
     mkdirSync(data);
     const settings = { signatures: 1, routeRumorInterval: 100 };
-    const first = await start('B', { folders: { data } });
-    const a = await start('A', { settings, peers: [first.gossipAddress], signing: { key: join(folder, 'quiet.pem') } });
+    const first = await start('B', { directories: { data } });
+    const a = await start('A', {
+      settings,
+      peers: [first.gossipAddress],
+      signing: { key: join(directory, 'quiet.pem') },
+    });
     await first.awaitRumors({ A: 2 }, { timeout: 10_000 });
     await a.close();
     await first.close();
-    const b = await start('B', { folders: { data } });
+    const b = await start('B', { directories: { data } });
     const thief = await start('A', { settings, peers: [b.gossipAddress] });
     const refused = new Promise((resolve) =>
       b.onEvent(['dropped'], (event) => event.kind === 'dropped' && resolve(event.reason)),
@@ -102,26 +110,30 @@ describe('nodes that sign with Ed25519', () => {
     await thief.send('stolen');
     expect(await refused).toBe('forged');
     await thief.close();
-    const again = await start('A', { settings, peers: [b.gossipAddress], signing: { key: join(folder, 'quiet.pem') } });
+    const again = await start('A', {
+      settings,
+      peers: [b.gossipAddress],
+      signing: { key: join(directory, 'quiet.pem') },
+    });
     await again.send('genuine');
     await vi.waitFor(() => expect(b.messages().map(({ text }) => text)).toEqual(['genuine']), 10_000);
   });
 
   test('warn when they have signed, and no longer do', async () => {
-    const data = join(folder, 'signed');
-    const signer = await start('A', { folders: { data } });
+    const data = join(directory, 'signed');
+    const signer = await start('A', { directories: { data } });
     await signer.send('one');
     await signer.close();
     const warnings: string[] = [];
     const report = (_level: string, message: string): void => void warnings.push(message);
-    await (await start('A', { folders: { data }, onDiagnostic: report })).close();
+    await (await start('A', { directories: { data }, onDiagnostic: report })).close();
     expect(warnings).toEqual([]);
-    await (await start('A', { folders: { data }, onDiagnostic: report, settings: { signatures: 0 } })).close();
+    await (await start('A', { directories: { data }, onDiagnostic: report, settings: { signatures: 0 } })).close();
     expect(warnings).toEqual([expect.stringMatching(/^"A" has signed before, .* start it with -sign$/)]);
   });
 
   test('refuse a key of another kind, and a list that does not know them', async () => {
-    const [key, keys] = [join(folder, 'bad.pem'), join(folder, 'keys')];
+    const [key, keys] = [join(directory, 'bad.pem'), join(directory, 'keys')];
     writeFileSync(key, 'no key');
     expect(await refusal(start('A', { signing: { key } }))).toMatchObject({ code: 'UNREADABLE_FILE' });
     writeFileSync(key, generateKeyPairSync('x25519').privateKey.export({ type: 'pkcs8', format: 'pem' }));
@@ -129,7 +141,7 @@ describe('nodes that sign with Ed25519', () => {
       /bad.pem cannot be used \(it is for x25519/,
     );
     writeFileSync(keys, '');
-    const { message } = await refusal(start('A', { signing: { key: join(folder, 'good.pem'), trustedKeys: keys } }));
+    const { message } = await refusal(start('A', { signing: { key: join(directory, 'good.pem'), trustedKeys: keys } }));
     expect(message).toMatch(/keys has no key for "A": write "[0-9a-f]{64} A" there, at every node$/);
     expect((await refusal(start('A', { signing: { trustedKeys: keys } }))).message).toMatch(
       /a new one for each start: add -sign-key=FILE/,
@@ -137,7 +149,7 @@ describe('nodes that sign with Ed25519', () => {
   });
 
   test('take messages of a node that is added to the list while they run', async () => {
-    const team = join(folder, 'growing');
+    const team = join(directory, 'growing');
     const signing = (name: string) => ({ key: join(team, `${name}.pem`), trustedKeys: join(team, 'trusted-keys') });
     await keysCommand([team, 'A'], new FakeIo({}));
     const a = await start('A', { signing: signing('A') });
@@ -148,11 +160,11 @@ describe('nodes that sign with Ed25519', () => {
 
   test('talk with a list that peerster keys has made, and with nobody else', async () => {
     const io = new FakeIo({});
-    expect(await keysCommand([join(folder, 'team'), 'A', 'B'], io)).toBe(0);
-    expect(await keysCommand([join(folder, 'team'), 'C'], io)).toBe(0);
+    expect(await keysCommand([join(directory, 'team'), 'A', 'B'], io)).toBe(0);
+    expect(await keysCommand([join(directory, 'team'), 'C'], io)).toBe(0);
     const signing = (name: string) => ({
-      key: join(folder, 'team', `${name}.pem`),
-      trustedKeys: join(folder, 'team', 'trusted-keys'),
+      key: join(directory, 'team', `${name}.pem`),
+      trustedKeys: join(directory, 'team', 'trusted-keys'),
     });
     const a = await start('A', { signing: signing('A') });
     const [b, stranger] = [
@@ -178,7 +190,7 @@ describe('a list of keys', () => {
   });
 
   test('is read again only where its file has changed, whoever is asked for', () => {
-    const path = join(folder, 'changing');
+    const path = join(directory, 'changing');
     const write = (name: string, changedAt: number): void => {
       writeFileSync(path, `${key} ${name}\n`);
       utimesSync(path, changedAt, changedAt);

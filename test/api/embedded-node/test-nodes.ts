@@ -26,7 +26,7 @@ export async function startUdpNode(name: string, options: Partial<UdpNodeOptions
   return node;
 }
 
-/** Resolves once the node has let go of its folder, too. */
+/** Resolves once the node has let go of its directory, too. */
 export function close(node: UdpNode): Promise<void> {
   node.close();
   return node.closed;

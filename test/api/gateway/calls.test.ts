@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { gunzipSync } from 'node:zlib';
 import { Status } from 'nice-grpc';
 import { expect, test } from 'vitest';
-import { newFolder } from '../../support/test-folder.js';
+import { newDirectory } from '../../support/test-directory.js';
 import { callError } from '../test-server.js';
 import { ask, call, startWebServer, talk } from './test-web-server.js';
 
@@ -248,8 +248,8 @@ const HTML = '<!doctype html><title>Peerster</title>ünï';
 
 /** Where a page will be. */
 function makePagePath(): string {
-  const folder = newFolder();
-  return join(folder, 'page.html');
+  const directory = newDirectory();
+  return join(directory, 'page.html');
 }
 
 test('the page is at the root, whatever the query, and compressed for who can read that', async () => {

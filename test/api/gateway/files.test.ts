@@ -4,15 +4,15 @@ import { join } from 'node:path';
 import { beforeEach, expect, test } from 'vitest';
 import type { UdpNode } from '../../../src/node/udp/udp-node.js';
 import { isEqual, seededBytes } from '../../support/bytes.js';
-import { newFolder } from '../../support/test-folder.js';
+import { newDirectory } from '../../support/test-directory.js';
 import { startUdpNode } from '../embedded-node/test-nodes.js';
 import { ask, startWebServer } from './test-web-server.js';
 
 let node: UdpNode;
 beforeEach(async () => {
-  const folder = newFolder();
+  const directory = newDirectory();
   node = await startUdpNode('ann', {
-    folders: { shared: join(folder, 'shared'), downloads: join(folder, 'downloads') },
+    directories: { shared: join(directory, 'shared'), downloads: join(directory, 'downloads') },
   });
 });
 

@@ -5,7 +5,7 @@ import { Program } from '../../../clients/typescript/src/testing/index.js';
 import { freePorts } from '../../../scripts/lib/free-ports.mjs';
 import type { NodeMessage } from '../../../src/gen/peerster/v1/node.js';
 import { NetworkEngine } from '../../../src/gen/peerster/v1alpha/network.js';
-import { newFolder } from '../../support/test-folder.js';
+import { newDirectory } from '../../support/test-directory.js';
 
 const topology = (name: string, nodes: number) => ({ $case: 'topology', value: { name, nodes } }) as const;
 
@@ -16,10 +16,10 @@ async function read(messages: AsyncIterator<NodeMessage>, count: number): Promis
 }
 
 test('every delivery comes once though the server is killed', async () => {
-  const folder = newFolder();
+  const directory = newDirectory();
   const [port] = await freePorts(1);
   const serve = async (): Promise<Program> => {
-    const server = new Program(['network', 'serve', '--ready', '--port', String(port), '--data', folder]);
+    const server = new Program(['network', 'serve', '--ready', '--port', String(port), '--data', directory]);
     await server.ready();
     return server;
   };

@@ -26,8 +26,8 @@ interface Example {
   readonly library: string;
   /** What stands there for anti-entropy, and what takes its place in a node without it. */
   readonly fault: readonly [string, string];
-  /** Makes the program in a folder with source and library. Returns its command. */
-  readonly build: (folder: string) => string;
+  /** Makes the program in a directory with source and library. Returns its command. */
+  readonly build: (directory: string) => string;
 }
 
 const EXAMPLES: readonly Example[] = [
@@ -37,7 +37,7 @@ const EXAMPLES: readonly Example[] = [
     source: 'examples/node.py',
     library: 'clients/python/src/gossipnode',
     fault: ['self.every(self.anti_entropy, lambda: self.send_status(self.random_peer()))', 'pass'],
-    build: (folder) => `python3 ${folder}/node.py`,
+    build: (directory) => `python3 ${directory}/node.py`,
   },
   {
     language: 'Go',
@@ -50,39 +50,39 @@ const EXAMPLES: readonly Example[] = [
 ];
 
 /** By the commands of docs/writing-nodes.md. */
-function buildGo(folder: string): string {
+function buildGo(directory: string): string {
   const page = readFileSync(`${ROOT}docs/writing-nodes.md`, 'utf8');
   const commands = /^go mod init.*?(?=^```)/ms.exec(page)?.[0] ?? 'false';
   const { status, stderr } = spawnSync('sh', ['-ec', commands], {
-    cwd: folder,
+    cwd: directory,
     encoding: 'utf8',
     env: { ...process.env, GOFLAGS: '', GOPROXY: 'off' },
   });
   if (status !== 0) throw new Error(stderr);
-  return `${folder}/node`;
+  return `${directory}/node`;
 }
 
-const folders: string[] = [];
+const directories: string[] = [];
 const programs = new TestProcesses();
 afterAll(async () => {
   await programs.killAll();
-  for (const folder of folders) rmSync(folder, { recursive: true });
+  for (const directory of directories) rmSync(directory, { recursive: true });
 });
 
 /** Builds an example with a fault. Returns its command. */
 function buildExample({ source, library, build }: Example, [was, is]: readonly [string, string] = ['', '']): string {
-  const folder = mkdtempSync(join(tmpdir(), 'peerster-gossipnode-'));
-  folders.push(folder);
-  cpSync(ROOT + library, join(folder, 'gossipnode'), { recursive: true });
+  const directory = mkdtempSync(join(tmpdir(), 'peerster-gossipnode-'));
+  directories.push(directory);
+  cpSync(ROOT + library, join(directory, 'gossipnode'), { recursive: true });
   const text = readFileSync(ROOT + source, 'utf8');
   if (!text.includes(was)) throw new Error(`${source} has no ${was}`);
-  writeFileSync(join(folder, source.split('/').at(-1) as string), text.replace(was, is));
-  writeFileSync(join(folder, 'network.yaml'), NETWORK);
-  return build(folder);
+  writeFileSync(join(directory, source.split('/').at(-1) as string), text.replace(was, is));
+  writeFileSync(join(directory, 'network.yaml'), NETWORK);
+  return build(directory);
 }
 
 const play = (node: string, ...flags: readonly string[]) =>
-  programs.runToEnd('network', 'run', `${folders[0]}/network.yaml`, '--node', node, ...flags);
+  programs.runToEnd('network', 'run', `${directories[0]}/network.yaml`, '--node', node, ...flags);
 const VIRTUAL = ['--interface', 'stdio'];
 
 /** Both do the same, and each library has tests of its own. */

@@ -34,14 +34,14 @@ describe('the transcript of the clients by hand, with grpcurl', requires('go'), 
   // The clients in three languages play the same transcript, and are shown to speak TLS in tests of their own.
   thoroughly(() =>
     test.concurrent('holds over TLS', async () => {
-      const folder = mkdtempSync(join(tmpdir(), 'peerster-tls-'));
-      const server = new Server(['network', 'serve', '--port', '0', '--ready', '--tls', folder]);
+      const directory = mkdtempSync(join(tmpdir(), 'peerster-tls-'));
+      const server = new Server(['network', 'serve', '--port', '0', '--ready', '--tls', directory]);
       try {
         const { address } = await server.ready();
-        expect(await play(address as string, folder)).toEqual({ status: 0, said: 'everything holds\n' });
+        expect(await play(address as string, directory)).toEqual({ status: 0, said: 'everything holds\n' });
       } finally {
         await server.stop();
-        rmSync(folder, { recursive: true });
+        rmSync(directory, { recursive: true });
       }
     }),
   );
@@ -70,16 +70,24 @@ describe('the transcript of the clients by hand, with grpcurl', requires('go'), 
   });
 
   test.concurrent('the lines of its page reach a node with certificates and with tokens, and it shows why it is refused', async () => {
-    const folder = mkdtempSync(join(tmpdir(), 'peerster-tls-'));
-    const tokens = join(folder, 'tokens');
-    const secured = await programs.node('-name=alice', `-tls=${join(folder, 'certificates')}`, `-token-file=${tokens}`);
+    const directory = mkdtempSync(join(tmpdir(), 'peerster-tls-'));
+    const tokens = join(directory, 'tokens');
+    const secured = await programs.node(
+      '-name=alice',
+      `-tls=${join(directory, 'certificates')}`,
+      `-token-file=${tokens}`,
+    );
     const plain = await programs.node('-name=bob', `-token-file=${tokens}`);
     const TOKEN = readFileSync(tokens, 'utf8').trim().split(/\s/).at(-1) ?? '';
     const env = { TOKEN, PATH: `${dirname(GRPCURL)}:${process.env['PATH']}` };
     const answers = [];
     for (const command of commandsOf('clients/grpcurl/README.md')) {
       const { uiAddress } = (command.includes('-plaintext') ? plain : secured).is;
-      const run = programs.run('sh', ['-c', `cd '${folder}' && ${command.replace('127.0.0.1:10000', uiAddress)}`], env);
+      const run = programs.run(
+        'sh',
+        ['-c', `cd '${directory}' && ${command.replace('127.0.0.1:10000', uiAddress)}`],
+        env,
+      );
       answers.push([await run.exited, run.stdout + run.stderr]);
     }
     const holds = (text: string) => [0, expect.stringContaining(text)];
@@ -94,6 +102,6 @@ describe('the transcript of the clients by hand, with grpcurl', requires('go'), 
       expect.any(Number),
       expect.stringContaining('this port speaks TLS'),
     ]);
-    rmSync(folder, { recursive: true });
+    rmSync(directory, { recursive: true });
   });
 });

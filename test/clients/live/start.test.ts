@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import { startNode } from '../../../clients/typescript/src/testing/index.js';
 
-test('a node spreads along trees unless told otherwise, and paths in its flags begin in the working folder', async () => {
+test('a node spreads along trees unless told otherwise, and paths in its flags begin in the working directory', async () => {
   const flags = ['-set=coin=0.3', '-shared=test/clients/live'];
   await expect(startNode({ flags })).rejects.toThrow(
     'coin is a setting of mongering, and nodes spread by tree unless told otherwise',

@@ -10,11 +10,11 @@ import { startNetwork, startNode } from '../../../clients/typescript/src/testing
 import { ROOT } from '../../architecture/sources.js';
 import { TcpProxy } from '../../support/tcp-proxy.js';
 
-/** What whoever reaches a server needs of the folder of its `-tls`. */
+/** What whoever reaches a server needs of the directory of its `-tls`. */
 const THREE = ['ca.pem', 'client.pem', 'client-key.pem'];
 
 const root = mkdtempSync(join(tmpdir(), 'peerster-tls-'));
-const folder = join(root, 'alice');
+const directory = join(root, 'alice');
 const tokens = join(root, 'tokens');
 const ends: (() => unknown)[] = [() => rmSync(root, { recursive: true })];
 let address = '';
@@ -25,7 +25,7 @@ let plain: Node;
 
 beforeAll(async () => {
   const flags = [`-token-file=${tokens}`];
-  address = (await start({ tls: folder, flags })).address;
+  address = (await start({ tls: directory, flags })).address;
   [other, plain] = await Promise.all([start({ tls: join(root, 'other') }), start({ flags })]);
 });
 afterAll(async () => {
@@ -38,7 +38,7 @@ async function start(options: Parameters<typeof startNode>[0]) {
   return node;
 }
 
-/** Copies files of a folder, as a person does with `cp`. */
+/** Copies files of a directory, as a person does with `cp`. */
 function copy(from: string, to: string, names = THREE): string {
   mkdirSync(join(root, to), { recursive: true });
   for (const name of names) copyFileSync(join(from, name), join(root, to, name));
@@ -47,7 +47,7 @@ function copy(from: string, to: string, names = THREE): string {
 
 /** The three files of somebody else. */
 function certificatesFor(name: string, ...options: readonly string[]): string {
-  runTls('client', folder, '--name', name, '--output-dir', join(root, name), ...options);
+  runTls('client', directory, '--name', name, '--output-dir', join(root, name), ...options);
   return join(root, name);
 }
 
@@ -64,7 +64,7 @@ async function sendTo(server: string, options: ConnectOptions): Promise<unknown>
 }
 
 test('the three copied files reach a node, also at an address that its certificate lacks', async () => {
-  const tls = copy(folder, 'three');
+  const tls = copy(directory, 'three');
   const tunnel = new TcpProxy(address);
   ends.push(() => tunnel.close());
   for (const at of [address, await tunnel.start('127.0.0.2')]) {
@@ -73,11 +73,11 @@ test('the three copied files reach a node, also at an address that its certifica
   }
 });
 
-test('the environment names the folder or a file of tokens unless options do', async () => {
+test('the environment names the directory or a file of tokens unless options do', async () => {
   try {
-    vi.stubEnv('PEERSTER_TLS', copy(folder, 'named'));
+    vi.stubEnv('PEERSTER_TLS', copy(directory, 'named'));
     await sendTo(address, {});
-    vi.stubEnv('PEERSTER_TLS', copy(folder, 'authority', ['ca.pem']));
+    vi.stubEnv('PEERSTER_TLS', copy(directory, 'authority', ['ca.pem']));
     vi.stubEnv('PEERSTER_TOKEN_FILE', tokens);
     await sendTo(address, {});
     await plain.info(); // which is reached as it says
@@ -99,9 +99,9 @@ test('a network and its nodes are reached over TLS', async () => {
   await network.awaitConverged();
 });
 
-describe('a server that the folder does not vouch for is not trusted:', () => {
+describe('a server that the directory does not vouch for is not trusted:', () => {
   const expectDistrust = (server: string, details: string) =>
-    expect(sendTo(server, { tls: folder })).rejects.toMatchObject({
+    expect(sendTo(server, { tls: directory })).rejects.toMatchObject({
       reason: 'UNTRUSTED_SERVER',
       details: expect.stringContaining(details),
     });
@@ -112,7 +112,7 @@ describe('a server that the folder does not vouch for is not trusted:', () => {
 
   test('one whose certificate has expired', async () => {
     const expired = join(root, 'expired');
-    cpSync(folder, expired, { recursive: true });
+    cpSync(directory, expired, { recursive: true });
     runTls('renew', expired, '--days', '0');
     rmSync(join(expired, 'ca-key.pem')); // else the node would make a new one
     await expectDistrust((await start({ tls: expired })).address, 'has expired: renew it');
@@ -145,11 +145,11 @@ describe('a client that the server does not know is told why:', () => {
 
 test('a token stands for a certificate', async () => {
   const token = readFileSync(tokens, 'utf8').trim().split(/\s/).at(-1);
-  await sendTo(address, { tls: copy(folder, 'with-token', ['ca.pem']), token });
+  await sendTo(address, { tls: copy(directory, 'with-token', ['ca.pem']), token });
 });
 
-test.each(THREE)('a folder without %s, or with something else in its place, is refused', async (name) => {
-  const tls = copy(folder, `without-${name}`);
+test.each(THREE)('a directory without %s, or with something else in its place, is refused', async (name) => {
+  const tls = copy(directory, `without-${name}`);
   const expectInvalid = (details: RegExp) =>
     expect(sendTo('127.0.0.1:1', { tls })).rejects.toMatchObject({
       reason: 'INVALID_CREDENTIALS',
@@ -164,8 +164,8 @@ test.each(THREE)('a folder without %s, or with something else in its place, is r
 test('a watch over TLS goes on after cuts, and ends with a server that it does not trust', async () => {
   const proxy = new TcpProxy(address);
   ends.push(() => proxy.close());
-  await using watched = Node.connect(await proxy.start(), { tls: folder });
-  await using node = Node.connect(address, { tls: folder });
+  await using watched = Node.connect(await proxy.start(), { tls: directory });
+  await using node = Node.connect(address, { tls: directory });
   const watch = await watched.subscribe();
   for (let number = 0; number < 10; number++) {
     await node.send(String(number));

@@ -15,39 +15,45 @@ import { create } from 'tar';
 import { expect, test } from 'vitest';
 import { findSubmissions, participantOf } from '../../../src/coursework/grader/find-submissions.js';
 import { Allowance, unpack } from '../../../src/coursework/grader/unpack.js';
-import { makeTestFolder } from '../../support/test-folder.js';
+import { makeTestDirectory } from '../../support/test-directory.js';
 import { encodeZip, SYMBOLIC_LINK, writeZip } from '../../support/zip-file.js';
 
-const { path: root } = makeTestFolder();
+const { path: root } = makeTestDirectory();
 
-/** A folder with these files, each of which says its path. */
-function folderWith(...files: readonly string[]): string {
-  const folder = mkdtempSync(join(root, 'class-'));
+/** A directory with these files, each of which says its path. */
+function directoryWith(...files: readonly string[]): string {
+  const directory = mkdtempSync(join(root, 'class-'));
   for (const file of files) {
-    mkdirSync(file.endsWith('/') ? join(folder, file) : dirname(join(folder, file)), { recursive: true });
-    if (!file.endsWith('/')) writeFileSync(join(folder, file), file);
+    mkdirSync(file.endsWith('/') ? join(directory, file) : dirname(join(directory, file)), { recursive: true });
+    if (!file.endsWith('/')) writeFileSync(join(directory, file), file);
   }
-  return folder;
+  return directory;
 }
 
 /** Each name with the file `main.go` of its program, or with its problem. */
 async function find(...paths: readonly string[]): Promise<Record<string, string>> {
-  const { submissions } = await findSubmissions(paths, { scratch: folderWith() });
-  const contentOf = (folder: string): string => readFileSync(join(folder, 'main.go'), 'utf8');
+  const { submissions } = await findSubmissions(paths, { scratch: directoryWith() });
+  const contentOf = (directory: string): string => readFileSync(join(directory, 'main.go'), 'utf8');
   return Object.fromEntries(
-    submissions.map(({ name, folder, problem = '' }) => [name, folder === undefined ? problem : contentOf(folder)]),
+    submissions.map(({ name, directory, problem = '' }) => [
+      name,
+      directory === undefined ? problem : contentOf(directory),
+    ]),
   );
 }
 
-test('a folder of folders is a class', async () => {
-  const folder = folderWith('ann/main.go', 'bob/main.go', 'bob/client/main.go');
-  expect(await find(folder)).toEqual({ ann: 'ann/main.go', bob: 'bob/main.go' });
-  expect(await find(join(folder, 'ann'), join(folder, 'bob'))).toEqual({ ann: 'ann/main.go', bob: 'bob/main.go' });
+test('a directory of directories is a class', async () => {
+  const directory = directoryWith('ann/main.go', 'bob/main.go', 'bob/client/main.go');
+  expect(await find(directory)).toEqual({ ann: 'ann/main.go', bob: 'bob/main.go' });
+  expect(await find(join(directory, 'ann'), join(directory, 'bob'))).toEqual({
+    ann: 'ann/main.go',
+    bob: 'bob/main.go',
+  });
 });
 
-test('a folder with a program is one submission, whatever packages it has', async () => {
-  const folder = folderWith('ann/main.go', 'ann/gossip/gossip.go', 'ann/files/files.go', 'ann/client/main.go');
-  expect(await find(join(folder, 'ann'))).toEqual({ ann: 'ann/main.go' });
+test('a directory with a program is one submission, whatever packages it has', async () => {
+  const directory = directoryWith('ann/main.go', 'ann/gossip/gossip.go', 'ann/files/files.go', 'ann/client/main.go');
+  expect(await find(join(directory, 'ann'))).toEqual({ ann: 'ann/main.go' });
   const parts = [
     'ann/web/package.json',
     'ann/report/Makefile',
@@ -56,15 +62,15 @@ test('a folder with a program is one submission, whatever packages it has', asyn
     'rusty/node/Cargo.toml',
     'rusty/common/Cargo.toml',
   ];
-  expect(await find(folderWith('ann/main.go', 'ann/client/main.go', ...parts))).toEqual({
+  expect(await find(directoryWith('ann/main.go', 'ann/client/main.go', ...parts))).toEqual({
     ann: 'ann/main.go',
     rusty: 'rusty/main.go',
   });
 });
 
 test('a script of the teacher beside the submissions makes no program of the class', async () => {
-  const folder = folderWith('ann/main.go', 'ann/client/main.go', 'bob/main.go', 'bob/go.mod', 'collect.py');
-  expect(await find(folder)).toEqual({ ann: 'ann/main.go', bob: 'bob/main.go' });
+  const directory = directoryWith('ann/main.go', 'ann/client/main.go', 'bob/main.go', 'bob/go.mod', 'collect.py');
+  expect(await find(directory)).toEqual({ ann: 'ann/main.go', bob: 'bob/main.go' });
 });
 
 const [NODE, CLIENT] = [
@@ -72,22 +78,22 @@ const [NODE, CLIENT] = [
   'flag.String("UIPort", "", ""); flag.String("msg", "", "")',
 ];
 
-/** A folder with these files and texts. */
-function folderOf(files: Readonly<Record<string, string>>): string {
-  const folder = folderWith(...Object.keys(files));
-  for (const [path, text] of Object.entries(files)) writeFileSync(join(folder, path), text);
-  return folder;
+/** A directory with these files and texts. */
+function directoryOf(files: Readonly<Record<string, string>>): string {
+  const directory = directoryWith(...Object.keys(files));
+  for (const [path, text] of Object.entries(files)) writeFileSync(join(directory, path), text);
+  return directory;
 }
 
 /** The files of each submission, or its problem. */
-async function findFiles(folder: string): Promise<Record<string, readonly string[] | string>> {
-  const { submissions } = await findSubmissions([folder], { scratch: folderWith() });
+async function findFiles(directory: string): Promise<Record<string, readonly string[] | string>> {
+  const { submissions } = await findSubmissions([directory], { scratch: directoryWith() });
   const filesIn = (path: string) =>
     readdirSync(path, { recursive: true, encoding: 'utf8' })
       .filter((file) => file.includes('.'))
       .toSorted();
   return Object.fromEntries(
-    submissions.map(({ name, folder: program, problem = '' }) => [
+    submissions.map(({ name, directory: program, problem = '' }) => [
       name,
       program === undefined ? problem : filesIn(program),
     ]),
@@ -96,9 +102,9 @@ async function findFiles(folder: string): Promise<Record<string, readonly string
 
 test('a script or Makefile of the teacher leaves each student a submission, whatever theirs lie in', async () => {
   const zip = encodeZip([{ name: 'Peerster/main.go', content: NODE }]);
-  const moodle = folderWith('Ann_1_assignsubmission_file_/', 'Bob_2_assignsubmission_file_/', 'Makefile');
+  const moodle = directoryWith('Ann_1_assignsubmission_file_/', 'Bob_2_assignsubmission_file_/', 'Makefile');
   for (const name of ['Ann_1', 'Bob_2']) writeFileSync(join(moodle, `${name}_assignsubmission_file_/hw.zip`), zip);
-  const mixed = folderOf({
+  const mixed = directoryOf({
     'ann/main.go': NODE,
     'bob/Peerster/main.go': NODE,
     'run.py': 'Popen(["./Peerster", "-gossipAddr"])',
@@ -113,7 +119,7 @@ test('a script or Makefile of the teacher leaves each student a submission, what
 });
 
 test('one node is one submission, with the client that lies apart from it and without what has no node', async () => {
-  const folder = folderOf({
+  const directory = directoryOf({
     ...{ 'ann/Peerster/main.go': NODE, 'ann/report/plot.py': 'plot()' },
     ...{ 'bob/gossiper/main.go': NODE, 'bob/cli/main.go': CLIENT, 'bob/common/text.go': '' },
     ...{ 'cleo/main.go': NODE, 'cleo/cli/main.go': CLIENT, 'cleo/web/package.json': '{}', 'cleo/tools/Makefile': '' },
@@ -125,13 +131,13 @@ test('one node is one submission, with the client that lies apart from it and wi
       'hal/client2/main.go': CLIENT,
     },
   });
-  mkdirSync(join(folder, 'eve'));
-  writeZip(join(folder, 'eve/node.zip'), [{ name: 'main.go', content: NODE }]);
-  writeZip(join(folder, 'eve/client.zip'), [{ name: 'main.go', content: CLIENT }]);
-  mkdirSync(join(folder, 'fay'));
-  writeZip(join(folder, 'fay/node.zip'), [{ name: 'Peerster/main.go', content: NODE }]);
-  writeZip(join(folder, 'fay/client.zip'), [{ name: 'Peerster/main.go', content: CLIENT }]);
-  expect(await findFiles(folder)).toEqual({
+  mkdirSync(join(directory, 'eve'));
+  writeZip(join(directory, 'eve/node.zip'), [{ name: 'main.go', content: NODE }]);
+  writeZip(join(directory, 'eve/client.zip'), [{ name: 'main.go', content: CLIENT }]);
+  mkdirSync(join(directory, 'fay'));
+  writeZip(join(directory, 'fay/node.zip'), [{ name: 'Peerster/main.go', content: NODE }]);
+  writeZip(join(directory, 'fay/client.zip'), [{ name: 'Peerster/main.go', content: CLIENT }]);
+  expect(await findFiles(directory)).toEqual({
     ann: ['main.go'],
     bob: ['cli/main.go', 'common/text.go', 'gossiper/main.go'],
     cleo: ['cli/main.go', 'main.go', 'web/package.json'],
@@ -143,20 +149,22 @@ test('one node is one submission, with the client that lies apart from it and wi
     hal: ['client2/main.go', 'node/main.go'],
   });
   // Given alone.
-  expect(await findFiles(join(folder, 'bob'))).toEqual({ bob: ['cli/main.go', 'common/text.go', 'gossiper/main.go'] });
-  expect(await findFiles(join(folder, 'eve'))).toEqual({ eve: ['client/main.go', 'node/main.go'] });
+  expect(await findFiles(join(directory, 'bob'))).toEqual({
+    bob: ['cli/main.go', 'common/text.go', 'gossiper/main.go'],
+  });
+  expect(await findFiles(join(directory, 'eve'))).toEqual({ eve: ['client/main.go', 'node/main.go'] });
 });
 
 test('two students are two submissions, also where one has only a node, and the other only a client', async () => {
   const expected = { ann: ['main.go'], bob: ['send.go'] };
-  expect(await findFiles(folderOf({ 'ann/main.go': NODE, 'bob/send.go': CLIENT }))).toEqual(expected);
+  expect(await findFiles(directoryOf({ 'ann/main.go': NODE, 'bob/send.go': CLIENT }))).toEqual(expected);
   const [ann, bob] = ['ann_1_assignsubmission_file_client', 'bob_2_assignsubmission_file_client'];
-  expect(await findFiles(folderOf({ [`${ann}/main.go`]: NODE, [`${bob}/send.go`]: CLIENT }))).toEqual(expected);
+  expect(await findFiles(directoryOf({ [`${ann}/main.go`]: NODE, [`${bob}/send.go`]: CLIENT }))).toEqual(expected);
 });
 
 test('tests and scripts that start the node are a part of its program', async () => {
   const [python, run] = ['parser.add_argument("--gossipAddr")', 'Popen([PROGRAM, "--gossipAddr", address])'];
-  const folder = folderOf({
+  const directory = directoryOf({
     ...{ 'ann/pyproject.toml': '', 'ann/peerster/__main__.py': python, 'ann/tests/test_run.py': run },
     ...{
       'bob/package.json': '{}',
@@ -165,43 +173,52 @@ test('tests and scripts that start the node are a part of its program', async ()
     },
     ...{ 'cleo/node.py': python, 'cleo/scripts/start.py': run, 'cleo/examples/ring.py': run },
   });
-  expect(await findFiles(folder)).toEqual({
+  expect(await findFiles(directory)).toEqual({
     ann: ['peerster/__main__.py', 'pyproject.toml', 'tests/test_run.py'],
     bob: ['lib/node.js', 'package.json', 'test/run.js'],
     cleo: ['examples/ring.py', 'node.py', 'scripts/start.py'],
   });
-  for (const name of ['ann', 'bob']) expect(Object.keys(await findFiles(join(folder, name)))).toEqual([name]);
+  for (const name of ['ann', 'bob']) expect(Object.keys(await findFiles(join(directory, name)))).toEqual([name]);
 });
 
-test('a program is found in folders around it and beside other things', async () => {
-  const folder = folderWith(
+test('a program is found in directories around it and beside other things', async () => {
+  const directory = directoryWith(
     'ann/hw1/Peerster/main.go',
     'ann/__MACOSX/hw1/main.go',
     'bob/report/report.pdf',
     'bob/code/main.go',
     'bob/notes.txt',
   );
-  expect(await find(folder)).toEqual({ ann: 'ann/hw1/Peerster/main.go', bob: 'bob/code/main.go' });
+  expect(await find(directory)).toEqual({ ann: 'ann/hw1/Peerster/main.go', bob: 'bob/code/main.go' });
 });
 
-test('one more level of folders is a part of the names', async () => {
-  const folder = folderWith('monday/ann/main.go', 'monday/bob/main.go', 'friday/ann/main.go', 'friday/eve/main.go');
-  expect(Object.keys(await find(folder))).toEqual(['friday/ann', 'friday/eve', 'monday/ann', 'monday/bob']);
+test('one more level of directories is a part of the names', async () => {
+  const directory = directoryWith(
+    'monday/ann/main.go',
+    'monday/bob/main.go',
+    'friday/ann/main.go',
+    'friday/eve/main.go',
+  );
+  expect(Object.keys(await find(directory))).toEqual(['friday/ann', 'friday/eve', 'monday/ann', 'monday/bob']);
 });
 
-test('folders of one name are told apart by their paths', async () => {
-  const folder = folderWith('ann/Peerster/main.go', 'bob/Peerster/main.go');
-  const found = await find(join(folder, 'ann/Peerster'), join(folder, 'bob/Peerster'), `${folder}/ann/../ann/Peerster`);
+test('directories of one name are told apart by their paths', async () => {
+  const directory = directoryWith('ann/Peerster/main.go', 'bob/Peerster/main.go');
+  const found = await find(
+    join(directory, 'ann/Peerster'),
+    join(directory, 'bob/Peerster'),
+    `${directory}/ann/../ann/Peerster`,
+  );
   expect(found).toEqual({ 'ann/Peerster': 'ann/Peerster/main.go', 'bob/Peerster': 'bob/Peerster/main.go' });
 });
 
 test('names with accents stay what they are, though macOS takes them apart and does not say that they are UTF-8', async () => {
-  const folder = folderWith();
+  const directory = directoryWith();
   const names = ['Zoë Müller_4711_assignsubmission_file_/main.go', 'Ann_12_assignsubmission_file_/main.go'];
   const marked = Buffer.from(encodeZip(names.map((name) => ({ name: name.normalize('NFD') })))).toString('latin1');
   const unmarked = marked.replaceAll('\u001e\u0003\u0014\0\0\u0008', '\u001e\u0003\u0014\0\0\0');
-  writeFileSync(join(folder, 'class.zip'), unmarked, 'latin1');
-  const { submissions } = await findSubmissions([join(folder, 'class.zip')], { scratch: folderWith() });
+  writeFileSync(join(directory, 'class.zip'), unmarked, 'latin1');
+  const { submissions } = await findSubmissions([join(directory, 'class.zip')], { scratch: directoryWith() });
   expect(submissions.map((each) => [each.name, participantOf(each)])).toEqual([
     ['Ann', '12'],
     ['Zoë Müller', '4711'],
@@ -209,34 +226,34 @@ test('names with accents stay what they are, though macOS takes them apart and d
 });
 
 test('students are named as the platforms name them', async () => {
-  const moodle = folderWith(
+  const moodle = directoryWith(
     'Ann Lee_4711_assignsubmission_file_/x/main.go',
     'Bob Ray_12_assignsubmission_file_/main.go',
   );
   expect(Object.keys(await find(moodle))).toEqual(['Ann Lee', 'Bob Ray']);
   expect(Object.keys(await find(join(moodle, 'Ann Lee_4711_assignsubmission_file_')))).toEqual(['Ann Lee']);
-  const classroom = folderWith('gossip-submissions/gossip-ann-lee/main.go', 'gossip-submissions/gossip-bob/main.go');
+  const classroom = directoryWith('gossip-submissions/gossip-ann-lee/main.go', 'gossip-submissions/gossip-bob/main.go');
   expect(Object.keys(await find(join(classroom, 'gossip-submissions')))).toEqual(['ann-lee', 'bob']);
-  const gradescope = folderWith('submission_7/main.go', 'submission_8/main.go', 'submission_metadata.yml');
+  const gradescope = directoryWith('submission_7/main.go', 'submission_8/main.go', 'submission_metadata.yml');
   const metadata =
     'submission_7:\n  :submitters:\n  - :name: Ann Lee\n    :sid: 1\n  - :name: Bob Ray\nsubmission_8:\n  :submitters:\n  - :name: Eve Fox\n';
   writeFileSync(join(gradescope, 'submission_metadata.yml'), metadata);
   expect(Object.keys(await find(gradescope))).toEqual(['Ann Lee, Bob Ray', 'Eve Fox']);
   expect(Object.keys(await find(join(gradescope, 'submission_8')))).toEqual(['Eve Fox']);
-  const canvas = folderWith('leeann_12_347_report.pdf', 'foxeve_14_348_report.pdf');
+  const canvas = directoryWith('leeann_12_347_report.pdf', 'foxeve_14_348_report.pdf');
   for (const name of ['leeann_LATE_12_345_hw1.zip', 'raybob_13_346_hw1-2.zip'])
     writeZip(join(canvas, name), [{ name: 'main.go', content: name }]);
   expect(Object.keys(await find(canvas))).toEqual(['foxeve', 'leeann', 'raybob']);
 });
 
 test('a participant of Moodle has one submission: the program, whatever came with it', async () => {
-  const folder = folderWith(
+  const directory = directoryWith(
     'Ann Lee_4711_assignsubmission_file_/main.go',
     'Ann Lee_4711_assignsubmission_onlinetext_/onlinetext.html',
     'Ann Lee_12_assignsubmission_file_report.pdf',
     'Ann Lee_12_assignsubmission_onlinetext.html',
   );
-  const { submissions, skipped } = await findSubmissions([folder], { scratch: folderWith() });
+  const { submissions, skipped } = await findSubmissions([directory], { scratch: directoryWith() });
   expect(submissions.map((each) => [participantOf(each), each.problem])).toEqual([
     ['12', 'there is no program, only the file Ann Lee_12_assignsubmission_file_report.pdf'],
     ['4711', undefined],
@@ -247,126 +264,130 @@ test('a participant of Moodle has one submission: the program, whatever came wit
   ]);
 });
 
-test('several programs of one student have his name before theirs, also without a folder around them', async () => {
-  const folder = folderWith();
+test('several programs of one student have his name before theirs, also without a directory around them', async () => {
+  const directory = directoryWith();
   const files = [
     'Ann Lee_4711_assignsubmission_file_hw1.zip',
     'Ann Lee_4711_assignsubmission_file_hw2.zip',
     'raybob_13_346_a.zip',
     'raybob_13_347_b.zip',
   ];
-  for (const file of files) writeZip(join(folder, file), [{ name: 'Peerster/main.go', content: NODE }]);
-  expect(Object.keys(await find(folder))).toEqual(['Ann Lee/hw1', 'Ann Lee/hw2', 'raybob/a', 'raybob/b']);
+  for (const file of files) writeZip(join(directory, file), [{ name: 'Peerster/main.go', content: NODE }]);
+  expect(Object.keys(await find(directory))).toEqual(['Ann Lee/hw1', 'Ann Lee/hw2', 'raybob/a', 'raybob/b']);
 });
 
 test('archives are unpacked, also in archives', async () => {
-  const folder = folderWith('ann/Peerster/main.go');
-  writeZip(join(folder, 'bob.zip'), [{ name: 'hw1/main.go', content: "bob's" }, { name: '__MACOSX/hw1/._main.go' }]);
-  await create({ file: join(folder, 'ann.tar.gz'), cwd: join(folder, 'ann'), gzip: true }, ['Peerster']);
-  rmSync(join(folder, 'ann'), { recursive: true });
-  expect(await find(folder)).toEqual({ ann: 'ann/Peerster/main.go', bob: "bob's" });
-  const outer = folderWith();
+  const directory = directoryWith('ann/Peerster/main.go');
+  writeZip(join(directory, 'bob.zip'), [{ name: 'hw1/main.go', content: "bob's" }, { name: '__MACOSX/hw1/._main.go' }]);
+  await create({ file: join(directory, 'ann.tar.gz'), cwd: join(directory, 'ann'), gzip: true }, ['Peerster']);
+  rmSync(join(directory, 'ann'), { recursive: true });
+  expect(await find(directory)).toEqual({ ann: 'ann/Peerster/main.go', bob: "bob's" });
+  const outer = directoryWith();
   writeZip(join(outer, 'class.zip'), [
     { name: 'export/eve/main.go', content: "eve's" },
-    { name: 'export/ann.tgz', content: readFileSync(join(folder, 'ann.tar.gz')) },
+    { name: 'export/ann.tgz', content: readFileSync(join(directory, 'ann.tar.gz')) },
   ]);
   expect(await find(join(outer, 'class.zip'))).toEqual({ ann: 'ann/Peerster/main.go', eve: "eve's" });
 });
 
-test('the folder of the grades is no submission, and neither is that of an earlier command', async () => {
-  const folder = folderWith('ann/main.go', 'bob/main.go', 'grades/ann/index.html');
-  const old = folderWith('ann/main.go', 'bob/main.go', 'first/results/', 'first/grades.csv');
+test('the directory of the grades is no submission, and neither is that of an earlier command', async () => {
+  const directory = directoryWith('ann/main.go', 'bob/main.go', 'grades/ann/index.html');
+  const old = directoryWith('ann/main.go', 'bob/main.go', 'first/results/', 'first/grades.csv');
   expect(Object.keys(await find(old))).toEqual(['ann', 'bob']);
-  const { submissions, skipped } = await findSubmissions([folder], {
-    scratch: folderWith(),
-    except: join(folder, 'grades'),
+  const { submissions, skipped } = await findSubmissions([directory], {
+    scratch: directoryWith(),
+    except: join(directory, 'grades'),
   });
   expect(submissions.map(({ name }) => name)).toEqual(['ann', 'bob']);
   expect(skipped).toEqual([]);
 });
 
 test('nobody is left out who has handed in no program, or one that cannot be unpacked', async () => {
-  const folder = folderWith('ann/main.go', 'bob/report.pdf', 'cleo/', 'dan.rar', 'eve.zip', 'notes.txt');
-  writeFileSync(join(folder, 'dan.rar'), 'Rar!');
-  expect(await find(folder)).toEqual({
+  const directory = directoryWith('ann/main.go', 'bob/report.pdf', 'cleo/', 'dan.rar', 'eve.zip', 'notes.txt');
+  writeFileSync(join(directory, 'dan.rar'), 'Rar!');
+  expect(await find(directory)).toEqual({
     ann: 'ann/main.go',
     bob: 'there is no program, only report.pdf',
-    cleo: 'there is no program: the folder is empty, or has only links',
-    dan: 'dan.rar cannot be read here: there is no tool for it, so unpack it into a folder beside it',
+    cleo: 'there is no program: the directory is empty, or has only links',
+    dan: 'dan.rar cannot be read here: there is no tool for it, so unpack it into a directory beside it',
     eve: expect.stringMatching(/^eve\.zip cannot be unpacked: /),
   });
   const locked = Buffer.from(encodeZip([{ name: 'main.go' }]))
     .toString('latin1')
     .replace('\u001e\u0003\u0014\0\0\u0008\0', '\u001e\u0003\u0014\0\u0001\u0008\u0008');
-  writeFileSync(join(folder, 'fay.zip'), locked, 'latin1');
-  expect(await find(folder)).toMatchObject({
-    fay: 'fay.zip cannot be read here: it has a password, so unpack it into a folder beside it',
+  writeFileSync(join(directory, 'fay.zip'), locked, 'latin1');
+  expect(await find(directory)).toMatchObject({
+    fay: 'fay.zip cannot be read here: it has a password, so unpack it into a directory beside it',
   });
-  const { skipped, submissions } = await findSubmissions([folder], { scratch: folderWith() });
+  const { skipped, submissions } = await findSubmissions([directory], { scratch: directoryWith() });
   expect(submissions.flatMap(({ name, isGraderFailure }) => (isGraderFailure === true ? name : []))).toEqual([
     'dan',
     'fay',
   ]); // whom this machine leaves without a grade
-  expect(skipped).toEqual([{ path: join(folder, 'notes.txt'), reason: 'it is no folder and no archive' }]);
+  expect(skipped).toEqual([{ path: join(directory, 'notes.txt'), reason: 'it is no directory and no archive' }]);
 });
 
 test('the others are found where the files of one participant are too large to be put together', async () => {
   const [node, client] = ['Ann_1_assignsubmission_file_node', 'Ann_1_assignsubmission_file_client'];
-  const folder = folderOf({
+  const directory = directoryOf({
     [`${node}/main.go`]: NODE,
     [`${client}/main.go`]: CLIENT,
     'Bob_2_assignsubmission_file_/main.go': NODE,
   });
-  writeFileSync(join(folder, client, 'data'), '');
-  truncateSync(join(folder, client, 'data'), 2 ** 29 + 1);
-  const { submissions } = await findSubmissions([folder], { scratch: folderWith() });
+  writeFileSync(join(directory, client, 'data'), '');
+  truncateSync(join(directory, client, 'data'), 2 ** 29 + 1);
+  const { submissions } = await findSubmissions([directory], { scratch: directoryWith() });
   expect(submissions).toMatchObject([
     { name: 'Ann', problem: expect.stringContaining('too many'), isGraderFailure: true },
     { name: 'Bob', problem: undefined },
   ]);
 });
 
-test('an archive writes nothing outside of its folder', async () => {
-  const folder = folderWith('ann/main.go');
-  writeZip(join(folder, 'slip.zip'), [{ name: 'main.go' }, { name: '../../slipped', content: 'x' }]);
-  writeZip(join(folder, 'unicode.zip'), [{ name: 'é/../../../slipped', unicodeName: 'main.go', content: 'x' }]);
-  writeZip(join(folder, 'link.zip'), [
+test('an archive writes nothing outside of its directory', async () => {
+  const directory = directoryWith('ann/main.go');
+  writeZip(join(directory, 'slip.zip'), [{ name: 'main.go' }, { name: '../../slipped', content: 'x' }]);
+  writeZip(join(directory, 'unicode.zip'), [{ name: 'é/../../../slipped', unicodeName: 'main.go', content: 'x' }]);
+  writeZip(join(directory, 'link.zip'), [
     { name: 'main.go', content: 'linked' },
-    { name: 'out', content: folder, mode: SYMBOLIC_LINK },
+    { name: 'out', content: directory, mode: SYMBOLIC_LINK },
     { name: 'out/slipped', content: 'x' },
   ]);
-  symlinkSync(folder, join(folder, 'ann', 'out'));
-  await create({ file: join(folder, 'tar.tar'), cwd: join(folder, 'ann'), preservePaths: true }, [
+  symlinkSync(directory, join(directory, 'ann', 'out'));
+  await create({ file: join(directory, 'tar.tar'), cwd: join(directory, 'ann'), preservePaths: true }, [
     'main.go',
     'out',
     '../slip.zip',
   ]);
-  const scratch = folderWith();
-  const { submissions } = await findSubmissions([folder], { scratch });
+  const scratch = directoryWith();
+  const { submissions } = await findSubmissions([directory], { scratch });
   expect(Object.fromEntries(submissions.map(({ name, problem }) => [name, problem]))).toEqual({
     ...{ ann: undefined, link: undefined, slip: undefined, tar: undefined, unicode: undefined },
   });
-  for (const place of [folder, dirname(folder), dirname(scratch)])
+  for (const place of [directory, dirname(directory), dirname(scratch)])
     expect(() => readFileSync(join(place, 'slipped'))).toThrow('ENOENT');
 });
 
 test('an archive is unpacked as unzip and tar do it, whatever its name, and its links are copies of what is in it', async () => {
-  const folder = folderWith('ann/Peerster/main.go', 'ann/Peerster/client/main.go', 'ann/Peerster/common/flags.go');
-  symlinkSync('../main.go', join(folder, 'ann/Peerster/client/shared.go'));
-  symlinkSync('..', join(folder, 'ann/Peerster/client/circle'));
-  symlinkSync('../common', join(folder, 'ann/Peerster/client/common'));
-  execFileSync('tar', ['-czPf', join(folder, 'tar.zip'), '../Peerster'], { cwd: join(folder, 'ann/Peerster') });
-  writeZip(join(folder, 'zip.tar'), [
+  const directory = directoryWith(
+    'ann/Peerster/main.go',
+    'ann/Peerster/client/main.go',
+    'ann/Peerster/common/flags.go',
+  );
+  symlinkSync('../main.go', join(directory, 'ann/Peerster/client/shared.go'));
+  symlinkSync('..', join(directory, 'ann/Peerster/client/circle'));
+  symlinkSync('../common', join(directory, 'ann/Peerster/client/common'));
+  execFileSync('tar', ['-czPf', join(directory, 'tar.zip'), '../Peerster'], { cwd: join(directory, 'ann/Peerster') });
+  writeZip(join(directory, 'zip.tar'), [
     { name: '../Peerster/client/shared.go', content: '../main.go', mode: SYMBOLIC_LINK },
     { name: '../Peerster/client/common', content: '../common', mode: SYMBOLIC_LINK },
     { name: '../Peerster/common/flags.go' },
     { name: '/Peerster/main.go', content: 'ann/Peerster/main.go' },
   ]);
-  const { submissions } = await findSubmissions([join(folder, 'tar.zip'), join(folder, 'zip.tar')], {
-    scratch: folderWith(),
+  const { submissions } = await findSubmissions([join(directory, 'tar.zip'), join(directory, 'zip.tar')], {
+    scratch: directoryWith(),
   });
   expect(submissions.map(({ name }) => name)).toEqual(['tar', 'zip']);
-  for (const { folder: program = '' } of submissions) {
+  for (const { directory: program = '' } of submissions) {
     expect(readFileSync(join(program, 'client/shared.go'), 'utf8')).toBe('ann/Peerster/main.go');
     expect(readdirSync(join(program, 'client')).filter((name) => name !== 'main.go')).toEqual(['common', 'shared.go']);
     expect(readdirSync(join(program, 'client/common'))).toEqual(['flags.go']);
@@ -374,9 +395,9 @@ test('an archive is unpacked as unzip and tar do it, whatever its name, and its 
 });
 
 test('an archive that unpacks to far more than a program is refused before it does', async () => {
-  const folder = folderWith('ann/main.go');
-  writeZip(join(folder, 'bomb.zip'), [{ name: 'main.go', claimedSize: 2 ** 31 }]);
-  expect(await find(folder)).toMatchObject({ bomb: expect.stringMatching(/^bomb\.zip cannot be unpacked: /) });
+  const directory = directoryWith('ann/main.go');
+  writeZip(join(directory, 'bomb.zip'), [{ name: 'main.go', claimedSize: 2 ** 31 }]);
+  expect(await find(directory)).toMatchObject({ bomb: expect.stringMatching(/^bomb\.zip cannot be unpacked: /) });
 });
 
 test('an archive has no more files than a class', async () => {
@@ -386,18 +407,18 @@ test('an archive has no more files than a class', async () => {
 });
 
 test('links to links are copies as well, and one for which there is no room costs only itself', async () => {
-  const folder = folderWith();
+  const directory = directoryWith();
   const link = (name: string, content: string) => ({ name, content, mode: SYMBOLIC_LINK });
   const links = [link('a', 'b'), link('b', 'c'), link('c', 'main.go'), link('large', 'data')];
-  writeZip(join(folder, 'ann.zip'), [...links, { name: 'main.go' }, { name: 'data', content: 'x'.repeat(1_000) }]);
-  const allowance = await Allowance.of(join(folder, 'ann.zip'));
+  writeZip(join(directory, 'ann.zip'), [...links, { name: 'main.go' }, { name: 'data', content: 'x'.repeat(1_000) }]);
+  const allowance = await Allowance.of(join(directory, 'ann.zip'));
   allowance.take(2 ** 29 - 1_500);
-  await unpack(join(folder, 'ann.zip'), join(folder, 'ann'), allowance);
-  expect(readdirSync(join(folder, 'ann')).toSorted()).toEqual(['a', 'b', 'c', 'data', 'main.go']);
+  await unpack(join(directory, 'ann.zip'), join(directory, 'ann'), allowance);
+  expect(readdirSync(join(directory, 'ann')).toSorted()).toEqual(['a', 'b', 'c', 'data', 'main.go']);
 });
 
 test('archives in archives have one limit together', async () => {
-  const [inner, outer] = [folderWith(), folderWith('ann/main.go')];
+  const [inner, outer] = [directoryWith(), directoryWith('ann/main.go')];
   writeZip(join(inner, 'inner.zip'), [{ name: 'main.go', claimedSize: 2 ** 29 - 10 }]); // just what one may unpack to
   await create({ file: join(outer, 'eve.tar'), cwd: inner }, ['inner.zip']);
   expect(await find(outer)).toMatchObject({
@@ -406,18 +427,18 @@ test('archives in archives have one limit together', async () => {
 });
 
 test('a link to the program or the archive of another student is no submission', async () => {
-  const folder = folderWith('ann/main.go', 'bob/', 'eve/');
-  writeZip(join(folder, 'ann.zip'), [{ name: 'main.go' }]);
-  symlinkSync('../ann', join(folder, 'bob', 'project'));
-  symlinkSync('../ann.zip', join(folder, 'eve', 'project.zip'));
-  for (let count = 0; count < 20; count++) symlinkSync('.', join(folder, 'eve', `circle-${count}`));
-  const none = 'there is no program: the folder is empty, or has only links';
-  expect(await find(folder)).toEqual({ ann: 'ann/main.go', bob: none, eve: none });
+  const directory = directoryWith('ann/main.go', 'bob/', 'eve/');
+  writeZip(join(directory, 'ann.zip'), [{ name: 'main.go' }]);
+  symlinkSync('../ann', join(directory, 'bob', 'project'));
+  symlinkSync('../ann.zip', join(directory, 'eve', 'project.zip'));
+  for (let count = 0; count < 20; count++) symlinkSync('.', join(directory, 'eve', `circle-${count}`));
+  const none = 'there is no program: the directory is empty, or has only links';
+  expect(await find(directory)).toEqual({ ann: 'ann/main.go', bob: none, eve: none });
 });
 
 test('a pipe in a tar archive is left out, and the program beside it is found', async () => {
-  const folder = folderWith('ann/main.go');
-  execFileSync('mkfifo', [join(folder, 'ann', 'pipe')]);
-  execFileSync('tar', ['-cf', join(folder, 'bob.tar'), '-C', join(folder, 'ann'), 'main.go', 'pipe']);
-  expect(await find(join(folder, 'bob.tar'))).toEqual({ bob: 'ann/main.go' });
+  const directory = directoryWith('ann/main.go');
+  execFileSync('mkfifo', [join(directory, 'ann', 'pipe')]);
+  execFileSync('tar', ['-cf', join(directory, 'bob.tar'), '-C', join(directory, 'ann'), 'main.go', 'pipe']);
+  expect(await find(join(directory, 'bob.tar'))).toEqual({ bob: 'ann/main.go' });
 });

@@ -144,10 +144,10 @@ describe('a grading file', () => {
     ]);
   });
 
-  test('takes no file from outside the folder of its network, which a student could not save there', () => {
+  test('takes no file from outside the directory of its network, which a student could not save there', () => {
     const text = `networks: { name: a, points: 1, network: { nodes: 3, topology: { file: ../graph.txt }, workload: { once: 0 }, assert: noneLost } }`;
     expect(problemsOf(text, { '../graph.txt': 'n1 n2\nn2 n3\n' })).toEqual([
-      expect.stringContaining('../graph.txt is not in the folder'),
+      expect.stringContaining('../graph.txt is not in the directory'),
     ]);
   });
 });

@@ -11,12 +11,12 @@ import {
 } from '../../../src/coursework/grader/grading-queue.js';
 import { fingerprintOf, ResultStore } from '../../../src/coursework/grader/result-store.js';
 import type { Outcome } from '../../../src/testbed/checker/result.js';
-import { copyFolder } from '../../../src/testbed/external/build/build-program.js';
+import { copyDirectory } from '../../../src/testbed/external/build/build-program.js';
 import { gradedRun, submissionResult } from '../../support/submission-result.js';
-import { makeTestFolder } from '../../support/test-folder.js';
+import { makeTestDirectory } from '../../support/test-directory.js';
 
 const candidate = (name: string, known?: SubmissionResult): QueuedSubmission => ({
-  submission: { name, path: name, folder: name, problem: undefined },
+  submission: { name, path: name, directory: name, problem: undefined },
   fingerprint: 'f',
   known,
 });
@@ -121,17 +121,17 @@ test('a failure that many share word for word is none of theirs', () => {
   expect(findCommonFailures([...alike.slice(1), own])).toEqual([]);
 });
 
-const { path: root, write } = makeTestFolder();
+const { path: root, write } = makeTestDirectory();
 
 test('a result is kept for the submission and everything that decided it', () => {
-  const folder = join(root, 'results');
-  const store = new ResultStore(folder);
+  const directory = join(root, 'results');
+  const store = new ResultStore(directory);
   for (const name of ['Ann Lee', 'Ann/Lee', 'ann lee', '../up']) store.write(submissionResult(name));
   expect(store.read('Ann Lee', 'f')).toEqual(submissionResult('Ann Lee'));
   expect(store.read('../up', 'f')?.submission).toBe('../up');
   expect(store.read('Ann Lee', 'other')).toBeUndefined();
   expect(store.read('Bob', 'f')).toBeUndefined();
-  expect(readdirSync(folder)).toHaveLength(4);
+  expect(readdirSync(directory)).toHaveLength(4);
   store.write(
     submissionResult('Ann Lee', { failure: 'your commands do not fit', isGraderFailure: true, isPermanent: true }),
   );
@@ -139,22 +139,22 @@ test('a result is kept for the submission and everything that decided it', () =>
 });
 
 test('a damaged file is no result', () => {
-  const folder = join(root, 'damaged');
-  const store = new ResultStore(folder);
+  const directory = join(root, 'damaged');
+  const store = new ResultStore(directory);
   store.write(submissionResult('ann'));
-  writeFileSync(join(folder, readdirSync(folder)[0] as string), '{"submission":"ann"');
+  writeFileSync(join(directory, readdirSync(directory)[0] as string), '{"submission":"ann"');
   expect(store.read('ann', 'f')).toBeUndefined();
 });
 
 test('a fingerprint changes with the files, the networks, the commands and the program, and not with points or places', async () => {
   const gradingOf = (text: string) => parseGradingFile(text, 'grading.yaml', () => '');
   const conditions = { grading: gradingOf(defaultGradingFile()), isSandboxed: true, program: 'p' };
-  const submissionIn = (folder: string) => ({ name: 'ann', path: folder, folder, problem: undefined });
-  const [folder, copy] = ['ann', 'copy'].map((name) => dirname(write(`${name}/main.go`, 'package main'))) as [
+  const submissionIn = (directory: string) => ({ name: 'ann', path: directory, directory, problem: undefined });
+  const [directory, copy] = ['ann', 'copy'].map((name) => dirname(write(`${name}/main.go`, 'package main'))) as [
     string,
     string,
   ];
-  const fingerprint = await fingerprintOf(submissionIn(folder), conditions);
+  const fingerprint = await fingerprintOf(submissionIn(directory), conditions);
   const otherPoints = gradingOf(
     defaultGradingFile().replace('points: 10', 'points: 12').replace('conformance: 50', 'conformance: 48'),
   );
@@ -167,17 +167,19 @@ test('a fingerprint changes with the files, the networks, the commands and the p
     { program: 'q' },
   ];
   for (const change of changed)
-    expect(await fingerprintOf(submissionIn(folder), { ...conditions, ...change })).not.toBe(fingerprint);
+    expect(await fingerprintOf(submissionIn(directory), { ...conditions, ...change })).not.toBe(fingerprint);
   write('copy/main.go', 'package node');
   expect(await fingerprintOf(submissionIn(copy), conditions)).not.toBe(fingerprint);
 });
 
 test('a file whose name is not in UTF-8 keeps no submission from being graded', async () => {
-  const folder = dirname(write('latin/main.go', 'package main'));
-  writeFileSync(Buffer.concat([Buffer.from(join(folder, 'r')), Buffer.from([0xe9])]), '');
+  const directory = dirname(write('latin/main.go', 'package main'));
+  writeFileSync(Buffer.concat([Buffer.from(join(directory, 'r')), Buffer.from([0xe9])]), '');
   const conditions = { grading: parseGradingFile(defaultGradingFile(), '', () => ''), isSandboxed: true, program: 'p' };
-  expect(await fingerprintOf({ name: 'ann', path: folder, folder, problem: undefined }, conditions)).toMatch(/^\w+$/);
-  await copyFolder(folder, join(root, 'copied'));
+  expect(await fingerprintOf({ name: 'ann', path: directory, directory, problem: undefined }, conditions)).toMatch(
+    /^\w+$/,
+  );
+  await copyDirectory(directory, join(root, 'copied'));
   expect(readdirSync(join(root, 'copied'))).toEqual(['main.go']);
 });
 

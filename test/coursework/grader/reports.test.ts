@@ -15,7 +15,7 @@ import {
 } from '../../../src/coursework/grader/grade-reports.js';
 import { classPage, studentPage } from '../../../src/coursework/grader/pages.js';
 import { formatCsvCell } from '../../../src/testbed/report/exports.js';
-import { newFolder } from '../../support/test-folder.js';
+import { newDirectory } from '../../support/test-directory.js';
 import { assertion, conformance, grading, NETWORK, run, submission } from './submissions.js';
 
 const GRADING = grading(
@@ -253,9 +253,9 @@ test('Moodle gets back the grades and the pages of its participants', () => {
 });
 
 test('grades.xlsx has texts as texts and points as numbers, whatever stands between their digits in a country', async () => {
-  const folder = newFolder();
-  await writeReports(folder, GRADED);
-  const parts = unzipSync(readFileSync(join(folder, 'grades.xlsx')));
+  const directory = newDirectory();
+  await writeReports(directory, GRADED);
+  const parts = unzipSync(readFileSync(join(directory, 'grades.xlsx')));
   const read = (path: string) => strFromU8(parts[path] as Uint8Array);
   const sheet = read('xl/worksheets/sheet1.xml');
   const texts = [...read('xl/sharedStrings.xml').matchAll(/<t[^>]*>([^<]*)<\/t>/g)].map(([, text]) => text);
@@ -268,26 +268,27 @@ test('grades.xlsx has texts as texts and points as numbers, whatever stands betw
 });
 
 test('Gradescope gets no result, not even an older one, of a submission without a grade', async () => {
-  const folder = newFolder();
-  await writeReports(folder, GRADED);
+  const directory = newDirectory();
+  await writeReports(directory, GRADED);
   await writeReports(
-    folder,
+    directory,
     gradeClass(GRADING, [submission('Zoë', { failure: 'there is no go', isGraderFailure: true })]),
   );
-  expect(readdirSync(join(folder, 'gradescope/Zoë'))).toEqual([]);
-  await writeReports(folder, gradeClass(GRADING, [submission('Carl', {})]));
-  expect(readdirSync(join(folder, 'students'))).toEqual(['Carl.html']);
+  expect(readdirSync(join(directory, 'gradescope/Zoë'))).toEqual([]);
+  await writeReports(directory, gradeClass(GRADING, [submission('Carl', {})]));
+  expect(readdirSync(join(directory, 'students'))).toEqual(['Carl.html']);
 });
 
 test('reports of a submission that is no longer there are removed, and nothing else', async () => {
-  const folder = newFolder();
-  await writeReports(folder, GRADED);
-  writeFileSync(join(folder, 'students/notes.html'), 'of the teacher');
-  await writeReports(folder, gradeClass(GRADING, [submission('Ann', { participant: '12' })]));
-  const inMoodle = (): readonly string[] => readdirSync(join(folder, 'moodle'), { recursive: true, encoding: 'utf8' });
+  const directory = newDirectory();
+  await writeReports(directory, GRADED);
+  writeFileSync(join(directory, 'students/notes.html'), 'of the teacher');
+  await writeReports(directory, gradeClass(GRADING, [submission('Ann', { participant: '12' })]));
+  const inMoodle = (): readonly string[] =>
+    readdirSync(join(directory, 'moodle'), { recursive: true, encoding: 'utf8' });
   expect(inMoodle()).toContain('feedback/Ann_12_assignfeedback_file_/feedback.html');
-  await writeReports(folder, gradeClass(GRADING, [submission('Carl', {})]));
-  expect(readdirSync(join(folder, 'students')).toSorted()).toEqual(['Carl.html', 'notes.html']);
-  expect(existsSync(join(folder, 'gradescope/Zoë/results.json'))).toBe(false);
+  await writeReports(directory, gradeClass(GRADING, [submission('Carl', {})]));
+  expect(readdirSync(join(directory, 'students')).toSorted()).toEqual(['Carl.html', 'notes.html']);
+  expect(existsSync(join(directory, 'gradescope/Zoë/results.json'))).toBe(false);
   expect(inMoodle()).toEqual(['feedback', 'feedback/Ann_12_assignfeedback_file_']);
 });

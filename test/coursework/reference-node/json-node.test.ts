@@ -9,9 +9,9 @@ import { createHttpProxy, parseGoDuration } from '../../../src/coursework/refere
 import { JsonNode, type JsonNodeOptions } from '../../../src/coursework/reference-node/json-node.js';
 import { formatJson, parseJson, RecentList } from '../../../src/coursework/reference-node/json-socket.js';
 import type { JsonMessage, JsonPacket } from '../../../src/wire/json-packets.js';
-import { makeTestFolder } from '../../support/test-folder.js';
+import { makeTestDirectory } from '../../support/test-directory.js';
 
-const { path: folder, write } = makeTestFolder();
+const { path: directory, write } = makeTestDirectory();
 
 async function open(options: Partial<JsonNodeOptions> = {}): Promise<JsonNode> {
   const gossip = { nodeaddr: '127.0.0.1:0', antientropy: 100, heartbeat: 0, acktimeout: 1_000, continuemongering: 0.5 };
@@ -164,21 +164,21 @@ test('a file of 2021 is downloaded by its metahash, that of the joined hashes', 
   const metahash = hash(Buffer.from(key, 'hex'));
   write(`old/blob/${key}`, 'block');
   write(`old/blob/${metahash}`, key);
-  const [node, holder] = [await open(), await open({ storagefolder: join(folder, 'old') })];
+  const [node, holder] = [await open(), await open({ storagefolder: join(directory, 'old') })];
   await node.addPeers([holder.address]);
   await holder.addPeers([node.address]);
   for (const each of [key, metahash]) node.files.note(each, holder.address);
   expect(await node.files.download(metahash)).toEqual(Buffer.from('block'));
 });
 
-test('the folder for names may have any file, and gets a file by the name itself', async () => {
-  const storagefolder = join(folder, 'names');
+test('the directory for names may have any file, and gets a file by the name itself', async () => {
+  const storagefolder = join(directory, 'names');
   write('names/naming/50%.txt', 'a');
-  write('names/naming/folder/x', 'b');
+  write('names/naming/directory/x', 'b');
   const names = ['50%.txt', 'notes of today.txt', '..', '../%2F'];
   const { files } = await open({ storagefolder });
   for (const name of names.slice(1)) files.tag(name, 'a');
-  const written = ['%2E%2E', '..%2F%252F', '50%.txt', 'folder', 'notes of today.txt'];
+  const written = ['%2E%2E', '..%2F%252F', '50%.txt', 'directory', 'notes of today.txt'];
   expect(readdirSync(join(storagefolder, 'naming')).toSorted()).toEqual(written);
   const again = await open({ storagefolder });
   expect(names.map((name) => again.files.resolve(name))).toEqual(['a', 'a', 'a', 'a']);
@@ -227,7 +227,7 @@ test.each(['1..5s', '5', '.s', '1s ', ''])('"%s" is no duration', (text) =>
 );
 
 test('its HTTP paths answer as the tests of the course expect, and say what is wrong', async () => {
-  const node = await open({ storagefolder: folder });
+  const node = await open({ storagefolder: directory });
   const server = createHttpProxy(node);
   onTestFinished(() => void server.close());
   const port = await openPort(server, '127.0.0.1', 0);

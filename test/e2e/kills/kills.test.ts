@@ -6,7 +6,7 @@ import { positionOf } from '../../../src/api/messages/next.js';
 import { Random } from '../../../src/core/protocol/random.js';
 import type { NodeMessage } from '../../../src/gen/peerster/v1/node.js';
 import { seeds } from '../../support/seeds.js';
-import { makeTestFolder } from '../../support/test-folder.js';
+import { makeTestDirectory } from '../../support/test-directory.js';
 import { TestProcesses } from '../test-processes.js';
 import { IN_FLIGHT, KilledNode } from './killed-node.js';
 
@@ -14,7 +14,7 @@ import { IN_FLIGHT, KilledNode } from './killed-node.js';
 const KILLS = Number(process.env['PEERSTER_KILLS'] || 3);
 
 const programs = new TestProcesses();
-const { path: folder } = makeTestFolder();
+const { path: directory } = makeTestDirectory();
 afterAll(() => programs.killAll());
 
 async function listMessages({ node }: Connection): Promise<NodeMessage[]> {
@@ -38,7 +38,7 @@ test.concurrent.for(seeds(1))(
       '-name=alice',
       `-gossipAddr=127.0.0.1:${port}`,
       `-peers=${bob.is.gossipAddress}`,
-      `-data=${join(folder, `${seed}`)}`,
+      `-data=${join(directory, `${seed}`)}`,
     ];
     const alice = new KilledNode(programs, new Random(seed), flags);
     for (let kills = 0; kills < KILLS; kills++) await alice.live();

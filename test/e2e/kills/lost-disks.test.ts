@@ -5,7 +5,7 @@ import { type Connection, connect } from '../../../clients/typescript/src/connec
 import { Node } from '../../../clients/typescript/src/node.js';
 import { freePorts } from '../../../scripts/lib/free-ports.mjs';
 import type { SendMessageResponse } from '../../../src/gen/peerster/v1/node.js';
-import { makeTestFolder } from '../../support/test-folder.js';
+import { makeTestDirectory } from '../../support/test-directory.js';
 import { TestProcesses } from '../test-processes.js';
 
 /** How many disks are lost: `make verify CHECK=crash-recovery` asks for 200. */
@@ -15,7 +15,7 @@ const DISKS = 2 * Number(process.env['PEERSTER_KILLS'] || 2);
 const IN_FLIGHT = 4;
 
 const programs = new TestProcesses();
-const { path: folder } = makeTestFolder();
+const { path: directory } = makeTestDirectory();
 afterAll(() => programs.killAll());
 
 const toLine = ({ id, text }: { readonly id: number; readonly text: string }): string => `${id} ${text}`;
@@ -24,7 +24,7 @@ test('a text with two copies is not lost with the disk of the node that has answ
   const [port] = await freePorts(1);
   const bob = await programs.node('-name=bob');
   const carol = await programs.node('-name=carol', `-peers=${bob.is.gossipAddress}`);
-  const data = join(folder, 'alice');
+  const data = join(directory, 'alice');
   const flags = [
     '-name=alice',
     `-gossipAddr=127.0.0.1:${port}`,

@@ -139,11 +139,11 @@ export class Pages {
 
   /** Writes what the pages show to `.cache/web`, so that a failure can be understood. */
   async keep(name: string): Promise<void> {
-    const folder = `${ROOT}.cache/web`;
-    mkdirSync(folder, { recursive: true });
+    const directory = `${ROOT}.cache/web`;
+    mkdirSync(directory, { recursive: true });
     const shown = this.contexts.flatMap((context) => context.pages());
     for (const [at, page] of shown.entries())
-      await page.screenshot({ path: `${folder}/${name.replaceAll(/\W+/g, '-')}-${at + 1}.png` });
+      await page.screenshot({ path: `${directory}/${name.replaceAll(/\W+/g, '-')}-${at + 1}.png` });
   }
 
   async close(): Promise<void> {

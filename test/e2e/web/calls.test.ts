@@ -5,7 +5,7 @@ import { PROGRAM } from '../../support/build.js';
 import { test } from './browser.js';
 import { callApi } from './call-api.js';
 
-/** How a shell runs the calls of a form. Node.js finds the package `peerster` in this folder. */
+/** How a shell runs the calls of a form. Node.js finds the package `peerster` in this directory. */
 const RUN = {
   peerster: (text: string) => `peerster() { node '${PROGRAM}' "$@"; }; ${text}`,
   TypeScript: (text: string) => `node --input-type=module <<'END'\n${text}\nEND`,

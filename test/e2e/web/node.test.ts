@@ -8,9 +8,9 @@ import { thoroughly } from '../../support/thorough.js';
 import { test } from './browser.js';
 import { callApi } from './call-api.js';
 
-let folder: string;
-beforeAll(async () => void (folder = await mkdtemp(join(tmpdir(), 'peerster-node-page-'))));
-afterAll(() => rm(folder, { recursive: true, force: true }));
+let directory: string;
+beforeAll(async () => void (directory = await mkdtemp(join(tmpdir(), 'peerster-node-page-'))));
+afterAll(() => rm(directory, { recursive: true, force: true }));
 
 /** Headers of calls to it. */
 const N1 = { 'peerster-network': 'pair', 'peerster-node': 'n1' };
@@ -71,7 +71,7 @@ thoroughly(() =>
     await createPair(server.url);
     pages.expected.push(/status of 400/); // the empty file
     await openNode(page, server.url, 'n1');
-    const [poem, empty] = [join(folder, 'a poem.txt'), join(folder, 'empty.txt')];
+    const [poem, empty] = [join(directory, 'a poem.txt'), join(directory, 'empty.txt')];
     writeFileSync(poem, 'Hope is the thing with feathers\n'.repeat(2_000));
     writeFileSync(empty, '');
     await page.getByLabel('Share files').setInputFiles([empty, poem]);

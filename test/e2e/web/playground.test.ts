@@ -6,7 +6,7 @@ import { expect } from 'vitest';
 import type { Api } from '../../../src/web/api/api.js';
 import { ROOT } from '../../architecture/sources.js';
 import { PROGRAM } from '../../support/build.js';
-import { makeTestFolder } from '../../support/test-folder.js';
+import { makeTestDirectory } from '../../support/test-directory.js';
 import { test } from './browser.js';
 
 const PLAYGROUND = pathToFileURL(`${ROOT}dist/playground.html`).href;
@@ -14,7 +14,7 @@ const PLAYGROUND = pathToFileURL(`${ROOT}dist/playground.html`).href;
 /** The API that the playground has in its console. */
 declare const peerster: Api;
 
-const { path: folder } = makeTestFolder();
+const { path: directory } = makeTestDirectory();
 
 test('the playground opens from a file with a network in which messages spread; files go to a node and back without a server', async ({
   page,
@@ -68,7 +68,7 @@ assert: [noneLost]
 test('a failed run has a link that plays it again in the browser, packet for packet, and shows why C lacks the seventh message of A', async ({
   page,
 }) => {
-  const path = join(folder, 'broken.yaml');
+  const path = join(directory, 'broken.yaml');
   writeFileSync(path, BROKEN);
   const run = (...flags: readonly string[]) =>
     spawnSync(process.execPath, [PROGRAM, 'network', 'run', path, ...flags], { encoding: 'utf8' });

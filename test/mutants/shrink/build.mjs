@@ -62,31 +62,32 @@ export const loadNodeProof = () => load('prove-node', 'nodes');
  * @param {(faulty: string, correct: string) => Promise<T>} use
  */
 export async function withNode(fault, use) {
-  const folder = mkdtempSync(join(tmpdir(), 'peerster-fault-'));
+  const directory = mkdtempSync(join(tmpdir(), 'peerster-fault-'));
   const source = readFileSync(root + fault.file, 'utf8');
   try {
-    const faulty = buildNode(join(folder, 'faulty'), fault.file, mutated(fault, source));
-    const correct = buildNode(join(folder, 'correct'), fault.file, source);
+    const faulty = buildNode(join(directory, 'faulty'), fault.file, mutated(fault, source));
+    const correct = buildNode(join(directory, 'correct'), fault.file, source);
     return await use(faulty, correct);
   } finally {
-    rmSync(folder, { recursive: true, force: true });
+    rmSync(directory, { recursive: true, force: true });
   }
 }
 
 /**
- * @param {string} folder
+ * @param {string} directory
  * @param {string} file
  * @param {string} text
  */
-function buildNode(folder, file, text) {
-  cpSync(root + dirname(file), folder, {
+function buildNode(directory, file, text) {
+  cpSync(root + dirname(file), directory, {
     recursive: true,
     filter: (path) => !path.endsWith('.py') || path.endsWith(file),
   });
-  writeFileSync(join(folder, basename(file)), text);
-  if (file.endsWith('.py')) return `env PYTHONPATH=${root}clients/python/src python3 ${join(folder, basename(file))}`;
-  if (file.endsWith('.mjs')) return `node ${folder}/node.mjs --reusable`;
-  writeFileSync(`${folder}/go.mod`, readFileSync(`${folder}/go.mod`, 'utf8').replace('../../', root));
-  execFileSync('go', ['build', '-o', 'node', '.'], { cwd: folder, stdio: 'inherit' });
-  return `${folder}/node`;
+  writeFileSync(join(directory, basename(file)), text);
+  if (file.endsWith('.py'))
+    return `env PYTHONPATH=${root}clients/python/src python3 ${join(directory, basename(file))}`;
+  if (file.endsWith('.mjs')) return `node ${directory}/node.mjs --reusable`;
+  writeFileSync(`${directory}/go.mod`, readFileSync(`${directory}/go.mod`, 'utf8').replace('../../', root));
+  execFileSync('go', ['build', '-o', 'node', '.'], { cwd: directory, stdio: 'inherit' });
+  return `${directory}/node`;
 }

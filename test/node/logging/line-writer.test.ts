@@ -7,16 +7,16 @@ import { join } from 'node:path';
 import { setImmediate as turn } from 'node:timers/promises';
 import { afterEach, beforeEach, describe, expect, onTestFinished, test } from 'vitest';
 import { LineWriter } from '../../../src/node/logging/line-writer.js';
-import { folderForEachTest } from '../../support/test-folder.js';
+import { directoryForEachTest } from '../../support/test-directory.js';
 
 describe('lines to a file', () => {
-  let folder: string;
+  let directory: string;
   let path: string;
   let fd: number;
 
-  folderForEachTest((path) => void (folder = path));
+  directoryForEachTest((path) => void (directory = path));
   beforeEach(() => {
-    path = join(folder, 'out');
+    path = join(directory, 'out');
     fd = openSync(path, 'w');
   });
 

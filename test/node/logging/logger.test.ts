@@ -6,15 +6,15 @@ import { createEventLogger, loggedKinds } from '../../../src/node/logging/event-
 import { LineWriter } from '../../../src/node/logging/line-writer.js';
 import type { LogFormat, LogLevel } from '../../../src/node/logging/log-options.js';
 import { Logger } from '../../../src/node/logging/logger.js';
-import { folderForEachTest } from '../../support/test-folder.js';
+import { directoryForEachTest } from '../../support/test-directory.js';
 
 describe('the log of a node', () => {
-  let folder: string;
+  let directory: string;
   let fd: number;
 
-  folderForEachTest((path) => void (folder = path));
+  directoryForEachTest((path) => void (directory = path));
   beforeEach(() => {
-    fd = openSync(join(folder, 'err'), 'w');
+    fd = openSync(join(directory, 'err'), 'w');
   });
 
   afterEach(() => closeSync(fd));
@@ -25,7 +25,7 @@ describe('the log of a node', () => {
     act(logger);
     await logger.flush();
     to.close();
-    return readFileSync(join(folder, 'err'), 'utf8').split('\n').slice(0, -1);
+    return readFileSync(join(directory, 'err'), 'utf8').split('\n').slice(0, -1);
   }
 
   test('has the levels that were asked for, and all of them before it is closed', async () => {

@@ -1,7 +1,7 @@
 import { expect, onTestFinished, test, vi } from 'vitest';
 import { startUdpNode } from '../../api/embedded-node/test-nodes.js';
 import { type NodeClient, startTestServer } from '../../api/test-server.js';
-import { newFolder } from '../../support/test-folder.js';
+import { newDirectory } from '../../support/test-directory.js';
 import { FillingDisk } from './blobs/filling-disk.js';
 
 const textsAt = async (client: NodeClient) => (await client.listMessages({})).messages.map(({ text }) => text);
@@ -12,7 +12,7 @@ test('a full disk stops writing, and nothing else; with room the node goes on by
   const { control, client: bob } = await startTestServer(await startUdpNode('Bob', { settings }));
   const options = {
     settings,
-    folders: { data: newFolder() },
+    directories: { data: newDirectory() },
     report: (_: string, message: string) => void reports.push(message),
   };
   const { client: ann } = await startTestServer(

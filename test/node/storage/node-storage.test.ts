@@ -10,7 +10,7 @@ import { openUdpNode } from '../../../src/node/udp/open-udp-node.js';
 import { EmulatedSignatures } from '../../../src/testbed/engines/emulated/node-options.js';
 import { NodeHarness, peer, SELF, vector } from '../../core/node-harness.js';
 import { refusal } from '../../support/refusal.js';
-import { newFolder } from '../../support/test-folder.js';
+import { newDirectory } from '../../support/test-directory.js';
 import { TestLogDisk } from './log/test-log-disk.js';
 import { StoredNode } from './stored-node.js';
 
@@ -129,13 +129,13 @@ test.each(['always', 'interval'] as const)(
 );
 
 test('a node that finds its disk failed while it closes closes once, and has the reason', async () => {
-  const data = newFolder();
+  const data = newDirectory();
   const settings = { antiEntropy: 0, idRecoveryTimeout: 0 };
   const node = await openUdpNode({
     name: 'Ann',
     gossipAddress: '127.0.0.1:0',
     settings,
-    folders: { data },
+    directories: { data },
     sync: 'interval',
   });
   const sync = vi.spyOn(OpenFile.prototype, 'sync').mockRejectedValue(new Error('EIO'));

@@ -8,20 +8,20 @@ import type { UdpNode } from '../../../src/node/udp/udp-node.js';
 import { close, startUdpNode, untilMessages } from '../../api/embedded-node/test-nodes.js';
 import { startTestServer } from '../../api/test-server.js';
 import { refusal } from '../../support/refusal.js';
-import { folderForEachTest } from '../../support/test-folder.js';
+import { directoryForEachTest } from '../../support/test-directory.js';
 
-let folder: string;
-folderForEachTest((path) => void (folder = path));
+let directory: string;
+directoryForEachTest((path) => void (directory = path));
 
 async function start(options: Partial<UdpNodeOptions> = {}): Promise<UdpNode> {
   const settings = { antiEntropy: 100, idRecoveryTimeout: 100 };
-  const node = await startUdpNode('Ann', { settings, folders: { data: join(folder, 'data') }, ...options });
+  const node = await startUdpNode('Ann', { settings, directories: { data: join(directory, 'data') }, ...options });
   await node.ready();
   return node;
 }
 
 const startBob = (options: Partial<UdpNodeOptions> = {}): Promise<UdpNode> =>
-  start({ name: 'Bob', folders: {}, ...options });
+  start({ name: 'Bob', directories: {}, ...options });
 
 async function publish(node: UdpNode, ...texts: readonly string[]): Promise<void> {
   for (const text of texts) node.command((core) => core.publish(text));
@@ -80,7 +80,7 @@ test('a repeated request gets the answer of the run before, and publishes nothin
 test('GetNode shows where the log is, and when a message counts as saved', async () => {
   const { client } = await startTestServer(await start({ sync: 'interval' }));
   expect((await client.getNode({})).node?.storage).toEqual({
-    folder: join(folder, 'data'),
+    directory: join(directory, 'data'),
     sync: SyncMode.SYNC_MODE_INTERVAL,
   });
   expect((await (await startTestServer(await startBob())).client.getNode({})).node?.storage).toBeUndefined();
@@ -116,12 +116,12 @@ test('a peer that was added is configured again; one that is given at each start
   expect(configured(await start())).toEqual([]);
 });
 
-test('a folder with the log of another name is refused, and none is its name', async () => {
+test('a directory with the log of another name is refused, and none is its name', async () => {
   await close(await start());
   const { code, message } = await refusal(start({ name: 'Eve' }));
   expect(code).toBe('INVALID_NAME');
   expect(message).toBe(
-    `${join(folder, 'data')} has the log of the node "Ann", not of "Eve": start it under that name, or give this node a folder of its own`,
+    `${join(directory, 'data')} has the log of the node "Ann", not of "Eve": start it under that name, or give this node a directory of its own`,
   );
   expect((await start({ name: undefined, defaultName: 'node-5000' })).info.name).toBe('Ann');
 });
@@ -132,21 +132,21 @@ test('a copy begins another incarnation, and goes on above the ids that its peer
   const first = await start(options);
   await publish(first, 'one');
   await close(first);
-  cpSync(join(folder, 'data'), join(folder, 'backup'), { recursive: true });
+  cpSync(join(directory, 'data'), join(directory, 'backup'), { recursive: true });
   const second = await start(options);
   await publish(second, 'two');
   await untilMessages(bob, 2);
   await close(second);
-  const restored = await start({ ...options, folders: { data: join(folder, 'backup') } });
+  const restored = await start({ ...options, directories: { data: join(directory, 'backup') } });
   await publish(restored, 'three');
   expect(restored.info.incarnation).not.toBe(first.info.incarnation);
   expect(messagesOf(restored)).toEqual(['0 Ann 1 one', '1 Ann 2 two', '2 Ann 3 three']);
 });
 
-test('a backup that is copied over the folder is recognized by the folder: no id and no position comes twice, and a watch misses nothing', async () => {
+test('a backup that is copied over the directory is recognized by the directory: no id and no position comes twice, and a watch misses nothing', async () => {
   const first = await start();
   await publish(first, 'one');
-  const backup = snapshot(join(folder, 'data')); // of a running node
+  const backup = snapshot(join(directory, 'data')); // of a running node
   await publish(first, 'two', 'three');
   const { next } = await (await startTestServer(first)).client.listMessages({});
   await close(first);
@@ -154,7 +154,9 @@ test('a backup that is copied over the folder is recognized by the folder: no id
   const warnings: string[] = [];
   const second = await start({ onDiagnostic: (_, message) => void warnings.push(message) });
   expect(warnings).toEqual([
-    expect.stringMatching(/the log ends with message 1, and the folder has had 3, as where an old backup lies over it/),
+    expect.stringMatching(
+      /the log ends with message 1, and the directory has had 3, as where an old backup lies over it/,
+    ),
   ]);
   await publish(second, 'four', 'five');
   expect(messagesOf(second)).toEqual(['0 Ann 1 one', '1 Ann 4 four', '2 Ann 5 five']);
@@ -178,7 +180,7 @@ test('a disk that was set back is recognized by what peers hold', async () => {
   const first = await start(options);
   await publish(first, 'one');
   await close(first);
-  const earlier = snapshot(join(folder, 'data'));
+  const earlier = snapshot(join(directory, 'data'));
   const second = await start(options);
   await publish(second, 'two');
   await untilMessages(bob, 2);
@@ -192,7 +194,7 @@ test('a disk that was set back is recognized by what peers hold', async () => {
   expect((await start(options)).info.incarnation).toBe(third.info.incarnation);
 });
 
-/** The files of a folder as they are now. Both ways to give them these contents again leave them their identity. */
+/** The files of a directory as they are now. Both ways to give them these contents again leave them their identity. */
 function snapshot(path: string): { copyBack(): void; setBack(): void } {
   const list = (): string[] =>
     readdirSync(path, { encoding: 'utf8', recursive: true }).filter((name) => statSync(join(path, name)).isFile());
@@ -239,14 +241,14 @@ test.each([0, 1])(
     await publish(bob, ...texts);
     await Promise.all([ann, bob].map((node) => untilMessages(node, 16)));
     await close(ann);
-    const log = join(folder, 'data', 'log');
+    const log = join(directory, 'data', 'log');
     for (const file of readdirSync(log)) {
       const bytes = readFileSync(join(log, file));
       for (const lost of ['text 2', 'text 3', 'text 5'])
         for (const at of [bytes.indexOf(lost), bytes.lastIndexOf(lost)]) bytes[at] = 0;
       writeFileSync(join(log, file), bytes);
     }
-    await compactLog(join(folder, 'data'), { retention: {}, onDamage: () => {}, now: Date.now, random: () => 7 });
+    await compactLog(join(directory, 'data'), { retention: {}, onDamage: () => {}, now: Date.now, random: () => 7 });
 
     const restarted = await start({ settings, peers: [bob.info.gossipAddress] });
     await untilMessages(restarted, 16);

@@ -33,7 +33,7 @@ export class StoredNode {
     this.storage = openNodeStorage(disk, {
       name: 'Ann',
       defaultName: 'Ann',
-      folder: 'ann-data',
+      directory: 'ann-data',
       sync,
       retention: { bytes: 60_000 },
       messages,

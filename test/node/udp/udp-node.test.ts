@@ -14,7 +14,7 @@ import { encode } from '../../../src/wire/codec.js';
 import { close, startUdpNode, untilMessages } from '../../api/embedded-node/test-nodes.js';
 import { seededBytes } from '../../support/bytes.js';
 import { refusal, refusalOf } from '../../support/refusal.js';
-import { newFolder } from '../../support/test-folder.js';
+import { newDirectory } from '../../support/test-directory.js';
 
 async function publish(node: UdpNode, text: string): Promise<void> {
   await node.ready(new AbortController().signal);
@@ -88,17 +88,17 @@ describe('a node on UDP', () => {
   });
 
   it('leaves its peers to each start, also those that were given by host name', async () => {
-    const data = newFolder();
-    const first = await startUdpNode('A', { folders: { data }, peers: ['localhost:9'] });
+    const data = newDirectory();
+    const first = await startUdpNode('A', { directories: { data }, peers: ['localhost:9'] });
     expect(peersOf(first)).toEqual(['127.0.0.1:9']);
     await close(first);
-    const second = await startUdpNode('A', { folders: { data } });
+    const second = await startUdpNode('A', { directories: { data } });
     expect(peersOf(second)).toEqual([]);
   });
 
   it('counts as saved only what is synced, unless told otherwise', async () => {
-    const data = newFolder();
-    const node = await startUdpNode('A', { folders: { data } });
+    const data = newDirectory();
+    const node = await startUdpNode('A', { directories: { data } });
     expect(node.storage?.sync).toBe('always');
   });
 
@@ -169,13 +169,13 @@ describe('a node on UDP', () => {
     expect((await refusal(startUdpNode('A', { settings: { coin: 2 } }))).code).toBe('INVALID_SETTING');
   });
 
-  it('leaves no socket open and no folder locked when it cannot start', async () => {
+  it('leaves no socket open and no directory locked when it cannot start', async () => {
     const probe = await startUdpNode('probe');
     const { gossipAddress } = probe.info;
     probe.close();
-    const data = newFolder();
-    await refusal(startUdpNode('A', { gossipAddress, folders: { data }, peers: ['[::1]:5000'] }));
-    const node = await startUdpNode('A', { gossipAddress, folders: { data } });
+    const data = newDirectory();
+    await refusal(startUdpNode('A', { gossipAddress, directories: { data }, peers: ['[::1]:5000'] }));
+    const node = await startUdpNode('A', { gossipAddress, directories: { data } });
     expect(node.info.gossipAddress).toBe(gossipAddress);
   });
 
@@ -247,17 +247,17 @@ describe('a node that stands still', () => {
   });
 
   it('gets the answers of its disk when it goes on', async () => {
-    const folder = newFolder();
-    const folders = { shared: folder, downloads: folder };
+    const directory = newDirectory();
+    const directories = { shared: directory, downloads: directory };
     const settings = { routeRumorInterval: 60_000, idRecoveryTimeout: 20 };
-    const ann = await startUdpNode('ann', { folders, settings });
-    const bob = await startUdpNode('bob', { folders, settings, peers: [ann.info.gossipAddress] });
+    const ann = await startUdpNode('ann', { directories, settings });
+    const bob = await startUdpNode('bob', { directories, settings, peers: [ann.info.gossipAddress] });
     await expect.poll(() => [nextId(bob, 'ann'), nextId(ann, 'bob')]).toEqual([2, 2]);
     const { metahash } = await ann.files.shareBytes('data', pieces(seededBytes(SIZE)));
     const download = bob.command(({ files }) => files.download(metahash, 'copy', ['ann']));
     while (download.bytesHeld < SIZE) await setImmediate();
     bob.pause(); // while it puts the file together
-    await expect.poll(() => existsSync(join(folder, 'copy'))).toBe(true);
+    await expect.poll(() => existsSync(join(directory, 'copy'))).toBe(true);
     await setImmediate();
     bob.resume();
     await expect.poll(() => download.isOver).toBe(true);

@@ -250,10 +250,10 @@ test('the API is open within its pod only, unless somebody says who may call it'
   expect(insecure).not.toHaveProperty('PEERSTER_UIADDR');
 });
 
-test('certificates are a Secret that each pod has as a folder, and the list says where those of the client are', () => {
+test('certificates are a Secret that each pod has as a directory, and the list says where those of the client are', () => {
   const network = render('nodes: 2\ntopology: line\n', {
     kind: 'tls',
-    folder: '../certificates',
+    directory: '../certificates',
     files: { 'server-key.pem': 'KEY' },
   });
   const [, secret, set] = documentsOf(network);

@@ -33,7 +33,7 @@ async function instanceOf(name: string) {
     name,
     onAccepted: ({ origin, id, text }) => accepted.push(`${id} of ${origin}: ${text}`),
   });
-  const place = { folder: '', clientTimeout: 1_000, record: new ExternalNodeRecord(false, []) };
+  const place = { directory: '', clientTimeout: 1_000, record: new ExternalNodeRecord(false, []) };
   const instance = new MaelstromInstance(init, place, (line) => written.push(line), texts);
   open.push(instance);
   return { instance, written, accepted };

@@ -13,7 +13,7 @@ import {
   type SweepRun,
 } from '../../../src/testbed/report/sweep/measures.js';
 import { layOutCharts, sweepPage } from '../../../src/testbed/report/sweep/page.js';
-import { cellsOf } from '../../../src/testbed/runner/sweep/sweep-folder.js';
+import { cellsOf } from '../../../src/testbed/runner/sweep/sweep-directory.js';
 import { positionsOf } from './read-chart.js';
 
 /** A run in which every measure has the same value. */

@@ -8,10 +8,10 @@ import { EMPTY_SCENARIO } from '../../../src/testbed/scenario/scenario.js';
 import { byPath } from '../../api/sharing.js';
 import { callError } from '../../api/test-server.js';
 import { ROOT } from '../../architecture/sources.js';
-import { makeTestFolder } from '../../support/test-folder.js';
+import { makeTestDirectory } from '../../support/test-directory.js';
 import { lineOf, networkRequest, STDIO_NODE, startTestServer } from './test-server.js';
 
-const { write } = makeTestFolder();
+const { write } = makeTestDirectory();
 const tokenFile = write('tokens', 'write of-a-student\nadmin of-the-teacher\n');
 
 const as = (token: string) => ({ metadata: Metadata({ authorization: `Bearer ${token}` }) });
@@ -94,12 +94,12 @@ test.each([
     /take the interface STDIO, or .* run --sandbox/,
   ],
   [
-    'a sandbox without a folder',
+    'a sandbox without a directory',
     lineOf({ node: 'node -', programInterface: stdio, sandboxed: true }),
     /name that as "directory"/,
   ],
   [
-    'a sandbox around a shared folder',
+    'a sandbox around a shared directory',
     lineOf({ ...STDIO_NODE, sandboxed: true, inPlace: true }),
     /leave out "in_place"/,
   ],

@@ -10,10 +10,10 @@ import type { NodeMessage, WatchRumorsRequest } from '../../../src/gen/peerster/
 import { Fault, NetworkEngine, NodeMemory, NodeState } from '../../../src/gen/peerster/v1alpha/network.js';
 import type { Engine } from '../../../src/testbed/engines/engine.js';
 import type { NetworkObserver } from '../../../src/testbed/engines/network-observer.js';
-import type { SavedNetwork } from '../../../src/testbed/server/network-folder.js';
+import type { SavedNetwork } from '../../../src/testbed/server/network-directory.js';
 import { Numberings } from '../../../src/testbed/server/numberings.js';
 import { collect, stepReader } from '../../api/test-server.js';
-import { newFolder } from '../../support/test-folder.js';
+import { newDirectory } from '../../support/test-directory.js';
 import {
   type NodeClient,
   networkRequest,
@@ -266,17 +266,21 @@ test('what only one node can do is refused for all of them', async () => {
   );
 });
 
-/** Ends like a server that is killed, as far as its folder shows. `meanwhile`: before the next one begins. */
-async function replace(server: TestServer, dataFolder: string, meanwhile: () => void = () => {}): Promise<TestServer> {
+/** Ends like a server that is killed, as far as its directory shows. `meanwhile`: before the next one begins. */
+async function replace(
+  server: TestServer,
+  dataDirectory: string,
+  meanwhile: () => void = () => {},
+): Promise<TestServer> {
   server.channel.close();
   await server.close();
   meanwhile();
-  return startTestServer({ dataFolder });
+  return startTestServer({ dataDirectory });
 }
 
 test('a network with real sockets comes back with its server, as it stood', async () => {
-  const dataFolder = newFolder();
-  const first = await openTestServer({ dataFolder });
+  const dataDirectory = newDirectory();
+  const first = await openTestServer({ dataDirectory });
   await first.networks.createNetwork({ name: 'virtual', ...networkRequest('ring', 3) });
   await first.networks.createNetwork({ name: 'board', ...networkRequest('ring', 4, LOCAL) });
   const board = (server: TestServer, name: string): NodeClient =>
@@ -288,7 +292,7 @@ test('a network with real sockets comes back with its server, as it stood', asyn
   const seen = await read(board(first, '*'), 4, { beginning: true });
   await first.networks.crashNodes({ network: 'board', nodes: { names: ['n3'], all: false } });
 
-  const second = await replace(first, dataFolder);
+  const second = await replace(first, dataDirectory);
   expect((await second.networks.listNetworks({})).networks.map(({ name }) => name)).toEqual(['board']);
   const network = await second.networks.getNetwork({ network: 'board' });
   expect(network.faults.map(({ id }) => id)).toEqual(['lossy']);
@@ -312,18 +316,18 @@ test('a network with real sockets comes back with its server, as it stood', asyn
   expect(deliveries(await read(board(second, '*'), 1, { next: more.at(-1)?.next ?? '' }))).toEqual(['b at n3']);
 
   await second.networks.deleteNetwork({ network: 'board' });
-  expect(readdirSync(dataFolder)).toEqual(['.lock']);
+  expect(readdirSync(dataDirectory)).toEqual(['.lock']);
 });
 
 test('while a network comes back, nothing crosses its cuts, or reaches a node that is down', async () => {
-  const dataFolder = newFolder();
-  const first = await openTestServer({ dataFolder });
+  const dataDirectory = newDirectory();
+  const first = await openTestServer({ dataDirectory });
   await first.networks.createNetwork({ name: 'board', ...networkRequest('complete', 4, LOCAL) });
   await first.networks.crashNodes({ nodes: { names: ['n4'] } });
   const selection = { groups: [{ names: ['n1', 'n2'] }, { names: ['n3', 'n4'] }] };
   await first.networks.addFaults({ faults: [{ kind: { $case: 'loss', value: 1 }, selection }] });
   await first.node('n1').sendMessage({ text: 'secret', copies: 2 });
-  const second = await replace(first, dataFolder);
+  const second = await replace(first, dataDirectory);
   await expect(second.networks.awaitConverged({ timeout: toDuration(50) })).rejects.toThrow('n3 lacks');
   await second.node('n1').sendMessage({ text: 'another' });
   await second.node('n2').awaitRumors({ origins: [{ origin: 'n1', lastId: 2 }] }); // so they gossip again
@@ -333,8 +337,8 @@ test('while a network comes back, nothing crosses its cuts, or reaches a node th
 });
 
 test('what has changed by itself is kept, too: faults that ended, nodes that a timeline added, and those that went', async () => {
-  const dataFolder = newFolder();
-  const first = await openTestServer({ dataFolder });
+  const dataDirectory = newDirectory();
+  const first = await openTestServer({ dataDirectory });
   await first.networks.createNetwork({ name: 'board', ...networkRequest('ring', 4, LOCAL) });
   const n2 = { names: ['n2'], all: false };
   await first.networks.addFaults({
@@ -350,13 +354,14 @@ test('what has changed by itself is kept, too: faults that ended, nodes that a t
     entries: [{ command: { $case: 'add', value: { name: 'new', neighbors: ['n1'] } } }],
   });
   await first.node('n4').shutdown({});
-  const readSaved = () => JSON.parse(readFileSync(join(dataFolder, 'board', 'network.json'), 'utf8')) as SavedNetwork;
+  const readSaved = () =>
+    JSON.parse(readFileSync(join(dataDirectory, 'board', 'network.json'), 'utf8')) as SavedNetwork;
   await expect.poll(() => readSaved().faults.length).toBe(3);
   await expect.poll(() => readSaved().nodes.map(({ state }) => state)).toEqual(['up', 'gone', 'up', 'down', 'up']);
 
-  const { networks } = await replace(first, dataFolder, () => {
+  const { networks } = await replace(first, dataDirectory, () => {
     writeFileSync(
-      join(dataFolder, 'board', 'network.json'),
+      join(dataDirectory, 'board', 'network.json'),
       JSON.stringify({ ...readSaved(), savedAt: Date.now() - 70_000 }),
     );
   });
@@ -372,7 +377,7 @@ test('what has changed by itself is kept, too: faults that ended, nodes that a t
 });
 
 test('a network that is deleted while it is set up leaves nothing, and its name is free once it is gone', async () => {
-  const { networks } = await startTestServer({ dataFolder: newFolder() });
+  const { networks } = await startTestServer({ dataDirectory: newDirectory() });
   const nodes = Array.from({ length: 30 }, (_, at) => ({ name: `m${at}` })); // in no graph: they are added one by one
   const request = { name: 'board', engine: NetworkEngine.NETWORK_ENGINE_LOCAL, nodes };
   const refusal = networks.createNetwork(request).catch((error: Error) => error.message);
@@ -417,7 +422,7 @@ test('a network is opened again by its name, and only as it was made', async () 
 });
 
 test('whoever opens a network to find it again learns what of it ends with its server', async () => {
-  const { networks } = await startTestServer({ dataFolder: newFolder() });
+  const { networks } = await startTestServer({ dataDirectory: newDirectory() });
   const open = async (name: string, facts: object) =>
     (await networks.createNetwork({ name, openExisting: true, ...networkRequest('ring', 4, facts) })).notes;
   expect(await open('emulated', { storage: true })).toEqual([
@@ -431,31 +436,31 @@ test('whoever opens a network to find it again learns what of it ends with its s
   expect([await slip(), await slip()]).toEqual([[expect.stringMatching('there was no network "bord"')], []]);
 });
 
-test('a network that cannot come back is named, and its folder stays as it is', async () => {
-  const dataFolder = newFolder();
+test('a network that cannot come back is named, and its directory stays as it is', async () => {
+  const dataDirectory = newDirectory();
   for (const name of ['board', 'net1']) {
-    mkdirSync(join(dataFolder, name));
-    writeFileSync(join(dataFolder, name, 'network.json'), '{');
+    mkdirSync(join(dataDirectory, name));
+    writeFileSync(join(dataDirectory, name, 'network.json'), '{');
   }
   const advice: string[] = [];
-  const { networks } = await startTestServer({ dataFolder, onAdvice: (line) => advice.push(line) });
+  const { networks } = await startTestServer({ dataDirectory, onAdvice: (line) => advice.push(line) });
   const named = (name: string) =>
     expect.stringMatching(new RegExp(`the network in .*${name} has not come back: .*network\\.json cannot be read`));
   expect(advice).toEqual([named('board'), named('net1')]);
   expect((await networks.createNetwork(networkRequest('ring', 3, LOCAL))).network?.name).toBe('net2');
-  await expect(openTestServer({ dataFolder })).rejects.toThrow('keeps the networks of another running server');
+  await expect(openTestServer({ dataDirectory })).rejects.toThrow('keeps the networks of another running server');
   for (const engine of [LOCAL, {}])
     await expect(networks.createNetwork({ name: 'board', ...networkRequest('ring', 3, engine) })).rejects.toThrow(
       /"board" has not come back: .*network\.json cannot be read.* Its messages are in .*board: start the server again once that is mended\. Or take/,
     );
   await expect(networks.getNetwork({ network: 'board' })).rejects.toThrow('"board" has not come back');
-  expect(readFileSync(join(dataFolder, 'board', 'network.json'), 'utf8')).toBe('{');
+  expect(readFileSync(join(dataDirectory, 'board', 'network.json'), 'utf8')).toBe('{');
 });
 
 test('a change that cannot be written is in force, and is written as soon as that works', async () => {
-  const dataFolder = newFolder();
-  const board = join(dataFolder, 'board');
-  const { networks } = await startTestServer({ dataFolder });
+  const dataDirectory = newDirectory();
+  const board = join(dataDirectory, 'board');
+  const { networks } = await startTestServer({ dataDirectory });
   await networks.createNetwork({ name: 'board', ...networkRequest('ring', 3, LOCAL) });
   renameSync(board, `${board} elsewhere`);
   const faults: Fault[] = [Fault.fromPartial({ id: 'lossy', kind: { $case: 'loss', value: 0.25 } })];
@@ -464,17 +469,17 @@ test('a change that cannot be written is in force, and is written as soon as tha
   await expect.poll(() => readFileSync(join(board, 'network.json'), 'utf8')).toContain('lossy');
 });
 
-test('folders of others are left alone, and what a killed server has left of a new network is removed', async () => {
-  const dataFolder = newFolder();
+test('directories of others are left alone, and what a killed server has left of a new network is removed', async () => {
+  const dataDirectory = newDirectory();
   for (const name of ['thesis', 'board']) {
-    mkdirSync(join(dataFolder, name, 'nodes'), { recursive: true });
-    writeFileSync(join(dataFolder, name, 'nodes', 'results'), 'x');
+    mkdirSync(join(dataDirectory, name, 'nodes'), { recursive: true });
+    writeFileSync(join(dataDirectory, name, 'nodes', 'results'), 'x');
   }
-  writeFileSync(join(dataFolder, 'board', 'unfinished'), '');
-  const { networks } = await startTestServer({ dataFolder });
-  expect(readdirSync(dataFolder)).toEqual(['.lock', 'thesis']);
+  writeFileSync(join(dataDirectory, 'board', 'unfinished'), '');
+  const { networks } = await startTestServer({ dataDirectory });
+  expect(readdirSync(dataDirectory)).toEqual(['.lock', 'thesis']);
   await expect(networks.createNetwork({ name: 'thesis', ...networkRequest('ring', 3, LOCAL) })).rejects.toThrow(
     'of no network',
   );
-  expect(readdirSync(join(dataFolder, 'thesis', 'nodes'))).toEqual(['results']);
+  expect(readdirSync(join(dataDirectory, 'thesis', 'nodes'))).toEqual(['results']);
 });

@@ -7,7 +7,7 @@ import { EMPTY_SCENARIO } from '../../../src/testbed/scenario/scenario.js';
 import { writeSentStrategies } from '../../../src/testbed/server/sent-strategies.js';
 import { callError } from '../../api/test-server.js';
 import { ROOT } from '../../architecture/sources.js';
-import { makeTestFolder } from '../../support/test-folder.js';
+import { makeTestDirectory } from '../../support/test-directory.js';
 import { networkRequest, startTestNetwork, startTestServer } from './test-server.js';
 
 test('a graph may be given link by link, with settings for some nodes and nodes in addition', async () => {
@@ -356,13 +356,13 @@ test.each([
   expect((await networks.listNetworks({})).networks).toEqual([]);
 });
 
-const { path: folder } = makeTestFolder();
+const { path: directory } = makeTestDirectory();
 const FILE = 'nodes: 6\ntopology: ring\nsettings: { antiEntropy: 0 }\nstrategy: ../strategies/flood.ts\n';
 const FLOOD = readFileSync(join(ROOT, 'examples/strategies/flood.ts'));
 const request = { shape: { $case: 'file' as const, value: FILE }, files: { '../strategies/flood.ts': FLOOD } };
 
 test('a strategy comes with the network file, spreads what is sent to a served node, and leaves nothing on the disk', async () => {
-  vi.stubEnv('TMPDIR', folder);
+  vi.stubEnv('TMPDIR', directory);
   onTestFinished(() => void vi.unstubAllEnvs());
   const { networks, node } = await startTestServer({ programs: { allowsPrograms: false, allowsStrategies: true } });
   expect((await networks.createNetwork(request)).network?.strategy).toBe('../strategies/flood.ts');
@@ -373,7 +373,7 @@ test('a strategy comes with the network file, spreads what is sent to a served n
     reason: 'INVALID_REQUEST',
     message: 'the strategy ../strategies/flood.ts is missing: send its content in "files", under this name',
   });
-  const sent = () => readdirSync(folder).filter((name) => name.startsWith('peerster-sent-'));
+  const sent = () => readdirSync(directory).filter((name) => name.startsWith('peerster-sent-'));
   expect(sent()).toHaveLength(1);
   await networks.deleteNetwork({});
   expect(sent()).toEqual([]);
@@ -401,7 +401,7 @@ test('Explain names what did not come, and not what follows it, where the strate
   ]);
 });
 
-test('sent files stay in a folder of their own, however many folders up their names lead, and go with the network', () => {
+test('sent files stay in a directory of their own, however many directories up their names lead, and go with the network', () => {
   const text = new TextEncoder().encode('1');
   const files = { 'a/../../../strategy.ts': text, '../../../../other.ts': text, '/etc/peerster': text };
   const { scenario, remove } = writeSentStrategies(

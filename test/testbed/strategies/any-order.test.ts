@@ -3,10 +3,10 @@ import { findMissing, type MissingRumor, ObstacleFinder } from '../../../src/tes
 import type { RunObserverFactory } from '../../../src/testbed/engines/network-observer.js';
 import { decode } from '../../../src/wire/codec.js';
 import { openScenario } from '../../support/scenarios.js';
-import { makeTestFolder } from '../../support/test-folder.js';
+import { makeTestDirectory } from '../../support/test-directory.js';
 import { read } from '../scenario/yaml/files.js';
 
-const { write } = makeTestFolder();
+const { write } = makeTestDirectory();
 const [NODES, TEXTS] = [10, 1_000];
 
 /** A flood that records how many rumors of others it was given. */

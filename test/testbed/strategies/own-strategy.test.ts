@@ -8,10 +8,10 @@ import { chooseParameters, loadStrategy } from '../../../src/testbed/strategies/
 import { ROOT } from '../../architecture/sources.js';
 import { refusal } from '../../support/refusal.js';
 import { playOnce } from '../../support/scenarios.js';
-import { makeTestFolder } from '../../support/test-folder.js';
+import { makeTestDirectory } from '../../support/test-directory.js';
 import { read } from '../scenario/yaml/files.js';
 
-const { path: folder, write } = makeTestFolder();
+const { path: directory, write } = makeTestDirectory();
 const FLOOD = join(ROOT, 'examples/strategies/flood.ts');
 
 /** Every node sends all addresses that it knows to all its peers. Once it has heard from everybody it lets them go, and begins anew with one. */
@@ -163,7 +163,7 @@ describe("a strategy of the user's own", () => {
   });
 
   test('a file that is not there is refused', async () => {
-    expect((await refusal(loadStrategy(join(folder, 'none.ts')))).message).toMatch(/Could not resolve/);
+    expect((await refusal(loadStrategy(join(directory, 'none.ts')))).message).toMatch(/Could not resolve/);
   });
 });
 

@@ -31,22 +31,22 @@ const (
 
 // Process is a running program. It ends by Stop, and when the process that started it is gone, however that one ended.
 type Process struct {
-	command *exec.Cmd
-	stdin   io.Closer
-	folder  string // goes with it; empty: none of its own
-	ready   chan map[string]any
-	ended   chan struct{}
-	mutex   sync.Mutex
-	lines   []string
+	command   *exec.Cmd
+	stdin     io.Closer
+	directory string // goes with it; empty: none of its own
+	ready     chan map[string]any
+	ended     chan struct{}
+	mutex     sync.Mutex
+	lines     []string
 }
 
-// StartApart runs the program as Start does, in a folder of its own that goes with it.
+// StartApart runs the program as Start does, in a directory of its own that goes with it.
 func StartApart(ctx context.Context, argv ...string) (*Process, map[string]any, error) {
-	folder, err := os.MkdirTemp("", "peerster-")
+	directory, err := os.MkdirTemp("", "peerster-")
 	if err != nil {
 		return nil, nil, err
 	}
-	return start(ctx, folder, nil, argv)
+	return start(ctx, directory, nil, argv)
 }
 
 // Start runs the program until its ready line, which it returns too. Defaults are variables that the user's environment outranks.
@@ -54,18 +54,18 @@ func Start(ctx context.Context, defaults []string, argv ...string) (*Process, ma
 	return start(ctx, "", defaults, argv)
 }
 
-func start(ctx context.Context, folder string, defaults, argv []string) (*Process, map[string]any, error) {
+func start(ctx context.Context, directory string, defaults, argv []string) (*Process, map[string]any, error) {
 	program, err := find()
 	if err != nil {
-		_ = os.RemoveAll(folder)
+		_ = os.RemoveAll(directory)
 		return nil, nil, err
 	}
 	command := exec.Command(program[0], append(program[1:], argv...)...)
-	command.Dir = folder
+	command.Dir = directory
 	command.Env = append(append(defaults, os.Environ()...), "PEERSTER_EXIT_ON_STDIN_CLOSE=1") // of two values the last one counts
-	p := &Process{command: command, folder: folder, ready: make(chan map[string]any, 1), ended: make(chan struct{})}
+	p := &Process{command: command, directory: directory, ready: make(chan map[string]any, 1), ended: make(chan struct{})}
 	if err := p.run(); err != nil {
-		_ = os.RemoveAll(folder)
+		_ = os.RemoveAll(directory)
 		return nil, nil, fmt.Errorf("%s does not start: %w", program[0], err)
 	}
 	select {
@@ -102,7 +102,7 @@ func (p *Process) run() error {
 		_ = p.command.Wait()
 		_ = writer.Close()
 		<-read // so that Said has the last words of a program that failed
-		_ = os.RemoveAll(p.folder)
+		_ = os.RemoveAll(p.directory)
 		close(p.ended)
 	}()
 	return nil
@@ -168,7 +168,7 @@ func (p *Process) signal(signal syscall.Signal) {
 	}
 }
 
-// find tells how to start Peerster: as $PEERSTER_PROGRAM says, as it lies in the repository around the working folder, or as on the PATH.
+// find tells how to start Peerster: as $PEERSTER_PROGRAM says, as it lies in the repository around the working directory, or as on the PATH.
 func find() ([]string, error) {
 	if named := os.Getenv(programVariable); named != "" {
 		path, err := filepath.Abs(named)
@@ -177,9 +177,9 @@ func find() ([]string, error) {
 		}
 		return runnable(path), err
 	}
-	folder, err := os.Getwd()
-	for ; err == nil && folder != filepath.Dir(folder); folder = filepath.Dir(folder) {
-		if path := filepath.Join(folder, "dist", "peerster.cjs"); exists(path) {
+	directory, err := os.Getwd()
+	for ; err == nil && directory != filepath.Dir(directory); directory = filepath.Dir(directory) {
+		if path := filepath.Join(directory, "dist", "peerster.cjs"); exists(path) {
 			return runnable(path), nil
 		}
 	}

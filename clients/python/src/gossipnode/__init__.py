@@ -8,7 +8,7 @@
 
     run(Gossiper)
 
-It needs nothing but Python: copy this folder next to your program to hand both in.
+It needs nothing but Python: copy this directory next to your program to hand both in.
 """
 
 from ._host import Timer

@@ -14,8 +14,8 @@ from peerster.v1alpha import network_pb2 as pb
 Engine = Literal["emulated", "local", "processes", "attached"]
 """Where the nodes live."""
 
-ExternalProgramOrFolder = pb.ExternalProgram | str | os.PathLike[str]
-"""An external program, or the folder of one whose files say how it is built and started."""
+ExternalProgramOrDirectory = pb.ExternalProgram | str | os.PathLike[str]
+"""An external program, or the directory of one whose files say how it is built and started."""
 
 ProgramInterface = Literal["sockets", "stdio", "maelstrom"]
 """How the nodes of an external program are connected with their network."""
@@ -49,11 +49,11 @@ class NetworkOptions(TypedDict, total=False):
     delay: Seconds | None
     loss: float
     keep_lines: int
-    external: ExternalProgramOrFolder | None
+    external: ExternalProgramOrDirectory | None
     interface: ProgramInterface | None
     attach: str | os.PathLike[str] | None
     tls: str | os.PathLike[str] | None
-    folder: str | Path | None
+    directory: str | Path | None
     program_path: str | None
 
 
@@ -69,7 +69,7 @@ def creation(
     delay: Seconds | None,
     loss: float,
     keep_lines: int,
-    external: ExternalProgramOrFolder | None,
+    external: ExternalProgramOrDirectory | None,
     interface: ProgramInterface | None,
     storage: bool,
 ) -> pb.CreateNetworkRequest:
@@ -127,7 +127,7 @@ def _interface(name: ProgramInterface) -> pb.ProgramInterface.ValueType:
     return INTERFACES[name]
 
 
-def _program(external: ExternalProgramOrFolder | None, interface: ProgramInterface | None) -> pb.ExternalProgram | None:
+def _program(external: ExternalProgramOrDirectory | None, interface: ProgramInterface | None) -> pb.ExternalProgram | None:
     chosen = None if interface is None else _interface(interface)
     if external is None:
         if interface is not None:
@@ -136,7 +136,7 @@ def _program(external: ExternalProgramOrFolder | None, interface: ProgramInterfa
     program = pb.ExternalProgram()
     program.MergeFrom(external if isinstance(external, pb.ExternalProgram) else pb.ExternalProgram(directory=os.fspath(external)))
     if program.directory:
-        program.directory = os.path.abspath(program.directory)  # the server has a working folder of its own
+        program.directory = os.path.abspath(program.directory)  # the server has a working directory of its own
     if chosen is not None:
         program.program_interface = chosen
     return program

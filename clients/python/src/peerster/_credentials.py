@@ -13,9 +13,9 @@ import grpc
 
 from peerster.errors import PeersterError
 
-Folder = str | os.PathLike[str]
+Directory = str | os.PathLike[str]
 
-_COPY = "copy ca.pem, client.pem and client-key.pem from the folder of the server's -tls"
+_COPY = "copy ca.pem, client.pem and client-key.pem from the directory of the server's -tls"
 
 
 @dataclass(frozen=True)
@@ -34,7 +34,7 @@ class _LocalServer(Protocol):
     def credentials(self) -> Credentials: ...
 
 
-def choose_credentials(process: _LocalServer | None, channel: object | None, tls: Folder | None, token: str | None) -> Credentials:
+def choose_credentials(process: _LocalServer | None, channel: object | None, tls: Directory | None, token: str | None) -> Credentials:
     """Those of a client: as the program says that it has started, else as the client's options say. Raises PeersterError."""
     if process is not None:
         return process.credentials
@@ -45,15 +45,15 @@ def choose_credentials(process: _LocalServer | None, channel: object | None, tls
     return Credentials(token=token or "")
 
 
-def read_credentials(tls: Folder | None, token: str | None) -> Credentials:
-    """``tls``: the folder with the three files; ``token``: one of the server's ``-token-file``. Empty: none.
+def read_credentials(tls: Directory | None, token: str | None) -> Credentials:
+    """``tls``: the directory with the three files; ``token``: one of the server's ``-token-file``. Empty: none.
 
     What is None is as $PEERSTER_TLS and $PEERSTER_TOKEN_FILE say. Raises PeersterError with the reason INVALID_CREDENTIALS.
     """
-    folder = os.environ.get("PEERSTER_TLS", "") if tls is None else os.fspath(tls)
+    directory = os.environ.get("PEERSTER_TLS", "") if tls is None else os.fspath(tls)
     file = os.environ.get("PEERSTER_TOKEN_FILE", "") if token is None else ""
     shown = read_token(file) if file else token or ""
-    return Credentials(_read_folder(Path(folder), bool(shown)) if folder else None, shown)
+    return Credentials(_read_directory(Path(directory), bool(shown)) if directory else None, shown)
 
 
 def credentials_for_program(ready: Mapping[str, str]) -> Credentials:
@@ -71,8 +71,8 @@ def read_token(file: str) -> str:
     raise _invalid(f"there is no token in {file}")
 
 
-def _read_folder(folder: Path, has_token: bool) -> grpc.ChannelCredentials:
-    authority, key, certificate = (folder / name for name in ("ca.pem", "client-key.pem", "client.pem"))
+def _read_directory(directory: Path, has_token: bool) -> grpc.ChannelCredentials:
+    authority, key, certificate = (directory / name for name in ("ca.pem", "client-key.pem", "client.pem"))
     root = _read(authority, _COPY)
     if has_token and not key.exists() and not certificate.exists():  # the token shows who it is
         return grpc.ssl_channel_credentials(root)
@@ -82,7 +82,7 @@ def _read_folder(folder: Path, has_token: bool) -> grpc.ChannelCredentials:
         context.load_verify_locations(authority)
         context.load_cert_chain(certificate, key)
     except ssl.SSLError as error:
-        raise _invalid(f"the certificates in {folder} cannot be used: {error}; {_COPY} again") from None
+        raise _invalid(f"the certificates in {directory} cannot be used: {error}; {_COPY} again") from None
     return grpc.ssl_channel_credentials(root, *own)
 
 

@@ -18,15 +18,15 @@ def require_pandas() -> None:
         raise ImportError("peerster.sweep returns a data frame of pandas, which is not installed: pip install 'peerster[pandas]'") from error
 
 
-def read_runs(folder: Path) -> DataFrame:
+def read_runs(directory: Path) -> DataFrame:
     """The runs of a merged sweep. Names are categories, in the order in which they were given; measures are floats, ``inf`` for never."""
     import pandas
 
-    frame = pandas.read_csv(folder / "runs.csv", dtype={"failures": str}).fillna({"failures": ""})
+    frame = pandas.read_csv(directory / "runs.csv", dtype={"failures": str}).fillna({"failures": ""})
     columns = list(frame.columns)
     measures = columns[columns.index("failures") + 1 :]
     names = [column for column in columns if column != "failures" and not pandas.api.types.is_numeric_dtype(frame[column])]
     categories = {column: pandas.CategoricalDtype(frame[column].unique()) for column in names}
     frame = frame.astype({**categories, **dict.fromkeys(measures, "float64")})
-    frame.attrs["provenance"] = json.loads((folder / "provenance.json").read_text(encoding="utf-8"))
+    frame.attrs["provenance"] = json.loads((directory / "provenance.json").read_text(encoding="utf-8"))
     return frame

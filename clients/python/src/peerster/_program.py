@@ -44,15 +44,15 @@ def program(given: str | None = None) -> list[str]:
 class Process:
     """A running program. It is stopped when the process that started it is gone, however that one ended."""
 
-    def __init__(self, command: Sequence[str], folder: str | Path | None = None, defaults: Mapping[str, str] | None = None) -> None:
-        """``folder``: where it works, if not here. ``defaults``: variables that the user's environment outranks."""
+    def __init__(self, command: Sequence[str], directory: str | Path | None = None, defaults: Mapping[str, str] | None = None) -> None:
+        """``directory``: where it works, if not here. ``defaults``: variables that the user's environment outranks."""
         # A group of its own, so that Ctrl-C in a terminal reaches the test runner only, which then ends it in order.
         self._child = subprocess.Popen(
             command,
             stdin=subprocess.PIPE,
             stdout=subprocess.PIPE,
             stderr=subprocess.STDOUT,
-            cwd=folder,
+            cwd=directory,
             encoding="utf-8",
             errors="replace",  # a reader that fails would stop the program
             start_new_session=True,

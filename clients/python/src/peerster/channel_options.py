@@ -23,7 +23,7 @@ OPTIONS = (
 
 TLS_OPTIONS = (
     *OPTIONS,
-    # Every server's certificate has this name. It is looked for instead of the address: the authority of the client's folder vouches for the
+    # Every server's certificate has this name. It is looked for instead of the address: the authority of the client's directory vouches for the
     # server, also behind a tunnel or the port of a container.
     ("grpc.ssl_target_name_override", "peerster"),
 )

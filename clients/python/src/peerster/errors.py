@@ -124,15 +124,15 @@ def _info(error: grpc.Call | grpc.aio.AioRpcError) -> error_details_pb2.ErrorInf
 
 
 _FAILURES = (
-    ("certificate has expired", "the server's certificate has expired: renew it there with peerster tls renew FOLDER"),
+    ("certificate has expired", "the server's certificate has expired: renew it there with peerster tls renew DIR"),
     ("certificate is not yet valid", "the server's certificate is not valid yet: compare the clocks of the two machines"),
     (
         "self.signed certificate|local issuer certificate|verify the first certificate|certificate signature failure",
         "the server's certificate is of another authority than ca.pem: "
-        "copy ca.pem, client.pem and client-key.pem from the folder of the server's -tls again",
+        "copy ca.pem, client.pem and client-key.pem from the directory of the server's -tls again",
     ),
     ("not in peer certificate|[Hh]ostname", "the server's certificate lacks the name peerster, which every server's has"),
-    ("WRONG_VERSION_NUMBER", "the server speaks no TLS: start it with -tls=FOLDER, or connect without a folder of certificates"),
+    ("WRONG_VERSION_NUMBER", "the server speaks no TLS: start it with -tls=DIR, or connect without a directory of certificates"),
 )
 
 

@@ -94,7 +94,7 @@ def _peerster_network_options(pytestconfig: pytest.Config, tmp_path_factory: pyt
             "engine": None if given.get("external") else pytestconfig.getoption("--peerster-engine"),
             "seed": seed,
             "keep_lines": KEPT_LINES,
-            "folder": tmp_path_factory.mktemp("peerster"),
+            "directory": tmp_path_factory.mktemp("peerster"),
             "program_path": pytestconfig.getoption("--peerster-program"),
             **given,
         }
@@ -104,7 +104,7 @@ def _peerster_network_options(pytestconfig: pytest.Config, tmp_path_factory: pyt
 
 @pytest.fixture
 def peerster_node(_peerster_track: Callable[[Node], Node], _peerster_node_options: Callable[..., dict[str, Any]]) -> StartNode:
-    """Starts nodes, as ``Node.start`` does; they end with the test. Downloads go to a temporary folder."""
+    """Starts nodes, as ``Node.start`` does; they end with the test. Downloads go to a temporary directory."""
     from peerster import Node
 
     def start(name: str | None = None, **options: Any) -> Node:

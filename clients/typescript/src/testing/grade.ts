@@ -14,9 +14,9 @@ import { startNetwork } from './start.js';
 /** Drives a network and returns the failures that it finds, a line each. */
 export type Play = (network: Network) => Promise<readonly string[]>;
 
-/** An external program by its folder: its files say how it is built and started. */
-export function submission(folder: string): DeepPartial<ExternalProgram> {
-  return { directory: resolve(folder) };
+/** An external program by its directory: its files say how it is built and started. */
+export function submission(directory: string): DeepPartial<ExternalProgram> {
+  return { directory: resolve(directory) };
 }
 
 /**

@@ -14,37 +14,40 @@ const STOP_MS = 5_000;
 /** Where the program lies: beside this package's modules, or beside its sources. */
 const PLACES = ['./peerster.cjs', '../peerster.cjs', '../../../../dist/peerster.cjs'];
 
-/** Folders of running programs. What ends without stopping them leaves none behind. */
-const folders = new Set<string>();
-process.once('exit', () => folders.forEach(remove));
+/** Directories of running programs. What ends without stopping them leaves none behind. */
+const directories = new Set<string>();
+process.once('exit', () => directories.forEach(remove));
 
 /** What a program says once it is up: its addresses, and how it is reached where that is not in plain text. */
 export type ReadyLine = Readonly<Partial<Record<string, string>>>;
 
 interface ProgramOptions {
-  /** Its own folder, which goes with it. */
-  readonly folder?: string;
-  /** Where relative paths begin; in its own folder unless this says otherwise. */
+  /** Its own directory, which goes with it. */
+  readonly directory?: string;
+  /** Where relative paths begin; in its own directory unless this says otherwise. */
   readonly cwd?: string;
   /** Variables that the user's environment outranks. */
   readonly defaults?: Readonly<Record<string, string>>;
 }
 
 /**
- * A running program, in a folder of its own that goes with it. It ends with this process, however that ends, and does not keep it from
+ * A running program, in a directory of its own that goes with it. It ends with this process, however that ends, and does not keep it from
  * ending.
  */
 export class Program implements AsyncDisposable {
   /** Where `_Downloads` and `_SharedFiles` are. */
-  readonly folder: string;
+  readonly directory: string;
   /** The last lines that it wrote. */
   readonly lines: string[] = [];
   private readonly child: ChildProcess;
   private readonly ended: Promise<'ended'>;
   private said: ((line: string) => void) | undefined;
 
-  constructor(argv: readonly string[], { folder = makeFolder(), cwd = folder, defaults = {} }: ProgramOptions = {}) {
-    this.folder = folder;
+  constructor(
+    argv: readonly string[],
+    { directory = makeDirectory(), cwd = directory, defaults = {} }: ProgramOptions = {},
+  ) {
+    this.directory = directory;
     const env = { ...defaults, ...process.env, PEERSTER_EXIT_ON_STDIN_CLOSE: '1' };
     // A group of its own, so that Ctrl-C in a terminal reaches the test runner only, which then ends it in order.
     this.child = spawn(process.execPath, [programPath(), ...argv], {
@@ -55,7 +58,7 @@ export class Program implements AsyncDisposable {
     });
     this.child.once('error', ({ message }) => this.note(message)); // it did not even start: `close` follows
     this.ended = new Promise((resolve) => this.child.once('close', () => resolve('ended')));
-    void this.ended.then(() => remove(folder));
+    void this.ended.then(() => remove(directory));
     for (const stream of [this.child.stdout, this.child.stderr])
       if (stream) createInterface(stream).on('line', (line) => this.note(line));
   }
@@ -116,17 +119,17 @@ function programPath(): string {
   return found;
 }
 
-/** Makes a folder that ends with this process at the latest. */
-export function makeFolder(): string {
-  const folder = mkdtempSync(join(tmpdir(), 'peerster-'));
-  folders.add(folder);
-  return folder;
+/** Makes a directory that ends with this process at the latest. */
+export function makeDirectory(): string {
+  const directory = mkdtempSync(join(tmpdir(), 'peerster-'));
+  directories.add(directory);
+  return directory;
 }
 
-function remove(folder: string): void {
-  folders.delete(folder);
+function remove(directory: string): void {
+  directories.delete(directory);
   try {
-    rmSync(folder, { recursive: true, force: true });
+    rmSync(directory, { recursive: true, force: true });
   } catch {
     // Something still writes there: that is no failure of whoever ends.
   }

@@ -6,7 +6,7 @@ import { connectLate } from '../late-connection.js';
 import { Network } from '../network.js';
 import { Node } from '../node.js';
 import { SHOWN } from './describe-failure.js';
-import { makeFolder, Program, type ReadyLine } from './program.js';
+import { makeDirectory, Program, type ReadyLine } from './program.js';
 
 export interface StartNodeOptions {
   readonly name?: string;
@@ -17,11 +17,11 @@ export interface StartNodeOptions {
    * (docs/strategies.md).
    */
   readonly strategy?: string;
-  /** The folder in which it keeps its log, so that the next node started with it goes on from there. */
+  /** The directory in which it keeps its log, so that the next node started with it goes on from there. */
   readonly data?: string;
-  /** Speaks TLS, with the certificates of this folder; they are made where they are missing. */
+  /** Speaks TLS, with the certificates of this directory; they are made where they are missing. */
   readonly tls?: string;
-  /** More flags as they are, e.g. `-antiEntropy=10`. Paths in them begin in the working folder. */
+  /** More flags as they are, e.g. `-antiEntropy=10`. Paths in them begin in the working directory. */
   readonly flags?: readonly string[];
 }
 
@@ -44,8 +44,8 @@ export async function startNode({
   const known = addresses.length === 0 ? [] : [`-peers=${addresses.join(',')}`];
   const chosen = strategy === undefined ? [] : [`-strategy=${strategy}`];
   const kept = data === undefined ? [] : [`-data=${data}`];
-  const folder = makeFolder();
-  const files = [`-shared=${join(folder, '_SharedFiles')}`, `-downloads=${join(folder, '_Downloads')}`];
+  const directory = makeDirectory();
+  const files = [`-shared=${join(directory, '_SharedFiles')}`, `-downloads=${join(directory, '_Downloads')}`];
   const secured = tls === undefined ? [] : [`-tls=${tls}`];
   const argv = [
     'node',
@@ -60,13 +60,13 @@ export async function startNode({
     ...kept,
     ...flags,
   ];
-  const program = new Program(argv, { folder, cwd: process.cwd(), defaults: { PEERSTER_STRATEGY: 'tree' } });
+  const program = new Program(argv, { directory, cwd: process.cwd(), defaults: { PEERSTER_STRATEGY: 'tree' } });
   const ready = await program.ready();
   return Object.assign(Node.over(await connectTo(program, ready['uiAddress'] as string, ready)), { program });
 }
 
 interface StartNetworkOptions {
-  /** The server speaks TLS, with the certificates of this folder; they are made where they are missing. */
+  /** The server speaks TLS, with the certificates of this directory; they are made where they are missing. */
   readonly tls?: string;
 }
 

@@ -294,10 +294,10 @@ function withSandbox(scenario: Scenario, { sandbox, directory, node }: RunFlags,
   if (scenario.programs.length === 0)
     throw new UsageError('--sandbox is for external programs: name one with --directory');
   if (node !== undefined && directory === undefined)
-    throw new UsageError('--sandbox shows a program only its own folder: name that with --directory');
+    throw new UsageError('--sandbox shows a program only its own directory: name that with --directory');
   if (scenario.programs.some(({ program }) => program.isInPlace))
     throw new UsageError(
-      '--sandbox gives each node a copy of the folder: leave out --in-place, or inPlace in the file',
+      '--sandbox gives each node a copy of the directory: leave out --in-place, or inPlace in the file',
     );
   checkSandboxAvailable();
   return {
@@ -348,14 +348,14 @@ interface TrafficFiles {
 /** The code for each file is loaded when it is asked for. Throws UsageError where the log cannot be written, or the network is too large for one. */
 async function openTrafficFiles(
   { name, nodes, pcap }: Scenario,
-  { pcap: folder = pcap, shiviz, compare, seed, sameSeed, runs }: ResolvedRunFlags,
+  { pcap: directory = pcap, shiviz, compare, seed, sameSeed, runs }: ResolvedRunFlags,
 ): Promise<TrafficFiles> {
   const capture =
-    folder === undefined ? undefined : await import('../../../testbed/recording/capture/traffic-capture.js');
+    directory === undefined ? undefined : await import('../../../testbed/recording/capture/traffic-capture.js');
   const clockLog = shiviz === undefined ? undefined : await openClockLog(shiviz, nodes.length);
   const capturesOf = (strategy: string, number: number): RunObserverFactory[] => {
-    if (capture === undefined || folder === undefined) return [];
-    const path = compare === undefined ? folder : join(folder, encodeURIComponent(strategy)); // all strategies have the same seeds
+    if (capture === undefined || directory === undefined) return [];
+    const path = compare === undefined ? directory : join(directory, encodeURIComponent(strategy)); // all strategies have the same seeds
     const file = `${toFileName(name)}-${seed}${runs > 1 ? `-run${number + 1}` : ''}`;
     return [(observed) => new capture.TrafficCapture(path, file, observed)];
   };

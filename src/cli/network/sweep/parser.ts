@@ -1,5 +1,5 @@
 import { InvalidArgumentError, Option, Command as Parser } from 'commander';
-import type { SweepShard } from '../../../testbed/runner/sweep/sweep-folder.js';
+import type { SweepShard } from '../../../testbed/runner/sweep/sweep-directory.js';
 import { parseText } from '../../../testbed/scenario/yaml/shape/scalars.js';
 import { fraction } from '../../../testbed/scenario/yaml/shape/units.js';
 import { addText, integerParser } from '../../commander-command.js';
@@ -19,7 +19,7 @@ Examples:
   peerster network sweep bursts.yaml --runs 10000 --output-dir bursts --shard 3/20
   peerster network sweep merge bursts
 
-Shards are for several machines, which share the folder or bring their files together
+Shards are for several machines, which share the directory or bring their files together
 in one. They count from 1 or from 0: 0/20 is the same shard as 20/20.
 
 The same command again plays only what is missing; with fewer --runs the tables have
@@ -27,7 +27,7 @@ only these, and the others are kept. docs/scale.md has examples for
 Slurm, Kubernetes, GitHub Actions and GNU parallel.
 
 Exit status: 0 when all runs are played, whatever their outcomes; 1 when it was
-stopped or a run could not be played; 2 for an invalid file, bad flags, or the folder
+stopped or a run could not be played; 2 for an invalid file, bad flags, or the directory
 of another sweep.`;
 
 /** `peerster network sweep`. Its work is loaded only when it runs. */
@@ -52,7 +52,7 @@ export function sweepParser(io: Io): Parser {
       parsePrecision,
     )
     .addOption(FIRST_SEED_OPTION)
-    .option('--output-dir <folder>', 'folder for the results', 'sweep')
+    .option('--output-dir <dir>', 'directory for the results', 'sweep')
     .option('--shard <index/count>', 'play only this shard of the runs, as 3/20', parseShard)
     .option(
       '--jobs <number>',
@@ -74,12 +74,12 @@ function mergeParser(io: Io): Parser {
   return new Parser('merge')
     .summary('make one table of all shards')
     .description('Makes one table of all shards of a sweep, or says which of them are missing and how to play them.')
-    .argument('<folder>', 'the folder of the sweep')
+    .argument('<dir>', 'the directory of the sweep')
     .addHelpText(
       'after',
       '\nExit status: 0 for a complete table, 1 where runs are missing, 2 for shards that do not belong together.',
     )
-    .action(async (folder: string) => (await import('./sweep.js')).merge(folder, io));
+    .action(async (directory: string) => (await import('./sweep.js')).merge(directory, io));
 }
 
 /** A process that plays runs for `peerster network sweep`. */

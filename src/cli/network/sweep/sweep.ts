@@ -1,4 +1,4 @@
-// `peerster network sweep`: plays the runs that a folder still lacks, on as many processes as there are cores, or one shard of them, and puts the tables together.
+// `peerster network sweep`: plays the runs that a directory still lacks, on as many processes as there are cores, or one shard of them, and puts the tables together.
 import { availableParallelism } from 'node:os';
 import { formatCount, formatNumber } from '../../../core/format.js';
 import { formatValue } from '../../../testbed/report/format.js';
@@ -35,11 +35,11 @@ import {
   resultsOf,
   runsUntil,
   ShardRecorder,
-  SweepFolder,
+  SweepDirectory,
   type SweepProvenance,
   type SweepShard,
   shardOfRun,
-} from '../../../testbed/runner/sweep/sweep-folder.js';
+} from '../../../testbed/runner/sweep/sweep-directory.js';
 import { formatOptions, formatShellWord } from '../../../testbed/scenario/programs/commands.js';
 import type { Scenario } from '../../../testbed/scenario/scenario.js';
 import type { EngineKind } from '../../../testbed/scenario/scenario-node.js';
@@ -66,12 +66,12 @@ interface ShardRuns {
   readonly finished: FinishedRuns;
 }
 
-/** Plays the runs of a sweep, or of a shard of it, that its folder has not yet. Throws an Error of one line when it is stopped. */
+/** Plays the runs of a sweep, or of a shard of it, that its directory has not yet. Throws an Error of one line when it is stopped. */
 export async function sweep(file: string, flags: SweepFlags, io: Io): Promise<void> {
   const read = await readSweep(file, flags, io);
   const { shard, shards } = flags.shard ?? { shard: 1, shards: 1 };
-  const folder = withUsageErrors(() => SweepFolder.begin(flags.outputDir, read.sweep));
-  const finished = withUsageErrors(() => folder.readRuns());
+  const directory = withUsageErrors(() => SweepDirectory.begin(flags.outputDir, read.sweep));
+  const finished = withUsageErrors(() => directory.readRuns());
   const needed = neededRuns(read.sweep, finished).filter((run) => shardOfRun(read.sweep, run, shards) === shard);
   const missing = needed.filter(({ number }) => !finished.has(number));
   const subject = `${read.sweep.title}${shards > 1 ? `, shard ${shard} of ${shards}` : ''}`;
@@ -80,12 +80,12 @@ export async function sweep(file: string, flags: SweepFlags, io: Io): Promise<vo
     `${subject}: ${most}${formatCount(needed.length, 'run')}, ${formatNumber(missing.length)} of them to be played\n`,
   );
   if (missing.length > 0) {
-    const recorder = withUsageErrors(() => new ShardRecorder(folder.pathOf({ shard, shards }), folder.header));
+    const recorder = withUsageErrors(() => new ShardRecorder(directory.pathOf({ shard, shards }), directory.header));
     await play({ needed, missing, finished }, recorder, read, flags, io);
   }
-  const runs = folder.readRuns();
-  const others = describeMissing(folder, runs);
-  if (others === undefined) await writeTables(folder, runs, io);
+  const runs = directory.readRuns();
+  const others = describeMissing(directory, runs);
+  if (others === undefined) await writeTables(directory, runs, io);
   else io.out(`${subject}: complete; ${others.summary}\n`);
 }
 
@@ -130,13 +130,13 @@ async function play(
 }
 
 /** Throws nothing if all runs were played. */
-function throwFirst({ first, count }: RunErrors, sweep: SweepProvenance, folder: string): void {
+function throwFirst({ first, count }: RunErrors, sweep: SweepProvenance, directory: string): void {
   if (first === undefined) return;
   const { error, run } = first;
   const command = formatSweepRun(sweep, combinationsOf(sweep.parameters)[run.combination] ?? [], run.seed);
   throw new ExplainedError(
     `${formatCount(count, 'run')} could not be played: ${error.message}; the run alone: ${command}`,
-    `the tables of the others: peerster network sweep merge ${formatShellWord(folder)}`,
+    `the tables of the others: peerster network sweep merge ${formatShellWord(directory)}`,
   );
 }
 
@@ -229,7 +229,7 @@ interface MissingRuns {
 }
 
 /** undefined: the sweep is complete. */
-function describeMissing({ sweep, shards, path }: SweepFolder, finished: FinishedRuns): MissingRuns | undefined {
+function describeMissing({ sweep, shards, path }: SweepDirectory, finished: FinishedRuns): MissingRuns | undefined {
   const missing = neededRuns(sweep, finished).filter(({ number }) => !finished.has(number));
   if (missing.length === 0) return undefined;
   const incomplete = [...new Set(missing.map((run) => shardOfRun(sweep, run, shards)))].sort(
@@ -248,28 +248,28 @@ function describeMissing({ sweep, shards, path }: SweepFolder, finished: Finishe
 
 /** Makes one table of all shards. Throws an Error that names what is missing, and the commands that play it; the table has the other runs then. */
 export async function merge(path: string, io: Io): Promise<void> {
-  const folder = withUsageErrors(() => SweepFolder.open(path));
-  const runs = withUsageErrors(() => folder.readRuns());
-  await writeTables(folder, runs, io);
-  const missing = describeMissing(folder, runs);
+  const directory = withUsageErrors(() => SweepDirectory.open(path));
+  const runs = withUsageErrors(() => directory.readRuns());
+  await writeTables(directory, runs, io);
+  const missing = describeMissing(directory, runs);
   if (missing !== undefined) throw new ExplainedError(missing.summary, missing.commands.join('\n'));
 }
 
-/** Writes the tables and the page of these runs into their folder, and prints the medians. */
-async function writeTables(folder: SweepFolder, finished: FinishedRuns, io: Io): Promise<void> {
-  const results = resultsOf(folder.sweep, finished);
+/** Writes the tables and the page of these runs into their directory, and prints the medians. */
+async function writeTables(directory: SweepDirectory, finished: FinishedRuns, io: Io): Promise<void> {
+  const results = resultsOf(directory.sweep, finished);
   const medians = mediansOf(results);
-  const path = folder.write('runs.csv', runsCsv(results));
-  folder.write('medians.csv', mediansCsv(medians));
+  const path = directory.write('runs.csv', runsCsv(results));
+  directory.write('medians.csv', mediansCsv(medians));
   io.out(formatMedians(medians));
   const played = results.combinations.reduce((sum, { runs }) => sum + runs.length, 0);
-  io.out(`${path}: ${formatCount(played, 'run')}${describeFailures(folder, results)}\n`);
+  io.out(`${path}: ${formatCount(played, 'run')}${describeFailures(directory, results)}\n`);
   const { sweepPage } = await import('../../../testbed/report/sweep/page.js'); // Loads Observable Plot.
-  io.out(`${folder.write('sweep.html', sweepPage(medians))}: pictures\n`);
+  io.out(`${directory.write('sweep.html', sweepPage(medians))}: pictures\n`);
 }
 
 /** How many runs failed, with the command that plays the first one of the table. Empty if none did. */
-function describeFailures({ sweep }: SweepFolder, { combinations }: SweepResults): string {
+function describeFailures({ sweep }: SweepDirectory, { combinations }: SweepResults): string {
   const failed = combinations.flatMap(({ values, runs }) =>
     runs.filter(({ outcome }) => outcome === 'FAIL').map(({ seed }) => ({ values, seed })),
   );
@@ -434,7 +434,7 @@ export interface SweepFlags {
   readonly engine?: EngineKind;
 }
 
-/** The command for all shards, without its folder. */
+/** The command for all shards, without its directory. */
 function formatSweepCommand(file: string, { vary, runs, until, seed, engine }: SweepFlags): string {
   const options = formatOptions({ vary, runs, until: until === undefined ? undefined : `ci=${until}`, seed, engine });
   return `peerster network sweep ${formatShellWord(file)}${options}`;

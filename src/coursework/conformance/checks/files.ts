@@ -116,7 +116,7 @@ async function download(harness: Harness, ann: ScriptedPeer, name: string, file:
   await harness.expect('F10', 'a DataRequest to the neighbor that leads to Ann', isAsked);
   const result = await waitForDownload(
     harness,
-    join(harness.folder, '_Downloads', name),
+    join(harness.directory, '_Downloads', name),
     file.bytes.length,
     hasUnknownRequest,
   );

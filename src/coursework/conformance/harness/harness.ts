@@ -27,7 +27,7 @@ export interface CheckSetup {
   readonly rtimer?: number;
   /** The node's own address is among its configured peers. */
   readonly ownAddress?: boolean;
-  /** The folder of the node has SHARED_FILES. */
+  /** The directory of the node has SHARED_FILES. */
   readonly sharesFiles?: true;
   /** The check sends bytes that no node writes, so the form of forwarded datagrams is not checked. */
   readonly hasUnusualInput?: boolean;
@@ -111,12 +111,12 @@ export abstract class Harness {
   hasStarted = false;
   private readonly printed: string[] = [];
 
-  /** Addresses are `ip:port`. `folder`: in which node and client run; empty where they share no files. */
+  /** Addresses are `ip:port`. `directory`: in which node and client run; empty where they share no files. */
   constructor(
     protected readonly options: HarnessOptions,
     readonly address: string,
     peerAddresses: readonly string[],
-    readonly folder = '',
+    readonly directory = '',
   ) {
     this.deadlines = options.deadlines;
     this.peers = peerAddresses.map((each, number) => {

@@ -31,11 +31,11 @@ export class SocketNodes {
     const { freePorts } = this.programs;
     const ports = [await freePorts.take(), await freePorts.take()] as const;
     const sockets = await Promise.all(Array.from({ length: PEERS }, openSocket));
-    const folder = await this.programs.createFolder({
+    const directory = await this.programs.createDirectory({
       ...this.program,
       files: setup.sharesFiles === true ? SHARED_FILES : {},
     });
-    return new SocketHarness(this, { setup, seed, ports, sockets, folder });
+    return new SocketHarness(this, { setup, seed, ports, sockets, directory });
   }
 
   close(): Promise<void> {
@@ -58,7 +58,7 @@ interface SocketNodePlace {
   readonly ports: readonly [gossip: number, ui: number];
   /** Of the peers. */
   readonly sockets: readonly Socket[];
-  readonly folder: string;
+  readonly directory: string;
 }
 
 /** Ms between two looks whether a node has opened its sockets. */
@@ -80,12 +80,12 @@ class SocketHarness extends Harness {
     private readonly nodes: SocketNodes,
     private readonly place: SocketNodePlace,
   ) {
-    const { ports, sockets, folder } = place;
+    const { ports, sockets, directory } = place;
     super(
       nodes.options,
       `127.0.0.1:${ports[0]}`,
       sockets.map((socket) => `127.0.0.1:${socket.address().port}`),
-      folder,
+      directory,
     );
     this.checkedClient = nodes.program.client ? 'the client' : undefined;
   }
@@ -101,7 +101,7 @@ class SocketHarness extends Harness {
   /** The client of this program needs neither a sandbox nor a turn. Throws InconclusiveError for a call that the command has no placeholder for. */
   async tryClient(call: ClientCall): Promise<ProcessExit> {
     const { program, programs } = this.nodes;
-    const { folder } = this;
+    const { directory } = this;
     const { client } = this.options;
     const missing = Object.keys(call).find((placeholder) => !client.has(placeholder));
     if (missing !== undefined)
@@ -109,15 +109,15 @@ class SocketHarness extends Harness {
     const argv = client.expand({ ui: String(this.place.ports[1]), name: NAME, ...call });
     this.record({ kind: 'client', text: argv.slice(1).join(' ') });
     if (this.checkedClient === undefined)
-      return programs.supervisor.launch({ argv, folder }).exitWithin(program.limits.client);
-    return programs.supervisor.runClient({ argv, ...surroundingsOf(program, folder) }, program.limits.client);
+      return programs.supervisor.launch({ argv, directory }).exitWithin(program.limits.client);
+    return programs.supervisor.runClient({ argv, ...surroundingsOf(program, directory) }, program.limits.client);
   }
 
   async close(): Promise<void> {
     this.eventLoop.stop();
     await this.process?.kill();
     for (const socket of this.place.sockets) socket.close();
-    await this.nodes.programs.removeFolder(this.folder);
+    await this.nodes.programs.removeDirectory(this.directory);
   }
 
   override async wasHindered(): Promise<boolean> {
@@ -136,7 +136,7 @@ class SocketHarness extends Harness {
       this.wake();
     };
     const process = programs.supervisor.launch(
-      { argv: this.argv(), reportsLines: 'all', ...surroundingsOf(program, this.folder) },
+      { argv: this.argv(), reportsLines: 'all', ...surroundingsOf(program, this.directory) },
       onLines,
     );
     this.process = process;

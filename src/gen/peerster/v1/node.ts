@@ -560,8 +560,8 @@ export interface Signing {
 
 /** The log of a node on disk. */
 export interface NodeStorage {
-  /** The node's data folder. */
-  folder: string;
+  /** The node's data directory. */
+  dataDirectory: string;
   /** When SendMessage is answered, and when readers see a message. */
   sync: SyncMode;
 }
@@ -847,7 +847,7 @@ export interface ShareFileRequest {
   /** What this request is. */
   content:
     | //
-    /** Of a file under the node's shared folder, relative to it. */
+    /** Of a file under the node's shared directory, relative to it. */
     { $case: "path"; value: string }
     | //
     /** Of the file whose bytes follow: a base name. */
@@ -915,7 +915,7 @@ export interface DownloadFileResponse {
     /** How far it is. */
     { $case: "progress"; value: DownloadProgress }
     | //
-    /** It is done: the file is in the downloads folder. */
+    /** It is done: the file is in the downloads directory. */
     { $case: "file"; value: NodeFile }
     | undefined;
 }
@@ -2427,13 +2427,13 @@ export const Signing: MessageFns<Signing> = {
 };
 
 function createBaseNodeStorage(): NodeStorage {
-  return { folder: "", sync: 0 };
+  return { dataDirectory: "", sync: 0 };
 }
 
 export const NodeStorage: MessageFns<NodeStorage> = {
   encode(message: NodeStorage, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
-    if (message.folder !== "") {
-      writer.uint32(10).string(message.folder);
+    if (message.dataDirectory !== "") {
+      writer.uint32(10).string(message.dataDirectory);
     }
     if (message.sync !== 0) {
       writer.uint32(16).int32(message.sync);
@@ -2459,7 +2459,7 @@ export const NodeStorage: MessageFns<NodeStorage> = {
               break;
             }
 
-            message.folder = reader.string();
+            message.dataDirectory = reader.string();
             continue;
           }
           case 2: {
@@ -2484,15 +2484,19 @@ export const NodeStorage: MessageFns<NodeStorage> = {
 
   fromJSON(object: any): NodeStorage {
     return {
-      folder: isSet(object.folder) ? globalThis.String(object.folder) : "",
+      dataDirectory: isSet(object.dataDirectory)
+        ? globalThis.String(object.dataDirectory)
+        : isSet(object.data_directory)
+        ? globalThis.String(object.data_directory)
+        : "",
       sync: isSet(object.sync) ? syncModeFromJSON(object.sync) : 0,
     };
   },
 
   toJSON(message: NodeStorage): unknown {
     const obj: any = {};
-    if (message.folder !== "") {
-      obj.folder = message.folder;
+    if (message.dataDirectory !== "") {
+      obj.dataDirectory = message.dataDirectory;
     }
     if (message.sync !== 0) {
       obj.sync = syncModeToJSON(message.sync);
@@ -2505,7 +2509,7 @@ export const NodeStorage: MessageFns<NodeStorage> = {
   },
   fromPartial(object: DeepPartial<NodeStorage>): NodeStorage {
     const message = createBaseNodeStorage();
-    message.folder = object.folder ?? "";
+    message.dataDirectory = object.dataDirectory ?? "";
     message.sync = object.sync ?? 0;
     return message;
   },
@@ -7686,7 +7690,7 @@ export const NodeServiceDefinition = {
       options: {},
     },
     /**
-     * Shares a file with other nodes: one under the node's shared folder by its path, or bytes that the client streams under a name. The
+     * Shares a file with other nodes: one under the node's shared directory by its path, or bytes that the client streams under a name. The
      * content is copied into the node's store first: what happens to the file afterward changes nothing. INVALID_ARGUMENT: no such name,
      * an empty file or one above 1 GiB. NOT_FOUND: no such file. FAILED_PRECONDITION: it cannot be read. ABORTED: it changed meanwhile.
      */
@@ -7708,7 +7712,7 @@ export const NodeServiceDefinition = {
       options: {},
     },
     /**
-     * Gets a file and saves it in the node's downloads folder. The first response is `started`; then progress, some four times a second,
+     * Gets a file and saves it in the node's downloads directory. The first response is `started`; then progress, some four times a second,
      * and `file` at the end. The download is the node's: it goes on when this call ends, and the same call again follows it. NOT_FOUND:
      * nobody is known to have it. DEADLINE_EXCEEDED: the sources do not answer; the chunks that came are kept, and another call goes on from them.
      * ABORTED: CancelDownload ended it. DATA_LOSS: what the metahash names is no file. FAILED_PRECONDITION: it runs under another name.
@@ -7851,7 +7855,7 @@ export interface NodeServiceImplementation<CallContextExt = {}> {
     context: CallContext & CallContextExt,
   ): Promise<DeepPartial<AnnounceRouteResponse>>;
   /**
-   * Shares a file with other nodes: one under the node's shared folder by its path, or bytes that the client streams under a name. The
+   * Shares a file with other nodes: one under the node's shared directory by its path, or bytes that the client streams under a name. The
    * content is copied into the node's store first: what happens to the file afterward changes nothing. INVALID_ARGUMENT: no such name,
    * an empty file or one above 1 GiB. NOT_FOUND: no such file. FAILED_PRECONDITION: it cannot be read. ABORTED: it changed meanwhile.
    */
@@ -7862,7 +7866,7 @@ export interface NodeServiceImplementation<CallContextExt = {}> {
   /** A page of what the node has: files that it shares, and those that it downloads or has downloaded, unfinished ones included. */
   listFiles(request: ListFilesRequest, context: CallContext & CallContextExt): Promise<DeepPartial<ListFilesResponse>>;
   /**
-   * Gets a file and saves it in the node's downloads folder. The first response is `started`; then progress, some four times a second,
+   * Gets a file and saves it in the node's downloads directory. The first response is `started`; then progress, some four times a second,
    * and `file` at the end. The download is the node's: it goes on when this call ends, and the same call again follows it. NOT_FOUND:
    * nobody is known to have it. DEADLINE_EXCEEDED: the sources do not answer; the chunks that came are kept, and another call goes on from them.
    * ABORTED: CancelDownload ended it. DATA_LOSS: what the metahash names is no file. FAILED_PRECONDITION: it runs under another name.
@@ -7970,7 +7974,7 @@ export interface NodeServiceClient<CallOptionsExt = {}> {
     options?: CallOptions & CallOptionsExt,
   ): Promise<AnnounceRouteResponse>;
   /**
-   * Shares a file with other nodes: one under the node's shared folder by its path, or bytes that the client streams under a name. The
+   * Shares a file with other nodes: one under the node's shared directory by its path, or bytes that the client streams under a name. The
    * content is copied into the node's store first: what happens to the file afterward changes nothing. INVALID_ARGUMENT: no such name,
    * an empty file or one above 1 GiB. NOT_FOUND: no such file. FAILED_PRECONDITION: it cannot be read. ABORTED: it changed meanwhile.
    */
@@ -7981,7 +7985,7 @@ export interface NodeServiceClient<CallOptionsExt = {}> {
   /** A page of what the node has: files that it shares, and those that it downloads or has downloaded, unfinished ones included. */
   listFiles(request: DeepPartial<ListFilesRequest>, options?: CallOptions & CallOptionsExt): Promise<ListFilesResponse>;
   /**
-   * Gets a file and saves it in the node's downloads folder. The first response is `started`; then progress, some four times a second,
+   * Gets a file and saves it in the node's downloads directory. The first response is `started`; then progress, some four times a second,
    * and `file` at the end. The download is the node's: it goes on when this call ends, and the same call again follows it. NOT_FOUND:
    * nobody is known to have it. DEADLINE_EXCEEDED: the sources do not answer; the chunks that came are kept, and another call goes on from them.
    * ABORTED: CancelDownload ended it. DATA_LOSS: what the metahash names is no file. FAILED_PRECONDITION: it runs under another name.

@@ -28,9 +28,9 @@ export const protobufFileName = "peerster/v1alpha/attachment.proto";
  * Takes a node that runs already into a run of a network, and gives it back as it was: the API behind the engine `attached` (docs/attached.md).
  * A node has it if it was started with `-allow-attach`. Without that flag every method is answered with UNIMPLEMENTED, and the flag to type.
  *
- * During a run the node plays its part from a clean start: without messages and peers, with the settings and the spreading rule of the run. It
+ * During a run the node plays its part from a clean start: without messages and peers, with the settings and the dissemination strategy of the run. It
  * exchanges datagrams with its neighbors only, and does to them what the faults say. When the run ends, or has not been heard of for
- * the time of its lease, the node begins again as it was started, with the log of its own data folder if it has one.
+ * the time of its lease, the node begins again as it was started, with the log of its own data directory if it has one.
  *
  * Errors are canonical gRPC codes, each with one google.rpc.ErrorInfo (domain "peerster"). The codes and their reasons:
  *
@@ -54,11 +54,11 @@ export interface AttachRequest {
   /** Protocol constants by the names of docs/settings.md; the others have their defaults. */
   settings: { [key: string]: number };
   /**
-   * How it spreads rumors: `tree`, `mongering` or `simple`. For a rule of your own its path; the node must have been started with a rule whose
+   * How it spreads rumors: `tree`, `mongering` or `simple`. For a strategy of your own its path; the node must have been started with a strategy whose
    * file has the same name.
    */
-  spreading: string;
-  /** Whether it has a log on disk during the run: an empty one, apart from that of its own data folder. */
+  strategy: string;
+  /** Whether it has a log on disk during the run: an empty one, apart from that of its own data directory. */
   storage: boolean;
   /** Of its random choices, and of those of its links. At most 2^53 − 1. */
   seed: bigint;
@@ -184,7 +184,7 @@ export interface DetachResponse {
 }
 
 function createBaseAttachRequest(): AttachRequest {
-  return { run: "", holder: "", lease: undefined, settings: {}, spreading: "", storage: false, seed: 0n };
+  return { run: "", holder: "", lease: undefined, settings: {}, strategy: "", storage: false, seed: 0n };
 }
 
 export const AttachRequest: MessageFns<AttachRequest> = {
@@ -201,8 +201,8 @@ export const AttachRequest: MessageFns<AttachRequest> = {
     globalThis.Object.entries(message.settings).forEach(([key, value]: [string, number]) => {
       AttachRequest_SettingsEntry.encode({ key: key as any, value }, writer.uint32(34).fork()).join();
     });
-    if (message.spreading !== "") {
-      writer.uint32(42).string(message.spreading);
+    if (message.strategy !== "") {
+      writer.uint32(42).string(message.strategy);
     }
     if (message.storage !== false) {
       writer.uint32(48).bool(message.storage);
@@ -269,7 +269,7 @@ export const AttachRequest: MessageFns<AttachRequest> = {
               break;
             }
 
-            message.spreading = reader.string();
+            message.strategy = reader.string();
             continue;
           }
           case 6: {
@@ -319,7 +319,7 @@ export const AttachRequest: MessageFns<AttachRequest> = {
           {},
         )
         : {},
-      spreading: isSet(object.spreading) ? globalThis.String(object.spreading) : "",
+      strategy: isSet(object.strategy) ? globalThis.String(object.strategy) : "",
       storage: isSet(object.storage) ? globalThis.Boolean(object.storage) : false,
       seed: isSet(object.seed) ? BigInt(object.seed) : 0n,
     };
@@ -345,8 +345,8 @@ export const AttachRequest: MessageFns<AttachRequest> = {
         });
       }
     }
-    if (message.spreading !== "") {
-      obj.spreading = message.spreading;
+    if (message.strategy !== "") {
+      obj.strategy = message.strategy;
     }
     if (message.storage !== false) {
       obj.storage = message.storage;
@@ -376,7 +376,7 @@ export const AttachRequest: MessageFns<AttachRequest> = {
       },
       {},
     );
-    message.spreading = object.spreading ?? "";
+    message.strategy = object.strategy ?? "";
     message.storage = object.storage ?? false;
     message.seed = (object.seed !== undefined && object.seed !== null) ? BigInt(object.seed) : 0n;
     return message;

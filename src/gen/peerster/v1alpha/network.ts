@@ -366,8 +366,8 @@ export enum ProgramInterface {
   PROGRAM_INTERFACE_UNSPECIFIED = 0,
   /** PROGRAM_INTERFACE_SOCKETS - They gossip over UDP, on the engine PROCESSES. */
   PROGRAM_INTERFACE_SOCKETS = 1,
-  /** PROGRAM_INTERFACE_LINES - They answer events by lines of JSON (docs/lines.md), in virtual time, on the engine EMULATED. */
-  PROGRAM_INTERFACE_LINES = 2,
+  /** PROGRAM_INTERFACE_STDIO - They answer events over stdio (docs/stdio-nodes.md), in virtual time, on the engine EMULATED. */
+  PROGRAM_INTERFACE_STDIO = 2,
   /** PROGRAM_INTERFACE_MAELSTROM - They speak Maelstrom's protocol (docs/maelstrom.md), on the engine PROCESSES. All nodes of the network do, or none. */
   PROGRAM_INTERFACE_MAELSTROM = 3,
   UNRECOGNIZED = -1,
@@ -382,8 +382,8 @@ export function programInterfaceFromJSON(object: any): ProgramInterface {
     case "PROGRAM_INTERFACE_SOCKETS":
       return ProgramInterface.PROGRAM_INTERFACE_SOCKETS;
     case 2:
-    case "PROGRAM_INTERFACE_LINES":
-      return ProgramInterface.PROGRAM_INTERFACE_LINES;
+    case "PROGRAM_INTERFACE_STDIO":
+      return ProgramInterface.PROGRAM_INTERFACE_STDIO;
     case 3:
     case "PROGRAM_INTERFACE_MAELSTROM":
       return ProgramInterface.PROGRAM_INTERFACE_MAELSTROM;
@@ -400,8 +400,8 @@ export function programInterfaceToJSON(object: ProgramInterface): string {
       return "PROGRAM_INTERFACE_UNSPECIFIED";
     case ProgramInterface.PROGRAM_INTERFACE_SOCKETS:
       return "PROGRAM_INTERFACE_SOCKETS";
-    case ProgramInterface.PROGRAM_INTERFACE_LINES:
-      return "PROGRAM_INTERFACE_LINES";
+    case ProgramInterface.PROGRAM_INTERFACE_STDIO:
+      return "PROGRAM_INTERFACE_STDIO";
     case ProgramInterface.PROGRAM_INTERFACE_MAELSTROM:
       return "PROGRAM_INTERFACE_MAELSTROM";
     case ProgramInterface.UNRECOGNIZED:
@@ -575,8 +575,8 @@ export interface Network {
   speed: number;
   /** In words: the first thing planned, by a timeline or a file, that could not be done; empty: all could. */
   failure: string;
-  /** How nodes spread rumors that have no rule of their own: `tree`, `mongering`, `simple`, or the path of a user's rule. */
-  spreading: string;
+  /** How nodes spread rumors that have no strategy of their own: `tree`, `mongering`, `simple`, or the path of a user's strategy. */
+  strategy: string;
 }
 
 /** A node of a network. */
@@ -783,7 +783,7 @@ export interface ProgramLimits {
   openFiles: number;
   /** Processes and threads of a node and all that it has started; 128. A node that has more is killed. */
   processes: number;
-  /** That the folder of a node may take on the disk; 1 GiB. A node that fills more is killed. */
+  /** That the directory of a node may take on the disk; 1 GiB. A node that fills more is killed. */
   diskBytes: bigint;
 }
 
@@ -799,7 +799,7 @@ export interface ExternalProgram {
   client: string;
   /** Shell commands that build the program, run once before any node starts. */
   build: string[];
-  /** The folder with the program, absolute. The build has a copy of it, and each node a copy of that. Empty: nodes begin in empty folders. */
+  /** The directory with the program, absolute. The build has a copy of it, and each node a copy of that. Empty: nodes begin in empty directories. */
   directory: string;
   /** Builds and nodes run in the directory itself, without copies. */
   inPlace: boolean;
@@ -829,8 +829,8 @@ export interface NewNode {
   name: string;
   /** Protocol constants over the network's, by the names of docs/settings.md. */
   settings: { [key: string]: number };
-  /** How it spreads rumors, as CreateNetworkRequest.spreading. Empty: as its network. */
-  spreading: string;
+  /** How it spreads rumors, as CreateNetworkRequest.strategy. Empty: as its network. */
+  strategy: string;
   /** Names of its neighbors, of the same request also. */
   neighbors: string[];
   /**
@@ -892,8 +892,8 @@ export interface CreateNetworkRequest {
     { $case: "graphml"; value: string }
     | //
     /**
-     * The text of a network file, in place of everything but name, engine, seed and spreading, which outrank it. What it plans begins after
-     * its warm-up, as time passes. UNIMPLEMENTED: it has a rule of its own, and the server was not told to run such code (`--rules`).
+     * The text of a network file, in place of everything but name, engine, seed and strategy, which outrank it. What it plans begins after
+     * its warm-up, as time passes. UNIMPLEMENTED: it has a strategy of its own, and the server was not told to run such code (`--allow-strategies`).
      */
     { $case: "file"; value: string }
     | undefined;
@@ -902,16 +902,16 @@ export interface CreateNetworkRequest {
   /** Nodes in addition, or settings of their own for nodes of the graph that have these names. */
   nodes: NewNode[];
   /**
-   * Protocol constants of all nodes, by the names of docs/settings.md. INVALID_SETTING: one that only another spreading rule has, such as
-   * `coin`, where `spreading` is empty: it would do nothing.
+   * Protocol constants of all nodes, by the names of docs/settings.md. INVALID_SETTING: one that only another dissemination strategy has, such as
+   * `coin`, where `strategy` is empty: it would do nothing.
    */
   settings: { [key: string]: number };
   /**
-   * How nodes spread rumors (docs/rules.md): `tree`, `mongering` or `simple`. Empty: `tree`, by which messages arrive soonest; `mongering` beside
-   * external programs, as in the course; with a file, as that says, and else it outranks the file. INVALID_REQUEST: there is no such rule.
-   * UNIMPLEMENTED: the path of a rule of your own, which is code, and the server was not told to run such code (`--rules`).
+   * How nodes spread rumors (docs/strategies.md): `tree`, `mongering` or `simple`. Empty: `tree`, by which messages arrive soonest; `mongering` beside
+   * external programs, as in the course; with a file, as that says, and else it outranks the file. INVALID_REQUEST: there is no such strategy.
+   * UNIMPLEMENTED: the path of a strategy of your own, which is code, and the server was not told to run such code (`--allow-strategies`).
    */
-  spreading: string;
+  strategy: string;
   /** What the links do. */
   links:
     | LinkSettings
@@ -969,7 +969,7 @@ export interface AttachedNode {
   apiAddress: string;
   /** Where the other nodes reach it, host:port. */
   gossipAddress: string;
-  /** For an API that speaks TLS: the folder of certificates, absolute, on the server's machine. Empty: plain text. */
+  /** For an API that speaks TLS: the directory of certificates, absolute, on the server's machine. Empty: plain text. */
   tls: string;
   /** The file with a token for the API, absolute, on the server's machine. Empty: none. */
   tokenFile: string;
@@ -1951,7 +1951,7 @@ function createBaseNetwork(): Network {
     planned: 0,
     speed: 0,
     failure: "",
-    spreading: "",
+    strategy: "",
   };
 }
 
@@ -1999,8 +1999,8 @@ export const Network: MessageFns<Network> = {
     if (message.failure !== "") {
       writer.uint32(98).string(message.failure);
     }
-    if (message.spreading !== "") {
-      writer.uint32(106).string(message.spreading);
+    if (message.strategy !== "") {
+      writer.uint32(106).string(message.strategy);
     }
     return writer;
   },
@@ -2119,7 +2119,7 @@ export const Network: MessageFns<Network> = {
               break;
             }
 
-            message.spreading = reader.string();
+            message.strategy = reader.string();
             continue;
           }
         }
@@ -2156,7 +2156,7 @@ export const Network: MessageFns<Network> = {
       planned: isSet(object.planned) ? globalThis.Number(object.planned) : 0,
       speed: isSet(object.speed) ? globalThis.Number(object.speed) : 0,
       failure: isSet(object.failure) ? globalThis.String(object.failure) : "",
-      spreading: isSet(object.spreading) ? globalThis.String(object.spreading) : "",
+      strategy: isSet(object.strategy) ? globalThis.String(object.strategy) : "",
     };
   },
 
@@ -2198,8 +2198,8 @@ export const Network: MessageFns<Network> = {
     if (message.failure !== "") {
       obj.failure = message.failure;
     }
-    if (message.spreading !== "") {
-      obj.spreading = message.spreading;
+    if (message.strategy !== "") {
+      obj.strategy = message.strategy;
     }
     return obj;
   },
@@ -2223,7 +2223,7 @@ export const Network: MessageFns<Network> = {
     message.planned = object.planned ?? 0;
     message.speed = object.speed ?? 0;
     message.failure = object.failure ?? "";
-    message.spreading = object.spreading ?? "";
+    message.strategy = object.strategy ?? "";
     return message;
   },
 };
@@ -4251,7 +4251,7 @@ export const ExternalProgram: MessageFns<ExternalProgram> = {
 };
 
 function createBaseNewNode(): NewNode {
-  return { name: "", settings: {}, spreading: "", neighbors: [], program: undefined };
+  return { name: "", settings: {}, strategy: "", neighbors: [], program: undefined };
 }
 
 export const NewNode: MessageFns<NewNode> = {
@@ -4262,8 +4262,8 @@ export const NewNode: MessageFns<NewNode> = {
     globalThis.Object.entries(message.settings).forEach(([key, value]: [string, number]) => {
       NewNode_SettingsEntry.encode({ key: key as any, value }, writer.uint32(18).fork()).join();
     });
-    if (message.spreading !== "") {
-      writer.uint32(26).string(message.spreading);
+    if (message.strategy !== "") {
+      writer.uint32(26).string(message.strategy);
     }
     for (const v of message.neighbors) {
       writer.uint32(34).string(v!);
@@ -4311,7 +4311,7 @@ export const NewNode: MessageFns<NewNode> = {
               break;
             }
 
-            message.spreading = reader.string();
+            message.strategy = reader.string();
             continue;
           }
           case 4: {
@@ -4359,7 +4359,7 @@ export const NewNode: MessageFns<NewNode> = {
           {},
         )
         : {},
-      spreading: isSet(object.spreading) ? globalThis.String(object.spreading) : "",
+      strategy: isSet(object.strategy) ? globalThis.String(object.strategy) : "",
       neighbors: globalThis.Array.isArray(object?.neighbors)
         ? object.neighbors.map((e: any) => globalThis.String(e))
         : [],
@@ -4381,8 +4381,8 @@ export const NewNode: MessageFns<NewNode> = {
         });
       }
     }
-    if (message.spreading !== "") {
-      obj.spreading = message.spreading;
+    if (message.strategy !== "") {
+      obj.strategy = message.strategy;
     }
     if (message.neighbors?.length) {
       obj.neighbors = message.neighbors;
@@ -4408,7 +4408,7 @@ export const NewNode: MessageFns<NewNode> = {
       },
       {},
     );
-    message.spreading = object.spreading ?? "";
+    message.strategy = object.strategy ?? "";
     message.neighbors = object.neighbors?.map((e) => e) || [];
     message.program = (object.program !== undefined && object.program !== null)
       ? ExternalProgram.fromPartial(object.program)
@@ -4752,7 +4752,7 @@ function createBaseCreateNetworkRequest(): CreateNetworkRequest {
     names: [],
     nodes: [],
     settings: {},
-    spreading: "",
+    strategy: "",
     links: undefined,
     keepLines: 0,
     program: undefined,
@@ -4802,8 +4802,8 @@ export const CreateNetworkRequest: MessageFns<CreateNetworkRequest> = {
     globalThis.Object.entries(message.settings).forEach(([key, value]: [string, number]) => {
       CreateNetworkRequest_SettingsEntry.encode({ key: key as any, value }, writer.uint32(82).fork()).join();
     });
-    if (message.spreading !== "") {
-      writer.uint32(90).string(message.spreading);
+    if (message.strategy !== "") {
+      writer.uint32(90).string(message.strategy);
     }
     if (message.links !== undefined) {
       LinkSettings.encode(message.links, writer.uint32(98).fork()).join();
@@ -4936,7 +4936,7 @@ export const CreateNetworkRequest: MessageFns<CreateNetworkRequest> = {
               break;
             }
 
-            message.spreading = reader.string();
+            message.strategy = reader.string();
             continue;
           }
           case 12: {
@@ -5056,7 +5056,7 @@ export const CreateNetworkRequest: MessageFns<CreateNetworkRequest> = {
           {},
         )
         : {},
-      spreading: isSet(object.spreading) ? globalThis.String(object.spreading) : "",
+      strategy: isSet(object.strategy) ? globalThis.String(object.strategy) : "",
       links: isSet(object.links) ? LinkSettings.fromJSON(object.links) : undefined,
       keepLines: isSet(object.keepLines)
         ? globalThis.Number(object.keepLines)
@@ -5127,8 +5127,8 @@ export const CreateNetworkRequest: MessageFns<CreateNetworkRequest> = {
         });
       }
     }
-    if (message.spreading !== "") {
-      obj.spreading = message.spreading;
+    if (message.strategy !== "") {
+      obj.strategy = message.strategy;
     }
     if (message.links !== undefined) {
       obj.links = LinkSettings.toJSON(message.links);
@@ -5211,7 +5211,7 @@ export const CreateNetworkRequest: MessageFns<CreateNetworkRequest> = {
       },
       {},
     );
-    message.spreading = object.spreading ?? "";
+    message.strategy = object.strategy ?? "";
     message.links = (object.links !== undefined && object.links !== null)
       ? LinkSettings.fromPartial(object.links)
       : undefined;

@@ -3,7 +3,7 @@ import { isFullDisk, PeersterError } from '../../../core/protocol/errors.js';
 import { OpenFile, writeFullySync } from './open-file.js';
 import { type Extent, PAGE_BYTES, PAGE_SLOTS, type Volume } from './volume.js';
 
-/** Ms that a block of a data folder may be in memory only. */
+/** Ms that a block of a data directory may be in memory only. */
 const SAVE_AFTER = 250;
 /** Ms until what could not be written is tried again: there may be room on the disk by then. */
 const RETRY_AFTER = 1_000;
@@ -69,7 +69,7 @@ export class BlockStore {
   }
 
   /**
-   * Resolves once all that was kept so far is in the files, so that a data folder has it whatever ends the node. Rejects with DISK_FAILED; it
+   * Resolves once all that was kept so far is in the files, so that a data directory has it whatever ends the node. Rejects with DISK_FAILED; it
    * is kept in memory then, and tried again.
    */
   async save(): Promise<void> {

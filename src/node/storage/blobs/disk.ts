@@ -7,7 +7,7 @@ import type { Files, SharedFile } from '../../../core/files/files.js';
 import { PeersterError } from '../../../core/protocol/errors.js';
 import { findSpelling } from '../../../core/protocol/names.js';
 import type { FileControl } from '../../control/node-control.js';
-import { ensureFolder } from '../ensure-folder.js';
+import { ensureDirectory } from '../ensure-directory.js';
 import { makePartialPath, removeAbandoned } from '../partial-files.js';
 import { BlockStore } from './block-store.js';
 import { OpenFile } from './open-file.js';
@@ -18,7 +18,7 @@ import { type Extent, openTemporaryVolume, type Volume } from './volume.js';
 /** Runs an input of a node's files as one step of the node; nothing happens once the node is closing. */
 type FilesCommand = <T>(act: (files: Files) => T) => T;
 
-/** The disk of a node: the store of its blocks, and the folders of its user. A nameless store is opened when it is first needed. */
+/** The disk of a node: the store of its blocks, and the directories of its user. A nameless store is opened when it is first needed. */
 export class Disk implements FileHost, FileControl {
   readonly sha256 = sha256;
   private openedStore: BlockStore | undefined;
@@ -28,8 +28,8 @@ export class Disk implements FileHost, FileControl {
 
   /** `command` throws CLOSED once the node is closing, and WRONG_STATE while it is paused; `commandOrDefer` waits until it resumes. */
   constructor(
-    private readonly folders: Folders,
-    /** Of what the data folder holds, where there is one. */
+    private readonly directories: Directories,
+    /** Of what the data directory holds, where there is one. */
     volume: Volume | undefined,
     private readonly command: FilesCommand,
     private readonly commandOrDefer: (act: (files: Files) => void) => void,
@@ -55,7 +55,8 @@ export class Disk implements FileHost, FileControl {
 
   addChunks({ id, at, keys }: ChunkRange): void {
     let writer = this.writers.get(id);
-    if (writer === undefined) this.writers.set(id, (writer = new DownloadWriter(this.store, this.folders.downloads)));
+    if (writer === undefined)
+      this.writers.set(id, (writer = new DownloadWriter(this.store, this.directories.downloads)));
     writer.write(at, keys);
   }
 
@@ -72,7 +73,7 @@ export class Disk implements FileHost, FileControl {
   }
 
   async share(path: string): Promise<OwnFile> {
-    const file = await resolveUnder(this.folders.shared, path);
+    const file = await resolveUnder(this.directories.shared, path);
     return this.offer(await indexFile(this.store, file, path));
   }
 
@@ -89,7 +90,7 @@ export class Disk implements FileHost, FileControl {
     return readStoredFile(this.store, metahash);
   }
 
-  /** Resolves when the store is closed, and a data folder free for another node. */
+  /** Resolves when the store is closed, and a data directory free for another node. */
   async close(): Promise<void> {
     this.isClosed = true;
     for (const id of this.writers.keys()) this.abandon(id);
@@ -126,7 +127,7 @@ export class Disk implements FileHost, FileControl {
 const WRITE_BYTES = 524_288;
 
 /**
- * The file that a download makes. It grows while chunks still come, beside the folder and under a name of its own; in the folder it appears at
+ * The file that a download makes. It grows while chunks still come, beside the directory and under a name of its own; in the directory it appears at
  * once and whole.
  */
 export class DownloadWriter {
@@ -140,9 +141,9 @@ export class DownloadWriter {
 
   constructor(
     private readonly store: BlockStore,
-    private readonly folder: string,
+    private readonly directory: string,
   ) {
-    this.path = makePartialPath(dirname(folder));
+    this.path = makePartialPath(dirname(directory));
   }
 
   /** Writes chunks that are in the store to where they belong, `at` bytes from the beginning. Errors are thrown by `finish`. */
@@ -151,16 +152,19 @@ export class DownloadWriter {
     this.copied.catch(() => {}); // `finish` throws it
   }
 
-  /** Puts the file into the folder, in the place of one of the same name. Returns its bytes. Throws DISK_FAILED; nothing is left then. */
+  /** Puts the file into the directory, in the place of one of the same name. Returns its bytes. Throws DISK_FAILED; nothing is left then. */
   async finish(name: string): Promise<number> {
     try {
       await this.copied;
       await this.close();
-      await renameInto(this.path, this.folder, name);
+      await renameInto(this.path, this.directory, name);
       return this.size;
     } catch (error) {
       this.discard();
-      throw new PeersterError('DISK_FAILED', `${name} cannot be saved in ${this.folder}: ${(error as Error).message}`);
+      throw new PeersterError(
+        'DISK_FAILED',
+        `${name} cannot be saved in ${this.directory}: ${(error as Error).message}`,
+      );
     }
   }
 
@@ -198,8 +202,8 @@ export class DownloadWriter {
 
   private open(): OpenFile {
     if (this.file !== undefined) return this.file;
-    ensureFolder(this.folder);
-    removeAbandoned(dirname(this.folder));
+    ensureDirectory(this.directory);
+    removeAbandoned(dirname(this.directory));
     this.file = new OpenFile(openSync(this.path, 'wx'));
     return this.file;
   }
@@ -209,19 +213,19 @@ function throwMissing(): never {
   throw new Error('a chunk is missing in the store');
 }
 
-/** Another program may have removed the folder meanwhile. */
-async function renameInto(file: string, folder: string, name: string): Promise<void> {
+/** Another program may have removed the directory meanwhile. */
+async function renameInto(file: string, directory: string, name: string): Promise<void> {
   try {
-    await rename(file, join(folder, name));
+    await rename(file, join(directory, name));
   } catch (error) {
     if ((error as NodeJS.ErrnoException).code !== 'ENOENT') throw error;
-    ensureFolder(folder);
-    await rename(file, join(folder, name));
+    ensureDirectory(directory);
+    await rename(file, join(directory, name));
   }
 }
 
-/** The folders of a node. */
-export interface Folders {
+/** The directories of a node. */
+export interface Directories {
   /** The files that may be shared; by default `_SharedFiles` under the working directory. */
   readonly shared: string;
   /** Where downloads are saved; `_Downloads` likewise. */
@@ -230,8 +234,8 @@ export interface Folders {
   readonly data?: string | undefined;
 }
 
-export function resolveFolders(folders: Partial<Folders>): Folders {
-  const { shared = '_SharedFiles', downloads = '_Downloads', data } = folders;
+export function resolveDirectories(directories: Partial<Directories>): Directories {
+  const { shared = '_SharedFiles', downloads = '_Downloads', data } = directories;
   return {
     shared: resolve(shared),
     downloads: resolve(downloads),
@@ -239,29 +243,29 @@ export function resolveFolders(folders: Partial<Folders>): Folders {
   };
 }
 
-/** The file of this path under the folder, also where its name is spelled otherwise there (`findSpelling`). Throws INVALID_FILE for one that leads out of it, also by a link. */
-export async function resolveUnder(folder: string, path: string): Promise<string> {
-  const file = resolve(folder, path);
-  if (path !== '' && !path.includes('\0') && !isAbsolute(path) && isUnder(folder, file)) {
-    const [realFolder, realFile] = await Promise.all([
-      realpath(folder),
+/** The file of this path under the directory, also where its name is spelled otherwise there (`findSpelling`). Throws INVALID_FILE for one that leads out of it, also by a link. */
+export async function resolveUnder(directory: string, path: string): Promise<string> {
+  const file = resolve(directory, path);
+  if (path !== '' && !path.includes('\0') && !isAbsolute(path) && isUnder(directory, file)) {
+    const [realDirectory, realFile] = await Promise.all([
+      realpath(directory),
       realpath(file).catch(() => findFile(file)),
-    ]).catch(() => [folder, file] as const); // nothing to be read
-    if (isUnder(realFolder, realFile)) return realFile;
+    ]).catch(() => [directory, file] as const); // nothing to be read
+    if (isUnder(realDirectory, realFile)) return realFile;
   }
   throw new PeersterError(
     'INVALID_FILE',
-    `"${path.replace(/\p{Cc}/gu, '?')}" is not a path under ${folder}: only what is in there can be shared`,
+    `"${path.replace(/\p{Cc}/gu, '?')}" is not a path under ${directory}: only what is in there can be shared`,
   );
 }
 
 /** Rejects where there is none, or several. */
 async function findFile(file: string): Promise<string> {
-  const folder = await realpath(dirname(file)).catch(() => findFile(dirname(file)));
-  return realpath(join(folder, findSpelling(basename(file), await readdir(folder)) ?? basename(file)));
+  const directory = await realpath(dirname(file)).catch(() => findFile(dirname(file)));
+  return realpath(join(directory, findSpelling(basename(file), await readdir(directory)) ?? basename(file)));
 }
 
-function isUnder(folder: string, file: string): boolean {
-  const path = relative(folder, file);
+function isUnder(directory: string, file: string): boolean {
+  const path = relative(directory, file);
   return path !== '' && path !== '..' && !path.startsWith(`..${sep}`) && !isAbsolute(path);
 }

@@ -92,7 +92,7 @@ export async function indexFile(store: BlockStore, file: string, path: string): 
   }
 }
 
-/** Copies bytes into the store, with their metafile. A data folder has them then, whatever ends the node or the machine. Throws INVALID_FILE, DISK_FAILED. */
+/** Copies bytes into the store, with their metafile. A data directory has them then, whatever ends the node or the machine. Throws INVALID_FILE, DISK_FAILED. */
 export async function indexBytes(
   store: BlockStore,
   name: string,

@@ -1,18 +1,18 @@
-// The file in which a store keeps its blocks, and the journal that says where each one is: that of a data folder is there again after a restart.
+// The file in which a store keeps its blocks, and the journal that says where each one is: that of a data directory is there again after a restart.
 import { closeSync, constants, fstatSync, ftruncateSync, mkdtempSync, openSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { CHUNK_BYTES } from '../../../core/files/blocks.js';
 import { HASH_BYTES, toHex } from '../../../core/hashing/hash.js';
 import { PeersterError } from '../../../core/protocol/errors.js';
-import { ensureFolder } from '../ensure-folder.js';
+import { ensureDirectory } from '../ensure-directory.js';
 import { openLocked } from '../open-locked.js';
 import { OpenFile, writeFullySync } from './open-file.js';
 import { sha256 } from './sha256.js';
 
 /** The file in which a store keeps its blocks. */
 export interface Volume {
-  /** Of the file of slots. While it is open, a data folder is this node's alone. */
+  /** Of the file of slots. While it is open, a data directory is this node's alone. */
   readonly fd: number;
   readonly blocks: BlockIndex;
   /** How many slots are taken: a number of whole pages, since each run begins with a page of its own. */
@@ -87,9 +87,9 @@ function hasHash(entries: Uint32Array, at: number, wanted: Uint32Array): boolean
 /** A file without a name where the system has such: whatever ends the node, nothing of it stays behind. Throws DISK_FAILED. */
 export function openTemporaryVolume(): Volume {
   try {
-    const folder = mkdtempSync(join(tmpdir(), 'peerster-'));
-    const fd = openSync(join(folder, 'blocks'), 'wx+', 0o600);
-    removeFolder(folder);
+    const directory = mkdtempSync(join(tmpdir(), 'peerster-'));
+    const fd = openSync(join(directory, 'blocks'), 'wx+', 0o600);
+    removeDirectory(directory);
     return { fd, blocks: new BlockIndex(), slots: 0, journal: undefined };
   } catch (error) {
     throw new PeersterError('DISK_FAILED', `there is no place for the chunks of files: ${(error as Error).message}`);
@@ -97,11 +97,11 @@ export function openTemporaryVolume(): Volume {
 }
 
 /** Where an open file cannot be removed, it goes when the process ends. */
-function removeFolder(folder: string): void {
+function removeDirectory(directory: string): void {
   try {
-    rmSync(folder, { recursive: true });
+    rmSync(directory, { recursive: true });
   } catch {
-    process.once('exit', () => rmSync(folder, { recursive: true, force: true }));
+    process.once('exit', () => rmSync(directory, { recursive: true, force: true }));
   }
 }
 
@@ -112,7 +112,7 @@ export const PAGE_BYTES = PAGE_SLOTS * CHUNK_BYTES;
 /** A slot's number (4 bytes), the bytes of the block in it (2), both big-endian, and its hash. */
 const RECORD_BYTES = 4 + 2 + HASH_BYTES;
 
-/** The list of the blocks of a data folder, to which those of this run are added. Only a block's hash shows whether its record is true. */
+/** The list of the blocks of a data directory, to which those of this run are added. Only a block's hash shows whether its record is true. */
 class Journal {
   private readonly fd: number;
   private readonly file: OpenFile;
@@ -156,36 +156,36 @@ class Journal {
 }
 
 /**
- * The blocks in a folder that outlives its node: `chunks`, a file of slots, and `chunks.index`, the list of their contents. After a crash
+ * The blocks in a directory that outlives its node: `chunks`, a file of slots, and `chunks.index`, the list of their contents. After a crash
  * the two may disagree: each block is hashed again, and those with another hash are left out. Throws DISK_FAILED.
  */
-export async function openDataFolder(folder: string): Promise<Volume> {
+export async function openDataDirectory(directory: string): Promise<Volume> {
   try {
-    ensureFolder(folder);
-    const fd = await openLocked(join(folder, 'chunks'));
+    ensureDirectory(directory);
+    const fd = await openLocked(join(directory, 'chunks'));
     if (fd === undefined)
       throw new PeersterError(
         'DISK_FAILED',
-        `${folder} is the data folder of another running node: give each node its own`,
+        `${directory} is the data directory of another running node: give each node its own`,
       );
-    return await openVolume(folder, fd);
+    return await openVolume(directory, fd);
   } catch (error) {
     if (error instanceof PeersterError) throw error;
     throw new PeersterError(
       'DISK_FAILED',
-      `${folder} cannot be a data folder: ${(error as Error).message}${adviceFor(error as NodeJS.ErrnoException)}`,
+      `${directory} cannot be a data directory: ${(error as Error).message}${adviceFor(error as NodeJS.ErrnoException)}`,
     );
   }
 }
 
-/** A folder of the host in a container, or one that root has made, belongs to somebody else than the node runs as. */
+/** A directory of the host in a container, or one that root has made, belongs to somebody else than the node runs as. */
 function adviceFor({ code }: NodeJS.ErrnoException): string {
   return code === 'EACCES' ? `; the node runs as the user ${process.getuid?.()}, who must be able to write there` : '';
 }
 
 /** `fd`: of the file of slots; closed where this fails. */
-async function openVolume(folder: string, fd: number): Promise<Volume> {
-  const path = join(folder, 'chunks.index');
+async function openVolume(directory: string, fd: number): Promise<Volume> {
+  const path = join(directory, 'chunks.index');
   let journal: Journal | undefined;
   try {
     journal = new Journal(path);

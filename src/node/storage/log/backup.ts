@@ -1,4 +1,4 @@
-// A backup of a data folder: what its node cannot get again from its peers, in the same places, and the checksums of these files as sha256sum writes them.
+// A backup of a data directory: what its node cannot get again from its peers, in the same places, and the checksums of these files as sha256sum writes them.
 // The node may be running: the files of a log only grow, so a copy is the log of a moment, as a crash would have left it. Whoever starts from one sees
 // that it is a copy (`LogFile.identity`), and begins a new incarnation.
 import { existsSync, mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
@@ -6,25 +6,25 @@ import { basename, dirname, join } from 'node:path';
 import { toHex } from '../../../core/hashing/hash.js';
 import { isFullDisk } from '../../../core/protocol/errors.js';
 import { sha256 } from '../blobs/sha256.js';
-import { ensureFolder } from '../ensure-folder.js';
+import { ensureDirectory } from '../ensure-directory.js';
 import { createFile, replaceFile } from '../partial-files.js';
-import { FolderDisk, logFolder, openLogFolder, replaceLog } from './folder-disk.js';
+import { DirectoryDisk, logDirectory, openLogDirectory, replaceLog } from './directory-disk.js';
 import { listSegments, segmentName } from './segment.js';
 
 /** Is written last: without it a backup is not whole. */
 const SUMS = 'SHA256SUMS';
-/** The log, the key that signs, and the certificates of a node that has them in its data folder, as in a container. */
+/** The log, the key that signs, and the certificates of a node that has them in its data directory, as in a container. */
 const PARTS = /^(log\/\d{8,}\.segment|sign-key\.pem|tls\/\w[\w.-]*)$/;
 
-/** Copies a data folder to `backup`, which must not exist. Throws what the system throws, and leaves nothing of the copy then. */
-export function writeBackup(dataFolder: string, backup: string): void {
-  ensureFolder(dirname(backup));
+/** Copies a data directory to `backup`, which must not exist. Throws what the system throws, and leaves nothing of the copy then. */
+export function writeBackup(dataDirectory: string, backup: string): void {
+  ensureDirectory(dirname(backup));
   mkdirSync(backup, { mode: 0o700 });
   try {
     const sums: string[] = [];
-    for (const name of listParts(dataFolder)) {
-      if (!existsSync(join(dataFolder, name))) break; // a running node removes the oldest messages
-      const bytes = readFileSync(join(dataFolder, name));
+    for (const name of listParts(dataDirectory)) {
+      if (!existsSync(join(dataDirectory, name))) break; // a running node removes the oldest messages
+      const bytes = readFileSync(join(dataDirectory, name));
       writeNew(join(backup, name), bytes);
       sums.push(`${toHex(sha256(bytes))}  ${name}\n`);
     }
@@ -36,21 +36,21 @@ export function writeBackup(dataFolder: string, backup: string): void {
 }
 
 /** The log comes last, its newest file first. */
-function listParts(dataFolder: string): string[] {
-  const certificates = existsSync(join(dataFolder, 'tls'))
-    ? readdirSync(join(dataFolder, 'tls'), { withFileTypes: true })
+function listParts(dataDirectory: string): string[] {
+  const certificates = existsSync(join(dataDirectory, 'tls'))
+    ? readdirSync(join(dataDirectory, 'tls'), { withFileTypes: true })
     : [];
   const keys = [...certificates.filter((entry) => entry.isFile()).map(({ name }) => `tls/${name}`), 'sign-key.pem'];
-  const segments = listSegments(new FolderDisk(logFolder(dataFolder), { isReadOnly: true })).reverse();
+  const segments = listSegments(new DirectoryDisk(logDirectory(dataDirectory), { isReadOnly: true })).reverse();
   return [
-    ...keys.filter((name) => PARTS.test(name) && existsSync(join(dataFolder, name))),
+    ...keys.filter((name) => PARTS.test(name) && existsSync(join(dataDirectory, name))),
     ...segments.map((number) => `log/${segmentName(number)}`),
   ];
 }
 
 function writeNew(path: string, contents: Uint8Array | string): void {
   try {
-    ensureFolder(dirname(path), 0o700);
+    ensureDirectory(dirname(path), 0o700);
     writeFileSync(path, contents, { mode: 0o600, flag: 'wx', flush: true });
   } catch (error) {
     const advice = isFullDisk(error) ? ': make room on that disk, and try again' : '';
@@ -58,9 +58,9 @@ function writeNew(path: string, contents: Uint8Array | string): void {
   }
 }
 
-/** Whether a folder is a backup that no node has been started with. */
-export function isBackup(folder: string): boolean {
-  return existsSync(join(folder, SUMS)) && !existsSync(join(folder, 'chunks'));
+/** Whether a directory is a backup that no node has been started with. */
+export function isBackup(directory: string): boolean {
+  return existsSync(join(directory, SUMS)) && !existsSync(join(directory, 'chunks'));
 }
 
 /** Compares each file of a backup with its checksum. Returns their names. Throws an Error for one that is not as it was written. */
@@ -81,19 +81,19 @@ export function verifyBackup(backup: string): string[] {
 }
 
 /**
- * Makes a log of a backup that of a data folder, which must be this process's own, in the place of the one that is there. Keys that are there stay, unless
- * `isReplacing`. Throws as `verifyBackup` does, and what the system throws; the folder has its old log then.
+ * Makes a log of a backup that of a data directory, which must be this process's own, in the place of the one that is there. Keys that are there stay, unless
+ * `isReplacing`. Throws as `verifyBackup` does, and what the system throws; the directory has its old log then.
  */
-export async function restoreBackup(backup: string, dataFolder: string, isReplacing: boolean): Promise<void> {
+export async function restoreBackup(backup: string, dataDirectory: string, isReplacing: boolean): Promise<void> {
   const names = verifyBackup(backup);
-  openLogFolder(dataFolder); // one that was being replaced may have its log elsewhere
-  ensureFolder(logFolder(dataFolder)); // while there is one, a start takes what is written now for incomplete
-  await replaceLog(dataFolder, () => {
+  openLogDirectory(dataDirectory); // one that was being replaced may have its log elsewhere
+  ensureDirectory(logDirectory(dataDirectory)); // while there is one, a start takes what is written now for incomplete
+  await replaceLog(dataDirectory, () => {
     for (const name of names) {
       const bytes = readFileSync(join(backup, name));
-      if (name.startsWith('log/')) writeNew(join(logFolder(dataFolder, 'written'), basename(name)), bytes);
-      else if (isReplacing && existsSync(join(dataFolder, name))) replaceFile(join(dataFolder, name), bytes);
-      else createFile(join(dataFolder, name), bytes);
+      if (name.startsWith('log/')) writeNew(join(logDirectory(dataDirectory, 'written'), basename(name)), bytes);
+      else if (isReplacing && existsSync(join(dataDirectory, name))) replaceFile(join(dataDirectory, name), bytes);
+      else createFile(join(dataDirectory, name), bytes);
     }
   });
 }

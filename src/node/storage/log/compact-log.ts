@@ -1,4 +1,4 @@
-import { openLogFolder, replaceLog } from './folder-disk.js';
+import { openLogDirectory, replaceLog } from './directory-disk.js';
 import type { LogDisk } from './log-disk.js';
 import { LogStore, type Retention } from './log-store.js';
 import { type LogReader, LogState, RUN_KEY, readOrSalvage } from './read-log.js';
@@ -13,12 +13,12 @@ interface CompactionOptions {
 }
 
 /**
- * Writes the log of a data folder anew: without what newer records have replaced, and without what is not to be kept. The old one stays until the
- * new one is complete. The folder must be this process's own. Throws DISK_FAILED.
+ * Writes the log of a data directory anew: without what newer records have replaced, and without what is not to be kept. The old one stays until the
+ * new one is complete. The directory must be this process's own. Throws DISK_FAILED.
  */
-export async function compactLog(dataFolder: string, options: CompactionOptions): Promise<void> {
-  const old = openLogFolder(dataFolder);
-  await replaceLog(dataFolder, async (disk) => {
+export async function compactLog(dataDirectory: string, options: CompactionOptions): Promise<void> {
+  const old = openLogDirectory(dataDirectory);
+  await replaceLog(dataDirectory, async (disk) => {
     const copy = new LogCopy(disk, options);
     const steps = readOrSalvage(old, copy, options.onDamage);
     let step = steps.next();

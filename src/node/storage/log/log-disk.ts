@@ -5,7 +5,7 @@ import { invalidRequest } from '../../../core/protocol/errors.js';
 export type OnDone = (error: Error | null) => void;
 
 /**
- * The folder of a log: on a real disk, or in the emulator what plays one. It is read at once, when a node starts, and written while the node
+ * The directory of a log: on a real disk, or in the emulator what plays one. It is read at once, when a node starts, and written while the node
  * goes on. Calls without a callback throw what fails.
  */
 export interface LogDisk {

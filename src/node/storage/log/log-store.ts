@@ -301,7 +301,7 @@ export class LogStore {
 }
 
 /**
- * Opens the log of a folder, or begins one. `messages`: how many are wanted, as for `readLog`. Throws DISK_FAILED where the disk does, or has lost
+ * Opens the log of a directory, or begins one. `messages`: how many are wanted, as for `readLog`. Throws DISK_FAILED where the disk does, or has lost
  * what was saved.
  */
 export function openLogStore(disk: LogDisk, options: LogStoreOptions, reader: LogReader, messages?: number): LogStore {
@@ -415,7 +415,7 @@ class SegmentList {
   /** In the order in which they go: a gap among those that stay would be taken for damage. */
   private readonly removable: string[] = [];
   private isRemoving = false;
-  /** Whether the folder was synced since this run has begun. */
+  /** Whether the directory was synced since this run has begun. */
   private areGoneForGood = false;
   private onClosed: (() => void) | undefined;
   private lastNumber: number;

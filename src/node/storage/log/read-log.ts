@@ -182,7 +182,7 @@ class LogReading {
   private checkProgress(): void {
     const [end, known] = [this.state.position, this.disk.progress?.end ?? 0];
     if (end < known)
-      this.doubt ??= `the log ends with message ${end}, and the folder has had ${known}, as where an old backup lies over it`;
+      this.doubt ??= `the log ends with message ${end}, and the directory has had ${known}, as where an old backup lies over it`;
   }
 }
 

@@ -65,7 +65,7 @@ export class LogDisks {
     const storage = openNodeStorage(this.recoverDisk(index, name), {
       name,
       defaultName: name,
-      folder: formatAddress(this.host.peer(index)),
+      directory: formatAddress(this.host.peer(index)),
       sync: 'always',
       retention: {},
       messages: memoryLimits(undefined).logEntries,
@@ -268,7 +268,7 @@ interface Write {
 class VirtualFile implements LogFile {
   /** Whether the file has its name: else it is gone at the next start. */
   isKept = false;
-  /** Whether the folder was synced since then: else a crash of the machine may take the whole file. */
+  /** Whether the directory was synced since then: else a crash of the machine may take the whole file. */
   isListed = false;
   private visible = new GrowingBytes();
   private synced = new GrowingBytes();

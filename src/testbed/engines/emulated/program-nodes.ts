@@ -155,7 +155,7 @@ export class ProgramNodes {
       incarnationId: `${network.seed}-${index}-${count}`,
       gossipAddress: addresses.textOf(index),
       startTime: network.time.wall(now),
-      folder: starter.folderOf(program),
+      directory: starter.directoryOf(program),
       clientTimeout: program.limits.client,
       record,
       inferredState: this.inference.inferState(index, record, program.deliveryPattern),

@@ -133,7 +133,7 @@ const READ_BYTES = 65_536;
 
 type Act = <T>(command: (node: Node) => T) => T;
 
-/** The file API of a node in virtual time. Its disk is in memory and has no folders. */
+/** The file API of a node in virtual time. Its disk is in memory and has no directories. */
 class VirtualFiles implements FileControl {
   /** `disk`: returns undefined until the node uses files. */
   constructor(
@@ -144,7 +144,7 @@ class VirtualFiles implements FileControl {
   async share(path: string): Promise<OwnFile> {
     throw new PeersterError(
       'UNSUPPORTED',
-      `a node in virtual time has no folder in which "${path}" could be: send it a name and the bytes`,
+      `a node in virtual time has no directory in which "${path}" could be: send it a name and the bytes`,
     );
   }
 
@@ -189,8 +189,8 @@ class VirtualStorage implements StorageControl {
     return this.waiting.size > 0;
   }
 
-  get folder(): string {
-    return this.storage.folder;
+  get directory(): string {
+    return this.storage.directory;
   }
 
   get full(): StorageControl['full'] {

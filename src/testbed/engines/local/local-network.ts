@@ -35,7 +35,7 @@ export class LocalNetwork extends RealNetwork {
     const { name, peers, strategy, settings, seed, data } = init;
     const uiPort = this.uiPortOf(init.node);
     const memory = processMemory() / Math.max(1, this.options.links.nodes);
-    const signing = { key: this.folders.keyOf(init) };
+    const signing = { key: this.directories.keyOf(init) };
     const node = await openUdpNode({
       name,
       peers,
@@ -45,7 +45,7 @@ export class LocalNetwork extends RealNetwork {
       signing,
       strategy,
       gossipAddress: '127.0.0.1:0',
-      folders: { data },
+      directories: { data },
       forgetPeers: true,
       connections: connectionsIn(this, init.node, { link: (other) => this.reach(init.node, other) }),
     });
@@ -162,7 +162,7 @@ class LocalInstance implements NodeInstance {
   async end(): Promise<void> {
     this.control.close();
     await this.server?.close();
-    await this.control.closed; // the next instance may need its data folder
+    await this.control.closed; // the next instance may need its data directory
   }
 
   /** Reports all new entries of its log at once, so that a caller never reads a vector that is ahead of `onAccepted`. */

@@ -39,7 +39,7 @@ export class ProcessNetwork extends RealNetwork {
   private readonly supervisor: SupervisorClient;
   /** Created when the first external node starts. */
   private launcher: ExternalNodeLauncher | undefined;
-  private readonly nodeToken = this.options.hasPrivateNodes === true ? this.folders.createToken() : undefined;
+  private readonly nodeToken = this.options.hasPrivateNodes === true ? this.directories.createToken() : undefined;
   private readonly startSemaphore = new Semaphore(STARTING_PER_CORE * availableParallelism());
 
   private constructor(
@@ -48,7 +48,7 @@ export class ProcessNetwork extends RealNetwork {
   ) {
     super(options);
     this.supervisor = SupervisorClient.open(this.program);
-    this.supervisor.removeAtExit(this.folders.temporary);
+    this.supervisor.removeAtExit(this.directories.temporary);
   }
 
   /**
@@ -76,7 +76,7 @@ export class ProcessNetwork extends RealNetwork {
       process.execPath,
       this.program,
       'node',
-      ...nodeFlags(init, this.folders.keyOf(init), this.nodeToken?.file),
+      ...nodeFlags(init, this.directories.keyOf(init), this.nodeToken?.file),
     ];
     return this.startSemaphore.run(async () => {
       const { process: started, line } = await this.supervisor.start(argv, READY);

@@ -16,7 +16,7 @@ import type { RealTime } from './real-time.js';
 export interface NodeInit extends ResolvedNode {
   /** ip:port each. */
   readonly peers: readonly string[];
-  /** Its data folder, if it has one. */
+  /** Its data directory, if it has one. */
   readonly data: string | undefined;
   /** Called for each rumor that it accepts. `via`: the peer that delivered it; undefined for its own. `at`: network time. */
   readonly onAccepted: (origin: string, id: number, via: Peer | undefined, at: number) => void;

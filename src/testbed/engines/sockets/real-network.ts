@@ -10,7 +10,7 @@ import { PeersterError } from '../../../core/protocol/errors.js';
 import { checkNameInNetwork } from '../../../core/protocol/node-name.js';
 import type { Want } from '../../../core/protocol/packet.js';
 import type { NodeControl } from '../../../node/control/node-control.js';
-import { makeTemporaryFolder, toFolderName } from '../../../node/storage/partial-files.js';
+import { makeTemporaryDirectory, toDirectoryName } from '../../../node/storage/partial-files.js';
 import { parseAddress } from '../../../node/udp/addresses/address.js';
 import type { SocketAddress } from '../../scenario/courses/course.js';
 import { courseOfAll } from '../../scenario/programs/external-program.js';
@@ -60,7 +60,7 @@ export abstract class RealNetwork<Links extends SocketLinks = SocketLinks> imple
   /** The packets on the links, which are decoded only if they are observed. */
   readonly traffic: TrafficInference;
   protected readonly socketLinks: Links;
-  protected readonly folders: NodeFolders;
+  protected readonly directories: NodeDirectories;
   readonly names: string[] = [];
   /** By name. Numbers and names are never used again. */
   private readonly numbers = new Map<string, number>();
@@ -79,7 +79,7 @@ export abstract class RealNetwork<Links extends SocketLinks = SocketLinks> imple
   ) {
     const { names, observers: networkObservers } = this;
     this.seed = options.seed;
-    this.folders = new NodeFolders(options);
+    this.directories = new NodeDirectories(options);
     const time = new RealTime(networkObservers);
     this.time = time;
     const format = courseOfAll(options.programs).datagrams;
@@ -137,7 +137,7 @@ export abstract class RealNetwork<Links extends SocketLinks = SocketLinks> imple
       this.socketLinks.attach(node, undefined);
       const unlinked = await Promise.allSettled([...slot.neighbors].map((other) => this.closeLink(node, other)));
       await slot.instance?.end();
-      await this.folders.removeDataOf(slot.scenarioNode.name); // another node may have the name one day
+      await this.directories.removeDataOf(slot.scenarioNode.name); // another node may have the name one day
       this.reportChange(node, 'removed');
       for (const each of unlinked) if (each.status === 'rejected') throw each.reason; // a neighbor that hangs
     });
@@ -275,7 +275,7 @@ export abstract class RealNetwork<Links extends SocketLinks = SocketLinks> imple
     this.time.close();
     this.socketLinks.close();
     await Promise.allSettled([...this.slots.map(({ instance }) => instance?.end()), this.release()]);
-    await this.folders.remove();
+    await this.directories.remove();
   }
 
   private command<T>(nodes: readonly number[], act: (slot: NodeSlot) => Promise<T>): Promise<T> {
@@ -348,7 +348,7 @@ export abstract class RealNetwork<Links extends SocketLinks = SocketLinks> imple
       node,
       network: this,
       time,
-      data: this.folders.dataOf(slot.scenarioNode.name),
+      data: this.directories.dataOf(slot.scenarioNode.name),
       peers: [...slot.neighbors].map((other) => this.addressOf(other, node)),
       links: socketLinks,
       addressOf: (name) => {
@@ -461,28 +461,28 @@ export abstract class RealNetwork<Links extends SocketLinks = SocketLinks> imple
 /** Logs may still note how far they came. */
 const REMOVAL = { recursive: true, force: true, maxRetries: 5 };
 
-/** The data folders of a network's nodes, in which a restarted one finds its log, and their secrets, in a folder that only this user can read. */
-class NodeFolders {
+/** The data directories of a network's nodes, in which a restarted one finds its log, and their secrets, in a directory that only this user can read. */
+class NodeDirectories {
   private root: string | undefined;
 
-  constructor(private readonly options: Pick<EngineOptions, 'storage' | 'dataFolder'>) {}
+  constructor(private readonly options: Pick<EngineOptions, 'storage' | 'dataDirectory'>) {}
 
   /** Ends with the network. Made when it is first needed. */
   get temporary(): string {
-    return (this.root ??= makeTemporaryFolder('nodes'));
+    return (this.root ??= makeTemporaryDirectory('nodes'));
   }
 
   /** Undefined where nodes have no disk. */
   dataOf(name: string): string | undefined {
-    return this.options.storage === undefined ? undefined : join(this.lasting, toFolderName(name));
+    return this.options.storage === undefined ? undefined : join(this.lasting, toDirectoryName(name));
   }
 
   /**
    * The file of a node's private key, which the node makes; undefined for one that does not sign. A node that starts again without its memory has the
-   * same key as before. The name begins with a dot, as that of no node's folder does.
+   * same key as before. The name begins with a dot, as that of no node's directory does.
    */
   keyOf({ name, settings }: NodeInit): string | undefined {
-    return settings.signatures === 0 ? undefined : join(this.lasting, `.${toFolderName(name)}.pem`);
+    return settings.signatures === 0 ? undefined : join(this.lasting, `.${toDirectoryName(name)}.pem`);
   }
 
   /** A token for the APIs of the nodes, which nobody has but them and this process, and the file that they read it from. */
@@ -493,8 +493,8 @@ class NodeFolders {
   }
 
   async removeDataOf(name: string): Promise<void> {
-    const folder = this.dataOf(name);
-    if (folder !== undefined) await rm(folder, REMOVAL);
+    const directory = this.dataOf(name);
+    if (directory !== undefined) await rm(directory, REMOVAL);
   }
 
   async remove(): Promise<void> {
@@ -502,6 +502,6 @@ class NodeFolders {
   }
 
   private get lasting(): string {
-    return this.options.dataFolder ?? this.temporary;
+    return this.options.dataDirectory ?? this.temporary;
   }
 }

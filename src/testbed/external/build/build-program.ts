@@ -1,4 +1,4 @@
-// From a folder of sources to a built program: finds the recipe that fits, and runs its commands in a copy. A build has less than the whole machine, and a cache of Go's packages that all builds share but none can change
+// From a directory of sources to a built program: finds the recipe that fits, and runs its commands in a copy. A build has less than the whole machine, and a cache of Go's packages that all builds share but none can change
 // for others.
 import { execFileSync } from 'node:child_process';
 import { closeSync, constants, fstatSync, openSync, readdirSync, readSync } from 'node:fs';
@@ -6,7 +6,7 @@ import { cp, lstat, mkdtemp, rm, writeFile } from 'node:fs/promises';
 import { homedir, tmpdir } from 'node:os';
 import { basename, dirname, join } from 'node:path';
 import { invalidRequest, PeersterError } from '../../../core/protocol/errors.js';
-import { ensureFolder } from '../../../node/storage/ensure-folder.js';
+import { ensureDirectory } from '../../../node/storage/ensure-directory.js';
 import { formatShellWord } from '../../scenario/programs/commands.js';
 import { type ExternalProgram, needsRecipe, type ProgramLimits } from '../../scenario/programs/external-program.js';
 import { programFailed, type SupervisorClient } from '../../supervisor/process-handle.js';
@@ -27,9 +27,9 @@ export function applyRecipe(
   if (directory === undefined || !needsRecipe(program)) return { program, steps: [] };
   try {
     const purpose = { node, client, isInPlace, mayLackPackages: node === undefined };
-    const { folder, steps, ...commands } = findRecipe(readSourceTree(directory), purpose);
+    const { directory: subdirectory, steps, ...commands } = findRecipe(readSourceTree(directory), purpose);
     return {
-      program: { ...program, ...commands, client: client ?? commands.client, directory: join(directory, folder) },
+      program: { ...program, ...commands, client: client ?? commands.client, directory: join(directory, subdirectory) },
       steps,
     };
   } catch (error) {
@@ -44,15 +44,19 @@ const MOST_FILES = 20_000;
 /** Bytes that are read of a file. Programs in Go have some ten million. */
 const MOST_BYTES = 64 * 2 ** 20;
 
-/** The files of a folder, without following links: one may lead out of it. Throws INVALID_REQUEST where it cannot be read. */
+/** The files of a directory, without following links: one may lead out of it. Throws INVALID_REQUEST where it cannot be read. */
 export function readSourceTree(root: string): SourceTree {
   const paths: string[] = [];
-  const folders = [''];
-  for (let folder = folders.shift(); folder !== undefined && paths.length < MOST_FILES; folder = folders.shift()) {
-    for (const entry of listFolder(join(root, folder))) {
-      const path = joinPath(folder, entry.name);
+  const directories = [''];
+  for (
+    let directory = directories.shift();
+    directory !== undefined && paths.length < MOST_FILES;
+    directory = directories.shift()
+  ) {
+    for (const entry of listDirectory(join(root, directory))) {
+      const path = joinPath(directory, entry.name);
       if (entry.isFile()) paths.push(path);
-      else if (entry.isDirectory() && !SKIPPED.has(entry.name)) folders.push(path);
+      else if (entry.isDirectory() && !SKIPPED.has(entry.name)) directories.push(path);
     }
   }
   const texts = new Map<string, string>();
@@ -64,11 +68,11 @@ export function readSourceTree(root: string): SourceTree {
   return { paths: paths.toSorted(), read };
 }
 
-function listFolder(path: string) {
+function listDirectory(path: string) {
   try {
     return readdirSync(path, { withFileTypes: true });
   } catch (error) {
-    throw invalidRequest(`the folder ${path} cannot be read: ${(error as Error).message}`);
+    throw invalidRequest(`the directory ${path} cannot be read: ${(error as Error).message}`);
   }
 }
 
@@ -86,11 +90,11 @@ function readText(path: string): string {
   }
 }
 
-/** Bytes of a program's folder that are copied for every node. */
+/** Bytes of a program's directory that are copied for every node. */
 const MOST_COPIED = 512 * 2 ** 20;
 
-/** Copies a folder without its .git. Throws INVALID_REQUEST where it is too large, or the system refuses it. */
-export async function copyFolder(from: string, to: string): Promise<void> {
+/** Copies a directory without its .git. Throws INVALID_REQUEST where it is too large, or the system refuses it. */
+export async function copyDirectory(from: string, to: string): Promise<void> {
   try {
     await copyAll(from, to);
   } catch (error) {
@@ -126,19 +130,23 @@ async function copyAll(from: string, to: string): Promise<void> {
 /** How much more memory, disk and processes than a node a build may take. */
 const BUILD_FACTOR = 4;
 
-/** Builds a program in a folder that has its sources. Throws PROGRAM_FAILED. */
-export async function runBuild(program: ExternalProgram, folder: string, supervisor: SupervisorClient): Promise<void> {
+/** Builds a program in a directory that has its sources. Throws PROGRAM_FAILED. */
+export async function runBuild(
+  program: ExternalProgram,
+  directory: string,
+  supervisor: SupervisorClient,
+): Promise<void> {
   const { isSandboxed, files = {}, fetch = [], build } = program;
-  await writeFiles(folder, files);
-  if (isSandboxed) await prepareSandbox(folder);
+  await writeFiles(directory, files);
+  if (isSandboxed) await prepareSandbox(directory);
   const needsGo = [...fetch, ...build].some((command) => /\bgo\s/.test(command));
   const goCache = isSandboxed && needsGo ? await findGoCache(supervisor) : undefined;
   const run = async (command: string, kind: CommandKind): Promise<void> => {
-    const sandbox = isSandboxed ? createBuildSandbox(folder, kind, goCache) : undefined;
+    const sandbox = isSandboxed ? createBuildSandbox(directory, kind, goCache) : undefined;
     const bin = kind === 'fetch' ? undefined : program.bin; // what lies there before is handed in, and would have a network
     const process = supervisor.launch({
       argv: ['/bin/sh', '-c', command],
-      folder,
+      directory,
       bin,
       sandbox,
       limits: buildLimits(program),
@@ -149,7 +157,7 @@ export async function runBuild(program: ExternalProgram, folder: string, supervi
     if (exit.status === 0) return;
     const isMissing = [124, 126, 127].includes(exit.status ?? 0); // a shell was to run what is no program, or not yet
     const words = exit.lines.map(({ text }) => text).filter((text) => !text.startsWith('# ')); // go prints the package so
-    const lacking = kind === 'build' ? findLacking([...words, exit.why].join('\n'), folder) : undefined;
+    const lacking = kind === 'build' ? findLacking([...words, exit.why].join('\n'), directory) : undefined;
     const first = words.find((text) => /^[^\s:]+:\d+/.test(text)) ?? words[0] ?? 'no word';
     throw programFailed(
       `${what} of ${program.directory}`,
@@ -174,32 +182,32 @@ const NOT_FOUND =
   /fatal error: (\S+): No such file[^]*#include *<\1>|cannot find -l([\w.+-]+)|Package '?([\w.+-]+)'?,? .*not found|exec: "([\w.+-]+)": executable file not found|sh: \d+: ([\w.+-]+): not found[^]*(?:\*\*\* .*Error|status) 127|(network) is unreachable/;
 
 /** What a build lacks that was not to be handed in, in words. */
-function findLacking(output: string, folder: string): string | undefined {
+function findLacking(output: string, directory: string): string | undefined {
   const name = NOT_FOUND.exec(output)?.slice(1).join(''); // one group has it
   const isHandedIn = (path: string): boolean =>
     `/${path}`.endsWith(`/${name}`) || basename(path).startsWith(`lib${name}.`);
-  if (name === undefined || readSourceTree(folder).paths.some(isHandedIn)) return undefined;
+  if (name === undefined || readSourceTree(directory).paths.some(isHandedIn)) return undefined;
   return `the build finds no ${name}, neither in what was handed in nor on this machine: install it, or say another "build"`;
 }
 
-/** Replaces what is there. Links are removed, also on the way: they may lead out of the folder. */
-export async function writeFiles(folder: string, files: Readonly<Record<string, string>>): Promise<void> {
+/** Replaces what is there. Links are removed, also on the way: they may lead out of the directory. */
+export async function writeFiles(directory: string, files: Readonly<Record<string, string>>): Promise<void> {
   for (const [path, text] of Object.entries(files)) {
     const names = path.split('/');
     for (const at of names.keys()) {
-      const part = join(folder, ...names.slice(0, at + 1));
+      const part = join(directory, ...names.slice(0, at + 1));
       const entry = await lstat(part).catch(() => undefined);
       if (entry !== undefined && !entry.isDirectory()) await rm(part);
     }
-    const file = join(folder, path);
-    ensureFolder(dirname(file));
+    const file = join(directory, path);
+    ensureDirectory(dirname(file));
     await writeFile(file, text);
   }
 }
 
 /** Only what fetches dependencies has a network. `goCache`: what it may read besides the toolchains. */
-function createBuildSandbox(folder: string, kind: CommandKind, goCache: string | undefined): Sandbox {
-  const sandbox = sandboxOf(folder, kind === 'fetch' ? 'shared' : 'none');
+function createBuildSandbox(directory: string, kind: CommandKind, goCache: string | undefined): Sandbox {
+  const sandbox = sandboxOf(directory, kind === 'fetch' ? 'shared' : 'none');
   const env = kind === 'fetch' ? fetchEnvironment(INSIDE.home) : buildEnvironment(INSIDE.home);
   return {
     ...sandbox,
@@ -316,7 +324,7 @@ const PACKAGES = [
 /** ms for all of them on a busy machine. */
 const MOST_TIME = 1_200_000;
 
-/** The folder with the compiled packages; undefined: there is no Go. All builds of this process wait for the same one. */
+/** The directory with the compiled packages; undefined: there is no Go. All builds of this process wait for the same one. */
 let warmed: Promise<string | undefined> | undefined;
 
 /**
@@ -338,15 +346,15 @@ async function warmGoCache(supervisor: SupervisorClient): Promise<string | undef
   if (version.status !== 0) return undefined;
   const name = version.lines.map(({ text }) => text.replaceAll(/[^\w.]+/g, '-')).join('-');
   const cache = join(process.env['XDG_CACHE_HOME'] ?? join(homedir(), '.cache'), 'peerster', name);
-  ensureFolder(cache);
-  const folder = await mkdtemp(join(tmpdir(), 'peerster-go-'));
-  supervisor.removeAtExit(folder);
+  ensureDirectory(cache);
+  const directory = await mkdtemp(join(tmpdir(), 'peerster-go-'));
+  supervisor.removeAtExit(directory);
   const imports = PACKAGES.map((each) => `import _ "${each}"\n`).join('');
-  await writeFile(join(folder, 'main.go'), `package main\n\n${imports}\nfunc main() {}\n`);
-  const env = { ...process.env, ...buildEnvironment(folder), GOCACHE: cache };
+  await writeFile(join(directory, 'main.go'), `package main\n\n${imports}\nfunc main() {}\n`);
+  const env = { ...process.env, ...buildEnvironment(directory), GOCACHE: cache };
   // It compiles what is not there yet. Several at the same time do one another no harm.
   const exit = await supervisor
-    .launch({ argv: ['go', 'build', '-o', '/dev/null', 'main.go'], folder, env })
+    .launch({ argv: ['go', 'build', '-o', '/dev/null', 'main.go'], directory, env })
     .exitWithin(MOST_TIME);
   return exit.status === 0 ? cache : undefined;
 }

@@ -1,4 +1,4 @@
-// Programs of others, from their folder to running nodes: each is built once, every node has a copy and free ports, and all that it starts ends with this
+// Programs of others, from their directory to running nodes: each is built once, every node has a copy and free ports, and all that it starts ends with this
 // process. Networks, `peerster conform` and graded classes share this.
 import { randomInt } from 'node:crypto';
 import { createSocket, type Socket } from 'node:dgram';
@@ -9,7 +9,7 @@ import { createServer, type Server } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { invalidRequest, type PeersterError } from '../../../core/protocol/errors.js';
-import { ensureFolder } from '../../../node/storage/ensure-folder.js';
+import { ensureDirectory } from '../../../node/storage/ensure-directory.js';
 import {
   courseOf,
   type ExternalProgram,
@@ -20,16 +20,16 @@ import { findBuiltProgram } from '../../supervisor/built-program.js';
 import { SupervisorClient, splitFailure } from '../../supervisor/process-handle.js';
 import type { LaunchOptions } from '../../supervisor/protocol.js';
 import { prepareSandbox, sandboxOf } from '../../supervisor/sandbox.js';
-import { removeFolder } from '../../supervisor/supervisor.js';
-import { applyRecipe, copyFolder, runBuild, writeFiles } from './build-program.js';
+import { removeDirectory } from '../../supervisor/supervisor.js';
+import { applyRecipe, copyDirectory, runBuild, writeFiles } from './build-program.js';
 
-/** Programs of others in folders of their own, which are removed with it, also after a crash of this process. */
+/** Programs of others in directories of their own, which are removed with it, also after a crash of this process. */
 export class ExternalPrograms {
   readonly freePorts = new FreePorts();
   private root: Promise<string> | undefined;
   /** The programs with the commands of their recipes. */
   private readonly prepared = new Map<ExternalProgram, ExternalProgram>();
-  /** The folder of each build, by its options. */
+  /** The directory of each build, by its options. */
   private readonly builds = new Map<string, Promise<string | undefined>>();
   private created = 0;
   private readonly stop = (): void => void this.supervisor.close();
@@ -42,41 +42,41 @@ export class ExternalPrograms {
     signal?.addEventListener('abort', this.stop, { once: true });
   }
 
-  /** The folder of a node, the same in all its instances; builds the program first where that is not done. Throws PROGRAM_FAILED, INVALID_REQUEST. */
-  async folderOf(node: number | string, program: ExternalProgram): Promise<string> {
+  /** The directory of a node, the same in all its instances; builds the program first where that is not done. Throws PROGRAM_FAILED, INVALID_REQUEST. */
+  async directoryOf(node: number | string, program: ExternalProgram): Promise<string> {
     const built = await this.build(program);
     if (built !== undefined && program.isInPlace) return built;
-    const folder = join(await this.rootFolder(), `node-${node}`);
-    if (existsSync(folder)) return folder;
+    const directory = join(await this.rootDirectory(), `node-${node}`);
+    if (existsSync(directory)) return directory;
     if (built === undefined) {
-      ensureFolder(folder); // another network may be at it, too
-      await writeFiles(folder, program.files ?? {});
-    } else await copyFolder(built, folder);
-    if (program.isSandboxed) await prepareSandbox(folder);
-    return folder;
+      ensureDirectory(directory); // another network may be at it, too
+      await writeFiles(directory, program.files ?? {});
+    } else await copyDirectory(built, directory);
+    if (program.isSandboxed) await prepareSandbox(directory);
+    return directory;
   }
 
-  /** A new folder: with a copy of the built program, or empty. Throws PROGRAM_FAILED, INVALID_REQUEST. */
-  async createFolder(program?: ExternalProgram): Promise<string> {
+  /** A new directory: with a copy of the built program, or empty. Throws PROGRAM_FAILED, INVALID_REQUEST. */
+  async createDirectory(program?: ExternalProgram): Promise<string> {
     return program === undefined
-      ? mkdtemp(join(await this.rootFolder(), 'new-'))
-      : this.folderOf(`copy-${this.created++}`, program);
+      ? mkdtemp(join(await this.rootDirectory(), 'new-'))
+      : this.directoryOf(`copy-${this.created++}`, program);
   }
 
-  /** Removes such a folder, whose programs are gone. */
-  async removeFolder(folder: string): Promise<void> {
-    await removeFolder(folder);
-    await removeFolder(sandboxOf(folder).home);
+  /** Removes such a directory, whose programs are gone. */
+  async removeDirectory(directory: string): Promise<void> {
+    await removeDirectory(directory);
+    await removeDirectory(sandboxOf(directory).home);
   }
 
-  /** The program with all its commands: a recipe for its folder is looked for once. Throws PROGRAM_FAILED, INVALID_REQUEST. */
+  /** The program with all its commands: a recipe for its directory is looked for once. Throws PROGRAM_FAILED, INVALID_REQUEST. */
   withRecipe(given: ExternalProgram): ExternalProgram {
     const program = this.prepared.get(given) ?? applyRecipe(given).program;
     this.prepared.set(given, program);
     return program;
   }
 
-  /** The same programs, in the folders in which they have been built. Throws PROGRAM_FAILED, INVALID_REQUEST. */
+  /** The same programs, in the directories in which they have been built. Throws PROGRAM_FAILED, INVALID_REQUEST. */
   async buildAll(programs: readonly ProgramAssignment[]): Promise<readonly ProgramAssignment[]> {
     const built: ProgramAssignment[] = [];
     for (const { nodes, program: given } of programs) {
@@ -89,7 +89,7 @@ export class ExternalPrograms {
     return built;
   }
 
-  /** The folder in which a program is built; undefined where it has none. Throws PROGRAM_FAILED, INVALID_REQUEST. */
+  /** The directory in which a program is built; undefined where it has none. Throws PROGRAM_FAILED, INVALID_REQUEST. */
   build(program: ExternalProgram): Promise<string | undefined> {
     const { directory, isInPlace, isSandboxed, files, fetch, build } = program;
     const key = JSON.stringify({ directory, isInPlace, isSandboxed, files, fetch, build });
@@ -111,7 +111,7 @@ export class ExternalPrograms {
     );
     const commands = [ROOM, ...needed, ...trial, ...(isFetching ? (fetchTrial ?? []) : [])];
     try {
-      const directory = await this.createFolder();
+      const directory = await this.createDirectory();
       await this.build({ ...program, directory, isInPlace: false, files: {}, fetch: commands, build: [] });
       return facts['lacking'];
     } catch (error) {
@@ -120,35 +120,36 @@ export class ExternalPrograms {
     }
   }
 
-  /** Ends all that it has started, and removes the folders. */
+  /** Ends all that it has started, and removes the directories. */
   async close(): Promise<void> {
     this.signal?.removeEventListener('abort', this.stop);
     await this.supervisor.close();
-    if (this.root !== undefined) await removeFolder(await this.root);
+    if (this.root !== undefined) await removeDirectory(await this.root);
   }
 
   private async buildAnew(program: ExternalProgram, number: number): Promise<string | undefined> {
     const { directory, isInPlace, files = {} } = program;
     if (directory === undefined) return undefined;
     if (!(await stat(directory).catch(() => undefined))?.isDirectory())
-      throw invalidRequest(`there is no folder ${directory}: name the one with the program`);
+      throw invalidRequest(`there is no directory ${directory}: name the one with the program`);
     if (isInPlace && Object.keys(files).length > 0)
       throw invalidRequest(
         `${directory} is built with ${Object.keys(files).join(', ')}, so it needs a copy: do not share it`,
       );
-    const folder = isInPlace ? directory : join(await this.rootFolder(), `build-${number}`);
+    const buildDirectory = isInPlace ? directory : join(await this.rootDirectory(), `build-${number}`);
     if (!isInPlace) {
-      await copyFolder(directory, folder);
-      for (const name of courseOf(program).programs?.folders ?? []) await mkdir(join(folder, name)).catch(() => {}); // it is there
+      await copyDirectory(directory, buildDirectory);
+      for (const name of courseOf(program).programs?.directories ?? [])
+        await mkdir(join(buildDirectory, name)).catch(() => {}); // it is there
     }
-    await runBuild(program, folder, this.supervisor);
-    return folder;
+    await runBuild(program, buildDirectory, this.supervisor);
+    return buildDirectory;
   }
 
-  private rootFolder(): Promise<string> {
-    this.root ??= mkdtemp(join(tmpdir(), 'peerster-network-')).then((folder) => {
-      this.supervisor.removeAtExit(folder);
-      return folder;
+  private rootDirectory(): Promise<string> {
+    this.root ??= mkdtemp(join(tmpdir(), 'peerster-network-')).then((directory) => {
+      this.supervisor.removeAtExit(directory);
+      return directory;
     });
     return this.root;
   }
@@ -156,22 +157,22 @@ export class ExternalPrograms {
 
 /** Fails where no compiler gets far. That is measured, for a program may print what it likes. */
 const ROOM =
-  "head -c 33554432 /dev/zero > room && rm room || { echo 'the disk is full: free some space, or set TMPDIR to a folder on another disk'; exit 1; }";
+  "head -c 33554432 /dev/zero > room && rm room || { echo 'the disk is full: free some space, or set TMPDIR to a directory on another disk'; exit 1; }";
 
 /**
- * The folder, the limits and the sandbox of a node or a client. Each process of a program is started with them, so that none is left outside. Without a program it
+ * The directory, the limits and the sandbox of a node or a client. Each process of a program is started with them, so that none is left outside. Without a program it
  * has the rights of this process.
  */
-export function surroundingsOf(program: ExternalProgram | undefined, folder: string): Omit<LaunchOptions, 'argv'> {
-  if (program === undefined) return { folder };
+export function surroundingsOf(program: ExternalProgram | undefined, directory: string): Omit<LaunchOptions, 'argv'> {
+  if (program === undefined) return { directory };
   const network = hasSockets(program) ? 'shared' : 'none';
   const { disk, ...limits } = program.limits;
-  // A folder that nodes share may have any size.
+  // A directory that nodes share may have any size.
   return {
-    folder,
+    directory,
     bin: program.bin,
     limits: program.isInPlace ? limits : { ...limits, disk },
-    sandbox: program.isSandboxed ? sandboxOf(folder, network) : undefined,
+    sandbox: program.isSandboxed ? sandboxOf(directory, network) : undefined,
   };
 }
 

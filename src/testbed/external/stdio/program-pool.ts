@@ -23,9 +23,9 @@ const ENVIRONMENT = ['PYTHONHASHSEED=0'];
 /** The programs of emulated networks: builds them once, starts them, and keeps the processes that can be used again. */
 export class ProgramPool implements ProgramStarter {
   private readonly programs = new ExternalPrograms();
-  private readonly pipesFolder = mkdtempSync(join(tmpdir(), 'peerster-stdio-'));
-  private readonly watchdog = new TurnWatchdog(this.pipesFolder);
-  private readonly folders = new Map<ExternalProgram, string>();
+  private readonly pipesDirectory = mkdtempSync(join(tmpdir(), 'peerster-stdio-'));
+  private readonly watchdog = new TurnWatchdog(this.pipesDirectory);
+  private readonly directories = new Map<ExternalProgram, string>();
   /** Processes without a node. */
   private readonly idle = new Map<ExternalProgram, StdioProcess[]>();
   private readonly open = new Set<StdioPipes>();
@@ -33,7 +33,7 @@ export class ProgramPool implements ProgramStarter {
   private processor: SharedProcessor | undefined;
 
   constructor() {
-    this.programs.supervisor.removeAtExit(this.pipesFolder);
+    this.programs.supervisor.removeAtExit(this.pipesDirectory);
   }
 
   /** Has all programs that are started from now on, and this thread, on one processor until `close`: for a process that does nothing else meanwhile. */
@@ -44,16 +44,16 @@ export class ProgramPool implements ProgramStarter {
   /** Builds a program if that is not done yet, and has so many processes ready: they start side by side. Throws PROGRAM_FAILED, INVALID_REQUEST. */
   async prepare(program: ExternalProgram, nodes: number): Promise<void> {
     const prepared = this.programs.withRecipe(program);
-    const folder = (await this.programs.build(prepared)) ?? (await this.programs.folderOf(0, prepared));
-    this.folders.set(program, folder);
+    const directory = (await this.programs.build(prepared)) ?? (await this.programs.directoryOf(0, prepared));
+    this.directories.set(program, directory);
     const idle = this.idle.get(program) ?? [];
     this.idle.set(program, idle);
     while (idle.length < nodes) idle.push(this.launch(program));
   }
 
-  /** The folder in which a prepared program starts. */
-  folderOf(program: ExternalProgram): string {
-    return this.folders.get(program) as string;
+  /** The directory in which a prepared program starts. */
+  directoryOf(program: ExternalProgram): string {
+    return this.directories.get(program) as string;
   }
 
   /** Returns at once; that it could not be started is known from its first answer. */
@@ -80,8 +80,8 @@ export class ProgramPool implements ProgramStarter {
       ...ENVIRONMENT,
       ...parseStdioCommand(this.programs.withRecipe(program).node),
     ];
-    const surroundings = surroundingsOf(program, this.folderOf(program));
-    const pidFile = join(this.pipesFolder, `${number}.pid`);
+    const surroundings = surroundingsOf(program, this.directoryOf(program));
+    const pidFile = join(this.pipesDirectory, `${number}.pid`);
     const pipes = new StdioPipes(paths);
     open.add(pipes);
     const handle = this.programs.supervisor.launch({
@@ -100,8 +100,8 @@ export class ProgramPool implements ProgramStarter {
   /** The pipes of a process. Throws UNSUPPORTED where the system has none. */
   private pathsOf(number: number): ProcessPipePaths {
     const pathsAt = (at: number) => ({
-      input: join(this.pipesFolder, `${at}.in`),
-      output: join(this.pipesFolder, `${at}.out`),
+      input: join(this.pipesDirectory, `${at}.in`),
+      output: join(this.pipesDirectory, `${at}.out`),
     });
     if (number % PIPES_AT_ONCE === 0)
       makePipesAtOnce(Array.from({ length: PIPES_AT_ONCE }, (_, more) => Object.values(pathsAt(number + more))).flat());

@@ -9,9 +9,9 @@ export class TurnWatchdog {
   private readonly shared = new Int32Array(new SharedArrayBuffer(4 * Object.keys(SHARED).length));
   private readonly thread: InlineWorker;
 
-  /** `folder`: has the pipes of each program, `NUMBER.in` and `NUMBER.out`. */
-  constructor(folder: string) {
-    this.thread = new InlineWorker(TurnWatcher, { shared: this.shared, folder });
+  /** `directory`: has the pipes of each program, `NUMBER.in` and `NUMBER.out`. */
+  constructor(directory: string) {
+    this.thread = new InlineWorker(TurnWatcher, { shared: this.shared, directory });
     this.thread.unref();
   }
 
@@ -58,7 +58,7 @@ type ProcessTimes = readonly [ran: number, waited: number];
  */
 export class TurnWatcher {
   private readonly shared: Int32Array;
-  private readonly folder: string;
+  private readonly directory: string;
   private readonly fs: typeof fileSystem;
   private lastTurn = 0;
   /**
@@ -73,7 +73,7 @@ export class TurnWatcher {
     this.fs = require('node:fs') as typeof fileSystem;
     const { workerData } = require('node:worker_threads') as typeof threads;
     this.shared = workerData.shared;
-    this.folder = workerData.folder;
+    this.directory = workerData.directory;
     const interval = 50;
     setInterval(() => this.check(interval), interval);
   }
@@ -91,7 +91,7 @@ export class TurnWatcher {
   /** The share of the time since the last call for which others kept the processor from the program. Its own processes do not excuse one another. */
   private waitedShare(process: number): number {
     const { last } = this;
-    const now = { at: performance.now(), times: this.readTimes(Number(this.read(`${this.folder}/${process}.pid`))) };
+    const now = { at: performance.now(), times: this.readTimes(Number(this.read(`${this.directory}/${process}.pid`))) };
     this.last = now;
     if (last === undefined) return 0;
     const changes = [...now.times].map(([pid, [ran, waited]]) => {
@@ -128,8 +128,8 @@ export class TurnWatcher {
     const { openSync, readSync, writeSync, closeSync, constants } = this.fs;
     const flags = constants.O_RDWR | constants.O_NONBLOCK;
     const [input, output] = [
-      openSync(`${this.folder}/${process}.in`, flags),
-      openSync(`${this.folder}/${process}.out`, flags),
+      openSync(`${this.directory}/${process}.in`, flags),
+      openSync(`${this.directory}/${process}.out`, flags),
     ];
     try {
       writeSync(output, '\n');

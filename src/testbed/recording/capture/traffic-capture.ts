@@ -1,7 +1,7 @@
 // The datagrams of a network as a pcap file, which Wireshark reads: each with an Ethernet, IP and UDP header made for it.
 import { join } from 'node:path';
 import { invalidRequest } from '../../../core/protocol/errors.js';
-import { ensureFolder } from '../../../node/storage/ensure-folder.js';
+import { ensureDirectory } from '../../../node/storage/ensure-directory.js';
 import type { ObservedNodes, RunObserver } from '../../engines/network-observer.js';
 import type { SocketAddress } from '../../scenario/courses/course.js';
 import { GrowingFile } from './growing-file.js';
@@ -19,19 +19,19 @@ export class TrafficCapture implements RunObserver {
   /** The last address of each node. */
   private readonly addresses: SocketAddress[] = [];
 
-  /** `folder` is made if it is not there. `name`: of the files, without endings. Throws INVALID_REQUEST where the files cannot be made. */
+  /** `directory` is made if it is not there. `name`: of the files, without endings. Throws INVALID_REQUEST where the files cannot be made. */
   constructor(
-    folder: string,
+    directory: string,
     name: string,
     private readonly nodes: Pick<ObservedNodes, 'wall' | 'addressOf'>,
   ) {
     try {
-      ensureFolder(folder);
+      ensureDirectory(directory);
     } catch (error) {
-      throw invalidRequest(`cannot write captures into ${folder}: ${(error as Error).message}`);
+      throw invalidRequest(`cannot write captures into ${directory}: ${(error as Error).message}`);
     }
-    this.sentFile = new GrowingFile(join(folder, `${name}.sent.pcap`), encodePcapHeader());
-    this.arrivedFile = new GrowingFile(join(folder, `${name}.received.pcap`), encodePcapHeader());
+    this.sentFile = new GrowingFile(join(directory, `${name}.sent.pcap`), encodePcapHeader());
+    this.arrivedFile = new GrowingFile(join(directory, `${name}.received.pcap`), encodePcapHeader());
   }
 
   sent(at: number, from: number, to: number, bytes: Uint8Array): void {

@@ -6,7 +6,7 @@ import { SWEEP_MEASURES, type SweepRun } from '../../report/sweep/measures.js';
 import type { Scenario } from '../../scenario/scenario.js';
 import type { EngineKind } from '../../scenario/scenario-node.js';
 import { runAll } from '../run-all.js';
-import type { PlannedRun } from './sweep-folder.js';
+import type { PlannedRun } from './sweep-directory.js';
 
 /** Plays runs, one after another. */
 export interface RunPlayer {

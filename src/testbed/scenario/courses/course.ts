@@ -54,6 +54,6 @@ export interface ProgramForm {
   readonly optionalFlags: Readonly<Record<string, string>>;
   /** Undefined: a node is controlled over HTTP. */
   readonly clientFlags?: Readonly<Record<string, string>>;
-  /** The folders for files that the course gave out beside the program. Archives lose them where they are empty. */
-  readonly folders: readonly string[];
+  /** The directories for files that the course gave out beside the program. Archives lose them where they are empty. */
+  readonly directories: readonly string[];
 }

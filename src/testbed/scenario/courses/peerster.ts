@@ -105,7 +105,7 @@ export const COURSE_2018 = {
       keywords: '-keywords={keywords}',
       budget: '-budget={budget}',
     },
-    folders: ['_SharedFiles', '_Downloads'],
+    directories: ['_SharedFiles', '_Downloads'],
   },
   times: { ackTimeout: 1_000, antiEntropy: 1_000 },
   asked: new Set(Object.values(SOURCES).flat()),

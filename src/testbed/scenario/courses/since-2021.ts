@@ -39,7 +39,7 @@ export const COURSE_SINCE_2021 = {
     },
     needed: ['ui', 'gossip'],
     optionalFlags: {},
-    folders: [],
+    directories: [],
   },
   times: { ackTimeout: 3_000, antiEntropy: 1_000 },
   asked: new Set(),

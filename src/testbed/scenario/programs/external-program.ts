@@ -19,7 +19,7 @@ export const LIMIT_FIELDS = {
     least: 8,
   },
   processes: { unit: 'count', about: 'processes and threads that a node may have', default: 128, least: 8 },
-  disk: { unit: 'size', about: 'that the folder of a node, or of a build, may take on the disk', default: 2 ** 30 },
+  disk: { unit: 'size', about: 'that the directory of a node, or of a build, may take on the disk', default: 2 ** 30 },
 } as const satisfies KindFields;
 
 /** What one external node may use. */
@@ -61,11 +61,11 @@ export interface ExternalProgram {
   readonly bin?: string | undefined;
   /** For the shell, one after another, once before the first node. */
   readonly build: readonly string[];
-  /** The folder with the program, absolute. Without one the nodes begin in empty folders. */
+  /** The directory with the program, absolute. Without one the nodes begin in empty directories. */
   readonly directory: string | undefined;
   /** Builds and nodes run in the directory itself. Otherwise the build has a copy of it, and each node a copy of that. */
   readonly isInPlace: boolean;
-  /** Its build, its nodes and its clients run in a sandbox: they see their own folder, the programs of the system, loopback, and nothing else. */
+  /** Its build, its nodes and its clients run in a sandbox: they see their own directory, the programs of the system, loopback, and nothing else. */
   readonly isSandboxed: boolean;
   /** The source of a regular expression: a node is ready once it has written a line that fits. Without one: once its ports are open. */
   readonly readyPattern: string | undefined;

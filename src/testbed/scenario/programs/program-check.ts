@@ -48,7 +48,7 @@ export function findProgramProblems(program: ExternalProgram): readonly string[]
     () => client !== undefined && parseClientCommand(client),
     () => readyPattern !== undefined && checkPattern('readyPattern', readyPattern),
     () => deliveryPattern !== undefined && checkPattern('deliveryPattern', deliveryPattern),
-    () => checkFolder(program),
+    () => checkDirectory(program),
   ];
   return checks.flatMap((check) => errorOf(check)?.message ?? []);
 }
@@ -57,16 +57,16 @@ function refuse(reason: string): never {
   throw invalidSetting(reason);
 }
 
-/** What is built, or named by a relative path, needs a folder. */
-function checkFolder({ node, client = '', build, directory }: ExternalProgram): void {
+/** What is built, or named by a relative path, needs a directory. */
+function checkDirectory({ node, client = '', build, directory }: ExternalProgram): void {
   if (directory !== undefined) return;
   const relative = [node, client].find((command) => RELATIVE.test(command) && !command.startsWith('/'));
   if (build.length === 0 && relative === undefined) return;
   const reason =
     relative === undefined
       ? 'something is to be built'
-      : `"${relative.split(/\s/, 1)[0]}" is looked for in the folder of the program`;
-  refuse(`${reason}, so say which folder that is: directory`);
+      : `"${relative.split(/\s/, 1)[0]}" is looked for in the directory of the program`;
+  refuse(`${reason}, so name the directory of the program with the key "directory"`);
 }
 
 export const ONE_PROTOCOL =

@@ -26,7 +26,7 @@ import type { NamedGraph } from '../../scenario/topology/formats/named-graph.js'
 import type { Incremental } from '../../scenario/topology/incremental.js';
 import { parseNetworkFileIncrementally } from '../../scenario/yaml/network-file.js';
 import { keepNetwork, returningFaults, saveNetwork, withSavedLinks } from '../kept-networks.js';
-import { NetworkFolder } from '../network-folder.js';
+import { NetworkDirectory } from '../network-directory.js';
 import { checkServedStrategy, readAttachedMessage, readLinkSettings, readStrategy } from '../network-messages.js';
 import type { Networks } from '../networks.js';
 import {
@@ -49,7 +49,7 @@ export function createNetwork(
   networks: Networks,
   request: CreateNetworkRequest,
   call: CallContext,
-  restored?: NetworkFolder,
+  restored?: NetworkDirectory,
 ): Promise<ServedNetwork> {
   return networks.add(request.name, async (name, deleted) => {
     const signal = AbortSignal.any([call.signal, deleted]);
@@ -57,20 +57,20 @@ export function createNetwork(
     const scenario = await runInSlices(readScenario(request, name, policy), { signal });
     networks.checkEngine(scenario.engine);
     await checkSandboxAvailable([...scenario.programs, ...scenario.nodes].map(({ program }) => program));
-    const folder = restored ?? folderFor(networks, scenario);
+    const directory = restored ?? directoryFor(networks, scenario);
     let served: ServedNetwork | undefined;
     try {
       const saved = restored?.read();
       const opened = saved === undefined ? scenario : withSavedLinks(scenario, saved);
       const firstFaults = saved === undefined ? [] : returningFaults(scenario, saved);
-      served = await openServed(networks, request, { scenario: opened, folder, firstFaults }, { ...call, signal });
+      served = await openServed(networks, request, { scenario: opened, directory, firstFaults }, { ...call, signal });
       await begin(served, policy, signal, restored === undefined);
-      if (restored === undefined && folder !== undefined) keepNetwork(served, folder);
+      if (restored === undefined && directory !== undefined) keepNetwork(served, directory);
       saveNetwork(served);
       return served;
     } catch (error) {
       await served?.close();
-      if (restored === undefined) folder?.remove();
+      if (restored === undefined) directory?.remove();
       throw error;
     }
   });
@@ -79,21 +79,27 @@ export function createNetwork(
 interface RequestedNetwork {
   /** That of the request, with the links that the nodes had where the network comes back. */
   readonly scenario: Scenario;
-  readonly folder: NetworkFolder | undefined;
+  readonly directory: NetworkDirectory | undefined;
   readonly firstFaults: readonly LinkFault[];
 }
 
 async function openServed(
   networks: Networks,
   request: CreateNetworkRequest,
-  { scenario: requested, folder, firstFaults }: RequestedNetwork,
+  { scenario: requested, directory, firstFaults }: RequestedNetwork,
   call: CallContext,
 ): Promise<ServedNetwork> {
   const digest = request.digest && requested.engine === 'emulated' ? new Digest() : undefined;
   const audit = digest === undefined ? undefined : { digest, invariants: false };
   const { scenario, remove } = await receiveStrategies(requested, request);
   const hasPrivateNodes = hasAccessControl(call);
-  const options = { setUp: { signal: call.signal }, audit, hasPrivateNodes, dataFolder: folder?.nodes, firstFaults };
+  const options = {
+    setUp: { signal: call.signal },
+    audit,
+    hasPrivateNodes,
+    dataDirectory: directory?.nodes,
+    firstFaults,
+  };
   const network = await openNetwork(scenario, options).catch((error: unknown) => {
     remove();
     throw error;
@@ -125,9 +131,9 @@ async function begin(
 }
 
 /** Where a new network is kept beyond its server; undefined: nowhere. */
-function folderFor({ dataFolder }: Networks, { name, engine }: Scenario): NetworkFolder | undefined {
-  if (dataFolder === undefined) return undefined;
-  return engine === 'local' || engine === 'processes' ? NetworkFolder.create(dataFolder, name) : undefined;
+function directoryFor({ dataDirectory }: Networks, { name, engine }: Scenario): NetworkDirectory | undefined {
+  if (dataDirectory === undefined) return undefined;
+  return engine === 'local' || engine === 'processes' ? NetworkDirectory.create(dataDirectory, name) : undefined;
 }
 
 /** The network of a request that may open one, and whether it was there already. Throws what `createNetwork` throws. */
@@ -172,18 +178,18 @@ async function findExisting(networks: Networks, request: CreateNetworkRequest): 
 /** For who opened a network and got a new one: that it is empty, as after a slip in the name; and what of it is not kept. */
 export function notesOnOpening(
   { openExisting }: CreateNetworkRequest,
-  { name, folder, hasStorage, engine }: ServedNetwork,
+  { name, directory, hasStorage, engine }: ServedNetwork,
   existed: boolean,
 ): string[] {
   const isEmpty = openExisting && !existed && engine.names.length === 0;
   const empty = isEmpty ? [`there was no network "${name}": this one is new and has no nodes`] : [];
   const expectsMore = openExisting || (hasStorage && !engine.time.isVirtual); // an emulated one has data to test disks that fail
-  if (!expectsMore || hasStorage === (folder !== undefined)) return empty;
-  if (folder !== undefined)
+  if (!expectsMore || hasStorage === (directory !== undefined)) return empty;
+  if (directory !== undefined)
     return [...empty, 'the network comes back with its server, and its messages do not: open it with "storage"'];
   return [
     ...empty,
-    'this network ends with its server, and its data with it: those on "local" and "processes" come back, of a server with --data FOLDER',
+    'this network ends with its server, and its data with it: those on "local" and "processes" come back, of a server with --data DIR',
   ];
 }
 

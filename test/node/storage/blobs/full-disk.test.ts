@@ -4,9 +4,9 @@ import { afterEach, expect, it } from 'vitest';
 import { PeersterError } from '../../../../src/core/protocol/errors.js';
 import { BlockStore } from '../../../../src/node/storage/blobs/block-store.js';
 import { indexBytes, readStoredFile } from '../../../../src/node/storage/blobs/stored-file.js';
-import { openDataFolder, openTemporaryVolume } from '../../../../src/node/storage/blobs/volume.js';
+import { openDataDirectory, openTemporaryVolume } from '../../../../src/node/storage/blobs/volume.js';
 import { seededBytes } from '../../../support/bytes.js';
-import { folderForEachTest } from '../../../support/test-folder.js';
+import { directoryForEachTest } from '../../../support/test-directory.js';
 import { FillingDisk } from './filling-disk.js';
 
 const IGNORED = { onRoom: () => {}, onFailure: () => {} };
@@ -17,7 +17,7 @@ const UPLOADS = [ALL.subarray(0, 96 * 8_192 + 1), ALL.subarray(96 * 8_192 + 1, 1
 
 let root: string;
 let disk: FillingDisk | undefined;
-folderForEachTest((path) => void (root = path));
+directoryForEachTest((path) => void (root = path));
 afterEach(() => disk?.makeRoom());
 
 /** The metahash, or undefined where the store refuses the bytes because its disk is full. */
@@ -40,18 +40,18 @@ async function read(store: BlockStore, metahash: string): Promise<Buffer> {
   return Buffer.concat(pieces);
 }
 
-/** Expects that a node would find these files if the one that uses the folder were killed at this moment. */
-async function expectHeld(folder: string, accepted: ReadonlyMap<string, Uint8Array>): Promise<void> {
-  cpSync(folder, `${folder}-after`, { recursive: true });
-  const store = new BlockStore(IGNORED, await openDataFolder(`${folder}-after`));
+/** Expects that a node would find these files if the one that uses the directory were killed at this moment. */
+async function expectHeld(directory: string, accepted: ReadonlyMap<string, Uint8Array>): Promise<void> {
+  cpSync(directory, `${directory}-after`, { recursive: true });
+  const store = new BlockStore(IGNORED, await openDataDirectory(`${directory}-after`));
   for (const [metahash, bytes] of accepted) expect(Buffer.compare(await read(store, metahash), bytes)).toBe(0);
   await store.close();
 }
 
 /** Uploads everything to a disk that is full at one write, and again when there is room. Returns whether it came to that write. */
 async function fillAt(fullAt: number): Promise<boolean> {
-  const folder = join(root, String(fullAt));
-  const store = new BlockStore(IGNORED, await openDataFolder(folder));
+  const directory = join(root, String(fullAt));
+  const store = new BlockStore(IGNORED, await openDataDirectory(directory));
   const accepted = new Map<string, Uint8Array>();
   const uploadAll = async (): Promise<void> => {
     for (const bytes of UPLOADS) {
@@ -64,15 +64,15 @@ async function fillAt(fullAt: number): Promise<boolean> {
   const { wasFull } = disk;
   disk.makeRoom();
   expect(accepted.size === UPLOADS.length).toBe(!wasFull);
-  await expectHeld(folder, accepted);
+  await expectHeld(directory, accepted);
   await uploadAll();
   expect(accepted.size).toBe(UPLOADS.length);
-  await expectHeld(folder, accepted);
+  await expectHeld(directory, accepted);
   await store.close();
   return wasFull;
 }
 
-it('a data folder loses nothing that was accepted, whichever write finds the disk full, and takes more once there is room', async () => {
+it('a data directory loses nothing that was accepted, whichever write finds the disk full, and takes more once there is room', async () => {
   let fullAt = 1;
   while (await fillAt(fullAt)) fullAt++;
   expect(fullAt).toBeGreaterThan(8);
@@ -80,16 +80,16 @@ it('a data folder loses nothing that was accepted, whichever write finds the dis
 
 it('what a node could not write before it ended does no harm to what later ones store', async () => {
   for (let fullAt = 1; fullAt <= 4; fullAt++) {
-    const folder = join(root, String(fullAt));
-    const first = new BlockStore(IGNORED, await openDataFolder(folder));
+    const directory = join(root, String(fullAt));
+    const first = new BlockStore(IGNORED, await openDataDirectory(directory));
     disk = new FillingDisk(fullAt);
     await upload(first, UPLOADS[0] as Uint8Array);
     await first.close();
     disk.makeRoom();
-    const second = new BlockStore(IGNORED, await openDataFolder(folder));
+    const second = new BlockStore(IGNORED, await openDataDirectory(directory));
     const metahash = (await upload(second, UPLOADS[1] as Uint8Array)) as string;
     await second.close();
-    await expectHeld(folder, new Map([[metahash, UPLOADS[1] as Uint8Array]]));
+    await expectHeld(directory, new Map([[metahash, UPLOADS[1] as Uint8Array]]));
   }
 });
 

@@ -16,15 +16,15 @@ import { openTemporaryVolume } from '../../../../src/node/storage/blobs/volume.j
 import { makePartialPath } from '../../../../src/node/storage/partial-files.js';
 import { seededBytes } from '../../../support/bytes.js';
 import { refusal } from '../../../support/refusal.js';
-import { folderForEachTest } from '../../../support/test-folder.js';
+import { directoryForEachTest } from '../../../support/test-directory.js';
 import { OWNER } from './store-owner.js';
 
 const CHUNK = 8_192;
 const MiB = 1_048_576;
 
-let folder: string;
+let directory: string;
 let store: BlockStore;
-folderForEachTest((path) => void (folder = path));
+directoryForEachTest((path) => void (directory = path));
 beforeEach(() => {
   store = new BlockStore(OWNER, openTemporaryVolume());
 });
@@ -117,7 +117,7 @@ describe('the store of blocks', () => {
   });
 
   it('closes a file after the sync that follows its last write', async () => {
-    const file = new OpenFile(openSync(join(folder, 'file'), 'w'));
+    const file = new OpenFile(openSync(join(directory, 'file'), 'w'));
     const done: string[] = [];
     const synced = file.write(Buffer.alloc(MiB), 0).then(() => file.sync().then(() => done.push('synced')));
     await Promise.all([synced, file.close().then(() => done.push('closed'))]);
@@ -134,7 +134,7 @@ describe('the store of blocks', () => {
   });
 });
 
-/** Tests of other files make folders there too. */
+/** Tests of other files make directories there too. */
 /** Root may read everything, so it becomes nobody for a moment. */
 async function asNobody<T>(act: () => Promise<T>): Promise<T> {
   const isRoot = process.getuid?.() === 0;
@@ -156,7 +156,7 @@ function isStore(name: string): boolean {
 
 describe('a file that is shared', () => {
   const put = (bytes: Uint8Array): string => {
-    const file = join(folder, 'film');
+    const file = join(directory, 'film');
     writeFileSync(file, bytes);
     return file;
   };
@@ -164,11 +164,11 @@ describe('a file that is shared', () => {
   it('is saved again as it was, though it is gone by then', async () => {
     const bytes = seededBytes(3 * MiB + 5);
     const { metahash, size, chunkCount } = await indexFile(store, put(bytes), 'film');
-    rmSync(join(folder, 'film'));
+    rmSync(join(directory, 'film'));
     expect([size, chunkCount]).toEqual([bytes.length, 385]);
-    expect(await saveFile(metahash, 'copy', join(folder, 'got'))).toBe(bytes.length);
-    expect(Buffer.compare(readFileSync(join(folder, 'got', 'copy')), bytes)).toBe(0);
-    expect(readdirSync(folder)).toEqual(['got']);
+    expect(await saveFile(metahash, 'copy', join(directory, 'got'))).toBe(bytes.length);
+    expect(Buffer.compare(readFileSync(join(directory, 'got', 'copy')), bytes)).toBe(0);
+    expect(readdirSync(directory)).toEqual(['got']);
   });
 
   it('is saved as it was where its chunks are strewn in the store, or are the same', async () => {
@@ -184,16 +184,16 @@ describe('a file that is shared', () => {
       store.keep(toHex(sha256(chunk.each)), chunk.each);
     await store.waitForRoom();
     const { metahash } = await indexFile(store, put(bytes), 'film');
-    await saveFile(metahash, 'copy', join(folder, 'got'));
-    expect(Buffer.compare(readFileSync(join(folder, 'got', 'copy')), bytes)).toBe(0);
+    await saveFile(metahash, 'copy', join(directory, 'got'));
+    expect(Buffer.compare(readFileSync(join(directory, 'got', 'copy')), bytes)).toBe(0);
   });
 
   it('replaces a result of the same name at once', async () => {
     const { metahash } = await indexFile(store, put(seededBytes(5)), 'film');
-    await saveFile(metahash, 'copy', join(folder, 'got'));
-    const first = statSync(join(folder, 'got', 'copy')).ino;
-    await saveFile(metahash, 'copy', join(folder, 'got'));
-    expect(statSync(join(folder, 'got', 'copy')).ino).not.toBe(first);
+    await saveFile(metahash, 'copy', join(directory, 'got'));
+    const first = statSync(join(directory, 'got', 'copy')).ino;
+    await saveFile(metahash, 'copy', join(directory, 'got'));
+    expect(statSync(join(directory, 'got', 'copy')).ino).not.toBe(first);
   });
 
   it('is refused where it changes while it is read', async () => {
@@ -214,13 +214,15 @@ describe('a file that is shared', () => {
       code: 'INVALID_FILE',
       message: 'film is empty: there is nothing to share',
     });
-    expect(await refusal(indexFile(store, folder, 'folder'))).toMatchObject({
+    expect(await refusal(indexFile(store, directory, 'directory'))).toMatchObject({
       code: 'INVALID_FILE',
-      message: 'folder is not a file',
+      message: 'directory is not a file',
     });
-    expect(await refusal(indexFile(store, join(folder, 'nothing'), 'nothing'))).toMatchObject({ code: 'UNKNOWN_FILE' });
+    expect(await refusal(indexFile(store, join(directory, 'nothing'), 'nothing'))).toMatchObject({
+      code: 'UNKNOWN_FILE',
+    });
     const long = 'x'.repeat(300);
-    expect(await refusal(indexFile(store, join(folder, long), long))).toMatchObject({ code: 'UNREADABLE_FILE' });
+    expect(await refusal(indexFile(store, join(directory, long), long))).toMatchObject({ code: 'UNREADABLE_FILE' });
   });
 
   it('is refused where the system does not allow to read it', async () => {
@@ -237,20 +239,20 @@ describe('a file that is shared', () => {
     const { metahash } = await indexFile(store, put(seededBytes(5)), 'film');
     const outline = new HashTree(fromHex(metahash) as Uint8Array);
     outline.addBlock((await read(metahash)) as Uint8Array);
-    const result = new DownloadWriter(store, join(folder, 'got'));
+    const result = new DownloadWriter(store, join(directory, 'got'));
     result.write(0, (outline.parts[0] as FilePart).keys);
-    await expect.poll(() => readdirSync(folder)).toHaveLength(3); // the film, the folder, and what will be in it
-    expect(readdirSync(join(folder, 'got'))).toEqual([]);
+    await expect.poll(() => readdirSync(directory)).toHaveLength(3); // the film, the directory, and what will be in it
+    expect(readdirSync(join(directory, 'got'))).toEqual([]);
     result.discard();
-    expect(readdirSync(folder).sort()).toEqual(['film', 'got']);
+    expect(readdirSync(directory).sort()).toEqual(['film', 'got']);
     expect(await refusal(result.finish('copy').then(() => undefined))).toMatchObject({ code: 'DISK_FAILED' });
-    expect(readdirSync(join(folder, 'got'))).toEqual([]);
+    expect(readdirSync(join(directory, 'got'))).toEqual([]);
   });
 
   it('takes away, when it is saved, what nodes have left that were killed', async () => {
     const { metahash } = await indexFile(store, put(seededBytes(5)), 'film');
     const { pid } = spawnSync(process.execPath, ['-e', '']); // it has ended
-    const own = basename(makePartialPath(folder));
+    const own = basename(makePartialPath(directory));
     const [dead, elsewhere, longGone] = [
       own.replace(`-${process.pid}-`, `-${pid}-`),
       '.peerster-00000000-1-a',
@@ -258,19 +260,19 @@ describe('a file that is shared', () => {
     ];
     const sameNumber = `${own.slice(0, own.indexOf(`-${process.pid}-`))}-${process.pid}-${randomUUID()}`; // of the container's former process 1
     for (const name of [own, dead, sameNumber, elsewhere, longGone, '.peerster-mine'])
-      writeFileSync(join(folder, name), 'a part');
+      writeFileSync(join(directory, name), 'a part');
     const aDayAgo = Date.now() / 1_000 - 90_000;
-    for (const name of [own, longGone, '.peerster-mine']) utimesSync(join(folder, name), aDayAgo, aDayAgo);
-    await saveFile(metahash, 'copy', join(folder, 'got'));
-    expect(readdirSync(folder).sort()).toEqual([elsewhere, own, '.peerster-mine', 'film', 'got'].sort());
+    for (const name of [own, longGone, '.peerster-mine']) utimesSync(join(directory, name), aDayAgo, aDayAgo);
+    await saveFile(metahash, 'copy', join(directory, 'got'));
+    expect(readdirSync(directory).sort()).toEqual([elsewhere, own, '.peerster-mine', 'film', 'got'].sort());
   });
 
-  it('is not saved where the folder cannot be, and leaves nothing behind', async () => {
+  it('is not saved where the directory cannot be, and leaves nothing behind', async () => {
     const { metahash } = await indexFile(store, put(seededBytes(5)), 'film');
-    writeFileSync(join(folder, 'got'), 'a file');
-    expect(await refusal(saveFile(metahash, 'copy', join(folder, 'got')).then(() => undefined))).toMatchObject({
+    writeFileSync(join(directory, 'got'), 'a file');
+    expect(await refusal(saveFile(metahash, 'copy', join(directory, 'got')).then(() => undefined))).toMatchObject({
       code: 'DISK_FAILED',
     });
-    expect(readdirSync(folder).sort()).toEqual(['film', 'got']);
+    expect(readdirSync(directory).sort()).toEqual(['film', 'got']);
   });
 });

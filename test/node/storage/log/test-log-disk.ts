@@ -15,7 +15,7 @@ interface StoredFile {
   unsynced: Write[];
   /** Whether it has its name: else it is gone at the next start. */
   isKept: boolean;
-  /** Whether the folder has been synced since then. */
+  /** Whether the directory has been synced since then. */
   isListed: boolean;
 }
 
@@ -30,7 +30,7 @@ export class TestLogDisk implements LogDisk {
   room = Number.POSITIVE_INFINITY;
   failsToSync = false;
   readonly files = new Map<string, StoredFile>();
-  /** Whose removal the folder's next sync makes certain: any of them may come back after a power cut, in whichever order they went. */
+  /** Whose removal the directory's next sync makes certain: any of them may come back after a power cut, in whichever order they went. */
   private readonly removed = new Map<string, StoredFile>();
   private readonly pending: (() => void)[] = [];
 
@@ -59,7 +59,7 @@ export class TestLogDisk implements LogDisk {
       const file = this.files.get(name);
       this.files.delete(name);
       if (file !== undefined) this.removed.set(name, file);
-      this.later(() => this.syncFolder(onDone));
+      this.later(() => this.syncDirectory(onDone));
     });
   }
 
@@ -67,11 +67,11 @@ export class TestLogDisk implements LogDisk {
     const file = this.files.get(name) as StoredFile;
     this.later(() => {
       file.isKept = true;
-      this.later(() => this.syncFolder(onDone));
+      this.later(() => this.syncDirectory(onDone));
     });
   }
 
-  private syncFolder(onDone: OnDone): void {
+  private syncDirectory(onDone: OnDone): void {
     for (const file of this.files.values()) file.isListed = file.isKept;
     this.removed.clear();
     onDone(null);
@@ -109,7 +109,7 @@ export class TestLogDisk implements LogDisk {
 
   /**
    * What is left where the machine has stopped while the system was writing: a part of each write, as long as `share` returns (0 to 1), and of what was
-   * done in the folder any part. `losesSectors`: others of the write may be there without it.
+   * done in the directory any part. `losesSectors`: others of the write may be there without it.
    */
   afterTornWrites(share: () => number, losesSectors = false): TestLogDisk {
     const files = [...this.files, ...[...this.removed].filter(() => share() < 0.5)];

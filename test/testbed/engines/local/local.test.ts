@@ -93,7 +93,8 @@ describe('a local network', () => {
     await network.restart(0, 'lost');
     expect(network.nextId(0, 'n0')).toBe(2);
     expect(await network.publish(0, 'again')).toBe(2);
-    const { temporary: root } = (network as unknown as { readonly folders: { readonly temporary: string } }).folders;
+    const { temporary: root } = (network as unknown as { readonly directories: { readonly temporary: string } })
+      .directories;
     expect(existsSync(root)).toBe(true);
     await network.close();
     expect(existsSync(root)).toBe(false);

@@ -20,9 +20,9 @@ import {
 } from '../../../../src/testbed/supervisor/supervised-process.js';
 import { runSupervisor } from '../../../../src/testbed/supervisor/supervisor.js';
 import { refusalOf } from '../../../support/refusal.js';
-import { makeTestFolder } from '../../../support/test-folder.js';
+import { makeTestDirectory } from '../../../support/test-directory.js';
 
-const { path: folder, write } = makeTestFolder();
+const { path: directory, write } = makeTestDirectory();
 
 type Ended = SupervisorMessage & { kind: 'ended' };
 
@@ -48,14 +48,14 @@ test.each([
   ['#!/usr/bin/no-such-shell\nexit 0\n', './start.sh needs /usr/bin/no-such-shell, which is not on this machine'],
 ])('a script that is there and cannot be started is no missing file: %j', async (script, why) => {
   write('start.sh', script);
-  chmodSync(join(folder, 'start.sh'), 0o755);
+  chmodSync(join(directory, 'start.sh'), 0o755);
   for (const argv of [['./start.sh'], ['sh', '-c', './start.sh']])
-    expect((await run('', { argv, folder })).why).toContain(why);
-  chmodSync(join(folder, 'start.sh'), 0o644);
-  expect((await run('', { argv: ['./start.sh'], folder })).why).toBe(
+    expect((await run('', { argv, directory })).why).toContain(why);
+  chmodSync(join(directory, 'start.sh'), 0o644);
+  expect((await run('', { argv: ['./start.sh'], directory })).why).toBe(
     './start.sh may not be executed: chmod +x ./start.sh mends it',
   );
-  expect((await run('', { argv: [folder] })).why).toBe(`${folder} is a folder: name the program in it`);
+  expect((await run('', { argv: [directory] })).why).toBe(`${directory} is a directory: name the program in it`);
 });
 
 test('a process that is killed for what it did ends with that reason', async () => {
@@ -75,7 +75,7 @@ test('a process that is killed from outside is told from one that this program k
 });
 
 test('a process whose network was killed before it opened the pipes is over, and keeps nobody waiting', async () => {
-  const pipes = { input: join(folder, 'input'), output: join(folder, 'output') };
+  const pipes = { input: join(directory, 'input'), output: join(directory, 'output') };
   await makePipes(Object.values(pipes));
   expect((await run('cat', { pipes })).status).toBe(0);
 });
@@ -87,7 +87,7 @@ test('a process that has left its output to another one has ended all the same',
 
 test.each([
   ['a zero byte in a text', ['echo', 'a\0b'], 'null bytes'],
-  ['a program in what is no folder', [`${process.execPath}/node`], 'ENOTDIR'],
+  ['a program in what is no directory', [`${process.execPath}/node`], 'ENOTDIR'],
 ])('a command that cannot be started ends nothing else: %s', async (_, argv, why) => {
   const messages: SupervisorMessage[] = [];
   const parent = Object.assign(new EventEmitter(), {
@@ -164,15 +164,15 @@ test('of other ends the last ten lines are shown', () => {
 describe('the program of a network of processes', () => {
   beforeAll(() => {
     for (const file of ['tree/dist/peerster.cjs', 'tree/test/some.mjs', 'alone.mjs']) write(file, '');
-    symlinkSync(join(folder, 'tree', 'dist', 'peerster.cjs'), join(folder, 'peerster'));
+    symlinkSync(join(directory, 'tree', 'dist', 'peerster.cjs'), join(directory, 'peerster'));
   });
 
   test.each(['tree/dist/peerster.cjs', 'peerster', 'tree/test/some.mjs'])('is found from %s', (running) => {
-    expect(findBuiltProgram(join(folder, running))).toBe(join(folder, 'tree', 'dist', 'peerster.cjs'));
+    expect(findBuiltProgram(join(directory, running))).toBe(join(directory, 'tree', 'dist', 'peerster.cjs'));
   });
 
   test('where there is none, says how to have one', () => {
-    expect(refusalOf(() => findBuiltProgram(join(folder, 'alone.mjs')))).toMatchObject({
+    expect(refusalOf(() => findBuiltProgram(join(directory, 'alone.mjs')))).toMatchObject({
       code: 'UNSUPPORTED',
       message: expect.stringContaining('make build'),
     });
@@ -193,7 +193,7 @@ test('the program of a node is told all that its network has settled for it', ()
     peers: ['127.0.0.1:1', '127.0.0.1:2'],
     seed: 7,
     strategy: 'tree',
-    folders: { data: '/data' },
+    directories: { data: '/data' },
     settings: { antiEntropy: 300, hopLimit: 5, signatures: 1 },
     signing: { key: '/key.pem' },
   });

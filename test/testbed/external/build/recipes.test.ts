@@ -41,8 +41,8 @@ describe('a hand-in in Go', () => {
       ...CLIENT,
     };
     expect(recipeFor(files)).toEqual({
-      folder: '',
-      steps: ['found a node in Go in its folder, and its client in client'],
+      directory: '',
+      steps: ['found a node in Go in its directory, and its client in client'],
       files: {},
       fetch: [],
       trial: [String.raw`printf 'module trial\n\ngo 1.21\n' > go.mod && go list -m`],
@@ -67,7 +67,7 @@ describe('a hand-in in Go', () => {
     expect(recipe.node).toMatch(/ \.\/Peerster start --proxyaddr 127\.0\.0\.1:\{ui\} --nodeaddr \{gossip\} /);
   });
 
-  test('without a folder of its own module is to blame for that, and not the network', () => {
+  test('without a directory of its own module is to blame for that, and not the network', () => {
     const files = {
       'go.mod': 'module go.dedis.ch/cs438\n\ngo 1.23\n',
       'main.go': goFile('main', ['go.dedis.ch/cs438/peer'], GO_NODE),
@@ -93,8 +93,9 @@ describe('a hand-in in Go', () => {
       'src/main.go': goFile('main', ['flag'], GO_NODE),
       'src/client/main.go': CLIENT['client/main.go'],
     };
-    const folderFor = (node: string) => recipeFor({ ...own, Makefile: '' }, { node, client: './client/client' }).folder;
-    expect([folderFor('./bin/node'), folderFor('./Peerster')]).toEqual(['', 'src']);
+    const directoryFor = (node: string) =>
+      recipeFor({ ...own, Makefile: '' }, { node, client: './client/client' }).directory;
+    expect([directoryFor('./bin/node'), directoryFor('./Peerster')]).toEqual(['', 'src']);
   });
 
   test('may have a file that ends within its imports, behind a line of slashes', () => {
@@ -105,7 +106,7 @@ describe('a hand-in in Go', () => {
     expect(recipeFor(files).build[0]).toMatch(/^go build /);
   });
 
-  test('for GOPATH gets a go.mod with the name by which it imports its own folders', () => {
+  test('for GOPATH gets a go.mod with the name by which it imports its own directories', () => {
     const { steps, files, fetch, build } = recipeFor({
       'main.go': goFile('main', ['flag', 'github.com/ann/Peerster/gossip', 'github.com/gorilla/mux'], GO_NODE),
       'gossip/gossip.go': goFile('gossip', ['fmt']),
@@ -115,7 +116,7 @@ describe('a hand-in in Go', () => {
     expect(fetch).toEqual(['go list -mod=mod -deps . ./client > /dev/null && go mod vendor -e']);
     expect(build[0]).toBe('go build -mod=vendor -o Peerster .');
     expect(steps).toEqual([
-      'found a node in Go in its folder, and its client in client',
+      'found a node in Go in its directory, and its client in client',
       'wrote a go.mod for module github.com/ann/Peerster, which main.go imports',
       'fetched its dependencies: github.com/gorilla/mux',
     ]);
@@ -134,7 +135,7 @@ describe('a hand-in in Go', () => {
     expect(recipeFor(own).files).toEqual({ 'go.mod': files['go.mod'] });
   });
 
-  test('is found in the folders of GOPATH and under a wrapper folder', () => {
+  test('is found in the directories of GOPATH and under a wrapper directory', () => {
     const inside = 'hw1/src/github.com/ann/Peerster';
     const recipe = recipeFor({
       [`${inside}/main.go`]: goFile('main', ['flag', 'github.com/ann/Peerster/gossip'], GO_NODE),
@@ -142,7 +143,7 @@ describe('a hand-in in Go', () => {
       [`${inside}/client/client.go`]: goFile('main', ['flag'], GO_CLIENT),
       'hw1/report.pdf': '%PDF',
     });
-    expect(recipe.folder).toBe(inside);
+    expect(recipe.directory).toBe(inside);
     expect(recipe.files).toEqual({ 'go.mod': 'module github.com/ann/Peerster\n\ngo 1.21\n' });
     expect(recipe.build).toEqual(['go build -o Peerster .', 'go build -o client/client ./client']);
   });
@@ -164,7 +165,7 @@ describe('a hand-in in Go', () => {
     expect(steps).toContain('changed imports to github.com/ann/Peerster/… in gossip/gossip.go, main.go');
   });
 
-  test('written on macOS may write the names of its folders otherwise', () => {
+  test('written on macOS may write the names of its directories otherwise', () => {
     const { files } = recipeFor({
       'main.go': goFile('main', ['flag', 'github.com/ann/Peerster/Gossip', 'github.com/ann/Peerster/wire'], GO_NODE),
       'gossip/gossip.go': 'package gossip\n',
@@ -173,7 +174,7 @@ describe('a hand-in in Go', () => {
     expect(files['main.go']).toContain('"github.com/ann/Peerster/gossip"\n\t"github.com/ann/Peerster/wire"');
   });
 
-  test('may import its folders by their names alone, as in GOPATH/src', () => {
+  test('may import its directories by their names alone, as in GOPATH/src', () => {
     const { files } = recipeFor({
       'main.go': goFile('main', ['flag', 'gossip'], GO_NODE),
       'gossip/gossip.go': 'package gossip\n',
@@ -182,17 +183,17 @@ describe('a hand-in in Go', () => {
     expect(files['go.mod']).toContain('module Peerster\n');
   });
 
-  test('may import folders beside its own one, as in GOPATH/src', () => {
-    const { folder, files, build } = recipeFor({
+  test('may import directories beside its own one, as in GOPATH/src', () => {
+    const { directory, files, build } = recipeFor({
       'hw/src/Peerster/main.go': goFile('main', ['flag', 'Peerster/wire', 'utils'], GO_NODE),
       'hw/src/Peerster/wire/wire.go': 'package wire\n',
       'hw/src/utils/utils.go': 'package utils\n',
     });
-    expect([folder, build]).toEqual(['hw/src', ['go build -o Peerster/Peerster ./Peerster', 'chmod +x Peerster_']]);
+    expect([directory, build]).toEqual(['hw/src', ['go build -o Peerster/Peerster ./Peerster', 'chmod +x Peerster_']]);
     expect(files['Peerster/main.go']).toContain('"Peerster/Peerster/wire"\n\t"Peerster/utils"');
   });
 
-  test('may have blanks and accents in the names of its folders', () => {
+  test('may have blanks and accents in the names of its directories', () => {
     const { files, build } = recipeFor({ 'Gossip Nœud/main.go': goFile('main', ['flag'], GO_NODE), ...CLIENT });
     expect(Object.keys(files)).toEqual(['Gossip Nœud/go.mod', 'client/go.mod', 'Peerster']);
     expect(files['Peerster']).toContain("\ncd 'Gossip Nœud' ");
@@ -203,12 +204,12 @@ describe('a hand-in in Go', () => {
     ]);
   });
 
-  test('is started in the folder itself where its nodes share that, which stays as it is', () => {
+  test('is started in the directory itself where its nodes share that, which stays as it is', () => {
     const files = { 'go.mod': 'module example.org/x\n\ngo 1.21\n', 'node/main.go': goFile('main', ['flag'], GO_NODE) };
     expect(recipeFor(files, { isInPlace: true })).toMatchObject({ files: {}, build: ['go build -o Peerster ./node'] });
   });
 
-  test('may have its programs in folders, and a module for each', () => {
+  test('may have its programs in directories, and a module for each', () => {
     const files = { 'node/main.go': goFile('main', ['flag'], GO_NODE), ...CLIENT };
     expect(recipeFor(files).build).toEqual([
       'go build -o node/Peerster ./node',
@@ -222,7 +223,7 @@ describe('a hand-in in Go', () => {
       'client/go.mod': 'module client\n\nrequire example.org/x v1.0.0\n',
     };
     expect(recipeFor({ ...files, ...modules })).toMatchObject({
-      folder: '',
+      directory: '',
       files: { 'client/go.mod': `${modules['client/go.mod']}\ngo 1.21\n` },
       fetch: ['cd client && go list -mod=mod -deps . > /dev/null && go mod vendor -e'],
       build: [
@@ -240,7 +241,7 @@ describe('a hand-in in Go', () => {
       'main.go': goFile('main', ['flag'], GO_NODE),
       'client/main.go': goFile('main', ['flag'], `${words}\n${client}`),
     });
-    expect(steps).toEqual(expect.arrayContaining(['found a node in Go in its folder, and its client in client']));
+    expect(steps).toEqual(expect.arrayContaining(['found a node in Go in its directory, and its client in client']));
   });
 
   test('may have its client beside the node, or in another language', () => {
@@ -262,11 +263,11 @@ describe('a hand-in in Go', () => {
   test.each([
     ['client/client.py', PYTHON_CLIENT],
     ['client/client', `#!/usr/bin/env python3\n${PYTHON_CLIENT}`],
-  ])('may have a client in another language beside its folder: %s', (path, text) => {
+  ])('may have a client in another language beside its directory: %s', (path, text) => {
     const node = { 'hw/node/main.go': goFile('main', ['flag'], GO_NODE), 'hw/node/go.mod': 'module x\n\ngo 1.21\n' };
     const recipe = recipeFor({ ...node, [`hw/${path}`]: text });
     expect(recipe).toMatchObject({
-      folder: 'hw',
+      directory: 'hw',
       files: { '.peerster/start': expect.stringMatching(/^cd node .*^exec "\$@"$/ms) },
       build: ['cd node && go build -o Peerster .'],
       node: `sh .peerster/start ./Peerster ${NODE_FLAGS}`,
@@ -274,10 +275,10 @@ describe('a hand-in in Go', () => {
     });
     // A command that is given is one for the whole, where its file lies.
     expect(recipeFor({ ...node, 'say.py': text }, { client: './say.py' })).toMatchObject({
-      folder: '',
+      directory: '',
       build: ['cd hw/node && go build -o Peerster .'],
     });
-    expect(recipeFor({ ...node, 'say.py': text }, { client: './say' })).toMatchObject({ folder: 'hw/node' });
+    expect(recipeFor({ ...node, 'say.py': text }, { client: './say' })).toMatchObject({ directory: 'hw/node' });
   });
 
   test('gets two dashes where its package takes one only for flags of one letter', () => {
@@ -300,13 +301,13 @@ describe('a hand-in in Go', () => {
     ['Makefile', 'all:\n\tgo build -o Peerster .\n\t$(CC) -o client/client client/client.c\n', './'],
     ['Makefile', 'client:\n\tcd client && cc -o client client.c\n', './'],
     ['client/Makefile', 'client: client.c\n\tcc -o $@ $^\n', './client'],
-  ])('may have a client in C, which its %s builds: %j', (path, makefile, folder) => {
+  ])('may have a client in C, which its %s builds: %j', (path, makefile, directory) => {
     const { build, client } = recipeFor({
       ...{ 'main.go': goFile('main', ['flag'], GO_NODE), [path]: makefile },
       'client/client.c': 'flag("-UIPort="); flag("-msg=");',
     });
     expect(build).toEqual([
-      `sed -i 's/\\r$//' ${path}; make -i -C ${folder}; test -x ./client/client`,
+      `sed -i 's/\\r$//' ${path}; make -i -C ${directory}; test -x ./client/client`,
       'go build -o Peerster .',
     ]);
     expect(client).toBe(`./client/client ${CLIENT_FLAGS}`);
@@ -416,7 +417,7 @@ describe('a hand-in in Go', () => {
     expect(recipeFor(vendored).fetch).toHaveLength(1);
   });
 
-  test('is refused where nobody can know which node is meant, with the folders', () => {
+  test('is refused where nobody can know which node is meant, with the directories', () => {
     const two = { 'hw1/main.go': goFile('main', ['flag'], GO_NODE), 'hw2/main.go': goFile('main', ['flag'], GO_NODE) };
     expect(() => recipeFor(two)).toThrow(
       /^there is more than one main package with -gossipAddr: hw1, hw2; .*--build, --node/,
@@ -514,8 +515,8 @@ describe('a hand-in in Python', () => {
   );
 
   test('that is a package is started as a module', () => {
-    const { folder, node } = recipeFor({ 'hw/peerster/__init__.py': '', 'hw/peerster/__main__.py': PYTHON_NODE });
-    expect([folder, node]).toEqual(['hw', `python3 -m peerster ${twoDashes(NODE_FLAGS)}`]);
+    const { directory, node } = recipeFor({ 'hw/peerster/__init__.py': '', 'hw/peerster/__main__.py': PYTHON_NODE });
+    expect([directory, node]).toEqual(['hw', `python3 -m peerster ${twoDashes(NODE_FLAGS)}`]);
   });
 
   test.each([
@@ -662,11 +663,11 @@ describe('a hand-in in Java', () => {
     'package org.ann;\nimport java.net.*;\nclass Main { public static void main(String[] a) { read("-gossipAddr="); read("-UIPort="); } }';
 
   test('is compiled from its sources, whatever its build file', () => {
-    const { folder, files, build, node } = recipeFor({
+    const { directory, files, build, node } = recipeFor({
       'hw/pom.xml': '<project/>',
       'hw/src/main/java/org/ann/Main.java': NODE,
     });
-    expect(folder).toBe('hw');
+    expect(directory).toBe('hw');
     expect(files).toEqual({ '.peerster/sources.txt': '"src/main/java/org/ann/Main.java"\n' });
     expect(build[0]).toBe('javac -encoding UTF-8 -d .peerster/classes @.peerster/sources.txt');
     expect(node).toBe(`java -cp .peerster/classes org.ann.Main ${NODE_FLAGS}`);
@@ -739,13 +740,13 @@ describe('other hand-ins', () => {
     );
   });
 
-  test('may be built by a CMakeLists.txt in a folder, with the variables of the outermost', () => {
+  test('may be built by a CMakeLists.txt in a directory, with the variables of the outermost', () => {
     const files = {
       'CMakeLists.txt': 'project(main)\nadd_subdirectory(src)',
       'src/CMakeLists.txt': 'add_executable(${PROJECT_NAME} a.c)',
     };
     expect(recipeFor({ ...files, 'src/a.c': '"-gossipAddr" "-UIPort"' })).toMatchObject({
-      folder: '',
+      directory: '',
       node: `./built/main ${NODE_FLAGS}`,
     });
   });

@@ -154,7 +154,7 @@ function lateAfter(...loads: readonly Load[]): number | undefined {
   };
   const modules: Record<string, unknown> = {
     'node:fs': fs,
-    'node:worker_threads': { workerData: { shared, folder: 'pipes' } },
+    'node:worker_threads': { workerData: { shared, directory: 'pipes' } },
   };
   void new TurnWatcher(((name: string) => modules[name]) as NodeJS.Require);
   shared.set([1, 1_000, 7, 0]);

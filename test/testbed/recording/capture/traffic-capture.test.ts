@@ -7,9 +7,9 @@ import {
   encodePcapHeader,
   TrafficCapture,
 } from '../../../../src/testbed/recording/capture/traffic-capture.js';
-import { makeTestFolder } from '../../../support/test-folder.js';
+import { makeTestDirectory } from '../../../support/test-directory.js';
 
-const { path: folder } = makeTestFolder();
+const { path: directory } = makeTestDirectory();
 
 const [ANN, BOB] = [
   { host: '127.0.0.1', port: 5001 },
@@ -42,7 +42,7 @@ test('a datagram is a frame of raw IP that a reader of captures takes apart agai
 test('a recording has what left and what arrived, with the last address of each node', () => {
   const addresses: (typeof ANN | undefined)[] = [ANN, BOB];
   const observedNodes = { wall: (at: number) => 1_000 + at, addressOf: (node: number) => addresses[node] } as never;
-  const recording = new TrafficCapture(join(folder, 'new'), 'two', observedNodes);
+  const recording = new TrafficCapture(join(directory, 'new'), 'two', observedNodes);
   const bytes = Uint8Array.of(26, 0);
   recording.sent(0, 0, 1, bytes);
   recording.sent(1, 1, 0, bytes);
@@ -50,7 +50,7 @@ test('a recording has what left and what arrived, with the last address of each 
   recording.arrived(2, 0, 1, bytes);
   recording.close();
   const [sent, arrived] = ['sent', 'received'].map((what) =>
-    framesOf(readFileSync(join(folder, 'new', `two.${what}.pcap`))),
+    framesOf(readFileSync(join(directory, 'new', `two.${what}.pcap`))),
   );
   expect(sent?.map(({ datagram }) => (datagram as { from: string }).from)).toEqual([
     '127.0.0.1:5001',

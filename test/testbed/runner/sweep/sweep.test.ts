@@ -16,11 +16,11 @@ import {
   resultsOf,
   runsOf,
   ShardRecorder,
-  SweepFolder,
+  SweepDirectory,
   type SweepProvenance,
   shardOf,
-} from '../../../../src/testbed/runner/sweep/sweep-folder.js';
-import { makeTestFolder } from '../../../support/test-folder.js';
+} from '../../../../src/testbed/runner/sweep/sweep-directory.js';
+import { makeTestDirectory } from '../../../support/test-directory.js';
 
 const PARAMETERS = ['fanOut=1,2,3', 'loss=0,5%'].map(parseParameter);
 
@@ -83,9 +83,9 @@ test.each([
   ['seed=1,2', 'seed cannot be varied: every run has its own'],
 ])('%s is refused', (text, message) => expect(() => parseParameter(text)).toThrow(message));
 
-const { path: all } = makeTestFolder();
+const { path: all } = makeTestDirectory();
 let path: string;
-beforeEach(() => (path = mkdtempSync(join(all, 'folder-'))));
+beforeEach(() => (path = mkdtempSync(join(all, 'directory-'))));
 
 const SWEEP: SweepProvenance = {
   ...provenanceOf('peerster network sweep lab.yaml --runs 5 --output-dir lab', { settings: {} }, []),
@@ -123,8 +123,8 @@ function finishedRun(number: number): SweepRun {
   };
 }
 
-function record(folder: SweepFolder, shard: number, shards: number, numbers: readonly number[]): void {
-  const recorder = new ShardRecorder(folder.pathOf({ shard, shards }), folder.header);
+function record(directory: SweepDirectory, shard: number, shards: number, numbers: readonly number[]): void {
+  const recorder = new ShardRecorder(directory.pathOf({ shard, shards }), directory.header);
   for (const number of numbers) recorder.add(number, finishedRun(number));
   recorder.save();
 }
@@ -132,15 +132,15 @@ function record(folder: SweepFolder, shard: number, shards: number, numbers: rea
 test('the table is the same whatever the shards, their order, and how often they were stopped', () => {
   const numbers = runsOf(SWEEP).map(({ number }) => number);
   const tableOf = (visits: readonly (readonly [shard: number, shards: number, runs: number])[]): string => {
-    const folder = SweepFolder.begin(mkdtempSync(join(all, 'visits-')), SWEEP);
+    const directory = SweepDirectory.begin(mkdtempSync(join(all, 'visits-')), SWEEP);
     for (const [shard, shards, most] of [...visits, [1, 1, numbers.length] as const]) {
-      const known = folder.readRuns();
+      const known = directory.readRuns();
       const missing = numbers.filter(
         (number) => shardOf(number, shards) === (shard % shards) + 1 && !known.has(number),
       );
-      record(folder, (shard % shards) + 1, shards, missing.slice(0, most));
+      record(directory, (shard % shards) + 1, shards, missing.slice(0, most));
     }
-    return runsCsv(resultsOf(SWEEP, folder.readRuns()));
+    return runsCsv(resultsOf(SWEEP, directory.readRuns()));
   };
   const whole = tableOf([]);
   expect(whole.split('\n')).toHaveLength(22);
@@ -152,9 +152,9 @@ test('the table is the same whatever the shards, their order, and how often they
 });
 
 test('the table has a column for each parameter and inf for what was never reached', () => {
-  const folder = SweepFolder.begin(path, SWEEP);
-  record(folder, 1, 1, [0, 1, 4]);
-  const [head, first, second, third] = runsCsv(resultsOf(SWEEP, folder.readRuns())).split('\n');
+  const directory = SweepDirectory.begin(path, SWEEP);
+  record(directory, 1, 1, [0, 1, 4]);
+  const [head, first, second, third] = runsCsv(resultsOf(SWEEP, directory.readRuns())).split('\n');
   expect(head).toMatch(/^loss,topology,seed,outcome,failures,time_to_50_ms,/);
   expect(first).toBe('0,ring,1,FAIL,"none lost, ever",inf,inf,inf,inf,inf,0,1,2,3,1,2,4');
   expect(second).toMatch(/^0,ring,2,PASS,,1\.33/);
@@ -162,16 +162,15 @@ test('the table has a column for each parameter and inf for what was never reach
 });
 
 test('two processes that play the same shard lose nothing of one another', () => {
-  const folder = SweepFolder.begin(path, SWEEP);
-  const [one, other] = [1, 2].map(() => new ShardRecorder(folder.pathOf({ shard: 1, shards: 1 }), folder.header)) as [
-    ShardRecorder,
-    ShardRecorder,
-  ];
+  const directory = SweepDirectory.begin(path, SWEEP);
+  const [one, other] = [1, 2].map(
+    () => new ShardRecorder(directory.pathOf({ shard: 1, shards: 1 }), directory.header),
+  ) as [ShardRecorder, ShardRecorder];
   one.add(3, finishedRun(3));
   other.add(4, finishedRun(4));
   one.save();
   other.save();
-  expect([...folder.readRuns().keys()]).toEqual([3, 4]);
+  expect([...directory.readRuns().keys()]).toEqual([3, 4]);
   expect(other.has(3)).toBe(true);
 });
 
@@ -181,37 +180,37 @@ test.each([
   [{ files: [{ path: 'lab.yaml', bytes: 1, sha256: 'cd' }] }, 'another network file'],
   [{ parameters: [parseParameter('loss=0,6%')] }, 'another list of varied values'],
   [{ engine: 'local' }, 'another engine'],
-] as const)('the folder of another sweep is refused: %j', (change, difference) => {
-  SweepFolder.begin(path, SWEEP);
-  expect(() => SweepFolder.begin(path, { ...SWEEP, ...change })).toThrow(
+] as const)('the directory of another sweep is refused: %j', (change, difference) => {
+  SweepDirectory.begin(path, SWEEP);
+  expect(() => SweepDirectory.begin(path, { ...SWEEP, ...change })).toThrow(
     `the runs of another sweep, with ${difference}`,
   );
 });
 
-test('a folder takes more runs or fewer, and is the same from another place', () => {
-  SweepFolder.begin(path, SWEEP);
+test('a directory takes more runs or fewer, and is the same from another place', () => {
+  SweepDirectory.begin(path, SWEEP);
   const files = [{ path: '/elsewhere/lab.yaml', bytes: 1, sha256: 'ab' }];
-  expect(SweepFolder.begin(path, { ...SWEEP, runs: 9, files }).sweep.runs).toBe(9);
-  expect(SweepFolder.begin(path, SWEEP).sweep.runs).toBe(5);
+  expect(SweepDirectory.begin(path, { ...SWEEP, runs: 9, files }).sweep.runs).toBe(9);
+  expect(SweepDirectory.begin(path, SWEEP).sweep.runs).toBe(5);
 });
 
 test('shards that do not belong together are refused by name', () => {
-  const folder = SweepFolder.begin(path, SWEEP);
+  const directory = SweepDirectory.begin(path, SWEEP);
   const shards = join(path, 'shards');
   const write = (header: object) =>
-    writeFileSync(join(shards, 'shard-2-of-3.jsonl'), `${JSON.stringify({ ...folder.header, ...header })}\n`);
+    writeFileSync(join(shards, 'shard-2-of-3.jsonl'), `${JSON.stringify({ ...directory.header, ...header })}\n`);
   write({ version: '1.1.0' });
-  expect(() => folder.readRuns()).toThrow(/shard-2-of-3\.jsonl was made by Peerster 1\.1\.0, the others by 1\.2\.3/);
+  expect(() => directory.readRuns()).toThrow(/shard-2-of-3\.jsonl was made by Peerster 1\.1\.0, the others by 1\.2\.3/);
   write({ sweep: 'other' });
-  expect(() => folder.readRuns()).toThrow(/shard-2-of-3\.jsonl is a shard of another sweep/);
+  expect(() => directory.readRuns()).toThrow(/shard-2-of-3\.jsonl is a shard of another sweep/);
   writeFileSync(join(shards, 'shard-2-of-3.jsonl'), '{"sweep":');
-  expect(() => folder.readRuns()).toThrow(/shard-2-of-3\.jsonl cannot be read .*: remove it/);
+  expect(() => directory.readRuns()).toThrow(/shard-2-of-3\.jsonl cannot be read .*: remove it/);
 });
 
-test('a folder in which nothing can be written is refused, and one that is none', () => {
+test('a directory in which nothing can be written is refused, and one that is none', () => {
   writeFileSync(join(path, 'file'), '');
-  expect(() => SweepFolder.begin(join(path, 'file'), SWEEP)).toThrow(/cannot write into .*file/);
-  expect(() => SweepFolder.open(path)).toThrow('not the folder of a sweep');
+  expect(() => SweepDirectory.begin(join(path, 'file'), SWEEP)).toThrow(/cannot write into .*file/);
+  expect(() => SweepDirectory.open(path)).toThrow('not the directory of a sweep');
 });
 
 test('what a killed process was writing is removed, and a shard is never seen half', () => {
@@ -219,8 +218,8 @@ test('what a killed process was writing is removed, and a shard is never seen ha
   mkdirSync(shards);
   const { pid } = spawnSync('true');
   writeFileSync(makePartialPath(shards).replace(`-${process.pid}-`, `-${pid}-`), 'half');
-  const folder = SweepFolder.begin(path, SWEEP);
-  record(folder, 1, 1, [1, 2, 3]);
+  const directory = SweepDirectory.begin(path, SWEEP);
+  record(directory, 1, 1, [1, 2, 3]);
   expect(readdirSync(shards)).toEqual(['shard-1-of-1.jsonl']);
   expect(readFileSync(join(shards, 'shard-1-of-1.jsonl'), 'utf8').split('\n')).toHaveLength(5);
 });

@@ -86,7 +86,7 @@ describe('an external program', () => {
   test.each([
     ['an absolute path', { node: `/opt/Peerster ${NODE}` }],
     ['a program that the system finds', { node: `python3 node.py ${NODE}` }],
-    ['a path in its folder', { node: `./Peerster ${NODE}`, directory: '/opt', build: ['go build'] }],
+    ['a path in its directory', { node: `./Peerster ${NODE}`, directory: '/opt', build: ['go build'] }],
     ['a client and a ready pattern', { client: 'client -msg={text} -dest={dest}', readyPattern: 'Gossiper running$' }],
   ])('may have %s', (_what, changes) => {
     expect(complaintAbout(changes)).toBe('none');
@@ -103,9 +103,9 @@ describe('an external program', () => {
     ['a client with a hole of the node', { client: 'client -msg={text} -rtimer={rtimer}' }, /client: .*\{rtimer\}/],
     ['a quote without end', { node: `Peerster ${NODE} "` }, /node: a quote has no end/],
     ['a pattern that is none', { readyPattern: '(' }, /readyPattern is no regular expression/],
-    ['a path from nowhere', { node: `./Peerster ${NODE}` }, /"\.\/Peerster" .* say which folder that is: directory/],
+    ['a path from nowhere', { node: `./Peerster ${NODE}` }, /"\.\/Peerster" .* say which directory that is: directory/],
     ['a client from nowhere', { client: 'client/client -msg={text}' }, /"client\/client" .* directory/],
-    ['something to build nowhere', { build: ['go build'] }, /something is to be built, so say which folder/],
+    ['something to build nowhere', { build: ['go build'] }, /something is to be built, so say which directory/],
   ])('cannot have %s', (_what, changes, complaint) => {
     expect(complaintAbout(changes)).toMatch(complaint);
   });

@@ -11,11 +11,11 @@ import { randomNetwork } from '../../../mutants/shrink/random-network.js';
 import { replay, seeds } from '../../../support/seeds.js';
 import { problemsOf, read, SMALL } from './files.js';
 
-const folder = join(ROOT, 'examples/networks');
+const directory = join(ROOT, 'examples/networks');
 
 describe('a network file that is written from a scenario', () => {
-  test.each(readdirSync(folder).filter((name) => name.endsWith('.yaml')))('says what %s says', (name) => {
-    const path = join(folder, name);
+  test.each(readdirSync(directory).filter((name) => name.endsWith('.yaml')))('says what %s says', (name) => {
+    const path = join(directory, name);
     const scenario = parseNetworkFile(readFileSync(path, 'utf8'), name, (file) =>
       readFileSync(resolve(dirname(path), file), 'utf8'),
     );
@@ -95,8 +95,8 @@ const schema = JSON.parse(readFileSync(join(ROOT, 'docs/network.schema.json'), '
 const accepts = new Ajv2020({ strict: false }).compile(schema);
 
 describe('the JSON schema of network files', () => {
-  test.each(readdirSync(folder).filter((name) => name.endsWith('.yaml')))('accepts %s', (name) => {
-    accepts(parse(readFileSync(join(folder, name), 'utf8')));
+  test.each(readdirSync(directory).filter((name) => name.endsWith('.yaml')))('accepts %s', (name) => {
+    accepts(parse(readFileSync(join(directory, name), 'utf8')));
     expect(accepts.errors ?? []).toEqual([]);
   });
 
@@ -124,9 +124,9 @@ describe('the JSON schema of network files', () => {
   });
 });
 
-const TEXTS = readdirSync(folder)
+const TEXTS = readdirSync(directory)
   .filter((name) => name.endsWith('.yaml'))
-  .map((name) => readFileSync(join(folder, name), 'utf8'));
+  .map((name) => readFileSync(join(directory, name), 'utf8'));
 const PIECES = [
   '-',
   ':',

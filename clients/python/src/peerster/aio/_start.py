@@ -10,10 +10,10 @@ from peerster.aio._grpc import run
 
 
 async def start_program(
-    command: Sequence[str], folder: str | Path | None = None, defaults: Mapping[str, str] | None = None
+    command: Sequence[str], directory: str | Path | None = None, defaults: Mapping[str, str] | None = None
 ) -> tuple[Process, dict[str, str]]:
     """The program, and what it says once it is up. It ends with whoever is interrupted while waiting for that. Raises PeersterError."""
-    process = Process(command, folder, defaults)
+    process = Process(command, directory, defaults)
     try:
         return process, await run(process.ready)
     except BaseException:

@@ -10,7 +10,7 @@ from typing import TYPE_CHECKING
 
 from peerster import _requests as to
 from peerster._content import Content, content_of, pieces
-from peerster._credentials import Folder, choose_credentials
+from peerster._credentials import Directory, choose_credentials
 from peerster.aio._channel import CALL_SECONDS, In, Metadata, Out, Stream, call, metadata_of, pages, upload
 from peerster._program import Process, program
 from peerster._requests import Seconds
@@ -30,7 +30,7 @@ class Node:
     """A node, driven through its API. Every method raises PeersterError.
 
     ``Node("127.0.0.1:10000")`` drives one that runs; ``Node.start()`` starts one, and leaving the ``with`` block stops it.
-    ``tls``: the folder of ca.pem, client.pem and client-key.pem, copied from that of the node's ``-tls``; ``token``: one of its ``-token-file``.
+    ``tls``: the directory of ca.pem, client.pem and client-key.pem, copied from that of the node's ``-tls``; ``token``: one of its ``-token-file``.
     What is left out is as $PEERSTER_TLS and $PEERSTER_TOKEN_FILE say; "" is none.
     ``channel``: a connection of your own, with interceptors or credentials; it is closed with the node.
     """
@@ -44,7 +44,7 @@ class Node:
         *,
         node: str | None = None,
         network: str | None = None,
-        tls: Folder | None = None,
+        tls: Directory | None = None,
         token: str | None = None,
         process: Process | None = None,
         channel: Channel | None = None,
@@ -64,7 +64,7 @@ class Node:
         peers: str | Node | Sequence[str | Node] = (),
         strategy: str | None = None,
         data: str | Path | None = None,
-        tls: Folder | None = None,
+        tls: Directory | None = None,
         flags: Sequence[str] = (),
         program_path: str | None = None,
     ) -> Node:
@@ -72,8 +72,8 @@ class Node:
 
         ``peers``: a node to gossip with or its gossip address, or several. ``strategy``: how it spreads rumors: ``tree`` unless told otherwise, by
         which messages arrive soonest, ``mongering``, ``simple``, or the path of a strategy of your own (docs/strategies.md).
-        ``data``: the folder in which it keeps its log, so that the next node started with it goes on from there.
-        ``tls``: speaks TLS, with the certificates of this folder; they are made where they are missing.
+        ``data``: the directory in which it keeps its log, so that the next node started with it goes on from there.
+        ``tls``: speaks TLS, with the certificates of this directory; they are made where they are missing.
         """
         command = [*program(program_path), "node", "-UIPort=0", "-gossipAddr=127.0.0.1:0", "-ready"]
         named = [] if name is None else [f"-name={name}"]
@@ -182,7 +182,7 @@ class Node:
             return (await upload(self._rpc.ShareFile, pieces(base, source), self._metadata)).file
 
     async def share_path(self, path: str | Path) -> pb.NodeFile:
-        """Shares a file under the shared folder of the node, by its path relative to that."""
+        """Shares a file under the shared directory of the node, by its path relative to that."""
         request = pb.ShareFileRequest(path=str(path))
         return (await upload(self._rpc.ShareFile, iter([request]), self._metadata)).file
 
@@ -200,7 +200,7 @@ class Node:
         return await Search.open(self._rpc, self._metadata, pb.SearchFilesRequest(keywords=keywords, budget=budget))
 
     async def download(self, metahash: str, name: str, *, sources: Sequence[str] = ()) -> Download:
-        """Gets a file from these nodes, or from whoever was found: progress, until the file is in the node's downloads folder."""
+        """Gets a file from these nodes, or from whoever was found: progress, until the file is in the node's downloads directory."""
         return await Download.open(self._rpc, self._metadata, pb.DownloadFileRequest(metahash=metahash, name=name, sources=sources))
 
     async def cancel_download(self, metahash: str) -> None:

@@ -24,7 +24,7 @@ async def sweep(
     runs: int | None = None,
     seed: int | None = None,
     until: str | None = None,
-    folder: str | os.PathLike[str] | None = None,
+    directory: str | os.PathLike[str] | None = None,
     progress: bool = True,
     program_path: str | None = None,
 ) -> DataFrame:
@@ -32,13 +32,13 @@ async def sweep(
 
     ``vary``: the values of each parameter, as ``{"loss": [0, "5%"], "strategy": ["tree", "mongering"]}``. ``runs``: of each combination, with a
     seed each; 30 without it. ``until``: ends a combination once it is precise enough, as ``"ci=5%"``, and after ``runs`` at the latest; 1,000 without them.
-    ``folder``: keeps the results there; the same sweep with the same folder plays only what is missing. ``progress``: shows it on standard error.
+    ``directory``: keeps the results there; the same sweep with the same directory plays only what is missing. ``progress``: shows it on standard error.
 
     Raises ImportError without pandas, and PeersterError for a file or a value that is refused.
     """
     require_pandas()
     with TemporaryDirectory() as temporary:
-        results = Path(folder or temporary)
+        results = Path(directory or temporary)
         options = {"--runs": 30 if runs is None and until is None else runs, "--seed": seed, "--until": until, "--output-dir": results}
         given = [word for name, value in options.items() if value is not None for word in (name, str(value))]
         varied = [word for name, values in vary.items() for word in ("--vary", f"{name}={','.join(map(_format, values))}")]

@@ -11,10 +11,10 @@ from peerster.sync._grpc import run
 
 
 def start_program(
-    command: Sequence[str], folder: str | Path | None = None, defaults: Mapping[str, str] | None = None
+    command: Sequence[str], directory: str | Path | None = None, defaults: Mapping[str, str] | None = None
 ) -> tuple[Process, dict[str, str]]:
     """The program, and what it says once it is up. It ends with whoever is interrupted while waiting for that. Raises PeersterError."""
-    process = Process(command, folder, defaults)
+    process = Process(command, directory, defaults)
     try:
         return process, run(process.ready)
     except BaseException:

@@ -13,8 +13,8 @@ from typing import TYPE_CHECKING
 
 from peerster import _requests as to
 from peerster.sync._channel import CALL_SECONDS, In, Metadata, Out, Stream, call, metadata_of, pages
-from peerster._credentials import Folder, choose_credentials
-from peerster._creation import Engine, ExternalProgramOrFolder, ProgramInterface, creation
+from peerster._credentials import Directory, choose_credentials
+from peerster._creation import Engine, ExternalProgramOrDirectory, ProgramInterface, creation
 from peerster._program import Process, program
 from peerster._requests import Seconds
 from peerster._resume import Start
@@ -54,7 +54,7 @@ class Network:
         address: str,
         name: str = "",
         *,
-        tls: Folder | None = None,
+        tls: Directory | None = None,
         token: str | None = None,
         process: Process | None = None,
         channel: Channel | None = None,
@@ -84,12 +84,12 @@ class Network:
         delay: Seconds | None = None,
         loss: float = 0.0,
         keep_lines: int = 0,
-        external: ExternalProgramOrFolder | None = None,
+        external: ExternalProgramOrDirectory | None = None,
         interface: ProgramInterface | None = None,
         data: bool = False,
         attach: str | os.PathLike[str] | None = None,
-        tls: Folder | None = None,
-        folder: str | Path | None = None,
+        tls: Directory | None = None,
+        directory: str | Path | None = None,
         program_path: str | None = None,
     ) -> Network:
         """Starts a server with one network: of a topology by its name (``docs/cli.md`` lists them), of links, or of a network file.
@@ -100,10 +100,10 @@ class Network:
         by which messages arrive soonest; ``mongering`` beside external programs.
 
         ``engine``: ``emulated`` unless a file or ``external`` asks for another. ``external``: an external program for all nodes
-        (docs/external-nodes.md), or its folder, if its files say how it is built and started. It builds and runs here. ``interface``: how its nodes are
+        (docs/external-nodes.md), or its directory, if its files say how it is built and started. It builds and runs here. ``interface``: how its nodes are
         connected: ``sockets``, as processes, unless told otherwise; ``stdio`` (JSON Lines), in virtual time (docs/stdio-nodes.md); or ``maelstrom``
         (docs/maelstrom.md). ``attach``: a list of nodes that run already, anywhere, for the engine ``attached`` (docs/attached.md); it may also be named by
-        ``PEERSTER_NETWORK_SERVE_ATTACH`` in the environment. ``data``: nodes have their logs on disk, and go on with them after a restart. ``folder``: where nodes on real sockets have ``_SharedFiles`` and ``_Downloads``, if not here. ``tls``: the server speaks TLS, with the certificates of this folder; they
+        ``PEERSTER_NETWORK_SERVE_ATTACH`` in the environment. ``data``: nodes have their logs on disk, and go on with them after a restart. ``directory``: where nodes on real sockets have ``_SharedFiles`` and ``_Downloads``, if not here. ``tls``: the server speaks TLS, with the certificates of this directory; they
         are made where they are missing.
         """
         shape = (topology, nodes, file, files)
@@ -111,11 +111,11 @@ class Network:
         command = [*program(program_path), "network", "serve", "--port", "0", "--ready", *(["--allow-programs"] if external else [])]
         secured = [] if tls is None else ["--tls", os.path.abspath(tls)]
         attached = [] if attach is None else ["--attach", os.path.abspath(attach)]
-        process, ready = start_program([*command, *secured, *attached], folder)
+        process, ready = start_program([*command, *secured, *attached], directory)
         return cls(ready["address"], process=process)._create(request)
 
     @classmethod
-    def create(cls, address: str, request: pb.CreateNetworkRequest, *, tls: Folder | None = None, token: str | None = None) -> Network:
+    def create(cls, address: str, request: pb.CreateNetworkRequest, *, tls: Directory | None = None, token: str | None = None) -> Network:
         """Makes a network on a server that runs already, here or on another machine. It stays there until ``delete``."""
         return cls(address, tls=tls, token=token)._create(request)
 
@@ -133,15 +133,15 @@ class Network:
         seed: int | None = None,
         settings: Mapping[str, float] | None = None,
         strategy: str | None = None,
-        external: ExternalProgramOrFolder | None = None,
+        external: ExternalProgramOrDirectory | None = None,
         data: bool = False,
-        tls: Folder | None = None,
+        tls: Directory | None = None,
         token: str | None = None,
     ) -> Network:
         """The network of this name on a server that runs already: made, or found again as it stands; ``existed`` says which.
 
         The rest is as of ``start``. What is given must be as it was when the network was made, with a topology also ``nodes``; what is left out may be anything. With neither topology nor
-        file a new one has no nodes yet. It stays there until ``delete``. Networks of ``peerster network serve --data FOLDER`` with real sockets come back with their
+        file a new one has no nodes yet. It stays there until ``delete``. Networks of ``peerster network serve --data DIR`` with real sockets come back with their
         server, and with ``data`` their nodes have all that they held.
         """
         request = creation(topology, nodes, file, files, engine, seed, settings, strategy, None, 0.0, 0, external, None, data)

@@ -6,7 +6,7 @@ import { formatAddress } from '../../../../core/protocol/address.js';
 import { type ErrorCode, PeersterError } from '../../../../core/protocol/errors.js';
 import { Random } from '../../../../core/protocol/random.js';
 import type { Settings } from '../../../../core/protocol/settings.js';
-import { makeTemporaryFolder } from '../../../../node/storage/partial-files.js';
+import { makeTemporaryDirectory } from '../../../../node/storage/partial-files.js';
 import type { Address } from '../../../../node/udp/addresses/address.js';
 import type { UdpPeer } from '../../../../node/udp/addresses/address-book.js';
 import type { UdpNodeOptions } from '../../../../node/udp/open-udp-node.js';
@@ -35,7 +35,7 @@ interface AttachmentOptions {
 }
 
 /** How a node was started. */
-type OwnOptions = Pick<UdpNodeOptions, 'folders'> & { readonly peers: readonly string[] };
+type OwnOptions = Pick<UdpNodeOptions, 'directories'> & { readonly peers: readonly string[] };
 
 /** What ties a node to a run, from `attach` to `detach`, over all its instances there. */
 export class RunAttachment {
@@ -47,7 +47,7 @@ export class RunAttachment {
   readonly ending = new AbortController();
   /** The neighbors that the present node knows by this. */
   private peers: readonly UdpPeer[] = [];
-  private readonly folder: string | undefined;
+  private readonly directory: string | undefined;
   private lease: NodeJS.Timeout | undefined;
   private expiresAt = 0;
 
@@ -58,21 +58,21 @@ export class RunAttachment {
     send: (bytes: Uint8Array, to: UdpPeer) => void,
     private readonly onExpiry: () => void,
   ) {
-    if (options.hasStorage || options.settings.signatures !== 0) this.folder = makeFolder(name);
+    if (options.hasStorage || options.settings.signatures !== 0) this.directory = makeDirectory(name);
     this.links = new OwnLinks({ run: options.run, name, seed: options.seed, send });
     this.renew();
   }
 
   /** How the next instance differs from how the node was started. */
-  changesOf({ folders }: OwnOptions) {
+  changesOf({ directories }: OwnOptions) {
     const { settings, strategy, seed, hasStorage } = this.options;
     return {
       settings: { ...settings },
       strategy,
       seed: forkForNode(new Random(seed).fork('nodes'), this.name, this.instances).next(),
       peers: this.links.neighbors.map(({ peer }) => formatAddress(peer)),
-      folders: { ...folders, data: hasStorage ? this.inFolder('data') : undefined },
-      signing: { key: settings.signatures === 0 ? undefined : this.inFolder('sign-key.pem') },
+      directories: { ...directories, data: hasStorage ? this.inDirectory('data') : undefined },
+      signing: { key: settings.signatures === 0 ? undefined : this.inDirectory('sign-key.pem') },
     };
   }
 
@@ -122,18 +122,18 @@ export class RunAttachment {
     clearTimeout(this.lease);
     this.links.close();
     this.ending.abort();
-    if (this.folder !== undefined) await rm(this.folder, { recursive: true, force: true, maxRetries: 5 }); // its log may still note how far it came
+    if (this.directory !== undefined) await rm(this.directory, { recursive: true, force: true, maxRetries: 5 }); // its log may still note how far it came
   }
 
-  private inFolder(entry: string): string {
-    return join(this.folder as string, entry);
+  private inDirectory(entry: string): string {
+    return join(this.directory as string, entry);
   }
 }
 
-/** A folder for the log and the keys of a node in one run. Throws WRONG_STATE. */
-function makeFolder(node: string): string {
+/** A directory for the log and the keys of a node in one run. Throws WRONG_STATE. */
+function makeDirectory(node: string): string {
   try {
-    return makeTemporaryFolder('run');
+    return makeTemporaryDirectory('run');
   } catch (error) {
     const { message } = error as Error;
     throw nodeError(

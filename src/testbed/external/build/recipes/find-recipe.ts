@@ -14,10 +14,10 @@ import { findGoRecipe, startInside } from './go-recipe.js';
 import { convertLineEnds, noRecipe, OUTPUT, type Purpose, type Recipe } from './recipe.js';
 import { findJavaScriptRecipe, findPythonRecipe, installForPython, isTest } from './script-recipes.js';
 import {
-  commonFolder,
+  commonDirectory,
   depthOf,
-  findFolderWith,
-  folderOf,
+  directoryOf,
+  findDirectoryWith,
   isInside,
   joinPath,
   nameOf,
@@ -55,7 +55,7 @@ export function findRecipe(tree: SourceTree, purpose: Purpose = {}): Recipe {
   );
 }
 
-/** Whether the files of known commands, or the Makefile that may build them, lie outside of its folder. Where they name the node that it builds, they are for that. */
+/** Whether the files of known commands, or the Makefile that may build them, lie outside of its directory. Where they name the node that it builds, they are for that. */
 function isForWhole({ paths }: SourceTree, recipe: Recipe, known: Purpose): boolean {
   const wordsOf = ({ node = '', client = '' }: Purpose): readonly string[] => splitShellWords(`${node} ${client}`);
   const words = wordsOf(known);
@@ -64,20 +64,22 @@ function isForWhole({ paths }: SourceTree, recipe: Recipe, known: Purpose): bool
   );
   const isThere = (path: string): boolean => paths.some((each) => isInside(each, path));
   const files = ['Makefile', ...words].map((word) => joinPath(...word.split('/')));
-  return words.length > 0 && !isBuilt && files.some((path) => isThere(path) && !isThere(joinPath(recipe.folder, path)));
+  return (
+    words.length > 0 && !isBuilt && files.some((path) => isThere(path) && !isThere(joinPath(recipe.directory, path)))
+  );
 }
 
-/** The same program in a folder that has this one, too. Its nodes start where they did. */
+/** The same program in a directory that has this one, too. Its nodes start where they did. */
 function widen(recipe: Recipe, other: string): Recipe {
-  const folder = commonFolder([recipe.folder, other]);
-  const home = pathFrom(folder, recipe.folder);
+  const directory = commonDirectory([recipe.directory, other]);
+  const home = pathFrom(directory, recipe.directory);
   if (home === '') return recipe;
   const inside = (command: string): string => `cd ${formatShellWord(home)} && ${command}`;
   const files = Object.entries(recipe.files ?? {}).map(([name, text]) => [joinPath(home, name), text] as const);
   const start = `${OUTPUT}/start`;
   return {
     ...recipe,
-    folder,
+    directory,
     files: { ...Object.fromEntries(files), [start]: startInside(home) },
     fetch: (recipe.fetch ?? []).map(inside),
     bin: recipe.bin && joinPath(home, recipe.bin),
@@ -92,9 +94,9 @@ function withOtherClient(tree: SourceTree, narrow: Recipe, purpose: Purpose): Re
   const scripts = files.filter(
     ({ path, text }) => (nameOf(path).includes('.') || /^#!.*python/.test(text)) && isClient(text),
   );
-  const script = scripts.find(({ path }) => isInside(path, narrow.folder)) ?? scripts[0];
+  const script = scripts.find(({ path }) => isInside(path, narrow.directory)) ?? scripts[0];
   if (script === undefined) return withMadeClient(tree, narrow);
-  const recipe = widen(narrow, folderOf(script.path));
+  const recipe = widen(narrow, directoryOf(script.path));
   const isPython = !/\.[cm]?js$/.test(script.path);
   const own = isPython
     ? installForPython(tree, [script], purpose)
@@ -105,7 +107,7 @@ function withOtherClient(tree: SourceTree, narrow: Recipe, purpose: Purpose): Re
     bin: recipe.bin ?? own.bin,
     fetch: [...(recipe.fetch ?? []), ...own.fetch],
     fetchTrial: [...(recipe.fetchTrial ?? []), ...own.fetchTrial],
-    client: `${own.python} ${formatShellWord(pathFrom(recipe.folder, script.path))} ${clientFlags(script.text, '--')}`,
+    client: `${own.python} ${formatShellWord(pathFrom(recipe.directory, script.path))} ${clientFlags(script.text, '--')}`,
   };
 }
 
@@ -114,21 +116,21 @@ function withMadeClient(tree: SourceTree, narrow: Recipe): Recipe {
   const source = sourcesIn(tree, (path) => /\.(?:c|cc|cpp|cxx)$/.test(path)).find(({ text }) => isClient(text));
   const makefiles = sourcesIn(tree, (path) => MAKEFILE.test(nameOf(path)));
   const built = makefiles.flatMap(({ path, text }) =>
-    programsOf(text).map((name) => ({ path, program: joinPath(folderOf(path), name) })),
+    programsOf(text).map((name) => ({ path, program: joinPath(directoryOf(path), name) })),
   );
   const client = built.find(
     ({ program }) => /client/i.test(nameOf(program)) && !tree.paths.some((path) => path.startsWith(`${program}/`)),
   );
   if (source === undefined || client === undefined) return narrow;
-  const recipe = widen(narrow, folderOf(client.path));
-  const program = formatShellWord(`./${pathFrom(recipe.folder, client.program)}`);
-  const makefile = pathFrom(recipe.folder, client.path);
+  const recipe = widen(narrow, directoryOf(client.path));
+  const program = formatShellWord(`./${pathFrom(recipe.directory, client.program)}`);
+  const makefile = pathFrom(recipe.directory, client.path);
   return {
     ...recipe,
     steps: [...recipe.steps, `built its client with make, as ${client.path} says`],
     trial: [...(recipe.trial ?? []), 'cc --version'],
     build: [
-      `${convertLineEnds(makefile)}; make -i -C ${formatShellWord(`./${folderOf(makefile)}`)}; test -x ${program}`,
+      `${convertLineEnds(makefile)}; make -i -C ${formatShellWord(`./${directoryOf(makefile)}`)}; test -x ${program}`,
       ...recipe.build,
     ],
     client: `${program} ${clientFlags(source.text)}`,
@@ -158,18 +160,18 @@ function findExecutableRecipe(tree: SourceTree): Recipe | undefined {
       'PROGRAM_FAILED',
       `${node.path} was built for ${system}, and there are no sources of a node`,
     );
-  const folder = folderOf(node.path);
+  const directory = directoryOf(node.path);
   const client = candidates.find(
     ({ path, text }) =>
-      isInside(path, folder) &&
+      isInside(path, directory) &&
       isProgram(text) &&
       (nameOf(path) === 'client' || (text.includes('UIPort') && !text.includes('gossipAddr'))),
   );
   const programs = [node, ...(client === undefined ? [] : [client])];
-  const scripts = programs.filter(({ text }) => text.startsWith(SCRIPT)).map(({ path }) => pathFrom(folder, path));
-  const found = programs.map(({ path }) => formatShellWord(pathFrom(folder, path)));
+  const scripts = programs.filter(({ text }) => text.startsWith(SCRIPT)).map(({ path }) => pathFrom(directory, path));
+  const found = programs.map(({ path }) => formatShellWord(pathFrom(directory, path)));
   return {
-    folder,
+    directory,
     steps: [`took ${found.join(' and ')} as handed in: there are no sources of a node`],
     build: [...(scripts.length > 0 ? [convertLineEnds(...scripts)] : []), `chmod +x ${found.join(' ')}`],
     ...nodeCommand(`./${found[0]}`, [{ text: '"UIPort"' }]),
@@ -201,8 +203,8 @@ function recipeForBuilt(
   programs: readonly string[],
   command: string,
 ): Recipe | undefined {
-  const folder = folderOf(file);
-  const files = tree.paths.filter((path) => isInside(path, folder) && /\.\w+$/.test(path));
+  const directory = directoryOf(file);
+  const files = tree.paths.filter((path) => isInside(path, directory) && /\.\w+$/.test(path));
   const sources = files.map((path) => ({ text: tree.read(path) }));
   if (!sources.some(({ text }) => isNode(text))) return undefined;
   const client = programs.find((name) => /client/i.test(name));
@@ -212,7 +214,7 @@ function recipeForBuilt(
   if (node === undefined) throw noRecipe(`${file} does not show which program is the node`);
   const make = (name: string): string => `test -x ${formatShellWord(name)} || make ${formatShellWord(name)}`;
   return {
-    folder,
+    directory,
     steps: [
       `built ${node}${client === undefined ? '' : ` and ${client}`} with ${command.split(' ')[0]}, as ${file} says`,
     ],
@@ -233,8 +235,8 @@ function programsOf(makefile: string): string[] {
   for (const [, name = '', value = ''] of lines.matchAll(/^(\w+)\s*[:?]?=\s*(.*?)\s*$/gm))
     variables.set(name, fill(value).slice(0, 10_000)); // or a few lines would make endless texts
   const text = fill(lines);
-  const linked = [...text.matchAll(/^\t(?:cd\s+(\S+)\s*&&)?.*\s-o\s*(\S+)/gm)].map(([, folder = '', name = '']) =>
-    joinPath(folder, name),
+  const linked = [...text.matchAll(/^\t(?:cd\s+(\S+)\s*&&)?.*\s-o\s*(\S+)/gm)].map(([, directory = '', name = '']) =>
+    joinPath(directory, name),
   );
   const targets = [...text.matchAll(/^([^\s:#=][^:#=]*)::?(?!:?=)([^#;\n]*)/gm)].flatMap(([, ...names]) =>
     names.join(' ').trim().split(/\s+/),
@@ -282,9 +284,9 @@ function findRustRecipe(tree: SourceTree): Recipe | undefined {
     .toSorted((a, b) => depthOf(a) - depthOf(b));
   const [outermost] = manifests;
   if (outermost === undefined) return undefined;
-  const folder = folderOf(outermost);
+  const directory = directoryOf(outermost);
   const binaries = manifests.flatMap((manifest) => binariesOf(tree, manifest));
-  const sources = sourcesIn(tree, (path) => path.endsWith('.rs') && isInside(path, folder));
+  const sources = sourcesIn(tree, (path) => path.endsWith('.rs') && isInside(path, directory));
   const node = binaries.find(({ text }) => isNode(text)) ?? onlyBinary(sources, binaries);
   if (node === undefined) return undefined;
   const client = binaries.find(({ text }) => isClient(text));
@@ -293,7 +295,7 @@ function findRustRecipe(tree: SourceTree): Recipe | undefined {
     /^\[(?:[\w.-]+\.)?(?:dev-|build-)?dependencies(?:\]\s*\n\s*[\w"-]|\.)/m.test(tree.read(manifest)),
   );
   return {
-    folder,
+    directory,
     steps: [
       `found a node in Rust, ${node.name}, ${client === undefined ? 'and no client' : `and its client, ${client.name}`}`,
       ...(hasDependencies ? ['fetched the crates of Cargo.toml'] : []),
@@ -313,18 +315,18 @@ function findRustRecipe(tree: SourceTree): Recipe | undefined {
 
 /** Those that Cargo finds by itself, `src/main.rs` and `src/bin`, and those that the manifest names. */
 function binariesOf(tree: SourceTree, manifest: string): Binary[] {
-  const folder = folderOf(manifest);
+  const directory = directoryOf(manifest);
   const text = tree.read(manifest);
   const [, ...parts] = text.split(/^\[\[bin\]\]\s*$/m);
   const named = parts.map((part) => ({ name: valueIn(part, 'name'), path: valueIn(part, 'path') }));
-  const found = tree.paths.filter((path) => isInside(path, folder)).map((path) => pathFrom(folder, path));
+  const found = tree.paths.filter((path) => isInside(path, directory)).map((path) => pathFrom(directory, path));
   const automatic = found.flatMap((path) => {
     const name =
       path === 'src/main.rs' ? valueIn(text, 'name') : /^src\/bin\/([^/]+?)(?:\.rs|\/main\.rs)$/.exec(path)?.[1];
     return name === undefined || named.some((each) => each.path === path) ? [] : [{ name, path }];
   });
   return [...named, ...automatic].flatMap(({ name, path }) => {
-    const file = joinPath(folder, path ?? `src/bin/${name}.rs`);
+    const file = joinPath(directory, path ?? `src/bin/${name}.rs`);
     return name !== undefined && tree.paths.includes(file) ? [{ name, text: tree.read(file) }] : [];
   });
 }
@@ -353,13 +355,13 @@ function findJavaRecipe(tree: SourceTree): Recipe | undefined {
   const started = all.filter(({ text }) => /\bvoid\s+main\s*\(/.test(text));
   const node = findNode(started, all, 'main class');
   if (node === undefined) return undefined;
-  const folder = projectFolder(tree, node);
-  const sources = all.filter(({ path }) => isInside(path, folder) && !`/${path}`.includes('/src/test/'));
+  const directory = projectDirectory(tree, node);
+  const sources = all.filter(({ path }) => isInside(path, directory) && !`/${path}`.includes('/src/test/'));
   const client = chooseOutermost(started, 'class of a client', (each) => sources.includes(each) && isClient(each.text));
   const jars = tree.paths.filter(
-    (path) => path.endsWith('.jar') && isInside(path, folder) && !/(?:^|\/)(?:\.mvn|gradle)\//.test(path),
+    (path) => path.endsWith('.jar') && isInside(path, directory) && !/(?:^|\/)(?:\.mvn|gradle)\//.test(path),
   );
-  const libraries = jars.map((path) => pathFrom(folder, path));
+  const libraries = jars.map((path) => pathFrom(directory, path));
   const missing = libraries.length > 0 ? [] : importsOfOthers(sources);
   if (missing.length > 0) throw noRecipe(formatMissing(missing));
   const start = ({ path, text }: Source): string => {
@@ -367,15 +369,15 @@ function findJavaRecipe(tree: SourceTree): Recipe | undefined {
     return `java -cp ${formatShellWord([`${OUTPUT}/classes`, ...libraries].join(':'))} ${name}`;
   };
   return {
-    folder,
+    directory,
     steps: [
       describePrograms('Java', node, client),
       `compiled its sources with javac${libraries.length === 0 ? '' : ` and the libraries that were handed in: ${libraries.join(', ')}`}`,
     ],
-    files: { [SOURCES]: sources.map(({ path }) => `"${pathFrom(folder, path)}"\n`).join('') },
+    files: { [SOURCES]: sources.map(({ path }) => `"${pathFrom(directory, path)}"\n`).join('') },
     build: [
       `javac -encoding UTF-8 -d ${OUTPUT}/classes ${libraries.length === 0 ? '' : `-cp "${libraries.join(':')}" `}@${SOURCES}`,
-      ...(tree.paths.some((path) => isInside(pathFrom(folder, path), RESOURCES))
+      ...(tree.paths.some((path) => isInside(pathFrom(directory, path), RESOURCES))
         ? [`cp -r ${RESOURCES}/. ${OUTPUT}/classes`]
         : []),
     ],
@@ -384,13 +386,13 @@ function findJavaRecipe(tree: SourceTree): Recipe | undefined {
   };
 }
 
-/** The folder of the build file around the sources, or that in which the packages begin. */
-function projectFolder(tree: SourceTree, { path, text }: Source): string {
-  const project = findFolderWith(['pom.xml', 'build.gradle', 'build.gradle.kts'], tree, path);
+/** The directory of the build file around the sources, or that in which the packages begin. */
+function projectDirectory(tree: SourceTree, { path, text }: Source): string {
+  const project = findDirectoryWith(['pom.xml', 'build.gradle', 'build.gradle.kts'], tree, path);
   if (project !== undefined) return project;
   const inside = packageOf(text).replaceAll('.', '/');
-  const start = inside === '' ? folderOf(path) : folderOf(path).slice(0, -inside.length - 1);
-  return nameOf(start) === 'src' ? folderOf(start) : start;
+  const start = inside === '' ? directoryOf(path) : directoryOf(path).slice(0, -inside.length - 1);
+  return nameOf(start) === 'src' ? directoryOf(start) : start;
 }
 
 function packageOf(text: string): string {

@@ -1,5 +1,5 @@
 // How a node in Go is built. Many hand-ins are from before modules: they have no go.mod, import their own packages by GOPATH or by the name of the project that they
-// were copied from, and keep node and client in one folder. That is put right around the program, whose own code stays as it is.
+// were copied from, and keep node and client in one directory. That is put right around the program, whose own code stays as it is.
 import { PeersterError } from '../../../../core/protocol/errors.js';
 import { COURSE_2018 } from '../../../scenario/courses/peerster.js';
 import { formatShellWord } from '../../../scenario/programs/commands.js';
@@ -14,9 +14,9 @@ import {
 } from './course-programs.js';
 import { type Purpose, type Recipe, SKIPPED } from './recipe.js';
 import {
-  commonFolder,
+  commonDirectory,
   depthOf,
-  folderOf,
+  directoryOf,
   isInside,
   joinPath,
   nameOf,
@@ -41,18 +41,22 @@ export function findGoRecipe(tree: SourceTree, { isInPlace = false }: Purpose): 
   const programs = assignModules(tree, packages, node, client);
   for (const program of programs) checkOwnPackages(program, tree, packages);
   const modules = [...new Set(programs.map(({ module }) => module))];
-  const folder = commonFolder(modules.map(({ folder: each }) => each));
+  const directory = commonDirectory(modules.map(({ directory: each }) => each));
   // Where the go command puts them: programs look for their files beside themselves.
-  const home = isInPlace ? '' : pathFrom(folder, node.path);
-  const paths = ['Peerster', joinPath(pathFrom(folder, client?.path ?? folder), 'client'), joinPath(home, 'Peerster')];
-  const [started, called, built] = paths.map((path) => freePath(tree, folder, path)) as [string, string, string];
+  const home = isInPlace ? '' : pathFrom(directory, node.path);
+  const paths = [
+    'Peerster',
+    joinPath(pathFrom(directory, client?.path ?? directory), 'client'),
+    joinPath(home, 'Peerster'),
+  ];
+  const [started, called, built] = paths.map((path) => freePath(tree, directory, path)) as [string, string, string];
   const script = home === '' ? {} : { [started]: startInside(home, `./${nameOf(built)} `) };
   const parts = modules.map((module) => {
     const own = programs.filter((each) => each.module === module);
-    return prepareModule(tree, packages, module, folder, own.map(sourceOf).join(' '));
+    return prepareModule(tree, packages, module, directory, own.map(sourceOf).join(' '));
   });
   return {
-    folder,
+    directory,
     steps: [describePrograms('Go', node, client), ...parts.flatMap(({ steps }) => steps)],
     files: Object.assign({}, ...parts.map(({ files }) => files), script) as NonNullable<Recipe['files']>,
     fetch: parts.flatMap(({ fetch }) => fetch),
@@ -61,7 +65,7 @@ export function findGoRecipe(tree: SourceTree, { isInPlace = false }: Purpose): 
     build: [
       ...programs.map((program, at) => {
         const isVendored = parts[modules.indexOf(program.module)]?.isVendored === true;
-        return buildCommand(program, folder, isVendored, at === 0 ? built : called);
+        return buildCommand(program, directory, isVendored, at === 0 ? built : called);
       }),
       ...Object.keys(script).map((path) => `chmod +x ${path}`),
     ],
@@ -71,12 +75,12 @@ export function findGoRecipe(tree: SourceTree, { isInPlace = false }: Purpose): 
 }
 
 /**
- * A script that starts a node in the folder of its sources, as a student does. What lies around that is linked there, for nodes that are started from outside; so are
- * the folders that every node has, in the place of its own. That waits for the start: a build would take the links for sources.
+ * A script that starts a node in the directory of its sources, as a student does. What lies around that is linked there, for nodes that are started from outside; so are
+ * the directories that every node has, in the place of its own. That waits for the start: a build would take the links for sources.
  */
 export function startInside(home: string, program = ''): string {
-  const { folders } = COURSE_2018.programs;
-  const links = `[ -L ${folders[0]} ] || { rm -rf ${folders.join(' ')}; ln -s ${'../'.repeat(depthOf(home))}* .; } 2> /dev/null`;
+  const { directories } = COURSE_2018.programs;
+  const links = `[ -L ${directories[0]} ] || { rm -rf ${directories.join(' ')}; ln -s ${'../'.repeat(depthOf(home))}* .; } 2> /dev/null`;
   return `#!/bin/sh\ncd ${formatShellWord(home)} || exit\n${links}\nexec ${program}"$@"\n`;
 }
 
@@ -105,32 +109,32 @@ function assignModules(
   node: GoPackage,
   client: GoPackage | undefined,
 ): GoProgram[] {
-  const folders = client === undefined ? [node.path] : [node.path, client.path];
-  const common = withImported(commonFolder(folders), packages);
+  const directories = client === undefined ? [node.path] : [node.path, client.path];
+  const common = withImported(commonDirectory(directories), packages);
   const module =
     declaredModule(tree, node.path) ?? moduleAt(isImportable(common, node) ? common : node.path, tree, packages);
   const programs = [{ program: node, module }];
   if (client === undefined) return programs;
   const own = declaredModule(tree, client.path);
   const isShared =
-    own?.folder === module.folder ||
-    (own === undefined && isInside(client.path, module.folder) && isImportable(module.folder, client));
-  const clientModule = isShared ? module : (own ?? { folder: client.path, path: 'client', isDeclared: false });
+    own?.directory === module.directory ||
+    (own === undefined && isInside(client.path, module.directory) && isImportable(module.directory, client));
+  const clientModule = isShared ? module : (own ?? { directory: client.path, path: 'client', isDeclared: false });
   return [...programs, { program: client, module: clientModule }];
 }
 
 /** Throws PROGRAM_FAILED where a program needs a package of its own module that is not there: the go command would look for it in a network. */
 function checkOwnPackages({ program, module }: GoProgram, tree: SourceTree, packages: readonly GoPackage[]): void {
-  if (!module.isDeclared || tree.read(joinPath(module.folder, 'go.mod')).includes(`${module.path}/`)) return; // others have names inside its own
+  if (!module.isDeclared || tree.read(joinPath(module.directory, 'go.mod')).includes(`${module.path}/`)) return; // others have names inside its own
   const needed = new Set([program]);
   for (const { imports, path: from, text } of needed) {
     if (/^\/\/(?:go:build| \+build) /m.test(text)) continue; // a part of it may be for other systems
     const paths = imports.map((imported) => renamedImport(imported, from, module, packages) ?? imported);
     for (const path of paths.filter((each) => isInside(each, module.path))) {
-      const folder = joinPath(module.folder, pathFrom(module.path, path));
-      const found = packages.find((each) => each.path === folder);
+      const directory = joinPath(module.directory, pathFrom(module.path, path));
+      const found = packages.find((each) => each.path === directory);
       if (found !== undefined) needed.add(found);
-      else if (isBuilt(`${folder}/any.go`) && !folder.split('/').some((name) => SKIPPED.has(name)))
+      else if (isBuilt(`${directory}/any.go`) && !directory.split('/').some((name) => SKIPPED.has(name)))
         throw new PeersterError('PROGRAM_FAILED', `the package ${path}, of its own module, was not handed in`);
     }
   }
@@ -138,7 +142,7 @@ function checkOwnPackages({ program, module }: GoProgram, tree: SourceTree, pack
 
 /**
  * What a module needs before its programs can be built: a go.mod, imports that modules allow, and its dependencies. `go list` adds those of the
- * programs to go.mod; other folders may lack theirs, so `go mod vendor` goes on after errors.
+ * programs to go.mod; other directories may lack theirs, so `go mod vendor` goes on after errors.
  */
 function prepareModule(
   tree: SourceTree,
@@ -147,7 +151,7 @@ function prepareModule(
   root: string,
   sources: string,
 ) {
-  const own = packages.filter(({ path }) => isInside(path, module.folder));
+  const own = packages.filter(({ path }) => isInside(path, module.directory));
   const rename = (imported: string, from: string) => renamedImport(imported, from, module, packages);
   const renamed = renameAll(tree, module, rename);
   const dependencies = [
@@ -156,19 +160,24 @@ function prepareModule(
     .filter((each) => !isStandard(each) && !each.startsWith('.') && !isInside(each, module.path))
     .toSorted();
   const remote = dependencies.filter((path) => /^[^/]+\./.test(path)).map((path) => formatShellWord(currentName(path)));
-  const file = joinPath(module.folder, 'go.mod');
+  const file = joinPath(module.directory, 'go.mod');
   const goMod = module.isDeclared ? tree.read(file) : `module ${module.path}\n`;
   const isHandedIn = isVendored(tree, module, dependencies);
   const needsFetch = !isHandedIn && (dependencies.length > 0 || /^[ \t]*require\b/m.test(goMod));
   const moved = isHandedIn ? [] : movedModules(dependencies, goMod);
-  // Beside its vendor folder a go.mod stays as it is: with a language version the go command would compare the two.
+  // Beside its vendor directory a go.mod stays as it is: with a language version the go command would compare the two.
   const missing = isHandedIn && module.isDeclared ? '' : missingInGoMod(goMod, moved);
   const written = module.isDeclared && missing === '' ? {} : { [file]: `${goMod.trimEnd()}\n${missing}` };
   const files = Object.entries({ ...renamed, ...written }).map(([path, text]) => [pathFrom(root, path), text] as const);
   return {
     files: Object.fromEntries(files),
     fetch: needsFetch
-      ? [inFolder(pathFrom(root, module.folder), `go list -mod=mod -deps ${sources} > /dev/null && go mod vendor -e`)]
+      ? [
+          inDirectory(
+            pathFrom(root, module.directory),
+            `go list -mod=mod -deps ${sources} > /dev/null && go mod vendor -e`,
+          ),
+        ]
       : [],
     trial: trialCommand(goMod),
     fetchTrial: remote.length > 0 ? [`go get ${remote.join(' ')}`] : [],
@@ -186,8 +195,8 @@ function prepareModule(
 }
 
 /** Whether the dependencies were handed in: as the go command lists them in vendor, or all of them, with their own, without a list, as from before modules. */
-function isVendored(tree: SourceTree, { folder, isDeclared }: GoModule, dependencies: readonly string[]): boolean {
-  const vendor = joinPath(folder, 'vendor');
+function isVendored(tree: SourceTree, { directory, isDeclared }: GoModule, dependencies: readonly string[]): boolean {
+  const vendor = joinPath(directory, 'vendor');
   const isListed = tree.paths.includes(`${vendor}/modules.txt`);
   const isThere = (path: string): boolean => tree.paths.some((each) => isInside(each, `${vendor}/${path}`));
   if (isDeclared || isListed || dependencies.length === 0) return isDeclared && isListed;
@@ -209,10 +218,10 @@ function renameAll(
   module: GoModule,
   rename: (imported: string, from: string) => string | undefined,
 ): Readonly<Record<string, string>> {
-  const files = tree.paths.filter((path) => isBuilt(path) && isInside(path, module.folder));
+  const files = tree.paths.filter((path) => isBuilt(path) && isInside(path, module.directory));
   const texts = files.map((path) => [path, tree.read(path)] as const);
   const changed = texts.map(
-    ([path, text]) => [path, text, renameImports(text, (imported) => rename(imported, folderOf(path)))] as const,
+    ([path, text]) => [path, text, renameImports(text, (imported) => rename(imported, directoryOf(path)))] as const,
   );
   return Object.fromEntries(
     changed.filter(([, before, after]) => before !== after).map(([path, , after]) => [path, after]),
@@ -220,38 +229,38 @@ function renameAll(
 }
 
 function buildCommand(program: GoProgram, root: string, isVendored: boolean, output: string): string {
-  const folder = pathFrom(root, program.module.folder);
-  const up = '../'.repeat(depthOf(folder));
+  const directory = pathFrom(root, program.module.directory);
+  const up = '../'.repeat(depthOf(directory));
   const build = (files: string): string =>
     `go build ${isVendored ? '-mod=vendor ' : ''}-o ${formatShellWord(`${up}${output}`)} ${files}`;
-  return inFolder(folder, [...filesOf(program)].map(build).join(' || '));
+  return inDirectory(directory, [...filesOf(program)].map(build).join(' || '));
 }
 
-/** Its package as the go command takes it, in the folder of its module. */
+/** Its package as the go command takes it, in the directory of its module. */
 function sourceOf({ program, module }: GoProgram): string {
-  const inside = pathFrom(module.folder, program.path);
+  const inside = pathFrom(module.directory, program.path);
   return inside === '' ? '.' : formatShellWord(`./${inside}`);
 }
 
 /** What it is built from: the first of these with which it can be. */
 function filesOf(source: GoProgram): ReadonlySet<string> {
-  const inside = pathFrom(source.module.folder, source.program.path);
+  const inside = pathFrom(source.module.directory, source.program.path);
   const lists = source.program.files?.map((names) =>
     names.map((name) => formatShellWord(joinPath(inside, name))).join(' '),
   );
   return new Set(lists ?? [sourceOf(source)]);
 }
 
-function inFolder(folder: string, command: string): string {
-  return folder === '' ? command : `cd ${formatShellWord(folder)} && ${command}`;
+function inDirectory(directory: string, command: string): string {
+  return directory === '' ? command : `cd ${formatShellWord(directory)} && ${command}`;
 }
 
 /** With a file that shows why the module has this name. */
-function describeGoMod(tree: SourceTree, { folder, path }: GoModule): string {
+function describeGoMod(tree: SourceTree, { directory, path }: GoModule): string {
   const importing = tree.paths.find(
-    (each) => isBuilt(each) && isInside(each, folder) && tree.read(each).includes(`"${path}/`),
+    (each) => isBuilt(each) && isInside(each, directory) && tree.read(each).includes(`"${path}/`),
   );
-  return `wrote a go.mod for module ${path}${importing === undefined ? '' : `, which ${pathFrom(folder, importing)} imports`}`;
+  return `wrote a go.mod for module ${path}${importing === undefined ? '' : `, which ${pathFrom(directory, importing)} imports`}`;
 }
 
 /** Whether the go command takes the path of a package in a module: blanks and accents are refused. */
@@ -259,77 +268,78 @@ function isImportable(module: string, { path }: GoPackage): boolean {
   return /^[\w./~+-]*$/.test(pathFrom(module, path));
 }
 
-/** The folder of the tree that GOPATH gives an import: below a folder `src`. */
-function folderInGopath(imported: string, packages: readonly GoPackage[]): string | undefined {
+/** The directory of the tree that GOPATH gives an import: below a directory `src`. */
+function directoryInGopath(imported: string, packages: readonly GoPackage[]): string | undefined {
   return isStandard(imported) ? undefined : packages.find(({ path }) => `/${path}`.endsWith(`/src/${imported}`))?.path;
 }
 
-/** The folder around a folder and all that is imported in it by GOPATH, as `utils` beside the project. */
-function withImported(folder: string, packages: readonly GoPackage[]): string {
-  const imports = packages.filter(({ path }) => isInside(path, folder)).flatMap((each) => each.imports);
-  const around = commonFolder([folder, ...imports.flatMap((path) => folderInGopath(path, packages) ?? [])]);
-  return around === folder ? folder : withImported(around, packages);
+/** The directory around a directory and all that is imported in it by GOPATH, as `utils` beside the project. */
+function withImported(directory: string, packages: readonly GoPackage[]): string {
+  const imports = packages.filter(({ path }) => isInside(path, directory)).flatMap((each) => each.imports);
+  const around = commonDirectory([directory, ...imports.flatMap((path) => directoryInGopath(path, packages) ?? [])]);
+  return around === directory ? directory : withImported(around, packages);
 }
 
-/** A module: a folder with its import path. */
+/** A module: a directory with its import path. */
 interface GoModule {
-  readonly folder: string;
+  readonly directory: string;
   readonly path: string;
   /** Whether it was handed in with a go.mod. */
   readonly isDeclared: boolean;
 }
 
-/** The module in a folder: the one of the go.mod there or above it, or the one that the imports speak of. */
-function moduleAt(folder: string, tree: SourceTree, packages: readonly GoPackage[]): GoModule {
+/** The module in a directory: the one of the go.mod there or above it, or the one that the imports speak of. */
+function moduleAt(directory: string, tree: SourceTree, packages: readonly GoPackage[]): GoModule {
   return (
-    declaredModule(tree, folder) ?? importedModule(folder, packages) ?? { folder, path: 'Peerster', isDeclared: false }
+    declaredModule(tree, directory) ??
+    importedModule(directory, packages) ?? { directory, path: 'Peerster', isDeclared: false }
   );
 }
 
-/** The module of the go.mod in a folder or above it. */
-function declaredModule(tree: SourceTree, folder: string): GoModule | undefined {
-  const file = joinPath(folder, 'go.mod');
+/** The module of the go.mod in a directory or above it. */
+function declaredModule(tree: SourceTree, directory: string): GoModule | undefined {
+  const file = joinPath(directory, 'go.mod');
   const path = tree.paths.includes(file) ? /^module\s+"?([^\s"]+)/m.exec(tree.read(file))?.[1] : undefined;
-  if (path !== undefined) return { folder, path, isDeclared: true };
-  return folder === '' ? undefined : declaredModule(tree, folderOf(folder));
+  if (path !== undefined) return { directory, path, isDeclared: true };
+  return directory === '' ? undefined : declaredModule(tree, directoryOf(directory));
 }
 
 /**
- * The module with which most imports lead to a folder of the tree: `github.com/ann/Peerster/gossip` and a folder `gossip` make
- * `github.com/ann/Peerster`. Of equals the innermost folder, which is the project and not what is around it.
+ * The module with which most imports lead to a directory of the tree: `github.com/ann/Peerster/gossip` and a directory `gossip` make
+ * `github.com/ann/Peerster`. Of equals the innermost directory, which is the project and not what is around it.
  */
 function importedModule(around: string, packages: readonly GoPackage[]): GoModule | undefined {
   const found = [...new Set(packages.flatMap(({ imports }) => imports))].flatMap((path) =>
     modulesFor(path, around, packages),
   );
   const counts = new Map<string, number>();
-  const countOf = ({ folder, path }: GoModule): number => counts.get(`${folder}\n${path}`) ?? 0;
-  for (const module of found) counts.set(`${module.folder}\n${module.path}`, countOf(module) + 1);
+  const countOf = ({ directory, path }: GoModule): number => counts.get(`${directory}\n${path}`) ?? 0;
+  for (const module of found) counts.set(`${module.directory}\n${module.path}`, countOf(module) + 1);
   const rankOf = (module: GoModule): number =>
-    1e6 * countOf(module) + 1e3 * depthOf(module.folder) + depthOf(module.path);
+    1e6 * countOf(module) + 1e3 * depthOf(module.directory) + depthOf(module.path);
   return found.toSorted((a, b) => rankOf(b) - rankOf(a))[0];
 }
 
-/** The modules around a folder in which an import path is a folder of the tree. */
+/** The modules around a directory in which an import path is a directory of the tree. */
 function modulesFor(imported: string, around: string, packages: readonly GoPackage[]): GoModule[] {
   if (isStandard(imported) || imported.startsWith('.')) return [];
   const parts = imported.split('/');
   return parts.slice(1).flatMap((_, at) => {
     const [path, inside] = [parts.slice(0, at + 1).join('/'), parts.slice(at + 1).join('/')];
     return packages
-      .filter(({ path: folder }) => folder === inside || folder.endsWith(`/${inside}`))
-      .map(({ path: folder }) => ({
-        folder: folder.slice(0, Math.max(0, folder.length - inside.length - 1)),
+      .filter(({ path: directory }) => directory === inside || directory.endsWith(`/${inside}`))
+      .map(({ path: directory }) => ({
+        directory: directory.slice(0, Math.max(0, directory.length - inside.length - 1)),
         path,
         isDeclared: false,
       }))
-      .filter(({ folder }) => isInside(around, folder));
+      .filter(({ directory }) => isInside(around, directory));
   });
 }
 
 /**
- * What an import should say instead, where it means a folder of the module by another name: `./gossip` and `gossip`, as GOPATH allowed,
- * `github.com/bob/Peerster/gossip` in a program that was copied from there, or `…/Gossip`, which is the same folder on macOS. Undefined: it is
+ * What an import should say instead, where it means a directory of the module by another name: `./gossip` and `gossip`, as GOPATH allowed,
+ * `github.com/bob/Peerster/gossip` in a program that was copied from there, or `…/Gossip`, which is the same directory on macOS. Undefined: it is
  * right, or belongs to another project.
  */
 function renamedImport(
@@ -338,27 +348,27 @@ function renamedImport(
   module: GoModule,
   packages: readonly GoPackage[],
 ): string | undefined {
-  const folder = isStandard(imported)
+  const directory = isStandard(imported)
     ? undefined
-    : (folderInGopath(imported, packages) ?? folderMeant(imported, from, module));
-  if (folder === undefined || !isInside(folder, module.folder)) return undefined;
-  const alike = packages.filter(({ path }) => path.toLowerCase() === folder.toLowerCase());
-  const found = alike.find(({ path }) => path === folder) ?? alike[0];
-  const path = found && joinPath(module.path, pathFrom(module.folder, found.path));
+    : (directoryInGopath(imported, packages) ?? directoryMeant(imported, from, module));
+  if (directory === undefined || !isInside(directory, module.directory)) return undefined;
+  const alike = packages.filter(({ path }) => path.toLowerCase() === directory.toLowerCase());
+  const found = alike.find(({ path }) => path === directory) ?? alike[0];
+  const path = found && joinPath(module.path, pathFrom(module.directory, found.path));
   return path === imported ? undefined : path;
 }
 
-/** The folder of the tree that an import would mean; undefined: it belongs to another project. */
-function folderMeant(imported: string, from: string, module: GoModule): string | undefined {
-  if (imported.startsWith('.')) return resolveFolder(from, imported);
-  if (isInside(imported, module.path)) return joinPath(module.folder, pathFrom(module.path, imported));
+/** The directory of the tree that an import would mean; undefined: it belongs to another project. */
+function directoryMeant(imported: string, from: string, module: GoModule): string | undefined {
+  if (imported.startsWith('.')) return resolveDirectory(from, imported);
+  if (isInside(imported, module.path)) return joinPath(module.directory, pathFrom(module.path, imported));
   const parts = imported.split('/');
-  if (!parts[0]?.includes('.')) return joinPath(module.folder, ...parts);
+  if (!parts[0]?.includes('.')) return joinPath(module.directory, ...parts);
   const project = parts.findIndex((part) => part.toLowerCase() === nameOf(module.path).toLowerCase());
-  return project < 0 ? undefined : joinPath(module.folder, ...parts.slice(project + 1));
+  return project < 0 ? undefined : joinPath(module.directory, ...parts.slice(project + 1));
 }
 
-function resolveFolder(from: string, relative: string): string {
+function resolveDirectory(from: string, relative: string): string {
   const parts = from === '' ? [] : from.split('/');
   for (const part of relative.split('/')) {
     if (part === '..') parts.pop();
@@ -367,10 +377,10 @@ function resolveFolder(from: string, relative: string): string {
   return parts.join('/');
 }
 
-/** A package: the Go files of a folder. */
+/** A package: the Go files of a directory. */
 interface GoPackage extends Source {
   readonly isMain: boolean;
-  /** Its files by name, where another program lies in the same folder, and again with those of no program there that it seems to need. */
+  /** Its files by name, where another program lies in the same directory, and again with those of no program there that it seems to need. */
   readonly files?: readonly (readonly string[])[];
   /** The paths of all its imports. */
   readonly imports: readonly string[];
@@ -400,8 +410,10 @@ function isApart(text: string): boolean {
 /** The packages of a tree, without tests and without `vendor`. */
 function readGoPackages(tree: SourceTree): readonly GoPackage[] {
   const files = tree.paths.filter(isBuilt);
-  return [...new Set(files.map(folderOf))].flatMap((path) => {
-    const own = files.filter((file) => folderOf(file) === path).map((file) => ({ path: file, text: tree.read(file) }));
+  return [...new Set(files.map(directoryOf))].flatMap((path) => {
+    const own = files
+      .filter((file) => directoryOf(file) === path)
+      .map((file) => ({ path: file, text: tree.read(file) }));
     const mains = own.filter(({ text }) => /^func main\(/m.test(text));
     const clients = mains.length > 1 ? mains.filter(({ text }) => isClient(text)) : [];
     const others = own.filter((file) => !clients.includes(file) && !isApart(file.text));
@@ -450,7 +462,7 @@ function renameImports(text: string, rename: (path: string) => string | undefine
   );
 }
 
-/** As the go command has it: files and folders whose names begin with `_` or `.` do not count. */
+/** As the go command has it: files and directories whose names begin with `_` or `.` do not count. */
 function isBuilt(path: string): boolean {
   return (
     nameOf(path).endsWith('.go') && !path.endsWith('_test.go') && !/(?:^|\/)(?:[_.]|(?:vendor|testdata)\/)/.test(path)

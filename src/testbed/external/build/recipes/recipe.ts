@@ -2,21 +2,21 @@ import { PeersterError } from '../../../../core/protocol/errors.js';
 import { COURSE_2018 } from '../../../scenario/courses/peerster.js';
 import { formatShellWord } from '../../../scenario/programs/commands.js';
 
-/** How a handed-in program is built and started. All paths and commands are relative to its folder. */
+/** How a handed-in program is built and started. All paths and commands are relative to its directory. */
 export interface Recipe {
   /** What was found and done, in plain words, a sentence each. */
   readonly steps: readonly string[];
-  /** The folder of the project inside what was handed in; empty: that itself. */
-  readonly folder: string;
+  /** The directory of the project inside what was handed in; empty: that itself. */
+  readonly directory: string;
   /** Files that are written before anything else, by path, as a go.mod. */
   readonly files?: Readonly<Record<string, string>>;
   /** Shell commands that fetch the dependencies. They need a network, and run no code of the program. */
   readonly fetch?: readonly string[];
-  /** Shell commands for an empty folder: they fail where the tools of this machine are too old for the program. */
+  /** Shell commands for an empty directory: they fail where the tools of this machine are too old for the program. */
   readonly trial?: readonly string[];
   /** As `trial`, after these: they fail where the dependencies cannot be had. Undefined: `fetch` reads nothing else, and so it is never the program that fails there. */
   readonly fetchTrial?: readonly string[];
-  /** The folder of programs that `fetch` has installed, as a Python that finds the packages. For all commands after it they come before those of the system. */
+  /** The directory of programs that `fetch` has installed, as a Python that finds the packages. For all commands after it they come before those of the system. */
   readonly bin?: string | undefined;
   /** Shell commands that build the program. They need no network. */
   readonly build: readonly string[];
@@ -33,18 +33,18 @@ export interface Purpose {
   /** The commands that are known already. */
   readonly node?: string | undefined;
   readonly client?: string | undefined;
-  /** Nodes run in the folder itself, and not in copies. */
+  /** Nodes run in the directory itself, and not in copies. */
   readonly isInPlace?: boolean;
   /** It may go without packages that cannot be installed here: nobody loses points by it. */
   readonly mayLackPackages?: boolean;
 }
 
-/** The folder for what is fetched and built. Its name is hidden from the tools of all languages. */
+/** The directory for what is fetched and built. Its name is hidden from the tools of all languages. */
 export const OUTPUT = '.peerster';
 
-/** Folders with what is no source: fetched, built, shared or left by a system. */
+/** Directories with what is no source: fetched, built, shared or left by a system. */
 export const SKIPPED = new Set([
-  ...['.git', OUTPUT, '__MACOSX', '__pycache__', ...COURSE_2018.programs.folders],
+  ...['.git', OUTPUT, '__MACOSX', '__pycache__', ...COURSE_2018.programs.directories],
   ...['node_modules', 'site-packages', 'target', 'venv', '.venv'],
 ]);
 

@@ -12,8 +12,8 @@ import {
 } from './course-programs.js';
 import { noRecipe, OUTPUT, type Purpose, type Recipe } from './recipe.js';
 import {
-  findFolderWith,
-  folderOf,
+  directoryOf,
+  findDirectoryWith,
   isInside,
   joinPath,
   nameOf,
@@ -23,7 +23,7 @@ import {
   sourcesIn,
 } from './source-tree.js';
 
-/** The name of a package on its index, perhaps with extras, versions and a condition; neither an option of pip nor an address or a folder. */
+/** The name of a package on its index, perhaps with extras, versions and a condition; neither an option of pip nor an address or a directory. */
 const REQUIREMENT = /^[A-Za-z0-9][\w.-]*\s*(?:\[[\w\s,.-]*\])?\s*(?:\(?[<>=!~][^;@/]*)?(?:;[^@]*)?$/;
 
 /** Where projects in Python say what they need. */
@@ -33,22 +33,22 @@ const LISTS = ['requirements.txt', 'pyproject.toml'];
 export function findPythonRecipe(tree: SourceTree, purpose: Purpose): Recipe | undefined {
   const scripts = sourcesIn(
     tree,
-    (path) => path.endsWith('.py') && nameOf(folderOf(path)) !== 'gossipnode' && !isTest(path),
+    (path) => path.endsWith('.py') && nameOf(directoryOf(path)) !== 'gossipnode' && !isTest(path),
   );
   const node = findScript(scripts, isNode, 'Python file with -gossipAddr');
   if (node === undefined) return undefined;
   const client =
     findScript(scripts, isClient, 'Python file of a client') ?? (usesGossipnode(node.text) ? node : undefined);
-  const folder = projectFolder(tree, node.path);
-  const inside = client !== undefined && isInside(client.path, folder) ? client : undefined;
+  const directory = projectDirectory(tree, node.path);
+  const inside = client !== undefined && isInside(client.path, directory) ? client : undefined;
   const { python, steps, ...packages } = installForPython(
     tree,
     inside === undefined ? [node] : [node, inside],
     purpose,
   );
-  const start = (source: Source): string => startCommand(tree, python, source, folder);
+  const start = (source: Source): string => startCommand(tree, python, source, directory);
   return {
-    folder,
+    directory,
     steps: [describePrograms('Python', node, inside), ...steps],
     ...packages,
     build: [],
@@ -58,12 +58,12 @@ export function findPythonRecipe(tree: SourceTree, purpose: Purpose): Recipe | u
 }
 
 /**
- * The program that runs these scripts, and how it gets the packages that their projects list. `-I`: otherwise Python would take a `pip.py` of the folder for pip. Wheels
+ * The program that runs these scripts, and how it gets the packages that their projects list. `-I`: otherwise Python would take a `pip.py` of the directory for pip. Wheels
  * run no code when they are installed. Of others only the owner of this machine can install them, so the last command ends with 127. Throws PROGRAM_FAILED.
  */
 export function installForPython(tree: SourceTree, scripts: readonly Source[], { mayLackPackages = false }: Purpose) {
   const files = scripts.flatMap(({ path }) => {
-    const lists = LISTS.map((name) => joinPath(findFolderWith(LISTS, tree, path) ?? '', name));
+    const lists = LISTS.map((name) => joinPath(findDirectoryWith(LISTS, tree, path) ?? '', name));
     return lists.find((file) => tree.paths.includes(file)) ?? [];
   });
   const source = [...new Set(files)].join(' or ');
@@ -76,15 +76,15 @@ export function installForPython(tree: SourceTree, scripts: readonly Source[], {
   if (refused !== '' && !mayLackPackages) throw noRecipe(reason);
   const lacking = refused === '' ? [] : [`${reason}, so it counts only if it is installed on this machine`];
   if (packages.length === 0) return { python: 'python3', steps: lacking, fetch: [], fetchTrial: [] };
-  const [folder, log] = [`${OUTPUT}/python`, `${OUTPUT}/pip.log`];
+  const [directory, log] = [`${OUTPUT}/python`, `${OUTPUT}/pip.log`];
   const hint = 'if only a wheel is missing, install it on this machine with python3 -m pip install';
   return {
-    python: `${folder}/bin/python`,
-    bin: `${folder}/bin`,
+    python: `${directory}/bin/python`,
+    bin: `${directory}/bin`,
     steps: [`installed what ${source} lists, as far as there are wheels: ${packages.join(', ')}`, ...lacking],
     fetch: [
-      `python3 -I -m venv --clear --without-pip --system-site-packages ${folder}`,
-      `python3 -I -m pip -q --disable-pip-version-check --python ${folder}/bin/python install --only-binary :all: ${packages.map(formatShellWord).join(' ')} 2> ${log} || { echo "$(tail -n 1 ${log}): ${hint}"; exit 127; }`,
+      `python3 -I -m venv --clear --without-pip --system-site-packages ${directory}`,
+      `python3 -I -m pip -q --disable-pip-version-check --python ${directory}/bin/python install --only-binary :all: ${packages.map(formatShellWord).join(' ')} 2> ${log} || { echo "$(tail -n 1 ${log}): ${hint}"; exit 127; }`,
     ],
     fetchTrial: ['python3 -I -m pip download --no-deps --only-binary :all: six'],
   };
@@ -122,30 +122,33 @@ function filesImported(text: string): readonly string[] {
   return modules.map((module) => module.replaceAll('.', '/')).flatMap((path) => [`${path}.py`, `${path}/__init__.py`]);
 }
 
-/** The folder with the requirements, unless the file is imported from one around it. */
-function projectFolder(tree: SourceTree, path: string): string {
-  const [home, project] = [importFolder(tree, path), findFolderWith(LISTS, tree, path)];
+/** The directory with the requirements, unless the file is imported from one around it. */
+function projectDirectory(tree: SourceTree, path: string): string {
+  const [home, project] = [importDirectory(tree, path), findDirectoryWith(LISTS, tree, path)];
   return project !== undefined && isInside(home, project) ? project : home;
 }
 
-/** The folder from which the imports of a file lead to others, as `src`: around its package, or in that if nothing there is imported relative to the file. */
-function importFolder(tree: SourceTree, path: string): string {
+/** The directory from which the imports of a file lead to others, as `src`: around its package, or in that if nothing there is imported relative to the file. */
+function importDirectory(tree: SourceTree, path: string): string {
   const files = filesImported(tree.read(path));
   let whole = path;
-  while (folderOf(whole) !== '' && tree.paths.includes(joinPath(folderOf(whole), '__init__.py')))
-    whole = folderOf(whole);
+  while (directoryOf(whole) !== '' && tree.paths.includes(joinPath(directoryOf(whole), '__init__.py')))
+    whole = directoryOf(whole);
   const isScript = !files.some((file) => file.startsWith('/'));
   return (
-    findFolderWith(files, tree, whole) ?? (isScript ? findFolderWith(files, tree, path) : undefined) ?? folderOf(whole)
+    findDirectoryWith(files, tree, whole) ??
+    (isScript ? findDirectoryWith(files, tree, path) : undefined) ??
+    directoryOf(whole)
   );
 }
 
 /** A file of a package is started as a module: only so may it import the others relative to itself. */
-function startCommand(tree: SourceTree, python: string, { path }: Source, folder: string): string {
-  const home = importFolder(tree, path);
-  if (home === folderOf(path) || !isInside(home, folder)) return `${python} ${formatShellWord(pathFrom(folder, path))}`;
+function startCommand(tree: SourceTree, python: string, { path }: Source, directory: string): string {
+  const home = importDirectory(tree, path);
+  if (home === directoryOf(path) || !isInside(home, directory))
+    return `${python} ${formatShellWord(pathFrom(directory, path))}`;
   const module = pathFrom(home, path).replace(/(?:\/__main__)?\.py$/, '');
-  const variable = home === folder ? '' : `env ${formatShellWord(`PYTHONPATH=${pathFrom(folder, home)}`)} `;
+  const variable = home === directory ? '' : `env ${formatShellWord(`PYTHONPATH=${pathFrom(directory, home)}`)} `;
   return `${variable}${python} -m ${module.replaceAll('/', '.')}`;
 }
 
@@ -180,26 +183,26 @@ export function findJavaScriptRecipe(tree: SourceTree): Recipe | undefined {
   const sources = sourcesIn(tree, (path) => SOURCE.test(path) && !NOT_STARTED.test(path) && !isTest(path));
   const node = chooseOutermost(sources, 'file with -gossipAddr', ({ text }) => isNode(text));
   if (node === undefined) return undefined;
-  const folder = findFolderWith(['package.json'], tree, node.path) ?? folderOf(node.path);
+  const directory = findDirectoryWith(['package.json'], tree, node.path) ?? directoryOf(node.path);
   const client = chooseOutermost(
     sources,
     'file of a client',
-    ({ path, text }) => isInside(path, folder) && isClient(text),
+    ({ path, text }) => isInside(path, directory) && isClient(text),
   );
-  const manifest = readManifest(tree, folder);
+  const manifest = readManifest(tree, directory);
   const isTyped = /\.[cm]?ts$/.test(node.path);
   const language = isTyped ? 'TypeScript' : 'JavaScript';
-  const built = (source: Source): string => compiledPath(tree, folder, pathFrom(folder, source.path));
+  const built = (source: Source): string => compiledPath(tree, directory, pathFrom(directory, source.path));
   const packages = Object.keys({ ...manifest.dependencies, ...manifest.devDependencies });
   return {
-    folder,
+    directory,
     steps: [
       describePrograms(language, node, client),
       ...(packages.length === 0
         ? []
         : [`installed the packages of package.json without their install scripts: ${packages.join(', ')}`]),
     ],
-    fetch: packages.length === 0 ? [] : [fetchCommand(tree, folder)],
+    fetch: packages.length === 0 ? [] : [fetchCommand(tree, directory)],
     fetchTrial: ['npm view semver version'],
     build: buildCommands(manifest, isTyped),
     ...nodeCommand(`node ${formatShellWord(built(node))}`, [node, ...sources], '--'),
@@ -208,8 +211,8 @@ export function findJavaScriptRecipe(tree: SourceTree): Recipe | undefined {
   };
 }
 
-function readManifest(tree: SourceTree, folder: string): Manifest {
-  const path = joinPath(folder, 'package.json');
+function readManifest(tree: SourceTree, directory: string): Manifest {
+  const path = joinPath(directory, 'package.json');
   if (!tree.paths.includes(path)) return {};
   try {
     return JSON.parse(tree.read(path)) as Manifest;
@@ -219,9 +222,9 @@ function readManifest(tree: SourceTree, folder: string): Manifest {
 }
 
 /** Without its .npmrc, which may name programs for npm to run. */
-function fetchCommand(tree: SourceTree, folder: string): string {
+function fetchCommand(tree: SourceTree, directory: string): string {
   const isLocked = ['package-lock.json', 'npm-shrinkwrap.json'].some((name) =>
-    tree.paths.includes(joinPath(folder, name)),
+    tree.paths.includes(joinPath(directory, name)),
   );
   return `rm -f .npmrc && npm ${isLocked ? 'ci' : 'install'} --ignore-scripts --no-audit --no-fund`;
 }
@@ -234,10 +237,10 @@ function buildCommands({ scripts = {}, devDependencies, dependencies }: Manifest
 }
 
 /** Where the compiler puts a file: by `outDir` and `rootDir` of tsconfig.json, or beside it. */
-function compiledPath(tree: SourceTree, folder: string, path: string): string {
+function compiledPath(tree: SourceTree, directory: string, path: string): string {
   const compiled = path.replace(/\.([cm]?)ts$/, '.$1js');
   if (compiled === path) return path;
-  const config = joinPath(folder, 'tsconfig.json');
+  const config = joinPath(directory, 'tsconfig.json');
   const text = tree.paths.includes(config) ? tree.read(config).replaceAll(/^[ \t]*\/\/.*$/gm, '') : '';
   const option = (name: string): string | undefined =>
     new RegExp(`"${name}"\\s*:\\s*"(?:\\./)?([^"]*?)/?"`).exec(text)?.[1];

@@ -6,7 +6,7 @@ export interface SourceTree {
   readonly read: (path: string) => string;
 }
 
-/** A file, or a folder with the texts of its files. */
+/** A file, or a directory with the texts of its files. */
 export interface Source {
   readonly path: string;
   readonly text: string;
@@ -17,8 +17,8 @@ export function sourcesIn(tree: SourceTree, isWanted: (path: string) => boolean)
   return tree.paths.filter(isWanted).map((path) => ({ path, text: tree.read(path) }));
 }
 
-/** The folder of a file or folder; empty: the root. */
-export function folderOf(path: string): string {
+/** The directory of a file or directory; empty: the root. */
+export function directoryOf(path: string): string {
   return path.slice(0, Math.max(0, path.lastIndexOf('/')));
 }
 
@@ -30,32 +30,32 @@ export function joinPath(...parts: readonly string[]): string {
   return parts.filter((part) => part !== '' && part !== '.').join('/');
 }
 
-/** Whether `path` is `folder` or lies in it. */
-export function isInside(path: string, folder: string): boolean {
-  return folder === '' || path === folder || path.startsWith(`${folder}/`);
+/** Whether `path` is `directory` or lies in it. */
+export function isInside(path: string, directory: string): boolean {
+  return directory === '' || path === directory || path.startsWith(`${directory}/`);
 }
 
-/** The path as seen from a folder around it. */
-export function pathFrom(folder: string, path: string): string {
-  return folder === '' ? path : path.slice(folder.length + 1);
+/** The path as seen from a directory around it. */
+export function pathFrom(directory: string, path: string): string {
+  return directory === '' ? path : path.slice(directory.length + 1);
 }
 
 export function depthOf(path: string): number {
   return path === '' ? 0 : path.split('/').length;
 }
 
-/** The deepest folder around all of them. */
-export function commonFolder(folders: readonly string[]): string {
-  const [first = '', ...others] = folders;
+/** The deepest directory around all of them. */
+export function commonDirectory(directories: readonly string[]): string {
+  const [first = '', ...others] = directories;
   let common = first;
-  while (!others.every((folder) => isInside(folder, common))) common = folderOf(common);
+  while (!others.every((directory) => isInside(directory, common))) common = directoryOf(common);
   return common;
 }
 
-/** The innermost folder around a file that has a file of one of these names; undefined: there is none. */
-export function findFolderWith(names: readonly string[], tree: SourceTree, path: string): string | undefined {
-  for (let folder = folderOf(path); ; folder = folderOf(folder)) {
-    if (names.some((name) => tree.paths.includes(joinPath(folder, name)))) return folder;
-    if (folder === '') return undefined;
+/** The innermost directory around a file that has a file of one of these names; undefined: there is none. */
+export function findDirectoryWith(names: readonly string[], tree: SourceTree, path: string): string | undefined {
+  for (let directory = directoryOf(path); ; directory = directoryOf(directory)) {
+    if (names.some((name) => tree.paths.includes(joinPath(directory, name)))) return directory;
+    if (directory === '') return undefined;
   }
 }

@@ -37,7 +37,7 @@ const address: Shape<string> = scalar(
 const credentials = {
   tls: {
     shape: text,
-    about: 'the folder with ca.pem, client.pem and client-key.pem, from this file, where the API speaks TLS',
+    about: 'the directory with ca.pem, client.pem and client-key.pem, from this file, where the API speaks TLS',
   },
   tokenFile: { shape: text, about: 'the file with a token for the API, from this file' },
 } as const;
@@ -88,9 +88,10 @@ const attachedNodes: Shape<readonly AttachedNode[]> = {
   read(node, context) {
     const path = text.read(node, context);
     if (path === undefined) return undefined;
-    const folder = path.slice(0, path.lastIndexOf('/') + 1);
-    const fromFolder = (credential: string): string => (credential.startsWith('/') ? credential : folder + credential);
-    return context.include(path, node, (content) => mapCredentials(parseNodeList(content), fromFolder), []);
+    const directory = path.slice(0, path.lastIndexOf('/') + 1);
+    const fromDirectory = (credential: string): string =>
+      credential.startsWith('/') ? credential : directory + credential;
+    return context.include(path, node, (content) => mapCredentials(parseNodeList(content), fromDirectory), []);
   },
 };
 
@@ -253,7 +254,7 @@ const program = record('a program', {
     about:
       "how its nodes are connected: sockets; stdio, JSON Lines in virtual time (docs/stdio-nodes.md); maelstrom, Maelstrom's protocol (docs/maelstrom.md); or http, as in the course since 2021 (docs/course-since-2021.md); sockets unless told otherwise",
   },
-  directory: { shape: text, about: 'the folder with the program, from this file; each node runs in a copy of it' },
+  directory: { shape: text, about: 'the directory with the program, from this file; each node runs in a copy of it' },
   inPlace: { shape: bool, about: 'all of it happens in the directory itself, without copies' },
   build: {
     shape: listOf(text, 'a command for the shell, or several'),
@@ -365,7 +366,7 @@ const fields = record('a network', {
     about:
       'whether each node has its log on a disk, so that one that restarts with memory lost goes on with it; a map says how the disks of emulated nodes fail',
   },
-  pcap: { shape: text, about: 'a folder, from this file, for captures of every link; --pcap says another' },
+  pcap: { shape: text, about: 'a directory, from this file, for captures of every link; --pcap says another' },
   end: { shape: duration, about: 'when the run is over; once everything has spread unless told otherwise' },
   timeout: { shape: duration, about: 'when it is over at the latest, without end; 1 min unless told otherwise' },
   assert: { shape: assertions, about: 'what every run is to keep' },

@@ -75,7 +75,7 @@ export const text: Shape<string> = scalar(
   'text',
   { type: ['string', 'number'] },
   (value) => (typeof value === 'string' ? value : undefined),
-  (node) => (typeof node.value === 'boolean' ? node.value : writtenText(node)), // `pcap: false` is no folder
+  (node) => (typeof node.value === 'boolean' ? node.value : writtenText(node)), // `pcap: false` is no directory
 );
 
 /** The path of another file, read as what `parse` makes of its text. `title` names the file. */

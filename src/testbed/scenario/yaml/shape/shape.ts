@@ -35,7 +35,7 @@ export interface FileProblem {
   readonly message: string;
 }
 
-/** The text of a file, by its path from the file or folder that it belongs to. */
+/** The text of a file, by its path from the file or directory that it belongs to. */
 export interface TextFile {
   readonly path: string;
   readonly text: string;

@@ -21,7 +21,7 @@ const LINE_WIDTH = 120;
 const LINE_BREAKS = /[\r\n]+/g;
 
 /**
- * The text of a network file from which the same scenario is read. `comments`: lines at its beginning. Paths of modules and folders are written
+ * The text of a network file from which the same scenario is read. `comments`: lines at its beginning. Paths of modules and directories are written
  * as they are. What the scenario has from other files (a graph, traces) stands in this one, but for a list of nodes that run already.
  */
 export function formatNetworkFile(scenario: Scenario, comments: readonly string[] = []): string {

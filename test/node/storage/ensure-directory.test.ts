@@ -2,8 +2,8 @@ import type * as FileSystem from 'node:fs';
 import { existsSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { expect, test, vi } from 'vitest';
-import { ensureFolder } from '../../../src/node/storage/ensure-folder.js';
-import { newFolder } from '../../support/test-folder.js';
+import { ensureDirectory } from '../../../src/node/storage/ensure-directory.js';
+import { newDirectory } from '../../support/test-directory.js';
 
 const other = vi.hoisted(() => ({ isQuicker: false }));
 vi.mock('node:fs', async (load) => {
@@ -19,10 +19,10 @@ vi.mock('node:fs', async (load) => {
   return { ...fs, mkdirSync: make };
 });
 
-test('several processes may make folders in the same new one', () => {
-  const path = join(newFolder(), 'network', 'n1');
+test('several processes may make directories in the same new one', () => {
+  const path = join(newDirectory(), 'network', 'n1');
   other.isQuicker = true; // it makes `network` right after this process has missed it
-  ensureFolder(path);
+  ensureDirectory(path);
   other.isQuicker = false;
   expect(existsSync(path)).toBe(true);
 });

@@ -4,7 +4,7 @@ import { join, resolve } from 'node:path';
 import { fileVersion } from '../../node/storage/blobs/stored-file.js';
 import { createFile, replaceFile } from '../../node/storage/partial-files.js';
 
-/** The files of a folder of certificates. Clients need three of them: `ca.pem`, `client.pem` and `client-key.pem`. */
+/** The files of a directory of certificates. Clients need three of them: `ca.pem`, `client.pem` and `client-key.pem`. */
 export type CertificateFile =
   | 'ca.pem'
   | 'ca-key.pem'
@@ -20,11 +20,11 @@ interface ServerCertificates {
   readonly key: string;
 }
 
-/** What a server reads of its folder. */
+/** What a server reads of its directory. */
 const SERVER_FILES = ['ca.pem', 'server.pem', 'server-key.pem'] as const;
 
-/** A folder with the certificates of a server, or the copy that a client has. Its methods throw what the system throws. */
-export class CertificateFolder {
+/** A directory with the certificates of a server, or the copy that a client has. Its methods throw what the system throws. */
+export class CertificateDirectory {
   readonly path: string;
 
   constructor(path: string) {

@@ -14,26 +14,27 @@ import { open, readdir, rename, rm, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { readProcFile } from '../../proc-file.js';
 import { OpenFile } from '../blobs/open-file.js';
-import { ensureFolder } from '../ensure-folder.js';
+import { ensureDirectory } from '../ensure-directory.js';
 import type { LogDisk, LogFile, OnDone, Progress } from './log-disk.js';
 
-/** Where the log is in a node's data folder; where a compaction writes it anew; and where the old one is until the new one is in its place. */
-const FOLDERS = { log: 'log', written: 'log.new', old: 'log.old' } as const;
+/** Where the log is in a node's data directory; where a compaction writes it anew; and where the old one is until the new one is in its place. */
+const DIRECTORIES = { log: 'log', written: 'log.new', old: 'log.old' } as const;
 
-export function logFolder(dataFolder: string, which: keyof typeof FOLDERS = 'log'): string {
-  return join(dataFolder, FOLDERS[which]);
+export function logDirectory(dataDirectory: string, which: keyof typeof DIRECTORIES = 'log'): string {
+  return join(dataDirectory, DIRECTORIES[which]);
 }
 
 /** Of a file that is not kept yet: nothing in it was ever reported as saved. */
 const NEW = '.new';
 
-/** The disk of the log in a data folder that is this process's own. A compaction that was interrupted is finished, or removed, as a new file is. */
-export function openLogFolder(dataFolder: string): FolderDisk {
-  if (!existsSync(logFolder(dataFolder)) && existsSync(logFolder(dataFolder, 'written'))) finishReplacing(dataFolder);
+/** The disk of the log in a data directory that is this process's own. A compaction that was interrupted is finished, or removed, as a new file is. */
+export function openLogDirectory(dataDirectory: string): DirectoryDisk {
+  if (!existsSync(logDirectory(dataDirectory)) && existsSync(logDirectory(dataDirectory, 'written')))
+    finishReplacing(dataDirectory);
   for (const which of ['written', 'old'] as const)
-    rmSync(logFolder(dataFolder, which), { recursive: true, force: true });
-  const disk = new FolderDisk(logFolder(dataFolder));
-  for (const name of disk.list()) if (name.endsWith(NEW)) rmSync(join(logFolder(dataFolder), name));
+    rmSync(logDirectory(dataDirectory, which), { recursive: true, force: true });
+  const disk = new DirectoryDisk(logDirectory(dataDirectory));
+  for (const name of disk.list()) if (name.endsWith(NEW)) rmSync(join(logDirectory(dataDirectory), name));
   return disk;
 }
 
@@ -41,26 +42,29 @@ export function openLogFolder(dataFolder: string): FolderDisk {
  * Has a log written anew, and puts it in the place of the old one. Where `write` throws, nothing of the new one stays: its disk may be full. A file system
  * may do after a power cut what came later and not what came before: so nothing of the old log is removed until the new one has its name for good.
  */
-export async function replaceLog(dataFolder: string, write: (disk: FolderDisk) => void | Promise<void>): Promise<void> {
+export async function replaceLog(
+  dataDirectory: string,
+  write: (disk: DirectoryDisk) => void | Promise<void>,
+): Promise<void> {
   try {
-    await write(new FolderDisk(logFolder(dataFolder, 'written')));
+    await write(new DirectoryDisk(logDirectory(dataDirectory, 'written')));
   } catch (error) {
-    rmSync(logFolder(dataFolder, 'written'), { recursive: true, force: true });
+    rmSync(logDirectory(dataDirectory, 'written'), { recursive: true, force: true });
     throw error;
   }
-  syncFolderNow(logFolder(dataFolder, 'written'));
-  renameSync(logFolder(dataFolder), logFolder(dataFolder, 'old'));
-  finishReplacing(dataFolder);
-  syncFolderNow(dataFolder);
-  rmSync(logFolder(dataFolder, 'old'), { recursive: true });
+  syncDirectoryNow(logDirectory(dataDirectory, 'written'));
+  renameSync(logDirectory(dataDirectory), logDirectory(dataDirectory, 'old'));
+  finishReplacing(dataDirectory);
+  syncDirectoryNow(dataDirectory);
+  rmSync(logDirectory(dataDirectory, 'old'), { recursive: true });
 }
 
-function finishReplacing(dataFolder: string): void {
-  renameSync(logFolder(dataFolder, 'written'), logFolder(dataFolder));
+function finishReplacing(dataDirectory: string): void {
+  renameSync(logDirectory(dataDirectory, 'written'), logDirectory(dataDirectory));
 }
 
-/** The folder of a log on this machine. It is made with its first file. */
-export class FolderDisk implements LogDisk {
+/** The directory of a log on this machine. It is made with its first file. */
+export class DirectoryDisk implements LogDisk {
   /** Containers share it with their machine: it is of the kernel. */
   readonly bootId = readProcFile('/proc/sys/kernel/random/boot_id').trim();
   /** Called after each sync of a file, with its duration in ms. */
@@ -71,14 +75,14 @@ export class FolderDisk implements LogDisk {
 
   /** `isReadOnly`: for who only looks at the log of a running node. */
   constructor(
-    private readonly folder: string,
+    private readonly directory: string,
     private readonly options: { readonly isReadOnly: boolean } = { isReadOnly: false },
   ) {
-    this.progress = readProgress(listFolder(join(folder, '..', PROGRESS)));
+    this.progress = readProgress(listDirectory(join(directory, '..', PROGRESS)));
   }
 
   list(): readonly string[] {
-    return listFolder(this.folder);
+    return listDirectory(this.directory);
   }
 
   open(name: string): LogFile {
@@ -86,42 +90,42 @@ export class FolderDisk implements LogDisk {
   }
 
   create(name: string): LogFile {
-    ensureFolder(this.folder);
+    ensureDirectory(this.directory);
     return this.openFile(`${name}${NEW}`, constants.O_RDWR | constants.O_CREAT | constants.O_EXCL);
   }
 
   keep(name: string, onDone: OnDone): void {
-    report(this.giveName(join(this.folder, name)), onDone);
+    report(this.giveName(join(this.directory, name)), onDone);
   }
 
   remove(name: string, onDone: OnDone): void {
     report(
-      rm(join(this.folder, name), { force: true }).then(() => syncFolder(this.folder)),
+      rm(join(this.directory, name), { force: true }).then(() => syncDirectory(this.directory)),
       onDone,
     );
   }
 
   noteProgress({ end, nextOwnId }: Progress, onDone: () => void): void {
-    const write = (): Promise<void> => writeProgress(join(this.folder, '..', PROGRESS), `${end}.${nextOwnId}`);
+    const write = (): Promise<void> => writeProgress(join(this.directory, '..', PROGRESS), `${end}.${nextOwnId}`);
     this.noting = this.noting
       .then(write)
       .catch(() => {})
       .then(onDone);
   }
 
-  /** Syncs the folder, and the one that it is in: it may be new, too. */
+  /** Syncs the directory, and the one that it is in: it may be new, too. */
   private async giveName(path: string): Promise<void> {
     if (existsSync(`${path}${NEW}`)) await rename(`${path}${NEW}`, path); // a node that was killed may have done it, and not synced it
-    await syncFolder(this.folder);
-    await syncFolder(join(this.folder, '..'));
+    await syncDirectory(this.directory);
+    await syncDirectory(join(this.directory, '..'));
   }
 
   private openFile(name: string, flags: number): LogFile {
-    return new FolderFile(openSync(join(this.folder, name), flags, 0o600), (ms) => this.onSync(ms));
+    return new DirectoryFile(openSync(join(this.directory, name), flags, 0o600), (ms) => this.onSync(ms));
   }
 }
 
-function listFolder(path: string): readonly string[] {
+function listDirectory(path: string): readonly string[] {
   try {
     return readdirSync(path);
   } catch (error) {
@@ -131,7 +135,7 @@ function listFolder(path: string): readonly string[] {
 }
 
 /**
- * A folder in the data folder with one empty file, whose name says how far the log has come. Whoever copies a backup over a data folder writes over all
+ * A directory in the data directory with one empty file, whose name says how far the log has come. Whoever copies a backup over a data directory writes over all
  * contents, and leaves the names: there are two then, and the higher one counts.
  */
 const PROGRESS = 'log.progress';
@@ -148,15 +152,15 @@ function readProgress(names: readonly string[]): Progress | undefined {
 }
 
 /** Gives the file its new name, and removes what else is there. */
-async function writeProgress(folder: string, name: string): Promise<void> {
-  ensureFolder(folder);
-  const [first, ...others] = (await readdir(folder)).filter((each) => each !== name);
-  if (first === undefined) await writeFile(join(folder, name), '');
-  else await rename(join(folder, first), join(folder, name));
-  for (const other of others) await rm(join(folder, other));
+async function writeProgress(directory: string, name: string): Promise<void> {
+  ensureDirectory(directory);
+  const [first, ...others] = (await readdir(directory)).filter((each) => each !== name);
+  if (first === undefined) await writeFile(join(directory, name), '');
+  else await rename(join(directory, first), join(directory, name));
+  for (const other of others) await rm(join(directory, other));
 }
 
-class FolderFile implements LogFile {
+class DirectoryFile implements LogFile {
   readonly identity: string;
   readonly size: number;
   private readonly file: OpenFile;
@@ -200,9 +204,9 @@ function report(work: Promise<void>, onDone: OnDone): void {
   void work.then(() => onDone(null), onDone);
 }
 
-function syncFolderNow(folder: string): void {
+function syncDirectoryNow(directory: string): void {
   if (process.platform === 'win32') return;
-  const fd = openSync(folder, constants.O_RDONLY);
+  const fd = openSync(directory, constants.O_RDONLY);
   try {
     fsyncSync(fd);
   } finally {
@@ -210,10 +214,10 @@ function syncFolderNow(folder: string): void {
   }
 }
 
-/** Windows cannot sync a folder, and need not. */
-async function syncFolder(folder: string): Promise<void> {
+/** Windows cannot sync a directory, and need not. */
+async function syncDirectory(directory: string): Promise<void> {
   if (process.platform === 'win32') return;
-  const handle = await open(folder);
+  const handle = await open(directory);
   try {
     await handle.sync();
   } finally {

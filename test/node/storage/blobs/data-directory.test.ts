@@ -14,24 +14,24 @@ import { beforeEach, describe, expect, it } from 'vitest';
 import { toHex } from '../../../../src/core/hashing/hash.js';
 import { BlockStore } from '../../../../src/node/storage/blobs/block-store.js';
 import { sha256 } from '../../../../src/node/storage/blobs/sha256.js';
-import { openDataFolder } from '../../../../src/node/storage/blobs/volume.js';
-import { ensureFolder } from '../../../../src/node/storage/ensure-folder.js';
+import { openDataDirectory } from '../../../../src/node/storage/blobs/volume.js';
+import { ensureDirectory } from '../../../../src/node/storage/ensure-directory.js';
 import { seededBytes } from '../../../support/bytes.js';
 import { refusal } from '../../../support/refusal.js';
 import { requires } from '../../../support/requires.js';
-import { folderForEachTest } from '../../../support/test-folder.js';
+import { directoryForEachTest } from '../../../support/test-directory.js';
 import { OWNER } from './store-owner.js';
 
 const CHUNK = 8_192;
 
 let root: string;
-let folder: string;
-folderForEachTest((path) => void (root = path));
+let directory: string;
+directoryForEachTest((path) => void (root = path));
 beforeEach(() => {
-  folder = join(root, 'data');
+  directory = join(root, 'data');
 });
 
-const open = async (at = folder): Promise<BlockStore> => new BlockStore(OWNER, await openDataFolder(at));
+const open = async (at = directory): Promise<BlockStore> => new BlockStore(OWNER, await openDataDirectory(at));
 
 /** `count` different blocks from number `first` on, one in five of them short. */
 function blocks(count: number, first = 0): { readonly hash: string; readonly bytes: Uint8Array }[] {
@@ -62,7 +62,7 @@ async function held(store: BlockStore, what: ReturnType<typeof blocks>): Promise
   return found;
 }
 
-describe('a data folder', () => {
+describe('a data directory', () => {
   it('gives a later store every block of those before it, whatever was under way when they were closed', async () => {
     const [one, two] = [blocks(200), blocks(70, 200)];
     for (const part of [one, two]) {
@@ -73,17 +73,17 @@ describe('a data folder', () => {
     const store = await open();
     expect((await held(store, [...one, ...two])).length).toBe(270);
     await store.close();
-    expect(readdirSync(folder).sort()).toEqual(['chunks', 'chunks.index']);
+    expect(readdirSync(directory).sort()).toEqual(['chunks', 'chunks.index']);
   });
 
   it('keeps what came a moment before its node was killed', async () => {
     const what = blocks(10);
     const store = await open();
     await fill(store, what);
-    await expect.poll(() => statSync(join(folder, 'chunks.index')).size).toBe(10 * 38);
-    await expect.poll(() => statSync(join(folder, 'chunks')).size).toBeGreaterThanOrEqual(9 * CHUNK + 1);
-    cpSync(folder, `${folder}-then`, { recursive: true });
-    const next = await open(`${folder}-then`);
+    await expect.poll(() => statSync(join(directory, 'chunks.index')).size).toBe(10 * 38);
+    await expect.poll(() => statSync(join(directory, 'chunks')).size).toBeGreaterThanOrEqual(9 * CHUNK + 1);
+    cpSync(directory, `${directory}-then`, { recursive: true });
+    const next = await open(`${directory}-then`);
     expect(await held(next, what)).toHaveLength(10);
     await next.close();
     await store.close();
@@ -94,11 +94,11 @@ describe('a data folder', () => {
     const store = await open();
     await fill(store, what);
     await store.close();
-    const chunks = readFileSync(join(folder, 'chunks'));
+    const chunks = readFileSync(join(directory, 'chunks'));
     chunks[3 * CHUNK + 7] = (chunks[3 * CHUNK + 7] as number) ^ 1;
-    writeFileSync(join(folder, 'chunks'), chunks);
-    truncateSync(join(folder, 'chunks'), 90 * CHUNK + 5);
-    appendFileSync(join(folder, 'chunks.index'), Buffer.alloc(50, 9));
+    writeFileSync(join(directory, 'chunks'), chunks);
+    truncateSync(join(directory, 'chunks'), 90 * CHUNK + 5);
+    appendFileSync(join(directory, 'chunks.index'), Buffer.alloc(50, 9));
     const next = await open();
     expect(await held(next, what)).toEqual(what.map((_, at) => at).filter((at) => at !== 3 && at < 90));
     await fill(next, what);
@@ -111,28 +111,28 @@ describe('a data folder', () => {
     await fill(store, blocks(70));
     expect(await refusal(open().then(() => undefined))).toMatchObject({
       code: 'DISK_FAILED',
-      message: `${folder} is the data folder of another running node: give each node its own`,
+      message: `${directory} is the data directory of another running node: give each node its own`,
     });
     await store.close();
     await (await open()).close();
   });
 
   it('cannot be where a file is', async () => {
-    writeFileSync(folder, 'a file');
+    writeFileSync(directory, 'a file');
     expect(await refusal(open().then(() => undefined))).toMatchObject({ code: 'DISK_FAILED' });
   });
 });
 
-it('a folder is made with those around it, and may be there already', () => {
+it('a directory is made with those around it, and may be there already', () => {
   const path = join(root, 'a/b/c');
-  ensureFolder(path, 0o700);
-  ensureFolder(path);
+  ensureDirectory(path, 0o700);
+  ensureDirectory(path);
   expect([path, join(root, 'a')].map((each) => statSync(each).mode & 0o777)).toEqual([0o700, 0o700]);
 });
 
-it('a link to a folder is one, and a link to nothing or a file is none', () => {
+it('a link to a directory is one, and a link to nothing or a file is none', () => {
   symlinkSync(root, join(root, 'link'));
-  ensureFolder(join(root, 'link/in-link'));
+  ensureDirectory(join(root, 'link/in-link'));
   expect(existsSync(join(root, 'in-link'))).toBe(true);
   symlinkSync(join(root, 'nowhere'), join(root, 'dangling'));
   writeFileSync(join(root, 'file'), '');
@@ -142,10 +142,10 @@ it('a link to a folder is one, and a link to nothing or a file is none', () => {
     ['file', 'EEXIST'],
     ['file/in-it', 'ENOTDIR'],
   ] as const)
-    expect(() => ensureFolder(join(root, path)), path).toThrow(code);
+    expect(() => ensureDirectory(join(root, path)), path).toThrow(code);
 });
 
-it('where the system lets nobody make a folder, its error is thrown', requires('linux'), () => {
+it('where the system lets nobody make a directory, its error is thrown', requires('linux'), () => {
   for (const path of ['/proc/grades', '/proc/grades/of/2026'])
-    expect(() => ensureFolder(path)).toThrow(/ENOENT.*'\/proc\/grades'/);
+    expect(() => ensureDirectory(path)).toThrow(/ENOENT.*'\/proc\/grades'/);
 });

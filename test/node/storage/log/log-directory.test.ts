@@ -2,13 +2,13 @@ import fs, { cpSync, readdirSync, renameSync, rmSync } from 'node:fs';
 import { syncBuiltinESMExports } from 'node:module';
 import { describe, expect, onTestFinished, test, vi } from 'vitest';
 import { compactLog } from '../../../../src/node/storage/log/compact-log.js';
-import { FolderDisk, logFolder, openLogFolder } from '../../../../src/node/storage/log/folder-disk.js';
+import { DirectoryDisk, logDirectory, openLogDirectory } from '../../../../src/node/storage/log/directory-disk.js';
 import type { LogStore } from '../../../../src/node/storage/log/log-store.js';
-import { folderForEachTest } from '../../../support/test-folder.js';
+import { directoryForEachTest } from '../../../support/test-directory.js';
 import { message, openLog, range, textsOf } from './test-log.js';
 
-let folder: string;
-folderForEachTest((path) => void (folder = path));
+let directory: string;
+directoryForEachTest((path) => void (directory = path));
 
 const saved = (store: LogStore) =>
   new Promise<void>((resolve, reject) => {
@@ -18,18 +18,18 @@ const saved = (store: LogStore) =>
 const close = (store: LogStore) => new Promise<unknown>((resolve) => store.close(resolve));
 
 async function writeLog(ids: readonly number[]): Promise<void> {
-  const { store } = openLog(openLogFolder(folder));
+  const { store } = openLog(openLogDirectory(directory));
   store.setFact('name', 'Ann');
   for (const id of ids) store.append(message(id));
   await saved(store);
   await close(store);
 }
 
-describe('a log in a folder', () => {
+describe('a log in a directory', () => {
   test('is there for the next process, with positions that go on', async () => {
     await writeLog(range(1, 100));
     await writeLog(range(101, 200));
-    const { store, read } = openLog(openLogFolder(folder));
+    const { store, read } = openLog(openLogDirectory(directory));
     expect(read.texts).toEqual(textsOf(range(1, 200)));
     expect([store.end, store.savedEnd, store.doubt]).toEqual([200, 200, undefined]);
     await close(store);
@@ -37,17 +37,17 @@ describe('a log in a folder', () => {
 
   test('goes on after a node that was killed when it had saved its first texts', async () => {
     for (const id of [1, 2, 3]) {
-      const { store, read } = openLog(openLogFolder(folder));
+      const { store, read } = openLog(openLogDirectory(directory));
       expect(read.texts).toEqual(textsOf(range(1, id - 1)));
       store.append(message(id));
       await saved(store);
     }
-    expect(readdirSync(logFolder(folder))).toEqual(['00000001.segment']);
+    expect(readdirSync(logDirectory(directory))).toEqual(['00000001.segment']);
   });
 
   test('reports each sync with its duration', async () => {
     const durations: number[] = [];
-    const disk = openLogFolder(folder);
+    const disk = openLogDirectory(directory);
     disk.onSync = (ms) => durations.push(ms);
     const { store } = openLog(disk);
     store.append(message(1));
@@ -58,11 +58,11 @@ describe('a log in a folder', () => {
 
   test('is known as a copy, also where the original is gone', async () => {
     await writeLog([1]);
-    const backup = `${logFolder(folder)}.backup`;
-    cpSync(logFolder(folder), backup, { recursive: true, preserveTimestamps: true });
-    rmSync(logFolder(folder), { recursive: true });
-    cpSync(backup, logFolder(folder), { recursive: true, preserveTimestamps: true });
-    expect(openLog(openLogFolder(folder)).store.doubt).toMatch(/copy/);
+    const backup = `${logDirectory(directory)}.backup`;
+    cpSync(logDirectory(directory), backup, { recursive: true, preserveTimestamps: true });
+    rmSync(logDirectory(directory), { recursive: true });
+    cpSync(backup, logDirectory(directory), { recursive: true, preserveTimestamps: true });
+    expect(openLog(openLogDirectory(directory)).store.doubt).toMatch(/copy/);
   });
 });
 
@@ -71,14 +71,14 @@ describe('a compaction', () => {
 
   test('keeps positions, messages and facts, and is in no doubt', async () => {
     await writeLog(range(1, 50));
-    const { store: writer } = openLog(openLogFolder(folder));
+    const { store: writer } = openLog(openLogDirectory(directory));
     for (let i = 0; i < 1_000; i++) writer.setFact('peer/a', String(i));
     for (const id of range(51, 60)) writer.append(message(id, ''));
     await close(writer);
     const before = sizeOf();
-    await compactLog(folder, options);
+    await compactLog(directory, options);
     expect(sizeOf()).toBeLessThan(before / 3);
-    const { store, read } = openLog(openLogFolder(folder));
+    const { store, read } = openLog(openLogDirectory(directory));
     expect(read.texts.filter((text) => text !== '')).toEqual(textsOf(range(1, 50)));
     expect([store.end, store.nextIds.get('Ann'), store.facts.get('peer/a'), store.facts.get('name')]).toEqual([
       50,
@@ -92,17 +92,17 @@ describe('a compaction', () => {
 
   test('removes messages that are too old', async () => {
     await writeLog(range(1, 20));
-    await compactLog(folder, { ...options, retention: { age: 60_000 } });
-    const { store, read } = openLog(openLogFolder(folder));
+    await compactLog(directory, { ...options, retention: { age: 60_000 } });
+    const { store, read } = openLog(openLogDirectory(directory));
     expect([read.texts, read.start, store.end, store.nextIds.get('Ann')]).toEqual([[], 20, 20, 21]);
     await close(store);
   });
 
   test('removes the oldest messages until the log is no larger than it may be', async () => {
-    const { store } = openLog(openLogFolder(folder));
+    const { store } = openLog(openLogDirectory(directory));
     for (const id of range(1, 2_000)) store.append(message(id, 'x'.repeat(1_000)));
     await close(store);
-    await compactLog(folder, { ...options, retention: { bytes: 1_000_000 } });
+    await compactLog(directory, { ...options, retention: { bytes: 1_000_000 } });
     expect(sizeOf()).toBeLessThanOrEqual(1_000_000);
     expect(sizeOf()).toBeGreaterThan(700_000);
   });
@@ -112,8 +112,8 @@ describe('a compaction', () => {
     const random = () => {
       throw new Error('no room');
     };
-    await expect(compactLog(folder, { ...options, random })).rejects.toThrow('no room');
-    expect(readdirSync(folder).filter((name) => name.startsWith('log.n'))).toEqual([]);
+    await expect(compactLog(directory, { ...options, random })).rejects.toThrow('no room');
+    expect(readdirSync(directory).filter((name) => name.startsWith('log.n'))).toEqual([]);
   });
 
   test('removes the old log only when the new one has its name for good: a power cut may else leave neither', async () => {
@@ -131,22 +131,22 @@ describe('a compaction', () => {
       vi.restoreAllMocks();
       syncBuiltinESMExports();
     });
-    await compactLog(folder, options);
+    await compactLog(directory, options);
     expect(calls.slice(-5)).toEqual(['fsyncSync', 'renameSync', 'renameSync', 'fsyncSync', 'rmSync']);
   });
 
   test('that was interrupted between its last steps is finished, and one before them is forgotten', async () => {
     await writeLog(range(1, 5));
-    cpSync(logFolder(folder), logFolder(folder, 'written'), { recursive: true });
-    renameSync(logFolder(folder), logFolder(folder, 'old'));
-    expect(openLog(openLogFolder(folder)).read.texts).toEqual(textsOf(range(1, 5)));
-    cpSync(logFolder(folder), logFolder(folder, 'written'), { recursive: true });
-    openLogFolder(folder);
-    expect(readdirSync(folder)).toEqual(['log']);
+    cpSync(logDirectory(directory), logDirectory(directory, 'written'), { recursive: true });
+    renameSync(logDirectory(directory), logDirectory(directory, 'old'));
+    expect(openLog(openLogDirectory(directory)).read.texts).toEqual(textsOf(range(1, 5)));
+    cpSync(logDirectory(directory), logDirectory(directory, 'written'), { recursive: true });
+    openLogDirectory(directory);
+    expect(readdirSync(directory)).toEqual(['log']);
   });
 
   function sizeOf(): number {
-    const disk = new FolderDisk(logFolder(folder), { isReadOnly: true });
+    const disk = new DirectoryDisk(logDirectory(directory), { isReadOnly: true });
     return disk.list().reduce((sum, name) => sum + disk.open(name).size, 0);
   }
 });

@@ -1,11 +1,11 @@
-// What `peerster network serve --data FOLDER` keeps of a network with real sockets, so that it comes back with its server: how it was made, how it stands
+// What `peerster network serve --data DIR` keeps of a network with real sockets, so that it comes back with its server: how it was made, how it stands
 // now, and the data of its nodes. It is written before a command is answered. An emulated network is nowhere but in its process, and ends with it.
 import { closeSync, existsSync, readdirSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { invalidRequest, PeersterError } from '../../core/protocol/errors.js';
-import { ensureFolder } from '../../node/storage/ensure-folder.js';
+import { ensureDirectory } from '../../node/storage/ensure-directory.js';
 import { openLocked } from '../../node/storage/open-locked.js';
-import { removeAbandoned, replaceFile, toFolderName } from '../../node/storage/partial-files.js';
+import { removeAbandoned, replaceFile, toDirectoryName } from '../../node/storage/partial-files.js';
 import type { NodeState } from '../scenario/scenario-node.js';
 
 /** A network as it stood. Messages of the API are in their JSON form. */
@@ -25,28 +25,28 @@ export interface SavedNetwork {
   readonly endedFaults?: readonly string[];
 }
 
-/** In the folder of all networks: locked while a server has it. No network's folder begins with a dot. */
+/** In the directory of all networks: locked while a server has it. No network's directory begins with a dot. */
 const LOCK = '.lock';
 
-/** Takes the folder in which a server keeps its networks. Returns how to give it back. Throws DISK_FAILED where it cannot, or another server has it. */
-export async function takeNetworkFolder(folder: string): Promise<() => void> {
+/** Takes the directory in which a server keeps its networks. Returns how to give it back. Throws DISK_FAILED where it cannot, or another server has it. */
+export async function takeNetworkDirectory(directory: string): Promise<() => void> {
   try {
-    ensureFolder(folder, 0o700);
-    const fd = await openLocked(join(folder, LOCK));
+    ensureDirectory(directory, 0o700);
+    const fd = await openLocked(join(directory, LOCK));
     if (fd !== undefined) return () => closeSync(fd);
   } catch (error) {
-    throw new PeersterError('DISK_FAILED', `no networks can be kept in ${folder}: ${(error as Error).message}`);
+    throw new PeersterError('DISK_FAILED', `no networks can be kept in ${directory}: ${(error as Error).message}`);
   }
   throw new PeersterError(
     'DISK_FAILED',
-    `${folder} keeps the networks of another running server: give each server its own`,
+    `${directory} keeps the networks of another running server: give each server its own`,
   );
 }
 
-/** It says that a folder is being made or removed. One that has no other file was so when its server was killed, and nobody needs what is in it. */
+/** It says that a directory is being made or removed. One that has no other file was so when its server was killed, and nobody needs what is in it. */
 const UNFINISHED = 'unfinished';
 
-export class NetworkFolder {
+export class NetworkDirectory {
   private readonly file: string;
   private readonly mark: string;
 
@@ -56,35 +56,35 @@ export class NetworkFolder {
   }
 
   /** The one that is there for a network of this name. */
-  static find(folder: string, name: string): NetworkFolder | undefined {
-    const path = join(folder, toFolderName(name));
-    return existsSync(path) ? new NetworkFolder(path) : undefined;
+  static find(directory: string, name: string): NetworkDirectory | undefined {
+    const path = join(directory, toDirectoryName(name));
+    return existsSync(path) ? new NetworkDirectory(path) : undefined;
   }
 
-  /** The folder for a new network, whose name is free. */
-  static create(folder: string, name: string): NetworkFolder {
-    const path = join(folder, toFolderName(name));
-    const created = new NetworkFolder(path);
+  /** The directory for a new network, whose name is free. */
+  static create(directory: string, name: string): NetworkDirectory {
+    const path = join(directory, toDirectoryName(name));
+    const created = new NetworkDirectory(path);
     if (existsSync(path) && readdirSync(path).length > 0)
       throw new PeersterError(
         'NAME_TAKEN',
         `${path} is there already, and of no network: take another name, or remove it`,
       );
-    ensureFolder(path, 0o700);
+    ensureDirectory(path, 0o700);
     writeFileSync(created.mark, '');
     return created;
   }
 
   /** Those of the networks that a server had. What is left of one that it was making or deleting when it was killed is removed. */
-  static all(folder: string): NetworkFolder[] {
-    const found = readdirSync(folder).map((name) => new NetworkFolder(join(folder, name)));
+  static all(directory: string): NetworkDirectory[] {
+    const found = readdirSync(directory).map((name) => new NetworkDirectory(join(directory, name)));
     for (const each of found)
       if (existsSync(each.file)) removeAbandoned(each.path);
       else if (existsSync(each.mark)) each.remove();
     return found.filter(({ file }) => existsSync(file));
   }
 
-  /** The folder in which the nodes have theirs. */
+  /** The directory in which the nodes have theirs. */
   get nodes(): string {
     return join(this.path, 'nodes');
   }

@@ -1,12 +1,12 @@
-// Makes the certificates that are missing in a folder, and renews that of the server in time.
+// Makes the certificates that are missing in a directory, and renews that of the server in time.
 import { createPrivateKey, generateKeyPairSync, X509Certificate } from 'node:crypto';
 import { isIP } from 'node:net';
 import { hostname, networkInterfaces } from 'node:os';
 import { invalidSetting } from '../../core/protocol/errors.js';
-import { ensureFolder } from '../../node/storage/ensure-folder.js';
+import { ensureDirectory } from '../../node/storage/ensure-directory.js';
 import { removeAbandoned } from '../../node/storage/partial-files.js';
 import type { AccessScope } from '../access/scope.js';
-import { type CertificateFile, type CertificateFolder, subjectOf } from './certificate-folder.js';
+import { type CertificateDirectory, type CertificateFile, subjectOf } from './certificate-directory.js';
 import type { Signer } from './sign-certificate.js';
 
 /** Days that new certificates are valid. Some browsers take no server's for more than 825. */
@@ -16,94 +16,99 @@ export const VALID_DAYS = { authority: 3_650, server: 730, client: 3_650 };
 const RENEW_BEFORE = 30 * 86_400_000;
 
 /**
- * Makes the files that a server's folder lacks, and renews the server's certificate where that is due. Returns whether the authority is new. Each file
+ * Makes the files that a server's directory lacks, and renews the server's certificate where that is due. Returns whether the authority is new. Each file
  * appears as a whole, and each certificate is made for the key that is there: any number of processes may do this at once. Throws INVALID_SETTING.
  */
-export async function completeFolder(folder: CertificateFolder): Promise<boolean> {
+export async function completeDirectory(directory: CertificateDirectory): Promise<boolean> {
   try {
-    ensureFolder(folder.path, 0o700);
-    removeAbandoned(folder.path);
-    const isNew = !folder.has('ca.pem');
-    if (isNew) await createAuthority(folder);
-    if (!folder.has('ca-key.pem')) checkServer(folder);
+    ensureDirectory(directory.path, 0o700);
+    removeAbandoned(directory.path);
+    const isNew = !directory.has('ca.pem');
+    if (isNew) await createAuthority(directory);
+    if (!directory.has('ca-key.pem')) checkServer(directory);
     else {
-      if (lacksOne(folder, 'server.pem', 'server-key.pem') || isOutdated(folder)) await renewServer(folder);
-      if (lacksOne(folder, 'client.pem', 'client-key.pem')) await createClient(folder);
+      if (lacksOne(directory, 'server.pem', 'server-key.pem') || isOutdated(directory)) await renewServer(directory);
+      if (lacksOne(directory, 'client.pem', 'client-key.pem')) await createClient(directory);
     }
     return isNew;
   } catch (error) {
-    throw invalidSetting(`the folder of certificates ${folder.path} cannot be used: ${(error as Error).message}`);
+    throw invalidSetting(`the directory of certificates ${directory.path} cannot be used: ${(error as Error).message}`);
   }
 }
 
 /** Signs the server's certificate anew, for all names and addresses that it had, those of this machine and `hosts`. Throws as `signerOf` does. */
 export async function renewServer(
-  folder: CertificateFolder,
+  directory: CertificateDirectory,
   days = VALID_DAYS.server,
   hosts: readonly string[] = [],
 ): Promise<void> {
   const { signServer } = await import('./sign-certificate.js');
-  const known = folder.has('server.pem') ? hostsOf(new X509Certificate(folder.read('server.pem'))) : [];
+  const known = directory.has('server.pem') ? hostsOf(new X509Certificate(directory.read('server.pem'))) : [];
   const names = [...new Set([...ownHosts(), ...hosts, ...known])];
-  folder.replace(
+  directory.replace(
     'server.pem',
-    await signServer(signerOf(folder), ensureKey(folder, 'server-key.pem'), names, { days }),
+    await signServer(signerOf(directory), ensureKey(directory, 'server-key.pem'), names, { days }),
   );
 }
 
-/** The authority of a folder, which signs. Throws INVALID_SETTING where its key is elsewhere, or another's: nobody would trust what that signs. */
-export function signerOf(folder: CertificateFolder): Signer {
-  if (!folder.has('ca-key.pem'))
-    throw invalidSetting(`${folder.path} has no ca-key.pem, which signs: take the folder of the server's -tls`);
-  const [certificate, key] = [folder.read('ca.pem'), folder.read('ca-key.pem')];
+/** The authority of a directory, which signs. Throws INVALID_SETTING where its key is elsewhere, or another's: nobody would trust what that signs. */
+export function signerOf(directory: CertificateDirectory): Signer {
+  if (!directory.has('ca-key.pem'))
+    throw invalidSetting(`${directory.path} has no ca-key.pem, which signs: take the directory of the server's -tls`);
+  const [certificate, key] = [directory.read('ca.pem'), directory.read('ca-key.pem')];
   if (!new X509Certificate(certificate).checkPrivateKey(createPrivateKey(key)))
-    throw invalidSetting(`ca-key.pem in ${folder.path} is not the key of the ca.pem there: put the right one back`);
+    throw invalidSetting(`ca-key.pem in ${directory.path} is not the key of the ca.pem there: put the right one back`);
   return { certificate, key };
 }
 
 /** The private key in a file, made if there is none. */
-export function ensureKey(folder: CertificateFolder, file: CertificateFile): string {
-  if (!folder.has(file)) {
+export function ensureKey(directory: CertificateDirectory, file: CertificateFile): string {
+  if (!directory.has(file)) {
     const { privateKey } = generateKeyPairSync('ec', { namedCurve: 'P-256' });
-    folder.create(file, privateKey.export({ type: 'pkcs8', format: 'pem' }).toString());
+    directory.create(file, privateKey.export({ type: 'pkcs8', format: 'pem' }).toString());
   }
-  return folder.read(file);
+  return directory.read(file);
 }
 
-async function createAuthority(folder: CertificateFolder): Promise<void> {
+async function createAuthority(directory: CertificateDirectory): Promise<void> {
   // Another process may be making them: it makes the authority first.
-  const orphan = (['server.pem', 'client.pem'] as const).find((file) => folder.has(file));
-  if (orphan !== undefined && !folder.has('ca.pem'))
-    throw new Error(`it has ${orphan}, but not the ca.pem of its authority; put that back, or take an empty folder`);
+  const orphan = (['server.pem', 'client.pem'] as const).find((file) => directory.has(file));
+  if (orphan !== undefined && !directory.has('ca.pem'))
+    throw new Error(`it has ${orphan}, but not the ca.pem of its authority; put that back, or take an empty directory`);
   const { signAuthority } = await import('./sign-certificate.js');
-  folder.create(
+  directory.create(
     'ca.pem',
-    await signAuthority(ensureKey(folder, 'ca-key.pem'), `Peerster at ${hostname()}`, { days: VALID_DAYS.authority }),
+    await signAuthority(ensureKey(directory, 'ca-key.pem'), `Peerster at ${hostname()}`, {
+      days: VALID_DAYS.authority,
+    }),
   );
 }
 
-async function createClient(folder: CertificateFolder): Promise<void> {
+async function createClient(directory: CertificateDirectory): Promise<void> {
   const { signClient } = await import('./sign-certificate.js');
   const identity = { name: 'client', scope: 'admin', days: VALID_DAYS.client } as const;
-  folder.replace('client.pem', await signClient(signerOf(folder), ensureKey(folder, 'client-key.pem'), identity));
+  directory.replace(
+    'client.pem',
+    await signClient(signerOf(directory), ensureKey(directory, 'client-key.pem'), identity),
+  );
 }
 
 /** Without the authority's key nothing can be made. */
-function checkServer(folder: CertificateFolder): void {
-  if (lacksOne(folder, 'server.pem', 'server-key.pem'))
+function checkServer(directory: CertificateDirectory): void {
+  if (lacksOne(directory, 'server.pem', 'server-key.pem'))
     throw new Error(
       'it has neither server.pem with server-key.pem nor the ca-key.pem to make them: a copy for clients serves nobody; take another',
     );
 }
 
-function lacksOne(folder: CertificateFolder, ...files: readonly CertificateFile[]): boolean {
-  return files.some((file) => !folder.has(file));
+function lacksOne(directory: CertificateDirectory, ...files: readonly CertificateFile[]): boolean {
+  return files.some((file) => !directory.has(file));
 }
 
 /** Whether a certificate of our own authority ends soon, or lacks a name or an address of this machine. */
-function isOutdated(folder: CertificateFolder): boolean {
-  const certificate = new X509Certificate(folder.read('server.pem'));
-  if (!certificate.checkIssued(new X509Certificate(folder.read('ca.pem')))) return false;
+function isOutdated(directory: CertificateDirectory): boolean {
+  const certificate = new X509Certificate(directory.read('server.pem'));
+  if (!certificate.checkIssued(new X509Certificate(directory.read('ca.pem')))) return false;
   return (
     Date.parse(certificate.validTo) - Date.now() < RENEW_BEFORE ||
     ownHosts().some((host) => !isForHost(certificate, host))
@@ -146,27 +151,27 @@ export interface ClientIdentity {
 }
 
 /**
- * Makes the folder that a client is given, with its three files, or renews the certificate there. Throws INVALID_SETTING for a folder of somebody else, and
+ * Makes the directory that a client is given, with its three files, or renews the certificate there. Throws INVALID_SETTING for a directory of somebody else, and
  * where the authority has no key here.
  */
 export async function issueClient(
-  server: CertificateFolder,
-  copy: CertificateFolder,
+  server: CertificateDirectory,
+  copy: CertificateDirectory,
   identity: ClientIdentity,
 ): Promise<X509Certificate> {
   const authority = signerOf(server);
   checkOwner(server, copy, identity.name);
   const { signClient } = await import('./sign-certificate.js');
-  ensureFolder(copy.path, 0o700);
+  ensureDirectory(copy.path, 0o700);
   const certificate = await signClient(authority, ensureKey(copy, 'client-key.pem'), identity);
   copy.replace('client.pem', certificate);
   copy.create('ca.pem', server.read('ca.pem'));
   return new X509Certificate(certificate);
 }
 
-function checkOwner(server: CertificateFolder, copy: CertificateFolder, name: string): void {
+function checkOwner(server: CertificateDirectory, copy: CertificateDirectory, name: string): void {
   const owner = copy.has('client.pem') ? subjectOf(new X509Certificate(copy.read('client.pem')), 'CN') : name;
-  if (owner !== name) throw invalidSetting(`${copy.path} is the folder of ${owner}: take another one for ${name}`);
+  if (owner !== name) throw invalidSetting(`${copy.path} is the directory of ${owner}: take another one for ${name}`);
   if (copy.has('ca.pem') && copy.read('ca.pem') !== server.read('ca.pem'))
-    throw invalidSetting(`${copy.path} has the ca.pem of another server: take another folder`);
+    throw invalidSetting(`${copy.path} has the ca.pem of another server: take another directory`);
 }

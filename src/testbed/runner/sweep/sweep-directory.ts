@@ -1,4 +1,4 @@
-// Which runs a sweep has: every combination of its parameters with the same seeds, in shards that machines can share. And its folder: a file for each shard,
+// Which runs a sweep has: every combination of its parameters with the same seeds, in shards that machines can share. And its directory: a file for each shard,
 // to which each run adds a line. Whoever was killed goes on after its last whole line, and results come from the lines alone.
 import { createHash } from 'node:crypto';
 import { existsSync, readdirSync, readFileSync, statfsSync } from 'node:fs';
@@ -7,7 +7,7 @@ import { formatBytes } from '../../../core/format.js';
 import { invalidRequest, PeersterError } from '../../../core/protocol/errors.js';
 import { Random } from '../../../core/protocol/random.js';
 import { SETTING_DEFINITIONS } from '../../../core/protocol/settings.js';
-import { ensureFolder } from '../../../node/storage/ensure-folder.js';
+import { ensureDirectory } from '../../../node/storage/ensure-directory.js';
 import { PUBLIC, removeAbandoned, replaceFile } from '../../../node/storage/partial-files.js';
 import { type Provenance, provenanceInWords } from '../../report/provenance.js';
 import { isPreciseEnough, type SweepParameter, type SweepResults, type SweepRun } from '../../report/sweep/measures.js';
@@ -145,8 +145,8 @@ const SHARD_NAME = /^shard-(\d+)-of-(\d+)\.jsonl$/;
 /** Bytes that a run takes in the file of its shard, with some more for long lists of broken assertions. */
 const RUN_BYTES = 600;
 
-/** A folder with the finished runs of a sweep: a file for each shard, which is there as a whole or not at all. Several machines may share it. */
-export class SweepFolder {
+/** A directory with the finished runs of a sweep: a file for each shard, which is there as a whole or not at all. Several machines may share it. */
+export class SweepDirectory {
   readonly header: ShardHeader;
 
   private constructor(
@@ -156,36 +156,38 @@ export class SweepFolder {
     this.header = { sweep: fingerprintOfSweep(sweep), version: sweep.version };
   }
 
-  /** The folder of a sweep that has begun. Throws INVALID_REQUEST where there is none. */
-  static open(path: string): SweepFolder {
+  /** The directory of a sweep that has begun. Throws INVALID_REQUEST where there is none. */
+  static open(path: string): SweepDirectory {
     const sweep = readProvenance(path);
-    if (sweep === undefined) throw invalidRequest(`${path} is not the folder of a sweep: it has no ${PROVENANCE}`);
-    return new SweepFolder(path, sweep);
+    if (sweep === undefined) throw invalidRequest(`${path} is not the directory of a sweep: it has no ${PROVENANCE}`);
+    return new SweepDirectory(path, sweep);
   }
 
-  /** Begins a sweep in a folder, or goes on with it: the folder's sweep has as many runs as the last command says. Throws INVALID_REQUEST for the folder of another sweep, and DISK_FAILED where nothing can be written. */
-  static begin(path: string, sweep: SweepProvenance): SweepFolder {
+  /** Begins a sweep in a directory, or goes on with it: the directory's sweep has as many runs as the last command says. Throws INVALID_REQUEST for the directory of another sweep, and DISK_FAILED where nothing can be written. */
+  static begin(path: string, sweep: SweepProvenance): SweepDirectory {
     const before = readProvenance(path);
     const difference =
       before && CONDITIONS.find(([, valueOf]) => JSON.stringify(valueOf(before)) !== JSON.stringify(valueOf(sweep)));
     if (difference !== undefined)
-      throw invalidRequest(`${path} has the runs of another sweep, with another ${difference[0]}: take another folder`);
+      throw invalidRequest(
+        `${path} has the runs of another sweep, with another ${difference[0]}: take another directory`,
+      );
     const isNew = before?.runs !== sweep.runs || before.until !== sweep.until;
-    const folder = new SweepFolder(path, isNew ? sweep : before);
-    folder.prepare(countCombinations(sweep.parameters) * sweep.runs * RUN_BYTES);
-    if (isNew) folder.write(PROVENANCE, `${JSON.stringify(sweep, undefined, 2)}\n`);
-    return folder;
+    const directory = new SweepDirectory(path, isNew ? sweep : before);
+    directory.prepare(countCombinations(sweep.parameters) * sweep.runs * RUN_BYTES);
+    if (isNew) directory.write(PROVENANCE, `${JSON.stringify(sweep, undefined, 2)}\n`);
+    return directory;
   }
 
   /** The runs of all shards. Throws INVALID_REQUEST for a file that does not belong here. */
   readRuns(): FinishedRuns {
     const runs: FinishedRuns = new Map();
-    for (const { name } of this.listShards()) readShard(join(this.shardFolder, name), this.header, runs);
+    for (const { name } of this.listShards()) readShard(join(this.shardDirectory, name), this.header, runs);
     return runs;
   }
 
   pathOf({ shard, shards }: SweepShard): string {
-    return join(this.shardFolder, `shard-${shard}-of-${shards}.jsonl`);
+    return join(this.shardDirectory, `shard-${shard}-of-${shards}.jsonl`);
   }
 
   /** Into how many shards the sweep was divided, as the files show. */
@@ -200,13 +202,13 @@ export class SweepFolder {
     return path;
   }
 
-  private get shardFolder(): string {
+  private get shardDirectory(): string {
     return join(this.path, 'shards');
   }
 
   /** In an order that does not depend on the file system. */
   private listShards(): readonly { readonly name: string; readonly shards: number }[] {
-    const names = existsSync(this.shardFolder) ? readdirSync(this.shardFolder).sort() : [];
+    const names = existsSync(this.shardDirectory) ? readdirSync(this.shardDirectory).sort() : [];
     return names
       .filter((name) => SHARD_NAME.test(name))
       .map((name) => ({ name, shards: Number(SHARD_NAME.exec(name)?.[2]) }));
@@ -215,12 +217,12 @@ export class SweepFolder {
   /** Throws DISK_FAILED unless so many bytes can be written. */
   private prepare(bytes: number): void {
     try {
-      ensureFolder(this.shardFolder);
+      ensureDirectory(this.shardDirectory);
     } catch (error) {
       throw new PeersterError('DISK_FAILED', `cannot write into ${this.path}: ${(error as Error).message}`);
     }
-    removeAbandoned(this.shardFolder);
-    const { bavail, bsize } = statfsSync(this.shardFolder);
+    removeAbandoned(this.shardDirectory);
+    const { bavail, bsize } = statfsSync(this.shardDirectory);
     const free = bavail * bsize;
     if (free < bytes)
       throw new PeersterError(
@@ -295,7 +297,7 @@ function writeShard(path: string, header: ShardHeader, runs: FinishedRuns): void
 function readShard(path: string, header: ShardHeader, runs: FinishedRuns): void {
   if (!existsSync(path)) return;
   const [{ sweep, version }, ...lines] = parseLines(path);
-  const remedy = `take ${basename(path)} out of the folder`;
+  const remedy = `take ${basename(path)} out of the directory`;
   if (version !== header.version)
     throw invalidRequest(`${path} was made by Peerster ${version}, the others by ${header.version}: ${remedy}`);
   if (sweep !== header.sweep) throw invalidRequest(`${path} is a shard of another sweep: ${remedy}`);
@@ -335,7 +337,7 @@ export class ShardRecorder {
   private readonly startedAt = performance.now();
   private nextSave = 0;
 
-  /** Throws what `save` throws: a folder that cannot be written is found before the first run. */
+  /** Throws what `save` throws: a directory that cannot be written is found before the first run. */
   constructor(
     private readonly path: string,
     private readonly header: ShardHeader,
@@ -363,14 +365,14 @@ export class ShardRecorder {
   }
 }
 
-/** What a sweep was made from and by. Its command is for all shards, without its folder; `settings` are those of the first combination. */
+/** What a sweep was made from and by. Its command is for all shards, without its directory; `settings` are those of the first combination. */
 export interface SweepProvenance extends SweepPlan, Provenance {
   /** Of the network. */
   readonly title: string;
   readonly engine: EngineKind;
 }
 
-/** What decides the result of a run, in words. Folders and commands do not, nor does the number of runs. */
+/** What decides the result of a run, in words. Directories and commands do not, nor does the number of runs. */
 const CONDITIONS: readonly (readonly [what: string, valueOf: (sweep: SweepProvenance) => unknown])[] = [
   ['version of Peerster', ({ version }) => version],
   ['network file, graph, trace or strategy', ({ files }) => files.map(({ sha256 }) => sha256)],

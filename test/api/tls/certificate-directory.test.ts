@@ -1,0 +1,98 @@
+import { X509Certificate } from 'node:crypto';
+import { once } from 'node:events';
+import { readdirSync, rmSync, statSync, writeFileSync } from 'node:fs';
+import { type AddressInfo, connect } from 'node:net';
+import { join } from 'node:path';
+import { createSecureContext } from 'node:tls';
+import { beforeEach, expect, test } from 'vitest';
+import { CertificateDirectory } from '../../../src/api/tls/certificate-directory.js';
+import {
+  completeDirectory,
+  hostsOf,
+  isForHost,
+  ownHosts,
+  renewServer,
+} from '../../../src/api/tls/complete-directory.js';
+import { createSecureServer } from '../../../src/api/tls/secure-server.js';
+import { newDirectory } from '../../support/test-directory.js';
+
+let directory: CertificateDirectory;
+beforeEach(() => void (directory = new CertificateDirectory(newDirectory())));
+
+const certificateOf = (file: 'ca.pem' | 'server.pem' | 'client.pem'): X509Certificate =>
+  new X509Certificate(directory.read(file));
+
+test('nodes that make one directory at the same moment end up with certificates that fit together', async () => {
+  await Promise.all(Array.from({ length: 8 }, () => completeDirectory(new CertificateDirectory(directory.path))));
+  expect(readdirSync(directory.path).sort()).toEqual([
+    'ca-key.pem',
+    'ca.pem',
+    'client-key.pem',
+    'client.pem',
+    'server-key.pem',
+    'server.pem',
+  ]);
+  const authority = certificateOf('ca.pem');
+  for (const name of ['server', 'client'] as const) {
+    const certificate = certificateOf(`${name}.pem`);
+    expect(certificate.checkIssued(authority) && certificate.verify(authority.publicKey)).toBe(true);
+    createSecureContext({ cert: directory.read(`${name}.pem`), key: directory.read(`${name}-key.pem`) }); // it throws for another's key
+  }
+  for (const file of readdirSync(directory.path)) expect(statSync(join(directory.path, file)).mode & 0o077).toBe(0);
+});
+
+test('a second start changes nothing, and one in the last month renews the certificate for the same key', async () => {
+  expect(await completeDirectory(directory)).toBe(true);
+  const first = directory.read('server.pem');
+  expect(await completeDirectory(directory)).toBe(false);
+  expect(directory.read('server.pem')).toBe(first);
+  await renewServer(directory, 29, ['node1.example.org']);
+  await completeDirectory(directory);
+  const renewed = certificateOf('server.pem');
+  expect(Date.parse(renewed.validTo) - Date.now()).toBeGreaterThan(700 * 86_400_000);
+  expect(renewed.publicKey.equals(new X509Certificate(first).publicKey)).toBe(true);
+  expect([...ownHosts(), 'node1.example.org'].filter((host) => !isForHost(renewed, host))).toEqual([]);
+  expect(new Set(hostsOf(renewed)).size).toBe(hostsOf(renewed).length);
+});
+
+test('the copy of a client serves nobody, and a directory without its authority is not made anew', async () => {
+  await completeDirectory(directory);
+  for (const file of ['ca-key.pem', 'server.pem', 'server-key.pem']) rmSync(join(directory.path, file));
+  await expect(completeDirectory(directory)).rejects.toThrow('a copy for clients serves nobody');
+  rmSync(join(directory.path, 'ca.pem'));
+  await expect(completeDirectory(directory)).rejects.toThrow('it has client.pem, but not the ca.pem of its authority');
+});
+
+test('a file that is no certificate is named', async () => {
+  await completeDirectory(directory);
+  writeFileSync(join(directory.path, 'ca.pem'), 'x');
+  await expect(completeDirectory(directory)).rejects.toThrow(directory.path);
+});
+
+test('a server starts with no file that would let in strangers or nobody', async () => {
+  await completeDirectory(directory);
+  const authority = directory.read('ca-key.pem');
+  rmSync(join(directory.path, 'ca-key.pem')); // nothing is made or renewed: the files are the user's own
+  for (const file of ['ca.pem', 'server.pem', 'server-key.pem'] as const) {
+    const text = directory.read(file);
+    directory.replace(file, '');
+    expect(() => createSecureServer(directory, () => true)).toThrow('cannot be used');
+    directory.replace(file, text);
+  }
+  createSecureServer(directory, () => true);
+  directory.create('ca-key.pem', directory.read('server-key.pem'));
+  await expect(renewServer(directory)).rejects.toThrow('is not the key of the ca.pem there');
+  directory.replace('ca-key.pem', authority);
+  await renewServer(directory);
+});
+
+test('a connection that never agrees on a key is closed', async () => {
+  await completeDirectory(directory);
+  const server = createSecureServer(directory, () => true, 10).listen(0, '127.0.0.1');
+  await once(server, 'listening');
+  const socket = connect((server.address() as AddressInfo).port, '127.0.0.1');
+  socket.write(Buffer.from([0x16, 3, 1, 2, 0, 1])); // the beginning of a ClientHello
+  socket.on('error', () => {}); // on a busy machine the server may close before it has read this
+  await new Promise((resolve) => socket.resume().once('close', resolve));
+  server.close();
+});
