@@ -1224,9 +1224,9 @@ func (x *NormalDelay) GetJitter() *durationpb.Duration {
 type ExponentialDelay struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// The shortest. Needed.
-	Least *durationpb.Duration `protobuf:"bytes,1,opt,name=least,proto3" json:"least,omitempty"`
+	Min *durationpb.Duration `protobuf:"bytes,1,opt,name=min,proto3" json:"min,omitempty"`
 	// The mean of what is added to it. Needed.
-	More          *durationpb.Duration `protobuf:"bytes,2,opt,name=more,proto3" json:"more,omitempty"`
+	Scale         *durationpb.Duration `protobuf:"bytes,2,opt,name=scale,proto3" json:"scale,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1261,27 +1261,27 @@ func (*ExponentialDelay) Descriptor() ([]byte, []int) {
 	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{8}
 }
 
-func (x *ExponentialDelay) GetLeast() *durationpb.Duration {
+func (x *ExponentialDelay) GetMin() *durationpb.Duration {
 	if x != nil {
-		return x.Least
+		return x.Min
 	}
 	return nil
 }
 
-func (x *ExponentialDelay) GetMore() *durationpb.Duration {
+func (x *ExponentialDelay) GetScale() *durationpb.Duration {
 	if x != nil {
-		return x.More
+		return x.Scale
 	}
 	return nil
 }
 
 // Loss in bursts (Gilbert and Elliott): each directed link is good or bad, and may change with each datagram.
-type BurstsFault struct {
+type BurstLossFault struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// Probability that a good link turns bad, per datagram. Needed.
-	Worsens *float64 `protobuf:"fixed64,1,opt,name=worsens,proto3,oneof" json:"worsens,omitempty"`
+	GoodToBad *float64 `protobuf:"fixed64,1,opt,name=good_to_bad,json=goodToBad,proto3,oneof" json:"good_to_bad,omitempty"`
 	// Probability that a bad link turns good, per datagram. Needed.
-	Recovers *float64 `protobuf:"fixed64,2,opt,name=recovers,proto3,oneof" json:"recovers,omitempty"`
+	BadToGood *float64 `protobuf:"fixed64,2,opt,name=bad_to_good,json=badToGood,proto3,oneof" json:"bad_to_good,omitempty"`
 	// Share of the datagrams lost while good.
 	LossWhenGood float64 `protobuf:"fixed64,3,opt,name=loss_when_good,json=lossWhenGood,proto3" json:"loss_when_good,omitempty"`
 	// Share of the datagrams lost while bad; unset: all.
@@ -1290,20 +1290,20 @@ type BurstsFault struct {
 	sizeCache     protoimpl.SizeCache
 }
 
-func (x *BurstsFault) Reset() {
-	*x = BurstsFault{}
+func (x *BurstLossFault) Reset() {
+	*x = BurstLossFault{}
 	mi := &file_peerster_v1alpha_network_proto_msgTypes[9]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
 
-func (x *BurstsFault) String() string {
+func (x *BurstLossFault) String() string {
 	return protoimpl.X.MessageStringOf(x)
 }
 
-func (*BurstsFault) ProtoMessage() {}
+func (*BurstLossFault) ProtoMessage() {}
 
-func (x *BurstsFault) ProtoReflect() protoreflect.Message {
+func (x *BurstLossFault) ProtoReflect() protoreflect.Message {
 	mi := &file_peerster_v1alpha_network_proto_msgTypes[9]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
@@ -1315,33 +1315,33 @@ func (x *BurstsFault) ProtoReflect() protoreflect.Message {
 	return mi.MessageOf(x)
 }
 
-// Deprecated: Use BurstsFault.ProtoReflect.Descriptor instead.
-func (*BurstsFault) Descriptor() ([]byte, []int) {
+// Deprecated: Use BurstLossFault.ProtoReflect.Descriptor instead.
+func (*BurstLossFault) Descriptor() ([]byte, []int) {
 	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{9}
 }
 
-func (x *BurstsFault) GetWorsens() float64 {
-	if x != nil && x.Worsens != nil {
-		return *x.Worsens
+func (x *BurstLossFault) GetGoodToBad() float64 {
+	if x != nil && x.GoodToBad != nil {
+		return *x.GoodToBad
 	}
 	return 0
 }
 
-func (x *BurstsFault) GetRecovers() float64 {
-	if x != nil && x.Recovers != nil {
-		return *x.Recovers
+func (x *BurstLossFault) GetBadToGood() float64 {
+	if x != nil && x.BadToGood != nil {
+		return *x.BadToGood
 	}
 	return 0
 }
 
-func (x *BurstsFault) GetLossWhenGood() float64 {
+func (x *BurstLossFault) GetLossWhenGood() float64 {
 	if x != nil {
 		return x.LossWhenGood
 	}
 	return 0
 }
 
-func (x *BurstsFault) GetLossWhenBad() float64 {
+func (x *BurstLossFault) GetLossWhenBad() float64 {
 	if x != nil && x.LossWhenBad != nil {
 		return *x.LossWhenBad
 	}
@@ -1404,26 +1404,26 @@ func (x *BandwidthFault) GetQueueBytes() uint64 {
 }
 
 // Everything is dropped.
-type CutFault struct {
+type LinkFailureFault struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
-func (x *CutFault) Reset() {
-	*x = CutFault{}
+func (x *LinkFailureFault) Reset() {
+	*x = LinkFailureFault{}
 	mi := &file_peerster_v1alpha_network_proto_msgTypes[11]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
 
-func (x *CutFault) String() string {
+func (x *LinkFailureFault) String() string {
 	return protoimpl.X.MessageStringOf(x)
 }
 
-func (*CutFault) ProtoMessage() {}
+func (*LinkFailureFault) ProtoMessage() {}
 
-func (x *CutFault) ProtoReflect() protoreflect.Message {
+func (x *LinkFailureFault) ProtoReflect() protoreflect.Message {
 	mi := &file_peerster_v1alpha_network_proto_msgTypes[11]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
@@ -1435,8 +1435,8 @@ func (x *CutFault) ProtoReflect() protoreflect.Message {
 	return mi.MessageOf(x)
 }
 
-// Deprecated: Use CutFault.ProtoReflect.Descriptor instead.
-func (*CutFault) Descriptor() ([]byte, []int) {
+// Deprecated: Use LinkFailureFault.ProtoReflect.Descriptor instead.
+func (*LinkFailureFault) Descriptor() ([]byte, []int) {
 	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{11}
 }
 
@@ -1516,12 +1516,12 @@ type Fault struct {
 	// Types that are valid to be assigned to Kind:
 	//
 	//	*Fault_Loss
-	//	*Fault_Bursts
+	//	*Fault_BurstLoss
 	//	*Fault_Delay
 	//	*Fault_Duplication
 	//	*Fault_Corruption
 	//	*Fault_Bandwidth
-	//	*Fault_Cut
+	//	*Fault_LinkFailure
 	//	*Fault_Slow
 	Kind isFault_Kind `protobuf_oneof:"kind"`
 	// Heals by itself after this time; unset: only when healed.
@@ -1592,10 +1592,10 @@ func (x *Fault) GetLoss() float64 {
 	return 0
 }
 
-func (x *Fault) GetBursts() *BurstsFault {
+func (x *Fault) GetBurstLoss() *BurstLossFault {
 	if x != nil {
-		if x, ok := x.Kind.(*Fault_Bursts); ok {
-			return x.Bursts
+		if x, ok := x.Kind.(*Fault_BurstLoss); ok {
+			return x.BurstLoss
 		}
 	}
 	return nil
@@ -1637,10 +1637,10 @@ func (x *Fault) GetBandwidth() *BandwidthFault {
 	return nil
 }
 
-func (x *Fault) GetCut() *CutFault {
+func (x *Fault) GetLinkFailure() *LinkFailureFault {
 	if x != nil {
-		if x, ok := x.Kind.(*Fault_Cut); ok {
-			return x.Cut
+		if x, ok := x.Kind.(*Fault_LinkFailure); ok {
+			return x.LinkFailure
 		}
 	}
 	return nil
@@ -1678,9 +1678,9 @@ type Fault_Loss struct {
 	Loss float64 `protobuf:"fixed64,3,opt,name=loss,proto3,oneof"`
 }
 
-type Fault_Bursts struct {
+type Fault_BurstLoss struct {
 	// Losses come in bursts.
-	Bursts *BurstsFault `protobuf:"bytes,4,opt,name=bursts,proto3,oneof"`
+	BurstLoss *BurstLossFault `protobuf:"bytes,4,opt,name=burst_loss,json=burstLoss,proto3,oneof"`
 }
 
 type Fault_Delay struct {
@@ -1703,9 +1703,9 @@ type Fault_Bandwidth struct {
 	Bandwidth *BandwidthFault `protobuf:"bytes,8,opt,name=bandwidth,proto3,oneof"`
 }
 
-type Fault_Cut struct {
+type Fault_LinkFailure struct {
 	// Nothing gets through.
-	Cut *CutFault `protobuf:"bytes,9,opt,name=cut,proto3,oneof"`
+	LinkFailure *LinkFailureFault `protobuf:"bytes,9,opt,name=link_failure,json=linkFailure,proto3,oneof"`
 }
 
 type Fault_Slow struct {
@@ -1715,7 +1715,7 @@ type Fault_Slow struct {
 
 func (*Fault_Loss) isFault_Kind() {}
 
-func (*Fault_Bursts) isFault_Kind() {}
+func (*Fault_BurstLoss) isFault_Kind() {}
 
 func (*Fault_Delay) isFault_Kind() {}
 
@@ -1725,7 +1725,7 @@ func (*Fault_Corruption) isFault_Kind() {}
 
 func (*Fault_Bandwidth) isFault_Kind() {}
 
-func (*Fault_Cut) isFault_Kind() {}
+func (*Fault_LinkFailure) isFault_Kind() {}
 
 func (*Fault_Slow) isFault_Kind() {}
 
@@ -1852,9 +1852,9 @@ type ExternalProgram struct {
 	// The folder with the program, absolute. The build has a copy of it, and each node a copy of that. Empty: nodes begin in empty folders.
 	Directory string `protobuf:"bytes,4,opt,name=directory,proto3" json:"directory,omitempty"`
 	// Builds and nodes run in the directory itself, without copies.
-	Shared bool `protobuf:"varint,5,opt,name=shared,proto3" json:"shared,omitempty"`
+	InPlace bool `protobuf:"varint,5,opt,name=in_place,json=inPlace,proto3" json:"in_place,omitempty"`
 	// A regular expression: a node is ready once it has printed a matching line. Empty: once its ports are open.
-	Ready string `protobuf:"bytes,6,opt,name=ready,proto3" json:"ready,omitempty"`
+	ReadyPattern string `protobuf:"bytes,6,opt,name=ready_pattern,json=readyPattern,proto3" json:"ready_pattern,omitempty"`
 	// What a node may use.
 	Limits *ProgramLimits `protobuf:"bytes,7,opt,name=limits,proto3" json:"limits,omitempty"`
 	// How its nodes are connected with the network; unset: by sockets.
@@ -1864,9 +1864,9 @@ type ExternalProgram struct {
 	Sandboxed bool `protobuf:"varint,9,opt,name=sandboxed,proto3" json:"sandboxed,omitempty"`
 	// For nodes by a protocol of their own (docs/any-protocol.md): a regular expression for the line by which a node says that it has a message. Its first
 	// group, or all that fits, is the text.
-	Holds         string `protobuf:"bytes,10,opt,name=holds,proto3" json:"holds,omitempty"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	DeliveryPattern string `protobuf:"bytes,10,opt,name=delivery_pattern,json=deliveryPattern,proto3" json:"delivery_pattern,omitempty"`
+	unknownFields   protoimpl.UnknownFields
+	sizeCache       protoimpl.SizeCache
 }
 
 func (x *ExternalProgram) Reset() {
@@ -1927,16 +1927,16 @@ func (x *ExternalProgram) GetDirectory() string {
 	return ""
 }
 
-func (x *ExternalProgram) GetShared() bool {
+func (x *ExternalProgram) GetInPlace() bool {
 	if x != nil {
-		return x.Shared
+		return x.InPlace
 	}
 	return false
 }
 
-func (x *ExternalProgram) GetReady() string {
+func (x *ExternalProgram) GetReadyPattern() string {
 	if x != nil {
-		return x.Ready
+		return x.ReadyPattern
 	}
 	return ""
 }
@@ -1962,9 +1962,9 @@ func (x *ExternalProgram) GetSandboxed() bool {
 	return false
 }
 
-func (x *ExternalProgram) GetHolds() string {
+func (x *ExternalProgram) GetDeliveryPattern() string {
 	if x != nil {
-		return x.Holds
+		return x.DeliveryPattern
 	}
 	return ""
 }
@@ -1981,7 +1981,7 @@ type NewNode struct {
 	// Names of its neighbors, of the same request also.
 	Neighbors []string `protobuf:"bytes,4,rep,name=neighbors,proto3" json:"neighbors,omitempty"`
 	// An external program in place of Peerster's own, on the engine of its interface. UNIMPLEMENTED unless the server was told to start such programs
-	// (`--programs`): it runs whatever these commands say.
+	// (`--allow-programs`): it runs whatever these commands say.
 	Program       *ExternalProgram `protobuf:"bytes,5,opt,name=program,proto3" json:"program,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -2250,7 +2250,7 @@ type CreateNetworkRequest struct {
 	Digest bool `protobuf:"varint,16,opt,name=digest,proto3" json:"digest,omitempty"`
 	// Whether each node has its log on disk while the network is there, so that one that restarts with its memory lost goes on with it. What
 	// a file says of it comes first.
-	Data bool `protobuf:"varint,17,opt,name=data,proto3" json:"data,omitempty"`
+	Storage bool `protobuf:"varint,17,opt,name=storage,proto3" json:"storage,omitempty"`
 	// With the engine ATTACHED: where its nodes are. Those that the network does not have are left alone, and may join later. Empty: the
 	// server's own list (`--attach`). PERMISSION_DENIED: it needs the scope `admin`, because the server connects to these addresses.
 	Attached []*AttachedNode `protobuf:"bytes,18,rep,name=attached,proto3" json:"attached,omitempty"`
@@ -2421,9 +2421,9 @@ func (x *CreateNetworkRequest) GetDigest() bool {
 	return false
 }
 
-func (x *CreateNetworkRequest) GetData() bool {
+func (x *CreateNetworkRequest) GetStorage() bool {
 	if x != nil {
-		return x.Data
+		return x.Storage
 	}
 	return false
 }
@@ -4317,7 +4317,7 @@ func (x *ListFaultsResponse) GetNextPageToken() string {
 }
 
 // A text to publish at a node.
-type TimedMessage struct {
+type PublishAction struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// Name of the node.
 	Node string `protobuf:"bytes,1,opt,name=node,proto3" json:"node,omitempty"`
@@ -4327,20 +4327,20 @@ type TimedMessage struct {
 	sizeCache     protoimpl.SizeCache
 }
 
-func (x *TimedMessage) Reset() {
-	*x = TimedMessage{}
+func (x *PublishAction) Reset() {
+	*x = PublishAction{}
 	mi := &file_peerster_v1alpha_network_proto_msgTypes[55]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
 
-func (x *TimedMessage) String() string {
+func (x *PublishAction) String() string {
 	return protoimpl.X.MessageStringOf(x)
 }
 
-func (*TimedMessage) ProtoMessage() {}
+func (*PublishAction) ProtoMessage() {}
 
-func (x *TimedMessage) ProtoReflect() protoreflect.Message {
+func (x *PublishAction) ProtoReflect() protoreflect.Message {
 	mi := &file_peerster_v1alpha_network_proto_msgTypes[55]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
@@ -4352,19 +4352,19 @@ func (x *TimedMessage) ProtoReflect() protoreflect.Message {
 	return mi.MessageOf(x)
 }
 
-// Deprecated: Use TimedMessage.ProtoReflect.Descriptor instead.
-func (*TimedMessage) Descriptor() ([]byte, []int) {
+// Deprecated: Use PublishAction.ProtoReflect.Descriptor instead.
+func (*PublishAction) Descriptor() ([]byte, []int) {
 	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{55}
 }
 
-func (x *TimedMessage) GetNode() string {
+func (x *PublishAction) GetNode() string {
 	if x != nil {
 		return x.Node
 	}
 	return ""
 }
 
-func (x *TimedMessage) GetText() string {
+func (x *PublishAction) GetText() string {
 	if x != nil {
 		return x.Text
 	}
@@ -4372,7 +4372,7 @@ func (x *TimedMessage) GetText() string {
 }
 
 // Faults to end.
-type TimedHeal struct {
+type HealAction struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// Their ids; empty: all.
 	Ids           []string `protobuf:"bytes,1,rep,name=ids,proto3" json:"ids,omitempty"`
@@ -4380,20 +4380,20 @@ type TimedHeal struct {
 	sizeCache     protoimpl.SizeCache
 }
 
-func (x *TimedHeal) Reset() {
-	*x = TimedHeal{}
+func (x *HealAction) Reset() {
+	*x = HealAction{}
 	mi := &file_peerster_v1alpha_network_proto_msgTypes[56]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
 
-func (x *TimedHeal) String() string {
+func (x *HealAction) String() string {
 	return protoimpl.X.MessageStringOf(x)
 }
 
-func (*TimedHeal) ProtoMessage() {}
+func (*HealAction) ProtoMessage() {}
 
-func (x *TimedHeal) ProtoReflect() protoreflect.Message {
+func (x *HealAction) ProtoReflect() protoreflect.Message {
 	mi := &file_peerster_v1alpha_network_proto_msgTypes[56]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
@@ -4405,12 +4405,12 @@ func (x *TimedHeal) ProtoReflect() protoreflect.Message {
 	return mi.MessageOf(x)
 }
 
-// Deprecated: Use TimedHeal.ProtoReflect.Descriptor instead.
-func (*TimedHeal) Descriptor() ([]byte, []int) {
+// Deprecated: Use HealAction.ProtoReflect.Descriptor instead.
+func (*HealAction) Descriptor() ([]byte, []int) {
 	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{56}
 }
 
-func (x *TimedHeal) GetIds() []string {
+func (x *HealAction) GetIds() []string {
 	if x != nil {
 		return x.Ids
 	}
@@ -4418,7 +4418,7 @@ func (x *TimedHeal) GetIds() []string {
 }
 
 // Nodes to restart.
-type TimedRestart struct {
+type RestartAction struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// Which.
 	Nodes *NodeSelection `protobuf:"bytes,1,opt,name=nodes,proto3" json:"nodes,omitempty"`
@@ -4428,20 +4428,20 @@ type TimedRestart struct {
 	sizeCache     protoimpl.SizeCache
 }
 
-func (x *TimedRestart) Reset() {
-	*x = TimedRestart{}
+func (x *RestartAction) Reset() {
+	*x = RestartAction{}
 	mi := &file_peerster_v1alpha_network_proto_msgTypes[57]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
 
-func (x *TimedRestart) String() string {
+func (x *RestartAction) String() string {
 	return protoimpl.X.MessageStringOf(x)
 }
 
-func (*TimedRestart) ProtoMessage() {}
+func (*RestartAction) ProtoMessage() {}
 
-func (x *TimedRestart) ProtoReflect() protoreflect.Message {
+func (x *RestartAction) ProtoReflect() protoreflect.Message {
 	mi := &file_peerster_v1alpha_network_proto_msgTypes[57]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
@@ -4453,19 +4453,19 @@ func (x *TimedRestart) ProtoReflect() protoreflect.Message {
 	return mi.MessageOf(x)
 }
 
-// Deprecated: Use TimedRestart.ProtoReflect.Descriptor instead.
-func (*TimedRestart) Descriptor() ([]byte, []int) {
+// Deprecated: Use RestartAction.ProtoReflect.Descriptor instead.
+func (*RestartAction) Descriptor() ([]byte, []int) {
 	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{57}
 }
 
-func (x *TimedRestart) GetNodes() *NodeSelection {
+func (x *RestartAction) GetNodes() *NodeSelection {
 	if x != nil {
 		return x.Nodes
 	}
 	return nil
 }
 
-func (x *TimedRestart) GetMemory() NodeMemory {
+func (x *RestartAction) GetMemory() NodeMemory {
 	if x != nil {
 		return x.Memory
 	}
@@ -4491,7 +4491,7 @@ type TimelineEntry struct {
 	//	*TimelineEntry_Remove
 	//	*TimelineEntry_Link
 	//	*TimelineEntry_Unlink
-	//	*TimelineEntry_Say
+	//	*TimelineEntry_Publish
 	//	*TimelineEntry_Settle
 	Command       isTimelineEntry_Command `protobuf_oneof:"command"`
 	unknownFields protoimpl.UnknownFields
@@ -4551,7 +4551,7 @@ func (x *TimelineEntry) GetFault() *Fault {
 	return nil
 }
 
-func (x *TimelineEntry) GetHeal() *TimedHeal {
+func (x *TimelineEntry) GetHeal() *HealAction {
 	if x != nil {
 		if x, ok := x.Command.(*TimelineEntry_Heal); ok {
 			return x.Heal
@@ -4569,7 +4569,7 @@ func (x *TimelineEntry) GetCrash() *NodeSelection {
 	return nil
 }
 
-func (x *TimelineEntry) GetRestart() *TimedRestart {
+func (x *TimelineEntry) GetRestart() *RestartAction {
 	if x != nil {
 		if x, ok := x.Command.(*TimelineEntry_Restart); ok {
 			return x.Restart
@@ -4632,10 +4632,10 @@ func (x *TimelineEntry) GetUnlink() *NetworkLink {
 	return nil
 }
 
-func (x *TimelineEntry) GetSay() *TimedMessage {
+func (x *TimelineEntry) GetPublish() *PublishAction {
 	if x != nil {
-		if x, ok := x.Command.(*TimelineEntry_Say); ok {
-			return x.Say
+		if x, ok := x.Command.(*TimelineEntry_Publish); ok {
+			return x.Publish
 		}
 	}
 	return nil
@@ -4661,7 +4661,7 @@ type TimelineEntry_Fault struct {
 
 type TimelineEntry_Heal struct {
 	// Faults end.
-	Heal *TimedHeal `protobuf:"bytes,3,opt,name=heal,proto3,oneof"`
+	Heal *HealAction `protobuf:"bytes,3,opt,name=heal,proto3,oneof"`
 }
 
 type TimelineEntry_Crash struct {
@@ -4671,7 +4671,7 @@ type TimelineEntry_Crash struct {
 
 type TimelineEntry_Restart struct {
 	// Nodes come back.
-	Restart *TimedRestart `protobuf:"bytes,5,opt,name=restart,proto3,oneof"`
+	Restart *RestartAction `protobuf:"bytes,5,opt,name=restart,proto3,oneof"`
 }
 
 type TimelineEntry_Pause struct {
@@ -4704,9 +4704,9 @@ type TimelineEntry_Unlink struct {
 	Unlink *NetworkLink `protobuf:"bytes,11,opt,name=unlink,proto3,oneof"`
 }
 
-type TimelineEntry_Say struct {
+type TimelineEntry_Publish struct {
 	// A node publishes a text.
-	Say *TimedMessage `protobuf:"bytes,12,opt,name=say,proto3,oneof"`
+	Publish *PublishAction `protobuf:"bytes,12,opt,name=publish,proto3,oneof"`
 }
 
 type TimelineEntry_Settle struct {
@@ -4735,7 +4735,7 @@ func (*TimelineEntry_Link) isTimelineEntry_Command() {}
 
 func (*TimelineEntry_Unlink) isTimelineEntry_Command() {}
 
-func (*TimelineEntry_Say) isTimelineEntry_Command() {}
+func (*TimelineEntry_Publish) isTimelineEntry_Command() {}
 
 func (*TimelineEntry_Settle) isTimelineEntry_Command() {}
 
@@ -8326,44 +8326,43 @@ const file_peerster_v1alpha_network_proto_rawDesc = "" +
 	"\x03max\x18\x02 \x01(\v2\x19.google.protobuf.DurationR\x03max\"o\n" +
 	"\vNormalDelay\x12-\n" +
 	"\x04mean\x18\x01 \x01(\v2\x19.google.protobuf.DurationR\x04mean\x121\n" +
-	"\x06jitter\x18\x02 \x01(\v2\x19.google.protobuf.DurationR\x06jitter\"r\n" +
-	"\x10ExponentialDelay\x12/\n" +
-	"\x05least\x18\x01 \x01(\v2\x19.google.protobuf.DurationR\x05least\x12-\n" +
-	"\x04more\x18\x02 \x01(\v2\x19.google.protobuf.DurationR\x04more\"\xc7\x01\n" +
-	"\vBurstsFault\x12\x1d\n" +
-	"\aworsens\x18\x01 \x01(\x01H\x00R\aworsens\x88\x01\x01\x12\x1f\n" +
-	"\brecovers\x18\x02 \x01(\x01H\x01R\brecovers\x88\x01\x01\x12$\n" +
+	"\x06jitter\x18\x02 \x01(\v2\x19.google.protobuf.DurationR\x06jitter\"p\n" +
+	"\x10ExponentialDelay\x12+\n" +
+	"\x03min\x18\x01 \x01(\v2\x19.google.protobuf.DurationR\x03min\x12/\n" +
+	"\x05scale\x18\x02 \x01(\v2\x19.google.protobuf.DurationR\x05scale\"\xdb\x01\n" +
+	"\x0eBurstLossFault\x12#\n" +
+	"\vgood_to_bad\x18\x01 \x01(\x01H\x00R\tgoodToBad\x88\x01\x01\x12#\n" +
+	"\vbad_to_good\x18\x02 \x01(\x01H\x01R\tbadToGood\x88\x01\x01\x12$\n" +
 	"\x0eloss_when_good\x18\x03 \x01(\x01R\flossWhenGood\x12'\n" +
-	"\rloss_when_bad\x18\x04 \x01(\x01H\x02R\vlossWhenBad\x88\x01\x01B\n" +
-	"\n" +
-	"\b_worsensB\v\n" +
-	"\t_recoversB\x10\n" +
+	"\rloss_when_bad\x18\x04 \x01(\x01H\x02R\vlossWhenBad\x88\x01\x01B\x0e\n" +
+	"\f_good_to_badB\x0e\n" +
+	"\f_bad_to_goodB\x10\n" +
 	"\x0e_loss_when_bad\"\x8a\x01\n" +
 	"\x0eBandwidthFault\x12-\n" +
 	"\x10bytes_per_second\x18\x01 \x01(\x04H\x00R\x0ebytesPerSecond\x88\x01\x01\x12$\n" +
 	"\vqueue_bytes\x18\x02 \x01(\x04H\x01R\n" +
 	"queueBytes\x88\x01\x01B\x13\n" +
 	"\x11_bytes_per_secondB\x0e\n" +
-	"\f_queue_bytes\"\n" +
-	"\n" +
-	"\bCutFault\"\xa6\x01\n" +
+	"\f_queue_bytes\"\x12\n" +
+	"\x10LinkFailureFault\"\xa6\x01\n" +
 	"\tSlowFault\x12/\n" +
 	"\x05delay\x18\x01 \x01(\v2\x19.google.protobuf.DurationR\x05delay\x12,\n" +
 	"\x12packets_per_second\x18\x02 \x01(\rR\x10packetsPerSecond\x12(\n" +
 	"\rqueue_packets\x18\x03 \x01(\rH\x00R\fqueuePackets\x88\x01\x01B\x10\n" +
-	"\x0e_queue_packets\"\x99\x04\n" +
+	"\x0e_queue_packets\"\xbc\x04\n" +
 	"\x05Fault\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x12=\n" +
 	"\tselection\x18\x02 \x01(\v2\x1f.peerster.v1alpha.LinkSelectionR\tselection\x12\x14\n" +
-	"\x04loss\x18\x03 \x01(\x01H\x00R\x04loss\x127\n" +
-	"\x06bursts\x18\x04 \x01(\v2\x1d.peerster.v1alpha.BurstsFaultH\x00R\x06bursts\x124\n" +
+	"\x04loss\x18\x03 \x01(\x01H\x00R\x04loss\x12A\n" +
+	"\n" +
+	"burst_loss\x18\x04 \x01(\v2 .peerster.v1alpha.BurstLossFaultH\x00R\tburstLoss\x124\n" +
 	"\x05delay\x18\x05 \x01(\v2\x1c.peerster.v1alpha.DelayFaultH\x00R\x05delay\x12\"\n" +
 	"\vduplication\x18\x06 \x01(\x01H\x00R\vduplication\x12 \n" +
 	"\n" +
 	"corruption\x18\a \x01(\x01H\x00R\n" +
 	"corruption\x12@\n" +
-	"\tbandwidth\x18\b \x01(\v2 .peerster.v1alpha.BandwidthFaultH\x00R\tbandwidth\x12.\n" +
-	"\x03cut\x18\t \x01(\v2\x1a.peerster.v1alpha.CutFaultH\x00R\x03cut\x121\n" +
+	"\tbandwidth\x18\b \x01(\v2 .peerster.v1alpha.BandwidthFaultH\x00R\tbandwidth\x12G\n" +
+	"\flink_failure\x18\t \x01(\v2\".peerster.v1alpha.LinkFailureFaultH\x00R\vlinkFailure\x121\n" +
 	"\x04slow\x18\n" +
 	" \x01(\v2\x1b.peerster.v1alpha.SlowFaultH\x00R\x04slow\x125\n" +
 	"\bduration\x18\v \x01(\v2\x19.google.protobuf.DurationR\bduration\x12\x12\n" +
@@ -8379,19 +8378,19 @@ const file_peerster_v1alpha_network_proto_rawDesc = "" +
 	"open_files\x18\x06 \x01(\rR\topenFiles\x12\x1c\n" +
 	"\tprocesses\x18\a \x01(\rR\tprocesses\x12\x1d\n" +
 	"\n" +
-	"disk_bytes\x18\b \x01(\x04R\tdiskBytes\"\xdd\x02\n" +
+	"disk_bytes\x18\b \x01(\x04R\tdiskBytes\"\x84\x03\n" +
 	"\x0fExternalProgram\x12\x12\n" +
 	"\x04node\x18\x01 \x01(\tR\x04node\x12\x16\n" +
 	"\x06client\x18\x02 \x01(\tR\x06client\x12\x14\n" +
 	"\x05build\x18\x03 \x03(\tR\x05build\x12\x1c\n" +
-	"\tdirectory\x18\x04 \x01(\tR\tdirectory\x12\x16\n" +
-	"\x06shared\x18\x05 \x01(\bR\x06shared\x12\x14\n" +
-	"\x05ready\x18\x06 \x01(\tR\x05ready\x127\n" +
+	"\tdirectory\x18\x04 \x01(\tR\tdirectory\x12\x19\n" +
+	"\bin_place\x18\x05 \x01(\bR\ainPlace\x12#\n" +
+	"\rready_pattern\x18\x06 \x01(\tR\freadyPattern\x127\n" +
 	"\x06limits\x18\a \x01(\v2\x1f.peerster.v1alpha.ProgramLimitsR\x06limits\x12O\n" +
 	"\x11program_interface\x18\b \x01(\x0e2\".peerster.v1alpha.ProgramInterfaceR\x10programInterface\x12\x1c\n" +
-	"\tsandboxed\x18\t \x01(\bR\tsandboxed\x12\x14\n" +
-	"\x05holds\x18\n" +
-	" \x01(\tR\x05holds\"\x98\x02\n" +
+	"\tsandboxed\x18\t \x01(\bR\tsandboxed\x12)\n" +
+	"\x10delivery_pattern\x18\n" +
+	" \x01(\tR\x0fdeliveryPattern\"\x98\x02\n" +
 	"\aNewNode\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12C\n" +
 	"\bsettings\x18\x02 \x03(\v2'.peerster.v1alpha.NewNode.SettingsEntryR\bsettings\x12\x1c\n" +
@@ -8408,7 +8407,7 @@ const file_peerster_v1alpha_network_proto_rawDesc = "" +
 	"\x05links\x18\x01 \x03(\v2\x1d.peerster.v1alpha.NetworkLinkR\x05links\"V\n" +
 	"\fLinkSettings\x122\n" +
 	"\x05delay\x18\x01 \x01(\v2\x1c.peerster.v1alpha.DelayFaultR\x05delay\x12\x12\n" +
-	"\x04loss\x18\x02 \x01(\x01R\x04loss\"\xe2\a\n" +
+	"\x04loss\x18\x02 \x01(\x01R\x04loss\"\xe8\a\n" +
 	"\x14CreateNetworkRequest\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x127\n" +
 	"\x06engine\x18\x02 \x01(\x0e2\x1f.peerster.v1alpha.NetworkEngineR\x06engine\x12\x17\n" +
@@ -8427,8 +8426,8 @@ const file_peerster_v1alpha_network_proto_rawDesc = "" +
 	"keep_lines\x18\r \x01(\rR\tkeepLines\x12;\n" +
 	"\aprogram\x18\x0e \x01(\v2!.peerster.v1alpha.ExternalProgramR\aprogram\x12G\n" +
 	"\x05files\x18\x0f \x03(\v21.peerster.v1alpha.CreateNetworkRequest.FilesEntryR\x05files\x12\x16\n" +
-	"\x06digest\x18\x10 \x01(\bR\x06digest\x12\x12\n" +
-	"\x04data\x18\x11 \x01(\bR\x04data\x12:\n" +
+	"\x06digest\x18\x10 \x01(\bR\x06digest\x12\x18\n" +
+	"\astorage\x18\x11 \x01(\bR\astorage\x12:\n" +
 	"\battached\x18\x12 \x03(\v2\x1e.peerster.v1alpha.AttachedNodeR\battached\x12#\n" +
 	"\ropen_existing\x18\x13 \x01(\bR\fopenExisting\x12\x1c\n" +
 	"\ttemporary\x18\x14 \x01(\bR\ttemporary\x1a;\n" +
@@ -8544,29 +8543,30 @@ const file_peerster_v1alpha_network_proto_rawDesc = "" +
 	"page_token\x18\x03 \x01(\tR\tpageToken\"m\n" +
 	"\x12ListFaultsResponse\x12/\n" +
 	"\x06faults\x18\x01 \x03(\v2\x17.peerster.v1alpha.FaultR\x06faults\x12&\n" +
-	"\x0fnext_page_token\x18\x02 \x01(\tR\rnextPageToken\"6\n" +
-	"\fTimedMessage\x12\x12\n" +
+	"\x0fnext_page_token\x18\x02 \x01(\tR\rnextPageToken\"7\n" +
+	"\rPublishAction\x12\x12\n" +
 	"\x04node\x18\x01 \x01(\tR\x04node\x12\x12\n" +
-	"\x04text\x18\x02 \x01(\tR\x04text\"\x1d\n" +
-	"\tTimedHeal\x12\x10\n" +
-	"\x03ids\x18\x01 \x03(\tR\x03ids\"{\n" +
-	"\fTimedRestart\x125\n" +
+	"\x04text\x18\x02 \x01(\tR\x04text\"\x1e\n" +
+	"\n" +
+	"HealAction\x12\x10\n" +
+	"\x03ids\x18\x01 \x03(\tR\x03ids\"|\n" +
+	"\rRestartAction\x125\n" +
 	"\x05nodes\x18\x01 \x01(\v2\x1f.peerster.v1alpha.NodeSelectionR\x05nodes\x124\n" +
-	"\x06memory\x18\x02 \x01(\x0e2\x1c.peerster.v1alpha.NodeMemoryR\x06memory\"\xb8\x05\n" +
+	"\x06memory\x18\x02 \x01(\x0e2\x1c.peerster.v1alpha.NodeMemoryR\x06memory\"\xc3\x05\n" +
 	"\rTimelineEntry\x12)\n" +
 	"\x02at\x18\x01 \x01(\v2\x19.google.protobuf.DurationR\x02at\x12/\n" +
-	"\x05fault\x18\x02 \x01(\v2\x17.peerster.v1alpha.FaultH\x00R\x05fault\x121\n" +
-	"\x04heal\x18\x03 \x01(\v2\x1b.peerster.v1alpha.TimedHealH\x00R\x04heal\x127\n" +
-	"\x05crash\x18\x04 \x01(\v2\x1f.peerster.v1alpha.NodeSelectionH\x00R\x05crash\x12:\n" +
-	"\arestart\x18\x05 \x01(\v2\x1e.peerster.v1alpha.TimedRestartH\x00R\arestart\x127\n" +
+	"\x05fault\x18\x02 \x01(\v2\x17.peerster.v1alpha.FaultH\x00R\x05fault\x122\n" +
+	"\x04heal\x18\x03 \x01(\v2\x1c.peerster.v1alpha.HealActionH\x00R\x04heal\x127\n" +
+	"\x05crash\x18\x04 \x01(\v2\x1f.peerster.v1alpha.NodeSelectionH\x00R\x05crash\x12;\n" +
+	"\arestart\x18\x05 \x01(\v2\x1f.peerster.v1alpha.RestartActionH\x00R\arestart\x127\n" +
 	"\x05pause\x18\x06 \x01(\v2\x1f.peerster.v1alpha.NodeSelectionH\x00R\x05pause\x129\n" +
 	"\x06resume\x18\a \x01(\v2\x1f.peerster.v1alpha.NodeSelectionH\x00R\x06resume\x12-\n" +
 	"\x03add\x18\b \x01(\v2\x19.peerster.v1alpha.NewNodeH\x00R\x03add\x129\n" +
 	"\x06remove\x18\t \x01(\v2\x1f.peerster.v1alpha.NodeSelectionH\x00R\x06remove\x123\n" +
 	"\x04link\x18\n" +
 	" \x01(\v2\x1d.peerster.v1alpha.NetworkLinkH\x00R\x04link\x127\n" +
-	"\x06unlink\x18\v \x01(\v2\x1d.peerster.v1alpha.NetworkLinkH\x00R\x06unlink\x122\n" +
-	"\x03say\x18\f \x01(\v2\x1e.peerster.v1alpha.TimedMessageH\x00R\x03say\x12\x18\n" +
+	"\x06unlink\x18\v \x01(\v2\x1d.peerster.v1alpha.NetworkLinkH\x00R\x06unlink\x12;\n" +
+	"\apublish\x18\f \x01(\v2\x1f.peerster.v1alpha.PublishActionH\x00R\apublish\x12\x18\n" +
 	"\x06settle\x18\r \x01(\bH\x00R\x06settleB\t\n" +
 	"\acommand\"\x90\x01\n" +
 	"\x13PlayTimelineRequest\x12\x18\n" +
@@ -8941,9 +8941,9 @@ var file_peerster_v1alpha_network_proto_goTypes = []any{
 	(*UniformDelay)(nil),            // 14: peerster.v1alpha.UniformDelay
 	(*NormalDelay)(nil),             // 15: peerster.v1alpha.NormalDelay
 	(*ExponentialDelay)(nil),        // 16: peerster.v1alpha.ExponentialDelay
-	(*BurstsFault)(nil),             // 17: peerster.v1alpha.BurstsFault
+	(*BurstLossFault)(nil),          // 17: peerster.v1alpha.BurstLossFault
 	(*BandwidthFault)(nil),          // 18: peerster.v1alpha.BandwidthFault
-	(*CutFault)(nil),                // 19: peerster.v1alpha.CutFault
+	(*LinkFailureFault)(nil),        // 19: peerster.v1alpha.LinkFailureFault
 	(*SlowFault)(nil),               // 20: peerster.v1alpha.SlowFault
 	(*Fault)(nil),                   // 21: peerster.v1alpha.Fault
 	(*ProgramLimits)(nil),           // 22: peerster.v1alpha.ProgramLimits
@@ -8987,9 +8987,9 @@ var file_peerster_v1alpha_network_proto_goTypes = []any{
 	(*HealFaultsResponse)(nil),      // 60: peerster.v1alpha.HealFaultsResponse
 	(*ListFaultsRequest)(nil),       // 61: peerster.v1alpha.ListFaultsRequest
 	(*ListFaultsResponse)(nil),      // 62: peerster.v1alpha.ListFaultsResponse
-	(*TimedMessage)(nil),            // 63: peerster.v1alpha.TimedMessage
-	(*TimedHeal)(nil),               // 64: peerster.v1alpha.TimedHeal
-	(*TimedRestart)(nil),            // 65: peerster.v1alpha.TimedRestart
+	(*PublishAction)(nil),           // 63: peerster.v1alpha.PublishAction
+	(*HealAction)(nil),              // 64: peerster.v1alpha.HealAction
+	(*RestartAction)(nil),           // 65: peerster.v1alpha.RestartAction
 	(*TimelineEntry)(nil),           // 66: peerster.v1alpha.TimelineEntry
 	(*PlayTimelineRequest)(nil),     // 67: peerster.v1alpha.PlayTimelineRequest
 	(*PlayTimelineResponse)(nil),    // 68: peerster.v1alpha.PlayTimelineResponse
@@ -9067,14 +9067,14 @@ var file_peerster_v1alpha_network_proto_depIdxs = []int32{
 	119, // 12: peerster.v1alpha.UniformDelay.max:type_name -> google.protobuf.Duration
 	119, // 13: peerster.v1alpha.NormalDelay.mean:type_name -> google.protobuf.Duration
 	119, // 14: peerster.v1alpha.NormalDelay.jitter:type_name -> google.protobuf.Duration
-	119, // 15: peerster.v1alpha.ExponentialDelay.least:type_name -> google.protobuf.Duration
-	119, // 16: peerster.v1alpha.ExponentialDelay.more:type_name -> google.protobuf.Duration
+	119, // 15: peerster.v1alpha.ExponentialDelay.min:type_name -> google.protobuf.Duration
+	119, // 16: peerster.v1alpha.ExponentialDelay.scale:type_name -> google.protobuf.Duration
 	119, // 17: peerster.v1alpha.SlowFault.delay:type_name -> google.protobuf.Duration
 	12,  // 18: peerster.v1alpha.Fault.selection:type_name -> peerster.v1alpha.LinkSelection
-	17,  // 19: peerster.v1alpha.Fault.bursts:type_name -> peerster.v1alpha.BurstsFault
+	17,  // 19: peerster.v1alpha.Fault.burst_loss:type_name -> peerster.v1alpha.BurstLossFault
 	13,  // 20: peerster.v1alpha.Fault.delay:type_name -> peerster.v1alpha.DelayFault
 	18,  // 21: peerster.v1alpha.Fault.bandwidth:type_name -> peerster.v1alpha.BandwidthFault
-	19,  // 22: peerster.v1alpha.Fault.cut:type_name -> peerster.v1alpha.CutFault
+	19,  // 22: peerster.v1alpha.Fault.link_failure:type_name -> peerster.v1alpha.LinkFailureFault
 	20,  // 23: peerster.v1alpha.Fault.slow:type_name -> peerster.v1alpha.SlowFault
 	119, // 24: peerster.v1alpha.Fault.duration:type_name -> google.protobuf.Duration
 	119, // 25: peerster.v1alpha.ProgramLimits.build:type_name -> google.protobuf.Duration
@@ -9117,20 +9117,20 @@ var file_peerster_v1alpha_network_proto_depIdxs = []int32{
 	10,  // 62: peerster.v1alpha.RemoveLinksRequest.links:type_name -> peerster.v1alpha.NetworkLink
 	21,  // 63: peerster.v1alpha.AddFaultsRequest.faults:type_name -> peerster.v1alpha.Fault
 	21,  // 64: peerster.v1alpha.ListFaultsResponse.faults:type_name -> peerster.v1alpha.Fault
-	11,  // 65: peerster.v1alpha.TimedRestart.nodes:type_name -> peerster.v1alpha.NodeSelection
-	2,   // 66: peerster.v1alpha.TimedRestart.memory:type_name -> peerster.v1alpha.NodeMemory
+	11,  // 65: peerster.v1alpha.RestartAction.nodes:type_name -> peerster.v1alpha.NodeSelection
+	2,   // 66: peerster.v1alpha.RestartAction.memory:type_name -> peerster.v1alpha.NodeMemory
 	119, // 67: peerster.v1alpha.TimelineEntry.at:type_name -> google.protobuf.Duration
 	21,  // 68: peerster.v1alpha.TimelineEntry.fault:type_name -> peerster.v1alpha.Fault
-	64,  // 69: peerster.v1alpha.TimelineEntry.heal:type_name -> peerster.v1alpha.TimedHeal
+	64,  // 69: peerster.v1alpha.TimelineEntry.heal:type_name -> peerster.v1alpha.HealAction
 	11,  // 70: peerster.v1alpha.TimelineEntry.crash:type_name -> peerster.v1alpha.NodeSelection
-	65,  // 71: peerster.v1alpha.TimelineEntry.restart:type_name -> peerster.v1alpha.TimedRestart
+	65,  // 71: peerster.v1alpha.TimelineEntry.restart:type_name -> peerster.v1alpha.RestartAction
 	11,  // 72: peerster.v1alpha.TimelineEntry.pause:type_name -> peerster.v1alpha.NodeSelection
 	11,  // 73: peerster.v1alpha.TimelineEntry.resume:type_name -> peerster.v1alpha.NodeSelection
 	24,  // 74: peerster.v1alpha.TimelineEntry.add:type_name -> peerster.v1alpha.NewNode
 	11,  // 75: peerster.v1alpha.TimelineEntry.remove:type_name -> peerster.v1alpha.NodeSelection
 	10,  // 76: peerster.v1alpha.TimelineEntry.link:type_name -> peerster.v1alpha.NetworkLink
 	10,  // 77: peerster.v1alpha.TimelineEntry.unlink:type_name -> peerster.v1alpha.NetworkLink
-	63,  // 78: peerster.v1alpha.TimelineEntry.say:type_name -> peerster.v1alpha.TimedMessage
+	63,  // 78: peerster.v1alpha.TimelineEntry.publish:type_name -> peerster.v1alpha.PublishAction
 	66,  // 79: peerster.v1alpha.PlayTimelineRequest.entries:type_name -> peerster.v1alpha.TimelineEntry
 	119, // 80: peerster.v1alpha.PlayTimelineResponse.end:type_name -> google.protobuf.Duration
 	119, // 81: peerster.v1alpha.AdvanceRequest.duration:type_name -> google.protobuf.Duration
@@ -9278,12 +9278,12 @@ func file_peerster_v1alpha_network_proto_init() {
 	file_peerster_v1alpha_network_proto_msgTypes[12].OneofWrappers = []any{}
 	file_peerster_v1alpha_network_proto_msgTypes[13].OneofWrappers = []any{
 		(*Fault_Loss)(nil),
-		(*Fault_Bursts)(nil),
+		(*Fault_BurstLoss)(nil),
 		(*Fault_Delay)(nil),
 		(*Fault_Duplication)(nil),
 		(*Fault_Corruption)(nil),
 		(*Fault_Bandwidth)(nil),
-		(*Fault_Cut)(nil),
+		(*Fault_LinkFailure)(nil),
 		(*Fault_Slow)(nil),
 	}
 	file_peerster_v1alpha_network_proto_msgTypes[20].OneofWrappers = []any{
@@ -9303,7 +9303,7 @@ func file_peerster_v1alpha_network_proto_init() {
 		(*TimelineEntry_Remove)(nil),
 		(*TimelineEntry_Link)(nil),
 		(*TimelineEntry_Unlink)(nil),
-		(*TimelineEntry_Say)(nil),
+		(*TimelineEntry_Publish)(nil),
 		(*TimelineEntry_Settle)(nil),
 	}
 	file_peerster_v1alpha_network_proto_msgTypes[66].OneofWrappers = []any{

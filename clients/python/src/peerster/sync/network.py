@@ -86,7 +86,7 @@ class Network:
         keep_lines: int = 0,
         external: ExternalProgramOrDirectory | None = None,
         interface: ProgramInterface | None = None,
-        data: bool = False,
+        storage: bool = False,
         attach: str | os.PathLike[str] | None = None,
         tls: Directory | None = None,
         directory: str | Path | None = None,
@@ -103,11 +103,11 @@ class Network:
         (docs/external-nodes.md), or its directory, if its files say how it is built and started. It builds and runs here. ``interface``: how its nodes are
         connected: ``sockets``, as processes, unless told otherwise; ``stdio`` (JSON Lines), in virtual time (docs/stdio-nodes.md); or ``maelstrom``
         (docs/maelstrom.md). ``attach``: a list of nodes that run already, anywhere, for the engine ``attached`` (docs/attached.md); it may also be named by
-        ``PEERSTER_NETWORK_SERVE_ATTACH`` in the environment. ``data``: nodes have their logs on disk, and go on with them after a restart. ``directory``: where nodes on real sockets have ``_SharedFiles`` and ``_Downloads``, if not here. ``tls``: the server speaks TLS, with the certificates of this directory; they
+        ``PEERSTER_NETWORK_SERVE_ATTACH`` in the environment. ``storage``: nodes have their logs on disk, and go on with them after a restart. ``directory``: where nodes on real sockets have ``_SharedFiles`` and ``_Downloads``, if not here. ``tls``: the server speaks TLS, with the certificates of this directory; they
         are made where they are missing.
         """
         shape = (topology, nodes, file, files)
-        request = creation(*shape, engine, seed, settings, strategy, delay, loss, keep_lines, external, interface, data)
+        request = creation(*shape, engine, seed, settings, strategy, delay, loss, keep_lines, external, interface, storage)
         command = [*program(program_path), "network", "serve", "--port", "0", "--ready", *(["--allow-programs"] if external else [])]
         secured = [] if tls is None else ["--tls", os.path.abspath(tls)]
         attached = [] if attach is None else ["--attach", os.path.abspath(attach)]
@@ -134,7 +134,7 @@ class Network:
         settings: Mapping[str, float] | None = None,
         strategy: str | None = None,
         external: ExternalProgramOrDirectory | None = None,
-        data: bool = False,
+        storage: bool = False,
         tls: Directory | None = None,
         token: str | None = None,
     ) -> Network:
@@ -142,9 +142,9 @@ class Network:
 
         The rest is as of ``start``. What is given must be as it was when the network was made, with a topology also ``nodes``; what is left out may be anything. With neither topology nor
         file a new one has no nodes yet. It stays there until ``delete``. Networks of ``peerster network serve --data DIR`` with real sockets come back with their
-        server, and with ``data`` their nodes have all that they held.
+        server, and with ``storage`` their nodes have all that they held.
         """
-        request = creation(topology, nodes, file, files, engine, seed, settings, strategy, None, 0.0, 0, external, None, data)
+        request = creation(topology, nodes, file, files, engine, seed, settings, strategy, None, 0.0, 0, external, None, storage)
         request.name, request.open_existing = name, True
         network = cls.create(address, request, tls=tls, token=token)
         try:

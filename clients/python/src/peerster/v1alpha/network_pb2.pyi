@@ -618,40 +618,40 @@ class ExponentialDelay(google.protobuf.message.Message):
 
     DESCRIPTOR: google.protobuf.descriptor.Descriptor
 
-    LEAST_FIELD_NUMBER: builtins.int
-    MORE_FIELD_NUMBER: builtins.int
+    MIN_FIELD_NUMBER: builtins.int
+    SCALE_FIELD_NUMBER: builtins.int
     @property
-    def least(self) -> google.protobuf.duration_pb2.Duration:
+    def min(self) -> google.protobuf.duration_pb2.Duration:
         """The shortest. Needed."""
 
     @property
-    def more(self) -> google.protobuf.duration_pb2.Duration:
+    def scale(self) -> google.protobuf.duration_pb2.Duration:
         """The mean of what is added to it. Needed."""
 
     def __init__(
         self,
         *,
-        least: google.protobuf.duration_pb2.Duration | None = ...,
-        more: google.protobuf.duration_pb2.Duration | None = ...,
+        min: google.protobuf.duration_pb2.Duration | None = ...,
+        scale: google.protobuf.duration_pb2.Duration | None = ...,
     ) -> None: ...
-    def HasField(self, field_name: typing.Literal["least", b"least", "more", b"more"]) -> builtins.bool: ...
-    def ClearField(self, field_name: typing.Literal["least", b"least", "more", b"more"]) -> None: ...
+    def HasField(self, field_name: typing.Literal["min", b"min", "scale", b"scale"]) -> builtins.bool: ...
+    def ClearField(self, field_name: typing.Literal["min", b"min", "scale", b"scale"]) -> None: ...
 
 global___ExponentialDelay = ExponentialDelay
 
 @typing.final
-class BurstsFault(google.protobuf.message.Message):
+class BurstLossFault(google.protobuf.message.Message):
     """Loss in bursts (Gilbert and Elliott): each directed link is good or bad, and may change with each datagram."""
 
     DESCRIPTOR: google.protobuf.descriptor.Descriptor
 
-    WORSENS_FIELD_NUMBER: builtins.int
-    RECOVERS_FIELD_NUMBER: builtins.int
+    GOOD_TO_BAD_FIELD_NUMBER: builtins.int
+    BAD_TO_GOOD_FIELD_NUMBER: builtins.int
     LOSS_WHEN_GOOD_FIELD_NUMBER: builtins.int
     LOSS_WHEN_BAD_FIELD_NUMBER: builtins.int
-    worsens: builtins.float
+    good_to_bad: builtins.float
     """Probability that a good link turns bad, per datagram. Needed."""
-    recovers: builtins.float
+    bad_to_good: builtins.float
     """Probability that a bad link turns good, per datagram. Needed."""
     loss_when_good: builtins.float
     """Share of the datagrams lost while good."""
@@ -660,21 +660,21 @@ class BurstsFault(google.protobuf.message.Message):
     def __init__(
         self,
         *,
-        worsens: builtins.float | None = ...,
-        recovers: builtins.float | None = ...,
+        good_to_bad: builtins.float | None = ...,
+        bad_to_good: builtins.float | None = ...,
         loss_when_good: builtins.float = ...,
         loss_when_bad: builtins.float | None = ...,
     ) -> None: ...
-    def HasField(self, field_name: typing.Literal["_loss_when_bad", b"_loss_when_bad", "_recovers", b"_recovers", "_worsens", b"_worsens", "loss_when_bad", b"loss_when_bad", "recovers", b"recovers", "worsens", b"worsens"]) -> builtins.bool: ...
-    def ClearField(self, field_name: typing.Literal["_loss_when_bad", b"_loss_when_bad", "_recovers", b"_recovers", "_worsens", b"_worsens", "loss_when_bad", b"loss_when_bad", "loss_when_good", b"loss_when_good", "recovers", b"recovers", "worsens", b"worsens"]) -> None: ...
+    def HasField(self, field_name: typing.Literal["_bad_to_good", b"_bad_to_good", "_good_to_bad", b"_good_to_bad", "_loss_when_bad", b"_loss_when_bad", "bad_to_good", b"bad_to_good", "good_to_bad", b"good_to_bad", "loss_when_bad", b"loss_when_bad"]) -> builtins.bool: ...
+    def ClearField(self, field_name: typing.Literal["_bad_to_good", b"_bad_to_good", "_good_to_bad", b"_good_to_bad", "_loss_when_bad", b"_loss_when_bad", "bad_to_good", b"bad_to_good", "good_to_bad", b"good_to_bad", "loss_when_bad", b"loss_when_bad", "loss_when_good", b"loss_when_good"]) -> None: ...
+    @typing.overload
+    def WhichOneof(self, oneof_group: typing.Literal["_bad_to_good", b"_bad_to_good"]) -> typing.Literal["bad_to_good"] | None: ...
+    @typing.overload
+    def WhichOneof(self, oneof_group: typing.Literal["_good_to_bad", b"_good_to_bad"]) -> typing.Literal["good_to_bad"] | None: ...
     @typing.overload
     def WhichOneof(self, oneof_group: typing.Literal["_loss_when_bad", b"_loss_when_bad"]) -> typing.Literal["loss_when_bad"] | None: ...
-    @typing.overload
-    def WhichOneof(self, oneof_group: typing.Literal["_recovers", b"_recovers"]) -> typing.Literal["recovers"] | None: ...
-    @typing.overload
-    def WhichOneof(self, oneof_group: typing.Literal["_worsens", b"_worsens"]) -> typing.Literal["worsens"] | None: ...
 
-global___BurstsFault = BurstsFault
+global___BurstLossFault = BurstLossFault
 
 @typing.final
 class BandwidthFault(google.protobuf.message.Message):
@@ -704,7 +704,7 @@ class BandwidthFault(google.protobuf.message.Message):
 global___BandwidthFault = BandwidthFault
 
 @typing.final
-class CutFault(google.protobuf.message.Message):
+class LinkFailureFault(google.protobuf.message.Message):
     """Everything is dropped."""
 
     DESCRIPTOR: google.protobuf.descriptor.Descriptor
@@ -713,7 +713,7 @@ class CutFault(google.protobuf.message.Message):
         self,
     ) -> None: ...
 
-global___CutFault = CutFault
+global___LinkFailureFault = LinkFailureFault
 
 @typing.final
 class SlowFault(google.protobuf.message.Message):
@@ -754,12 +754,12 @@ class Fault(google.protobuf.message.Message):
     ID_FIELD_NUMBER: builtins.int
     SELECTION_FIELD_NUMBER: builtins.int
     LOSS_FIELD_NUMBER: builtins.int
-    BURSTS_FIELD_NUMBER: builtins.int
+    BURST_LOSS_FIELD_NUMBER: builtins.int
     DELAY_FIELD_NUMBER: builtins.int
     DUPLICATION_FIELD_NUMBER: builtins.int
     CORRUPTION_FIELD_NUMBER: builtins.int
     BANDWIDTH_FIELD_NUMBER: builtins.int
-    CUT_FIELD_NUMBER: builtins.int
+    LINK_FAILURE_FIELD_NUMBER: builtins.int
     SLOW_FIELD_NUMBER: builtins.int
     DURATION_FIELD_NUMBER: builtins.int
     TEXT_FIELD_NUMBER: builtins.int
@@ -778,7 +778,7 @@ class Fault(google.protobuf.message.Message):
         """The directed links that it affects. For `slow` a selection with `senders`: the nodes."""
 
     @property
-    def bursts(self) -> global___BurstsFault:
+    def burst_loss(self) -> global___BurstLossFault:
         """Losses come in bursts."""
 
     @property
@@ -790,7 +790,7 @@ class Fault(google.protobuf.message.Message):
         """Only so much gets through."""
 
     @property
-    def cut(self) -> global___CutFault:
+    def link_failure(self) -> global___LinkFailureFault:
         """Nothing gets through."""
 
     @property
@@ -807,19 +807,19 @@ class Fault(google.protobuf.message.Message):
         id: builtins.str = ...,
         selection: global___LinkSelection | None = ...,
         loss: builtins.float = ...,
-        bursts: global___BurstsFault | None = ...,
+        burst_loss: global___BurstLossFault | None = ...,
         delay: global___DelayFault | None = ...,
         duplication: builtins.float = ...,
         corruption: builtins.float = ...,
         bandwidth: global___BandwidthFault | None = ...,
-        cut: global___CutFault | None = ...,
+        link_failure: global___LinkFailureFault | None = ...,
         slow: global___SlowFault | None = ...,
         duration: google.protobuf.duration_pb2.Duration | None = ...,
         text: builtins.str = ...,
     ) -> None: ...
-    def HasField(self, field_name: typing.Literal["bandwidth", b"bandwidth", "bursts", b"bursts", "corruption", b"corruption", "cut", b"cut", "delay", b"delay", "duplication", b"duplication", "duration", b"duration", "kind", b"kind", "loss", b"loss", "selection", b"selection", "slow", b"slow"]) -> builtins.bool: ...
-    def ClearField(self, field_name: typing.Literal["bandwidth", b"bandwidth", "bursts", b"bursts", "corruption", b"corruption", "cut", b"cut", "delay", b"delay", "duplication", b"duplication", "duration", b"duration", "id", b"id", "kind", b"kind", "loss", b"loss", "selection", b"selection", "slow", b"slow", "text", b"text"]) -> None: ...
-    def WhichOneof(self, oneof_group: typing.Literal["kind", b"kind"]) -> typing.Literal["loss", "bursts", "delay", "duplication", "corruption", "bandwidth", "cut", "slow"] | None: ...
+    def HasField(self, field_name: typing.Literal["bandwidth", b"bandwidth", "burst_loss", b"burst_loss", "corruption", b"corruption", "delay", b"delay", "duplication", b"duplication", "duration", b"duration", "kind", b"kind", "link_failure", b"link_failure", "loss", b"loss", "selection", b"selection", "slow", b"slow"]) -> builtins.bool: ...
+    def ClearField(self, field_name: typing.Literal["bandwidth", b"bandwidth", "burst_loss", b"burst_loss", "corruption", b"corruption", "delay", b"delay", "duplication", b"duplication", "duration", b"duration", "id", b"id", "kind", b"kind", "link_failure", b"link_failure", "loss", b"loss", "selection", b"selection", "slow", b"slow", "text", b"text"]) -> None: ...
+    def WhichOneof(self, oneof_group: typing.Literal["kind", b"kind"]) -> typing.Literal["loss", "burst_loss", "delay", "duplication", "corruption", "bandwidth", "link_failure", "slow"] | None: ...
 
 global___Fault = Fault
 
@@ -889,21 +889,21 @@ class ExternalProgram(google.protobuf.message.Message):
     CLIENT_FIELD_NUMBER: builtins.int
     BUILD_FIELD_NUMBER: builtins.int
     DIRECTORY_FIELD_NUMBER: builtins.int
-    SHARED_FIELD_NUMBER: builtins.int
-    READY_FIELD_NUMBER: builtins.int
+    IN_PLACE_FIELD_NUMBER: builtins.int
+    READY_PATTERN_FIELD_NUMBER: builtins.int
     LIMITS_FIELD_NUMBER: builtins.int
     PROGRAM_INTERFACE_FIELD_NUMBER: builtins.int
     SANDBOXED_FIELD_NUMBER: builtins.int
-    HOLDS_FIELD_NUMBER: builtins.int
+    DELIVERY_PATTERN_FIELD_NUMBER: builtins.int
     node: builtins.str
     """Starts a node, e.g. `./Peerster -UIPort={ui} -gossipAddr={gossip} -name={name} -peers={peers}`."""
     client: builtins.str
     """Sends a command to a node, e.g. `./client/client -UIPort={ui} -msg={text} -dest={dest}`. Empty: nodes take no commands."""
     directory: builtins.str
     """The folder with the program, absolute. The build has a copy of it, and each node a copy of that. Empty: nodes begin in empty folders."""
-    shared: builtins.bool
+    in_place: builtins.bool
     """Builds and nodes run in the directory itself, without copies."""
-    ready: builtins.str
+    ready_pattern: builtins.str
     """A regular expression: a node is ready once it has printed a matching line. Empty: once its ports are open."""
     program_interface: global___ProgramInterface.ValueType
     """How its nodes are connected with the network; unset: by sockets."""
@@ -911,7 +911,7 @@ class ExternalProgram(google.protobuf.message.Message):
     """Its build and its nodes run in a sandbox: they see their own copy of the directory, the programs of the system, and no network. UNIMPLEMENTED: they
     have sockets, which need the network of the server, or the server's system has no sandbox (docs/external-nodes.md).
     """
-    holds: builtins.str
+    delivery_pattern: builtins.str
     """For nodes by a protocol of their own (docs/any-protocol.md): a regular expression for the line by which a node says that it has a message. Its first
     group, or all that fits, is the text.
     """
@@ -930,15 +930,15 @@ class ExternalProgram(google.protobuf.message.Message):
         client: builtins.str = ...,
         build: collections.abc.Iterable[builtins.str] | None = ...,
         directory: builtins.str = ...,
-        shared: builtins.bool = ...,
-        ready: builtins.str = ...,
+        in_place: builtins.bool = ...,
+        ready_pattern: builtins.str = ...,
         limits: global___ProgramLimits | None = ...,
         program_interface: global___ProgramInterface.ValueType = ...,
         sandboxed: builtins.bool = ...,
-        holds: builtins.str = ...,
+        delivery_pattern: builtins.str = ...,
     ) -> None: ...
     def HasField(self, field_name: typing.Literal["limits", b"limits"]) -> builtins.bool: ...
-    def ClearField(self, field_name: typing.Literal["build", b"build", "client", b"client", "directory", b"directory", "holds", b"holds", "limits", b"limits", "node", b"node", "program_interface", b"program_interface", "ready", b"ready", "sandboxed", b"sandboxed", "shared", b"shared"]) -> None: ...
+    def ClearField(self, field_name: typing.Literal["build", b"build", "client", b"client", "delivery_pattern", b"delivery_pattern", "directory", b"directory", "in_place", b"in_place", "limits", b"limits", "node", b"node", "program_interface", b"program_interface", "ready_pattern", b"ready_pattern", "sandboxed", b"sandboxed"]) -> None: ...
 
 global___ExternalProgram = ExternalProgram
 
@@ -984,7 +984,7 @@ class NewNode(google.protobuf.message.Message):
     @property
     def program(self) -> global___ExternalProgram:
         """An external program in place of Peerster's own, on the engine of its interface. UNIMPLEMENTED unless the server was told to start such programs
-        (`--programs`): it runs whatever these commands say.
+        (`--allow-programs`): it runs whatever these commands say.
         """
 
     def __init__(
@@ -1122,7 +1122,7 @@ class CreateNetworkRequest(google.protobuf.message.Message):
     PROGRAM_FIELD_NUMBER: builtins.int
     FILES_FIELD_NUMBER: builtins.int
     DIGEST_FIELD_NUMBER: builtins.int
-    DATA_FIELD_NUMBER: builtins.int
+    STORAGE_FIELD_NUMBER: builtins.int
     ATTACHED_FIELD_NUMBER: builtins.int
     OPEN_EXISTING_FIELD_NUMBER: builtins.int
     TEMPORARY_FIELD_NUMBER: builtins.int
@@ -1149,7 +1149,7 @@ class CreateNetworkRequest(google.protobuf.message.Message):
     """
     digest: builtins.bool
     """Whether GetReport shows a digest of the run. It costs speed. Outside virtual time there is none."""
-    data: builtins.bool
+    storage: builtins.bool
     """Whether each node has its log on disk while the network is there, so that one that restarts with its memory lost goes on with it. What
     a file says of it comes first.
     """
@@ -1220,13 +1220,13 @@ class CreateNetworkRequest(google.protobuf.message.Message):
         program: global___ExternalProgram | None = ...,
         files: collections.abc.Mapping[builtins.str, builtins.bytes] | None = ...,
         digest: builtins.bool = ...,
-        data: builtins.bool = ...,
+        storage: builtins.bool = ...,
         attached: collections.abc.Iterable[global___AttachedNode] | None = ...,
         open_existing: builtins.bool = ...,
         temporary: builtins.bool = ...,
     ) -> None: ...
     def HasField(self, field_name: typing.Literal["_seed", b"_seed", "edges", b"edges", "file", b"file", "graphml", b"graphml", "links", b"links", "program", b"program", "seed", b"seed", "shape", b"shape", "topology", b"topology"]) -> builtins.bool: ...
-    def ClearField(self, field_name: typing.Literal["_seed", b"_seed", "attached", b"attached", "data", b"data", "digest", b"digest", "edges", b"edges", "engine", b"engine", "file", b"file", "files", b"files", "graphml", b"graphml", "keep_lines", b"keep_lines", "links", b"links", "name", b"name", "names", b"names", "nodes", b"nodes", "open_existing", b"open_existing", "program", b"program", "seed", b"seed", "settings", b"settings", "shape", b"shape", "spreading", b"spreading", "temporary", b"temporary", "topology", b"topology"]) -> None: ...
+    def ClearField(self, field_name: typing.Literal["_seed", b"_seed", "attached", b"attached", "digest", b"digest", "edges", b"edges", "engine", b"engine", "file", b"file", "files", b"files", "graphml", b"graphml", "keep_lines", b"keep_lines", "links", b"links", "name", b"name", "names", b"names", "nodes", b"nodes", "open_existing", b"open_existing", "program", b"program", "seed", b"seed", "settings", b"settings", "shape", b"shape", "spreading", b"spreading", "storage", b"storage", "temporary", b"temporary", "topology", b"topology"]) -> None: ...
     @typing.overload
     def WhichOneof(self, oneof_group: typing.Literal["_seed", b"_seed"]) -> typing.Literal["seed"] | None: ...
     @typing.overload
@@ -2026,7 +2026,7 @@ class ListFaultsResponse(google.protobuf.message.Message):
 global___ListFaultsResponse = ListFaultsResponse
 
 @typing.final
-class TimedMessage(google.protobuf.message.Message):
+class PublishAction(google.protobuf.message.Message):
     """A text to publish at a node."""
 
     DESCRIPTOR: google.protobuf.descriptor.Descriptor
@@ -2045,10 +2045,10 @@ class TimedMessage(google.protobuf.message.Message):
     ) -> None: ...
     def ClearField(self, field_name: typing.Literal["node", b"node", "text", b"text"]) -> None: ...
 
-global___TimedMessage = TimedMessage
+global___PublishAction = PublishAction
 
 @typing.final
-class TimedHeal(google.protobuf.message.Message):
+class HealAction(google.protobuf.message.Message):
     """Faults to end."""
 
     DESCRIPTOR: google.protobuf.descriptor.Descriptor
@@ -2065,10 +2065,10 @@ class TimedHeal(google.protobuf.message.Message):
     ) -> None: ...
     def ClearField(self, field_name: typing.Literal["ids", b"ids"]) -> None: ...
 
-global___TimedHeal = TimedHeal
+global___HealAction = HealAction
 
 @typing.final
-class TimedRestart(google.protobuf.message.Message):
+class RestartAction(google.protobuf.message.Message):
     """Nodes to restart."""
 
     DESCRIPTOR: google.protobuf.descriptor.Descriptor
@@ -2090,7 +2090,7 @@ class TimedRestart(google.protobuf.message.Message):
     def HasField(self, field_name: typing.Literal["nodes", b"nodes"]) -> builtins.bool: ...
     def ClearField(self, field_name: typing.Literal["memory", b"memory", "nodes", b"nodes"]) -> None: ...
 
-global___TimedRestart = TimedRestart
+global___RestartAction = RestartAction
 
 @typing.final
 class TimelineEntry(google.protobuf.message.Message):
@@ -2109,7 +2109,7 @@ class TimelineEntry(google.protobuf.message.Message):
     REMOVE_FIELD_NUMBER: builtins.int
     LINK_FIELD_NUMBER: builtins.int
     UNLINK_FIELD_NUMBER: builtins.int
-    SAY_FIELD_NUMBER: builtins.int
+    PUBLISH_FIELD_NUMBER: builtins.int
     SETTLE_FIELD_NUMBER: builtins.int
     settle: builtins.bool
     """Nothing more: the entries after it wait until all that was caused at this very time has happened. In a replay it stands between commands of one
@@ -2124,7 +2124,7 @@ class TimelineEntry(google.protobuf.message.Message):
         """A fault begins."""
 
     @property
-    def heal(self) -> global___TimedHeal:
+    def heal(self) -> global___HealAction:
         """Faults end."""
 
     @property
@@ -2132,7 +2132,7 @@ class TimelineEntry(google.protobuf.message.Message):
         """Nodes crash."""
 
     @property
-    def restart(self) -> global___TimedRestart:
+    def restart(self) -> global___RestartAction:
         """Nodes come back."""
 
     @property
@@ -2160,7 +2160,7 @@ class TimelineEntry(google.protobuf.message.Message):
         """Two nodes forget one another."""
 
     @property
-    def say(self) -> global___TimedMessage:
+    def publish(self) -> global___PublishAction:
         """A node publishes a text."""
 
     def __init__(
@@ -2168,21 +2168,21 @@ class TimelineEntry(google.protobuf.message.Message):
         *,
         at: google.protobuf.duration_pb2.Duration | None = ...,
         fault: global___Fault | None = ...,
-        heal: global___TimedHeal | None = ...,
+        heal: global___HealAction | None = ...,
         crash: global___NodeSelection | None = ...,
-        restart: global___TimedRestart | None = ...,
+        restart: global___RestartAction | None = ...,
         pause: global___NodeSelection | None = ...,
         resume: global___NodeSelection | None = ...,
         add: global___NewNode | None = ...,
         remove: global___NodeSelection | None = ...,
         link: global___NetworkLink | None = ...,
         unlink: global___NetworkLink | None = ...,
-        say: global___TimedMessage | None = ...,
+        publish: global___PublishAction | None = ...,
         settle: builtins.bool = ...,
     ) -> None: ...
-    def HasField(self, field_name: typing.Literal["add", b"add", "at", b"at", "command", b"command", "crash", b"crash", "fault", b"fault", "heal", b"heal", "link", b"link", "pause", b"pause", "remove", b"remove", "restart", b"restart", "resume", b"resume", "say", b"say", "settle", b"settle", "unlink", b"unlink"]) -> builtins.bool: ...
-    def ClearField(self, field_name: typing.Literal["add", b"add", "at", b"at", "command", b"command", "crash", b"crash", "fault", b"fault", "heal", b"heal", "link", b"link", "pause", b"pause", "remove", b"remove", "restart", b"restart", "resume", b"resume", "say", b"say", "settle", b"settle", "unlink", b"unlink"]) -> None: ...
-    def WhichOneof(self, oneof_group: typing.Literal["command", b"command"]) -> typing.Literal["fault", "heal", "crash", "restart", "pause", "resume", "add", "remove", "link", "unlink", "say", "settle"] | None: ...
+    def HasField(self, field_name: typing.Literal["add", b"add", "at", b"at", "command", b"command", "crash", b"crash", "fault", b"fault", "heal", b"heal", "link", b"link", "pause", b"pause", "publish", b"publish", "remove", b"remove", "restart", b"restart", "resume", b"resume", "settle", b"settle", "unlink", b"unlink"]) -> builtins.bool: ...
+    def ClearField(self, field_name: typing.Literal["add", b"add", "at", b"at", "command", b"command", "crash", b"crash", "fault", b"fault", "heal", b"heal", "link", b"link", "pause", b"pause", "publish", b"publish", "remove", b"remove", "restart", b"restart", "resume", b"resume", "settle", b"settle", "unlink", b"unlink"]) -> None: ...
+    def WhichOneof(self, oneof_group: typing.Literal["command", b"command"]) -> typing.Literal["fault", "heal", "crash", "restart", "pause", "resume", "add", "remove", "link", "unlink", "publish", "settle"] | None: ...
 
 global___TimelineEntry = TimelineEntry
 
