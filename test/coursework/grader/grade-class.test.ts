@@ -151,7 +151,7 @@ describe('the points of requirements', () => {
 
   test('hidden by one basic flaw are earned as far as the others are kept', () => {
     const hidden = { note: '', reason: { kind: 'blocked-by', requirement: 'G5' } } as const;
-    const text = 'rounding: 0.01\nconform: { points: 60, only: [G5, G1, G2, W1, M1, F1] }';
+    const text = 'rounding: 0.01\nconformance: { points: 60, only: [G5, G1, G2, W1, M1, F1] }';
     const mostlyRight = conformance({ G5: 'failed', G1: 'passed', G2: 'passed', W1: 'passed', M1: hidden, F1: hidden });
     // Three kept, and two that earn (3 - 1) / 4.
     expect(gradeOf(text, { conformance: mostlyRight })).toMatchObject({
@@ -187,7 +187,7 @@ describe('the points of requirements', () => {
   });
 
   test('show flaws in the order of the guide, each with a line that repeats it', () => {
-    const { failures } = gradeOf('profile: 2018\nconform: { points: 10, only: [G5, Q1, S2] }', {
+    const { failures } = gradeOf('profile: 2018\nconformance: { points: 10, only: [G5, Q1, S2] }', {
       conformance: conformance({ G5: 'failed', Q1: 'failed', S2: 'failed' }),
     });
     expect(failures.map(({ title }) => title.slice(0, 2))).toEqual(['S2', 'G5', 'Q1']);

@@ -93,7 +93,7 @@ describe('a grading file', () => {
     [
       'no points at all',
       'conformance: 0',
-      ['1: nothing here has points: give some to networks, to conform or to requirements'],
+      ['1: nothing here has points: give some to networks, to conformance or to requirements'],
     ],
     [
       'a rounding to nothing',
@@ -123,7 +123,7 @@ describe('a grading file', () => {
     ],
     [
       'a section of a later homework',
-      'homework: 1\nconform: 1\nrequirements: { Q: 5 }',
+      'homework: 1\nconformance: 1\nrequirements: { Q: 5 }',
       ['3: nothing of Q is asked for: "only" or "homework" leaves it out'],
     ],
     [
@@ -131,7 +131,7 @@ describe('a grading file', () => {
       `profile: 2019\n${GRADED}`,
       ['2: nodes of 2019 wait longer than this network expects: write "profile: 2019" into it, too'],
     ],
-    ['a list', '- a', ['1: a grading file is a map with networks, conform or both; see docs/grading-file.md']],
+    ['a list', '- a', ['1: a grading file is a map with networks, conformance or both; see docs/grading-file.md']],
   ])('is refused with the line and what to do: %s', (_, text, problems) => {
     expect(problemsOf(text)).toEqual(problems);
   });
@@ -217,8 +217,8 @@ test('a homework leaves out what later ones ask for', () => {
     ['G5', 'W5'],
     ['G5', 'W5', 'F1'],
   ]);
-  expect(grading('homework: 1\nconform: { points: 1, only: [files] }').conformance?.only).toEqual(['files']);
-  const own = grading('homework: 1\nconform: 30\nrequirements: { O: 8, F1: 2, Q: 0 }');
+  expect(grading('homework: 1\nconformance: { points: 1, only: [files] }').conformance?.only).toEqual(['files']);
+  const own = grading('homework: 1\nconformance: 30\nrequirements: { O: 8, F1: 2, Q: 0 }');
   const worths = [...pointsByRequirement(own)].filter(([, worth]) => worth > 0);
   expect(worths.map(([requirement]) => requirement)).toEqual(['O3', 'O5', 'O6', 'O7', 'O8', 'O9', 'O10', 'O11', 'F1']);
   expect([own.maxPoints, own.conformance?.only?.includes('F1')]).toEqual([40, true]);

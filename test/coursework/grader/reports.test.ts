@@ -19,7 +19,7 @@ import { newDirectory } from '../../support/test-directory.js';
 import { assertion, conformance, grading, NETWORK, run, submission } from './submissions.js';
 
 const GRADING = grading(
-  `name: Homework <1>\nnetworks: { name: ring, points: 10, ${NETWORK} }\nconform: { points: 10, only: [G5, G1] }\n`,
+  `name: Homework <1>\nnetworks: { name: ring, points: 10, ${NETWORK} }\nconformance: { points: 10, only: [G5, G1] }\n`,
 );
 const lost = run({
   assertionResults: [assertion('in order', true), assertion('none lost', false)],

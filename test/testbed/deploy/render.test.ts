@@ -128,7 +128,7 @@ describe('every platform', () => {
   };
 
   test.each(Object.entries(RENDERERS))('%s: the same file gives the same text', (_, render) => {
-    const text = 'nodes: 12\ntopology: regular:4\ndata: true\nprofile: 2018\n';
+    const text = 'nodes: 12\ntopology: regular:4\nstorage: true\nprofile: 2018\n';
     expect(render(text)).toEqual(render(text));
   });
 
@@ -271,7 +271,7 @@ test('certificates are a Secret that each pod has as a directory, and the list s
 });
 
 test('a log on disk has a volume that outlives its pod, and without one the node keeps none', () => {
-  const [kept] = setsOf('nodes: 2\ntopology: line\ndata: true\n');
+  const [kept] = setsOf('nodes: 2\ntopology: line\nstorage: true\n');
   expect(kept.spec.volumeClaimTemplates).toMatchObject([{ metadata: { name: 'data' } }]);
   expect(variablesOf(kept)).not.toHaveProperty('PEERSTER_DATA');
   const [forgotten] = setsOf('nodes: 2\ntopology: line\n');
