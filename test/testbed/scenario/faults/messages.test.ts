@@ -53,13 +53,13 @@ function expectNumbers(field: FieldDescriptorProto, fields: FaultFields): void {
 
 test('network.proto has every kind of fault under its name, and no other', () => {
   const kinds = fieldsOfOneof(messages.get('.peerster.v1alpha.Fault') as DescriptorProto, 'kind');
-  expect(kinds.map(({ name }) => name).toSorted()).toEqual(FAULT_NAMES.toSorted());
+  expect(kinds.map(({ jsonName }) => jsonName).toSorted()).toEqual(FAULT_NAMES.toSorted());
 });
 
 test.each(FAULT_NAMES)('network.proto has the numbers of %s under their names, with their types', (kind) => {
   const field = messages
     .get('.peerster.v1alpha.Fault')
-    ?.field.find(({ name }) => name === kind) as FieldDescriptorProto;
+    ?.field.find(({ jsonName }) => jsonName === kind) as FieldDescriptorProto;
   const { fields, distributions = {} } = definitionOf({ kind });
   if (fields !== undefined) return expectNumbers(field, fields);
   const drawn = fieldsOfOneof(messages.get(field.typeName) as DescriptorProto, 'distribution');
