@@ -160,7 +160,7 @@ export class Node {
     if (reason !== undefined) return this.drop(reason, from);
     this.parts.peers.hear(from, packet, bytes);
     this.routeRumors?.onHeard();
-    if ((packet.kind === 'simple') !== this.simple) return this.drop('not-in-mode', from);
+    if ((packet.kind === 'simple') !== this.simple) return this.drop('wrong-mode', from);
     if (this.log.durable?.isOverfull === true && this.isNews(packet)) return this.drop('busy', from);
     if (packet.kind === 'rumor') return this.receiver.receive(packet, from);
     this.checkSignatures();
@@ -171,7 +171,7 @@ export class Node {
         return this.strategy.onTreeStatus?.(packet, from);
       case 'strategyMessage':
         if (!this.dissemination?.onStrategyMessage?.(packet, from) && packet.greeting === undefined)
-          this.drop('not-in-mode', from);
+          this.drop('wrong-mode', from);
         return;
       case 'simple':
         return this.simpleMode?.receive(packet, from);

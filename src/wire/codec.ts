@@ -80,7 +80,7 @@ let slab = new Uint8Array(SLAB);
 let slabUsed = 0;
 
 /**
- * A datagram's packet, or why it is dropped: 'oversize', 'malformed', 'not-one-message', 'unknown-kind', 'bad-status'. Never throws.
+ * A datagram's packet, or why it is dropped: 'oversize', 'malformed', 'bad-message-count', 'unknown-kind', 'bad-status'. Never throws.
  * Only the data of a DataReply shares memory with `bytes`: who keeps it copies it. `dialect`: how the sender writes a PrivateMessage.
  */
 export function decode(bytes: Uint8Array, dialect: Dialect): Packet | Bundle | DropReason {
@@ -104,7 +104,7 @@ export function decode(bytes: Uint8Array, dialect: Dialect): Packet | Bundle | D
     } else reader.skip(tag, FIELDS);
   }
   if (reader.malformed) return 'malformed';
-  if (messages !== 1) return messages === 0 && bytes.length > 0 ? 'unknown-kind' : 'not-one-message';
+  if (messages !== 1) return messages === 0 && bytes.length > 0 ? 'unknown-kind' : 'bad-message-count';
   reader.open(bytes, at, end);
   const packet = readMessage(field, dialect);
   if (reader.malformed || greeted === undefined || typeof packet === 'string' || packet.kind !== 'status')

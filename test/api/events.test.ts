@@ -63,8 +63,8 @@ const CASES: readonly [NodeEvent, Partial<TraceEvent>][] = [
     { kind: EventKind.EVENT_KIND_IN_SYNC, peer: address },
   ],
   [
-    { kind: 'peer-learnt', peer },
-    { kind: EventKind.EVENT_KIND_PEER_LEARNT, peer: address },
+    { kind: 'peer-discovered', peer },
+    { kind: EventKind.EVENT_KIND_PEER_DISCOVERED, peer: address },
   ],
   [
     { kind: 'peer-removed', peer },
@@ -75,8 +75,8 @@ const CASES: readonly [NodeEvent, Partial<TraceEvent>][] = [
     { kind: EventKind.EVENT_KIND_COLLISION, peer: address, ...told },
   ],
   [
-    { kind: 'namesake', rumor: word, from: peer },
-    { kind: EventKind.EVENT_KIND_NAMESAKE, peer: address, ...told },
+    { kind: 'name-conflict', rumor: word, from: peer },
+    { kind: EventKind.EVENT_KIND_NAME_CONFLICT, peer: address, ...told },
   ],
   [
     { kind: 'dropped', reason: 'malformed', from: peer, bytes: 12 },

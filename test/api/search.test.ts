@@ -88,9 +88,9 @@ test('CancelSearch ends it for all who follow it, once', async () => {
 
 test('the trace tells what was found and how searches end', async () => {
   const ann = await start();
-  const { EVENT_KIND_FOUND, EVENT_KIND_SEARCH_FINISHED, EVENT_KIND_SEARCH_OVER } = EventKind;
+  const { EVENT_KIND_FOUND, EVENT_KIND_SEARCH_FINISHED, EVENT_KIND_SEARCH_ENDED } = EventKind;
   const trace = stepReader(
-    ann.client.watchEvents({ kinds: [EVENT_KIND_FOUND, EVENT_KIND_SEARCH_FINISHED, EVENT_KIND_SEARCH_OVER] }),
+    ann.client.watchEvents({ kinds: [EVENT_KIND_FOUND, EVENT_KIND_SEARCH_FINISHED, EVENT_KIND_SEARCH_ENDED] }),
   );
   await trace.next();
   await stepReader(ann.client.searchFiles({ keywords: ['file'] })).next();
@@ -103,7 +103,7 @@ test('the trace tells what was found and how searches end', async () => {
     { item: { value: { kind: EVENT_KIND_SEARCH_FINISHED, searchId: 1 } } },
     {
       item: {
-        value: { kind: EVENT_KIND_SEARCH_OVER, searchId: 1, searchEndReason: SearchEndReason.SEARCH_END_REASON_FOUND },
+        value: { kind: EVENT_KIND_SEARCH_ENDED, searchId: 1, searchEndReason: SearchEndReason.SEARCH_END_REASON_FOUND },
       },
     },
   ]);
@@ -129,7 +129,7 @@ test('a node in simple mode does not search', async () => {
 
 test('whoever has followed a search leaves no listener at the node', async () => {
   const control = new FakeControl();
-  const search = { matches: [], verdict: 'found' } as unknown as Search;
+  const search = { matches: [], endReason: 'found' } as unknown as Search;
   await followSearch(control, new ChangeNotifier(control, control.closing), search, undefined).next();
   expect(control.listeners).toBe(0);
 });

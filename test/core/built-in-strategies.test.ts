@@ -61,9 +61,9 @@ describe('simple mode', () => {
   });
 
   test('rumors and Statuses are dropped and counted, and a gossiping node drops SimpleMessages', () => {
-    expect(dropsOf(simpleHarness().receive(b, rumor('Ann', 1, 'x'), vector()))).toEqual(['not-in-mode', 'not-in-mode']);
+    expect(dropsOf(simpleHarness().receive(b, rumor('Ann', 1, 'x'), vector()))).toEqual(['wrong-mode', 'wrong-mode']);
     const gossiping = new NodeHarness({ peers: [a] }).receive(a, simple('Ann', '10.0.0.1:9', 'hi'));
-    expect(dropsOf(gossiping)).toEqual(['not-in-mode']);
+    expect(dropsOf(gossiping)).toEqual(['wrong-mode']);
     expect(gossiping.takeSent()).toEqual([]);
     expect(gossiping.log).toEqual([]);
   });
@@ -362,7 +362,7 @@ describe('messages between strategies', () => {
   });
 
   test.each([
-    ['for another strategy', strategyMessage(1, BYTES), 'not-in-mode'],
+    ['for another strategy', strategyMessage(1, BYTES), 'wrong-mode'],
     ['that are too long', strategyMessage(1, new Uint8Array(1_025)), 'oversize'],
   ])('%s are dropped', (_, message, reason) => {
     const { create, calls } = spy();

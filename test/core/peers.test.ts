@@ -23,7 +23,7 @@ test('the source of every valid packet joins the list, behind the configured pee
     .receive(b, rumor('Ann', 1, 'x'))
     .receive(a, vector());
   expect(addresses(node)).toEqual(['3 configured', '1', '2']);
-  expect(node.takeEvents('peer-learnt').map((event) => event.peer)).toEqual([a, b]);
+  expect(node.takeEvents('peer-discovered').map((event) => event.peer)).toEqual([a, b]);
 });
 
 test('a learned peer is a peer: rumors go to it', () => {

@@ -98,7 +98,7 @@ describe('a private message for this node', () => {
     const told = events.map((event) =>
       event.kind === 'private' ? `${event.message.origin} ${event.message.id}` : event.reason,
     );
-    expect(told).toEqual(['Ann 7', 'copy', 'Ann 8', 'Bob 7', 'Ann 7']);
+    expect(told).toEqual(['Ann 7', 'duplicate', 'Ann 8', 'Bob 7', 'Ann 7']);
   });
 
   test('leaves no more behind than the bound for ids', () => {

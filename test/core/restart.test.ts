@@ -121,7 +121,7 @@ test('a peer that claims what it never sends does not silence the node', () => {
 });
 
 describe('a rumor of the own name that was not issued here', () => {
-  const isNews = (node: NodeHarness) => node.takeEvents('namesake').length > 0;
+  const isNews = (node: NodeHarness) => node.takeEvents('name-conflict').length > 0;
 
   test('is of a second node if it comes when peers have long had their say', () => {
     const node = waiting().receive(a, vector()).publish('mine').wait(3_000);

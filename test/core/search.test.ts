@@ -38,18 +38,18 @@ describe('a search without a budget', () => {
     const rounds = [budgets(node)];
     for (let second = 1; second <= 4; second++) rounds.push(budgets(node.wait(999)), budgets(node.wait(1)));
     expect(rounds.flat()).toEqual([1, 3, 7, 15, 31]);
-    expect(node.wait(1_999).node.services.searches.find(one.id)?.verdict).toBeUndefined();
+    expect(node.wait(1_999).node.services.searches.find(one.id)?.endReason).toBeUndefined();
     expect(budgets(node.wait(1))).toEqual([]);
-    expect(one.verdict).toBe('exhausted');
+    expect(one.endReason).toBe('exhausted');
     expect(lines(node)).toEqual([]);
   });
 
   test('asks no more once there are 2 full matches, and says so once', () => {
     const { node, one } = searching();
     node.receive(a, reply('Ann', 'f1', X, [1, 2], 2));
-    expect(one.verdict).toBeUndefined();
+    expect(one.endReason).toBeUndefined();
     node.receive(a, reply('Bob', 'f1', X, [1, 2], 2));
-    expect(one.verdict).toBe('found');
+    expect(one.endReason).toBe('found');
     expect(lines(node)).toEqual(['f1 at Ann: 1,2', 'f1 at Bob: 1,2', 'finished']);
     node.takeSent();
     expect(budgets(node.wait(60_000))).toEqual([]);
@@ -128,7 +128,7 @@ describe('a reply', () => {
   test('that comes after the end is told of and remembered, and finishes the search if it makes 2', () => {
     const { node, one } = searching(5);
     node.receive(a, reply('Ann', 'f1', X, [1], 1)).wait(60_000);
-    expect(one.verdict).toBe('exhausted');
+    expect(one.endReason).toBe('exhausted');
     node.receive(a, reply('Bob', 'f1', X, [1], 1));
     expect(lines(node)).toEqual(['f1 at Ann: 1', 'f1 at Bob: 1', 'finished']);
     expect(node.node.services.matchIndex.holders(X)).toMatchObject([{ node: 'Ann' }, { node: 'Bob', chunks: [1] }]);
@@ -160,7 +160,7 @@ describe('a reply', () => {
 
   test('without any search was not asked for: nothing is told or remembered', () => {
     const node = new NodeHarness({ peers: [a] }).receive(a, reply('Ann', 'f1', X, [1], 1));
-    expect(dropsOf(node)).toEqual(['unasked']);
+    expect(dropsOf(node)).toEqual(['unsolicited']);
     expect(node.node.services.matchIndex.holders(X)).toEqual([]);
   });
 
@@ -202,7 +202,7 @@ describe('a search that is canceled', () => {
     const { node, one } = searching();
     const cancel = () => node.run(({ services }) => services.searches.cancel(one.id));
     expect([cancel(), cancel()]).toEqual([true, false]);
-    expect(one.verdict).toBe('canceled');
+    expect(one.endReason).toBe('canceled');
     node.takeSent();
     expect(budgets(node.wait(60_000))).toEqual([]);
     expect(lines(node.receive(a, reply('Ann', 'f1', X, [1], 1), reply('Bob', 'f1', X, [1], 1)))).toEqual([]);
@@ -281,7 +281,7 @@ describe("others' search requests", () => {
     const node = new NodeHarness({ peers: [a, b] }).receive(a, request('Ann', 5, 'f'));
     expect(budgets(node)).toEqual([4]);
     node.wait(300).receive(b, request('Ann', 9, 'f'));
-    expect([budgets(node), dropsOf(node)]).toEqual([[], ['copy']]);
+    expect([budgets(node), dropsOf(node)]).toEqual([[], ['duplicate']]);
     expect(budgets(node.wait(199).receive(a, request('Ann', 5, 'f')))).toEqual([]);
     expect(budgets(node.wait(1).receive(a, request('Ann', 5, 'f')))).toEqual([4]);
   });
@@ -299,7 +299,7 @@ describe("others' search requests", () => {
 
   test('of this node itself that come back are dropped', () => {
     const node = new NodeHarness({ peers: [a, b] }).receive(a, request('Me', 5, 'f'));
-    expect([asked(node), dropsOf(node)]).toEqual([[], ['copy']]);
+    expect([asked(node), dropsOf(node)]).toEqual([[], ['duplicate']]);
   });
 
   test('without an origin are dropped', () => {
@@ -322,6 +322,6 @@ describe("others' search requests", () => {
     for (let count = 0; count <= LIMITS.recentSearchRequests; count++) node.receive(a, request(`n${count}`, 3, 'f'));
     node.takeEvents();
     node.receive(a, request('n1', 3, 'f'), request('n0', 3, 'f'));
-    expect(dropsOf(node)).toEqual(['copy']);
+    expect(dropsOf(node)).toEqual(['duplicate']);
   });
 });

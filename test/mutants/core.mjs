@@ -308,7 +308,7 @@ export const CORE = [
     'this.takenAt.delete(key);\n    this.takenAt.set(key, now);\n    if (before !== undefined && now - before < this.window) return true;',
   ],
   ['keywords-run-together', 'search/search-requests.ts', "join('\\0')", "join(',')"],
-  ['own-request-is-taken', 'search/search-requests.ts', "if (request.origin === name) return 'copy';", ''],
+  ['own-request-is-taken', 'search/search-requests.ts', "if (request.origin === name) return 'duplicate';", ''],
   [
     'who-answers-does-not-forward',
     'search/search-requests.ts',
@@ -351,7 +351,7 @@ export const CORE = [
   [
     'search-does-not-end-when-found',
     'search/searches.ts',
-    "if (search.verdict === undefined) this.end(search, 'found');",
+    "if (search.endReason === undefined) this.end(search, 'found');",
     '',
   ],
   ['search-does-not-widen', 'search/searches.ts', 'Math.min(2 * budget, maxSearchBudget)', 'budget'],
@@ -364,8 +364,8 @@ export const CORE = [
   [
     'late-replies-are-ignored',
     'search/searches.ts',
-    "({ verdict }) => verdict !== 'canceled'",
-    '({ verdict }) => verdict === undefined',
+    "({ endReason }) => endReason !== 'canceled'",
+    '({ endReason }) => endReason === undefined',
   ],
   ['finds-are-not-remembered', 'search/searches.ts', 'this.matchIndex.put(match);', ''],
   [
@@ -394,11 +394,11 @@ export const CORE = [
     'void request.key;\n    const queued',
   ],
   ['hash-of-any-length-is-looked-up', 'files/files.ts', "if (hashValue.length !== HASH_BYTES) return 'bad-hash';", ''],
-  ['unknown-block-is-read', 'files/files.ts', "if (this.host.lengthOf(key) < 0) return 'not-held';", ''],
+  ['unknown-block-is-read', 'files/files.ts', "if (this.host.lengthOf(key) < 0) return 'not-found';", ''],
   [
     'request-without-files-is-fatal',
     'node/unicast-services.ts',
-    "if (this.fileSharing === undefined) return packet.kind === 'dataRequest' ? 'not-held' : 'unasked';",
+    "if (this.fileSharing === undefined) return packet.kind === 'dataRequest' ? 'not-found' : 'unsolicited';",
     "if (this.fileSharing === undefined) throw new Error('there is no directory of chunks');",
   ],
   [

@@ -113,7 +113,7 @@ describe('vectors of the Go codec', () => {
   });
 
   it.each(notPackets)('$name holds zero or two messages and is dropped', (vector) => {
-    expect(decode(fromHex(vector.hex), dialectOf(vector))).toBe('not-one-message');
+    expect(decode(fromHex(vector.hex), dialectOf(vector))).toBe('bad-message-count');
   });
 
   it.each(decodeVectors.filter((vector) => vector.go_codec.error === ''))(

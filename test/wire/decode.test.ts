@@ -11,10 +11,11 @@ const read = (hex: string) => decode(fromHex(hex.replaceAll(' ', '')), 'course')
 const hello = rumor('A', 1, 'Hello');
 
 describe('a datagram', () => {
-  it('that is empty holds no message', () => expect(read('')).toBe('not-one-message'));
-  it('with two different messages is dropped', () => expect(read('12080a014110011a0178 1a00')).toBe('not-one-message'));
-  it('with the same message twice is dropped', () => expect(read('1a00 1a00')).toBe('not-one-message'));
-  it('with a message and a bundle is dropped', () => expect(read('1a00 820100')).toBe('not-one-message'));
+  it('that is empty holds no message', () => expect(read('')).toBe('bad-message-count'));
+  it('with two different messages is dropped', () =>
+    expect(read('12080a014110011a0178 1a00')).toBe('bad-message-count'));
+  it('with the same message twice is dropped', () => expect(read('1a00 1a00')).toBe('bad-message-count'));
+  it('with a message and a bundle is dropped', () => expect(read('1a00 820100')).toBe('bad-message-count'));
   it('of another year of the course is of an unknown kind', () => {
     expect(read('4a00')).toBe('unknown-kind');
     expect(read('5200')).toBe('unknown-kind');

@@ -106,7 +106,7 @@ test('what is no packet, or comes from the node itself, is counted by its reason
   const counted = Object.entries(node.counters.drops).filter(([, count]) => count > 0);
   expect(Object.fromEntries(counted)).toEqual({
     malformed: 2,
-    'not-one-message': 2,
+    'bad-message-count': 2,
     'unknown-kind': 1,
     'own-address': 1,
   });

@@ -94,8 +94,8 @@ describe('the dialect', () => {
 
 describe('a datagram that is dropped', () => {
   it.each([
-    ['', 'dropped: not-one-message: it is empty'],
-    ['1a001a00', 'dropped: not-one-message: it holds 2 messages (status, status) where there must be one'],
+    ['', 'dropped: bad-message-count: it is empty'],
+    ['1a001a00', 'dropped: bad-message-count: it holds 2 messages (status, status) where there must be one'],
     ['5801', 'dropped: unknown-kind: it holds only fields that are not known: 11'],
     ['0a', 'dropped: malformed: at byte 1: a length ends in the middle'],
     ['12030a0541', 'dropped: malformed: at byte 3: origin claims 5 bytes where 1 are left'],

@@ -8,7 +8,7 @@
 // - OUT_OF_RANGE: POSITION_GONE (metadata: oldest)
 // - RESOURCE_EXHAUSTED: TOO_MANY_PEERS, IDS_EXHAUSTED, TOO_MANY_FILES, TOO_MANY_SEARCHES
 // - FAILED_PRECONDITION: UNREADABLE_FILE, WRONG_STATE, TOO_FEW_PEERS (metadata: peers), DISK_FAILED, PROGRAM_FAILED (the node is an external program)
-// - ABORTED: FILE_CHANGED, DOWNLOAD_CANCELLED
+// - ABORTED: FILE_CHANGED, DOWNLOAD_CANCELED
 // - DATA_LOSS: CORRUPT_FILE
 // - DEADLINE_EXCEEDED: TIMED_OUT (metadata: missing, missingOrigins; of SendMessage: copies, id), SOURCES_SILENT
 // - UNIMPLEMENTED: UNSUPPORTED
@@ -225,7 +225,7 @@ const (
 	// Nobody answers any more, and there are not.
 	SearchEndReason_SEARCH_END_REASON_EXHAUSTED SearchEndReason = 2
 	// CancelSearch ended it.
-	SearchEndReason_SEARCH_END_REASON_CANCELLED SearchEndReason = 3
+	SearchEndReason_SEARCH_END_REASON_CANCELED SearchEndReason = 3
 )
 
 // Enum value maps for SearchEndReason.
@@ -234,13 +234,13 @@ var (
 		0: "SEARCH_END_REASON_UNSPECIFIED",
 		1: "SEARCH_END_REASON_FOUND",
 		2: "SEARCH_END_REASON_EXHAUSTED",
-		3: "SEARCH_END_REASON_CANCELLED",
+		3: "SEARCH_END_REASON_CANCELED",
 	}
 	SearchEndReason_value = map[string]int32{
 		"SEARCH_END_REASON_UNSPECIFIED": 0,
 		"SEARCH_END_REASON_FOUND":       1,
 		"SEARCH_END_REASON_EXHAUSTED":   2,
-		"SEARCH_END_REASON_CANCELLED":   3,
+		"SEARCH_END_REASON_CANCELED":    3,
 	}
 )
 
@@ -292,7 +292,7 @@ const (
 	// A peer holds what this node holds.
 	EventKind_EVENT_KIND_IN_SYNC EventKind = 7
 	// A peer was learned.
-	EventKind_EVENT_KIND_PEER_LEARNT EventKind = 8
+	EventKind_EVENT_KIND_PEER_DISCOVERED EventKind = 8
 	// A peer was removed or fell out.
 	EventKind_EVENT_KIND_PEER_REMOVED EventKind = 9
 	// An (origin, id) came again with another text.
@@ -316,9 +316,9 @@ const (
 	// A search has 2 full matches.
 	EventKind_EVENT_KIND_SEARCH_FINISHED EventKind = 19
 	// A search asks no more.
-	EventKind_EVENT_KIND_SEARCH_OVER EventKind = 20
+	EventKind_EVENT_KIND_SEARCH_ENDED EventKind = 20
 	// A rumor of the node's own name came that it has not issued: another node has that name too.
-	EventKind_EVENT_KIND_NAMESAKE EventKind = 21
+	EventKind_EVENT_KIND_NAME_CONFLICT EventKind = 21
 	// An origin has signed two messages where there can only be one. It is told once of an origin; the first message is kept.
 	EventKind_EVENT_KIND_FORKED EventKind = 22
 )
@@ -334,7 +334,7 @@ var (
 		5:  "EVENT_KIND_MONGERING",
 		6:  "EVENT_KIND_COIN",
 		7:  "EVENT_KIND_IN_SYNC",
-		8:  "EVENT_KIND_PEER_LEARNT",
+		8:  "EVENT_KIND_PEER_DISCOVERED",
 		9:  "EVENT_KIND_PEER_REMOVED",
 		10: "EVENT_KIND_COLLISION",
 		11: "EVENT_KIND_DROPPED",
@@ -346,8 +346,8 @@ var (
 		17: "EVENT_KIND_DOWNLOAD_FAILED",
 		18: "EVENT_KIND_FOUND",
 		19: "EVENT_KIND_SEARCH_FINISHED",
-		20: "EVENT_KIND_SEARCH_OVER",
-		21: "EVENT_KIND_NAMESAKE",
+		20: "EVENT_KIND_SEARCH_ENDED",
+		21: "EVENT_KIND_NAME_CONFLICT",
 		22: "EVENT_KIND_FORKED",
 	}
 	EventKind_value = map[string]int32{
@@ -359,7 +359,7 @@ var (
 		"EVENT_KIND_MONGERING":       5,
 		"EVENT_KIND_COIN":            6,
 		"EVENT_KIND_IN_SYNC":         7,
-		"EVENT_KIND_PEER_LEARNT":     8,
+		"EVENT_KIND_PEER_DISCOVERED": 8,
 		"EVENT_KIND_PEER_REMOVED":    9,
 		"EVENT_KIND_COLLISION":       10,
 		"EVENT_KIND_DROPPED":         11,
@@ -371,8 +371,8 @@ var (
 		"EVENT_KIND_DOWNLOAD_FAILED": 17,
 		"EVENT_KIND_FOUND":           18,
 		"EVENT_KIND_SEARCH_FINISHED": 19,
-		"EVENT_KIND_SEARCH_OVER":     20,
-		"EVENT_KIND_NAMESAKE":        21,
+		"EVENT_KIND_SEARCH_ENDED":    20,
+		"EVENT_KIND_NAME_CONFLICT":   21,
 		"EVENT_KIND_FORKED":          22,
 	}
 )
@@ -976,8 +976,8 @@ type Node struct {
 	UiAddress string `protobuf:"bytes,4,opt,name=ui_address,json=uiAddress,proto3" json:"ui_address,omitempty"`
 	// Of the program.
 	Version string `protobuf:"bytes,5,opt,name=version,proto3" json:"version,omitempty"`
-	// How it spreads texts: `tree`, `mongering`, `simple`, or the path of a rule of its user's own. Empty: by a function of the program that it is part of.
-	Spreading string `protobuf:"bytes,6,opt,name=spreading,proto3" json:"spreading,omitempty"`
+	// How it spreads texts: `tree`, `mongering`, `simple`, or the path of a strategy of its user's own. Empty: by a function of the program that it is part of.
+	Strategy string `protobuf:"bytes,6,opt,name=strategy,proto3" json:"strategy,omitempty"`
 	// Every protocol constant in force.
 	Settings []*Setting `protobuf:"bytes,7,rep,name=settings,proto3" json:"settings,omitempty"`
 	// When it started.
@@ -1061,9 +1061,9 @@ func (x *Node) GetVersion() string {
 	return ""
 }
 
-func (x *Node) GetSpreading() string {
+func (x *Node) GetStrategy() string {
 	if x != nil {
-		return x.Spreading
+		return x.Strategy
 	}
 	return ""
 }
@@ -4208,9 +4208,9 @@ type TraceEvent struct {
 	Chunk uint64 `protobuf:"varint,16,opt,name=chunk,proto3" json:"chunk,omitempty"`
 	// EVENT_KIND_FOUND: what was found; `origin` is the node.
 	Found *SearchMatch `protobuf:"bytes,17,opt,name=found,proto3" json:"found,omitempty"`
-	// EVENT_KIND_SEARCH_FINISHED, EVENT_KIND_SEARCH_OVER: which search.
+	// EVENT_KIND_SEARCH_FINISHED, EVENT_KIND_SEARCH_ENDED: which search.
 	SearchId uint32 `protobuf:"varint,18,opt,name=search_id,json=searchId,proto3" json:"search_id,omitempty"`
-	// EVENT_KIND_SEARCH_OVER: why it ended.
+	// EVENT_KIND_SEARCH_ENDED: why it ended.
 	SearchEndReason SearchEndReason `protobuf:"varint,19,opt,name=search_end_reason,json=searchEndReason,proto3,enum=peerster.v1.SearchEndReason" json:"search_end_reason,omitempty"`
 	unknownFields   protoimpl.UnknownFields
 	sizeCache       protoimpl.SizeCache
@@ -4504,15 +4504,15 @@ const file_peerster_v1_node_proto_rawDesc = "" +
 	"\x04unit\x18\x03 \x01(\tR\x04unit\"\x10\n" +
 	"\x0eGetNodeRequest\"8\n" +
 	"\x0fGetNodeResponse\x12%\n" +
-	"\x04node\x18\x01 \x01(\v2\x11.peerster.v1.NodeR\x04node\"\xf7\x03\n" +
+	"\x04node\x18\x01 \x01(\v2\x11.peerster.v1.NodeR\x04node\"\xf5\x03\n" +
 	"\x04Node\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12 \n" +
 	"\vincarnation\x18\x02 \x01(\tR\vincarnation\x12%\n" +
 	"\x0egossip_address\x18\x03 \x01(\tR\rgossipAddress\x12\x1d\n" +
 	"\n" +
 	"ui_address\x18\x04 \x01(\tR\tuiAddress\x12\x18\n" +
-	"\aversion\x18\x05 \x01(\tR\aversion\x12\x1c\n" +
-	"\tspreading\x18\x06 \x01(\tR\tspreading\x120\n" +
+	"\aversion\x18\x05 \x01(\tR\aversion\x12\x1a\n" +
+	"\bstrategy\x18\x06 \x01(\tR\bstrategy\x120\n" +
 	"\bsettings\x18\a \x03(\v2\x14.peerster.v1.SettingR\bsettings\x129\n" +
 	"\n" +
 	"start_time\x18\b \x01(\v2\x1a.google.protobuf.TimestampR\tstartTime\x121\n" +
@@ -4742,12 +4742,12 @@ const file_peerster_v1_node_proto_rawDesc = "" +
 	"\x18PEER_DIALECT_UNSPECIFIED\x10\x00\x12\x17\n" +
 	"\x13PEER_DIALECT_COURSE\x10\x01\x12\x1a\n" +
 	"\x16PEER_DIALECT_REFERENCE\x10\x02\x12\x19\n" +
-	"\x15PEER_DIALECT_PEERSTER\x10\x03*\x93\x01\n" +
+	"\x15PEER_DIALECT_PEERSTER\x10\x03*\x92\x01\n" +
 	"\x0fSearchEndReason\x12!\n" +
 	"\x1dSEARCH_END_REASON_UNSPECIFIED\x10\x00\x12\x1b\n" +
 	"\x17SEARCH_END_REASON_FOUND\x10\x01\x12\x1f\n" +
-	"\x1bSEARCH_END_REASON_EXHAUSTED\x10\x02\x12\x1f\n" +
-	"\x1bSEARCH_END_REASON_CANCELLED\x10\x03*\xd7\x04\n" +
+	"\x1bSEARCH_END_REASON_EXHAUSTED\x10\x02\x12\x1e\n" +
+	"\x1aSEARCH_END_REASON_CANCELED\x10\x03*\xe1\x04\n" +
 	"\tEventKind\x12\x1a\n" +
 	"\x16EVENT_KIND_UNSPECIFIED\x10\x00\x12\x15\n" +
 	"\x11EVENT_KIND_CLIENT\x10\x01\x12\x15\n" +
@@ -4756,8 +4756,8 @@ const file_peerster_v1_node_proto_rawDesc = "" +
 	"\x11EVENT_KIND_STATUS\x10\x04\x12\x18\n" +
 	"\x14EVENT_KIND_MONGERING\x10\x05\x12\x13\n" +
 	"\x0fEVENT_KIND_COIN\x10\x06\x12\x16\n" +
-	"\x12EVENT_KIND_IN_SYNC\x10\a\x12\x1a\n" +
-	"\x16EVENT_KIND_PEER_LEARNT\x10\b\x12\x1b\n" +
+	"\x12EVENT_KIND_IN_SYNC\x10\a\x12\x1e\n" +
+	"\x1aEVENT_KIND_PEER_DISCOVERED\x10\b\x12\x1b\n" +
 	"\x17EVENT_KIND_PEER_REMOVED\x10\t\x12\x18\n" +
 	"\x14EVENT_KIND_COLLISION\x10\n" +
 	"\x12\x16\n" +
@@ -4769,9 +4769,9 @@ const file_peerster_v1_node_proto_rawDesc = "" +
 	"\x18EVENT_KIND_RECONSTRUCTED\x10\x10\x12\x1e\n" +
 	"\x1aEVENT_KIND_DOWNLOAD_FAILED\x10\x11\x12\x14\n" +
 	"\x10EVENT_KIND_FOUND\x10\x12\x12\x1e\n" +
-	"\x1aEVENT_KIND_SEARCH_FINISHED\x10\x13\x12\x1a\n" +
-	"\x16EVENT_KIND_SEARCH_OVER\x10\x14\x12\x17\n" +
-	"\x13EVENT_KIND_NAMESAKE\x10\x15\x12\x15\n" +
+	"\x1aEVENT_KIND_SEARCH_FINISHED\x10\x13\x12\x1b\n" +
+	"\x17EVENT_KIND_SEARCH_ENDED\x10\x14\x12\x1c\n" +
+	"\x18EVENT_KIND_NAME_CONFLICT\x10\x15\x12\x15\n" +
 	"\x11EVENT_KIND_FORKED\x10\x162\xd1\f\n" +
 	"\vNodeService\x12D\n" +
 	"\aGetNode\x12\x1b.peerster.v1.GetNodeRequest\x1a\x1c.peerster.v1.GetNodeResponse\x12P\n" +

@@ -6,12 +6,12 @@ import {
   type EventKind,
   type Match,
   type NodeEvent,
-  type SearchVerdict,
+  type SearchEndReason,
 } from '../../core/protocol/events.js';
 import type { Rumor, Want } from '../../core/protocol/packet.js';
 import {
+  SearchEndReason as ApiEndReason,
   EventKind as ApiKind,
-  SearchEndReason as ApiVerdict,
   type OriginStatus,
   type SearchMatch,
   TraceEvent,
@@ -41,7 +41,7 @@ const DETAILS: { readonly [K in EventKind]: (event: Extract<NodeEvent, { kind: K
   rumor: (event) => ({ peer: formatAddress(event.from), ...rumorDetails(event), accepted: event.isNew }),
   released: (event) => ({ peer: formatAddress(event.from), ...rumorDetails(event), accepted: true }),
   collision: (event) => ({ peer: formatAddress(event.from), ...rumorDetails(event) }),
-  namesake: (event) => ({ peer: formatAddress(event.from), ...rumorDetails(event) }),
+  'name-conflict': (event) => ({ peer: formatAddress(event.from), ...rumorDetails(event) }),
   forked: (event) => ({ peer: formatAddress(event.from), ...rumorDetails(event) }),
   mongering: (event) => ({ peer: formatAddress(event.to), ...rumorDetails(event) }),
   coin: (event) => ({
@@ -55,11 +55,11 @@ const DETAILS: { readonly [K in EventKind]: (event: Extract<NodeEvent, { kind: K
   private: ({ from, message: { origin, text, hopLimit } }) => ({ peer: formatAddress(from), origin, text, hopLimit }),
   downloading: ({ file, metahash, chunk, from }) => ({ fileName: file, metahash, chunk: BigInt(chunk), origin: from }),
   reconstructed: ({ file, metahash }) => ({ fileName: file, metahash }),
-  'download-failed': ({ file, metahash, code, why }) => ({ fileName: file, metahash, reason: code, text: why }),
+  'download-failed': ({ file, metahash, code, message }) => ({ fileName: file, metahash, reason: code, text: message }),
   found: ({ match }) => ({ origin: match.node, found: toMatch(match) }),
   'search-finished': ({ search }) => ({ searchId: search }),
-  'search-over': ({ search, verdict }) => ({ searchId: search, searchEndReason: toVerdict(verdict) }),
-  'peer-learnt': ({ peer }) => ({ peer: formatAddress(peer) }),
+  'search-ended': ({ search, reason }) => ({ searchId: search, searchEndReason: toSearchEndReason(reason) }),
+  'peer-discovered': ({ peer }) => ({ peer: formatAddress(peer) }),
   'peer-removed': ({ peer }) => ({ peer: formatAddress(peer) }),
   dropped: ({ from, reason, bytes }) => ({ peer: formatAddress(from), reason, bytes }),
 };
@@ -79,8 +79,8 @@ export function toOriginStatus({ identifier, nextId }: Want): OriginStatus {
   return { origin: identifier, lastId: Math.max(0, nextId - 1) };
 }
 
-export function toVerdict(verdict: SearchVerdict): ApiVerdict {
-  return toEnum(ApiVerdict, verdict);
+export function toSearchEndReason(reason: SearchEndReason): ApiEndReason {
+  return toEnum(ApiEndReason, reason);
 }
 
 export function toMatch({ fileName, metahash, node, chunks, chunkCount }: Match): SearchMatch {

@@ -13,7 +13,7 @@ import type {
 } from '../../gen/peerster/v1/node.js';
 import { followDownload, followSearch, type TransferProgress } from '../../node/control/follow-files.js';
 import { requireScope } from '../access/scope.js';
-import { toMatch, toVerdict } from '../messages/event-messages.js';
+import { toMatch, toSearchEndReason } from '../messages/event-messages.js';
 import { pageOf } from '../messages/pages.js';
 import type { NodeMethod, ServiceContext } from '../service-context.js';
 
@@ -98,8 +98,9 @@ export const searchFiles: NodeMethod<'searchFiles'> = async function* (context, 
   yield { event: { $case: 'started', value: { searchId: search.id } } };
   for await (const match of followSearch(context.control, context.notifier, search, signal))
     yield { event: { $case: 'found', value: toMatch(match) } };
-  const { verdict, fullMatches } = search;
-  if (verdict !== undefined) yield { event: { $case: 'ended', value: { reason: toVerdict(verdict), fullMatches } } };
+  const { endReason, fullMatches } = search;
+  if (endReason !== undefined)
+    yield { event: { $case: 'ended', value: { reason: toSearchEndReason(endReason), fullMatches } } };
 };
 
 export const cancelSearch: NodeMethod<'cancelSearch'> = ({ control }, { searchId }) => {

@@ -140,7 +140,7 @@ export class Download implements BlockReceiver {
     const { outbox } = this.shared.context;
     if (error === undefined || !outbox.wants('download-failed')) return;
     const { name, metahash } = this.order;
-    outbox.emit({ kind: 'download-failed', file: name, metahash, code: error.code, why: error.message });
+    outbox.emit({ kind: 'download-failed', file: name, metahash, code: error.code, message: error.message });
   }
 
   private timeoutMessage(): string {

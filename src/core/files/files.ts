@@ -142,7 +142,7 @@ export class Files implements Timer {
   ): DropReason | undefined {
     const key = toHex(hashValue);
     const request = this.shared.requests.get(key);
-    if (request === undefined) return 'unasked';
+    if (request === undefined) return 'unsolicited';
     if (data.length > CHUNK_BYTES || !areEqual(this.host.sha256(data), hashValue)) return 'bad-data';
     this.host.keep(key, data);
     request.scheduler.onBlock(request, data, origin);
@@ -216,7 +216,7 @@ class DataRequestHandler {
   ): DropReason | undefined {
     if (hashValue.length !== HASH_BYTES) return 'bad-hash';
     const key = toHex(hashValue);
-    if (this.host.lengthOf(key) < 0) return 'not-held';
+    if (this.host.lengthOf(key) < 0) return 'not-found';
     if (this.reads.count >= LIMITS.pendingBlockReads || !this.rateLimiter.tryAcquire(from, this.context.now))
       return 'busy';
     const data = this.reads.read(key, {

@@ -19,7 +19,7 @@ import { RoutingTable } from '../unicast/routing-table.js';
 export class RumorReceiver {
   readonly routes: RoutingTable;
   private readonly signedRumors: SignedRumors | undefined;
-  private namesakeDetector: NamesakeDetector | undefined = undefined;
+  private nameConflictDetector: NameConflictDetector | undefined = undefined;
   /** The last route rumor of which it was not clear whether it has an id of its own, and how often it has come in a row. */
   private doubtful: Rumor | undefined = undefined;
   private doubtfulCount = 0;
@@ -67,7 +67,7 @@ export class RumorReceiver {
       rumors.receive(rumor(refused.origin, refused.id, ''), from);
       sequenceRecovery.onOwnRumorReceived(refused.id);
     }
-    this.detectNamesake(refused, from);
+    this.detectNameConflict(refused, from);
   }
 
   /** Handles a rumor that needs no signature, or has a valid one. */
@@ -149,12 +149,12 @@ export class RumorReceiver {
     if (isCollision) this.parts.rumors.log.durable?.onConflict();
     if (isCollision) sequenceRecovery?.onConflict(rumor.id);
     else sequenceRecovery?.onOwnRumorReceived(rumor.id);
-    this.detectNamesake(rumor, from);
+    this.detectNameConflict(rumor, from);
   }
 
-  private detectNamesake(rumor: Rumor, from: Peer): void {
-    this.namesakeDetector ??= new NamesakeDetector(this.parts.context);
-    this.namesakeDetector.onForeignRumor(rumor, from, this.node.metAt);
+  private detectNameConflict(rumor: Rumor, from: Peer): void {
+    this.nameConflictDetector ??= new NameConflictDetector(this.parts.context);
+    this.nameConflictDetector.onForeignRumor(rumor, from, this.node.metAt);
   }
 }
 
@@ -176,7 +176,7 @@ function isAccepted(reception: Reception | 'announced'): reception is 'new' | 'r
  * Tells a second node of the same name from an earlier incarnation of this one. The rumors of an earlier incarnation come soon after the
  * first peer was met, and without a long pause; those of a living node go on.
  */
-class NamesakeDetector {
+class NameConflictDetector {
   /** Ms at which a rumor of an earlier incarnation came last. */
   private earlierAt = 0;
 
@@ -188,7 +188,7 @@ class NamesakeDetector {
     const isEarlier =
       metAt === undefined || (now - metAt <= LONGEST_CATCH_UP && now - Math.max(metAt, this.earlierAt) <= LONG_PAUSE);
     if (isEarlier) this.earlierAt = now;
-    else if (outbox.wants('namesake')) outbox.emit({ kind: 'namesake', rumor, from });
+    else if (outbox.wants('name-conflict')) outbox.emit({ kind: 'name-conflict', rumor, from });
   }
 }
 

@@ -113,7 +113,7 @@ export class UnicastServices {
   }
 
   private receiveData(packet: DataRequest | DataReply, from: Peer): DropReason | undefined {
-    if (this.fileSharing === undefined) return packet.kind === 'dataRequest' ? 'not-held' : 'unasked';
+    if (this.fileSharing === undefined) return packet.kind === 'dataRequest' ? 'not-found' : 'unsolicited';
     return this.fileSharing.receive(packet, from);
   }
 
@@ -121,7 +121,7 @@ export class UnicastServices {
   private forward(packet: UnicastPacket): DropReason | undefined {
     const { context, peers } = this.parts;
     const nextHop = this.routes.nextHop(packet.destination);
-    if (packet.origin === context.name && nextHop !== undefined && peers.isStranger(nextHop)) return 'copy';
+    if (packet.origin === context.name && nextHop !== undefined && peers.isStranger(nextHop)) return 'duplicate';
     const hopOrReason = this.router.send(packet);
     return typeof hopOrReason === 'string' ? hopOrReason : undefined;
   }

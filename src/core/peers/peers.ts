@@ -269,7 +269,7 @@ export class Peers extends PeerTable {
       this.strangers.add(peer);
     }
     if (dropped !== undefined) this.onRemoved(dropped);
-    if (outbox.wants('peer-learnt')) outbox.emit({ kind: 'peer-learnt', peer });
+    if (outbox.wants('peer-discovered')) outbox.emit({ kind: 'peer-discovered', peer });
   }
 
   /** In its very place, because whoever invents addresses makes this happen with every datagram. Returns the peer that is dropped. */

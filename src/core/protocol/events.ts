@@ -5,7 +5,7 @@ import type { Peer } from './peer.js';
 export const DROP_REASONS = [
   'malformed',
   'oversize',
-  'not-one-message',
+  'bad-message-count',
   'unknown-kind',
   'own-address',
   'bad-name',
@@ -13,15 +13,15 @@ export const DROP_REASONS = [
   'out-of-window',
   'origins-full',
   'collision',
-  'not-in-mode',
+  'wrong-mode',
   'bad-status',
   'hop-limit',
   'no-route',
-  'copy',
+  'duplicate',
   'bad-hash',
   'bad-data',
-  'not-held',
-  'unasked',
+  'not-found',
+  'unsolicited',
   'busy',
   'unsigned',
   'forged',
@@ -43,7 +43,7 @@ export interface Match {
 }
 
 /** `found`: there are enough full matches. `exhausted`: no more answers come, and there are not enough. */
-export type SearchVerdict = 'found' | 'exhausted' | 'canceled';
+export type SearchEndReason = 'found' | 'exhausted' | 'canceled';
 
 /** An event of a node, to be printed, counted or watched. */
 export type NodeEvent =
@@ -78,20 +78,20 @@ export type NodeEvent =
       readonly file: string;
       readonly metahash: string;
       readonly code: string;
-      readonly why: string;
+      readonly message: string;
     }
   /** A search found a file at a node, or other chunks of it than before. */
   | { readonly kind: 'found'; readonly match: Match }
   /** There are enough full matches, for the first time in this search. */
   | { readonly kind: 'search-finished'; readonly search: number }
   /** Nothing is asked any more for this search. */
-  | { readonly kind: 'search-over'; readonly search: number; readonly verdict: SearchVerdict }
-  | { readonly kind: 'peer-learnt'; readonly peer: Peer }
+  | { readonly kind: 'search-ended'; readonly search: number; readonly reason: SearchEndReason }
+  | { readonly kind: 'peer-discovered'; readonly peer: Peer }
   | { readonly kind: 'peer-removed'; readonly peer: Peer }
   /** The same (origin, id) came with another text; the first is kept. */
   | { readonly kind: 'collision'; readonly rumor: Rumor; readonly from: Peer }
   /** A rumor of this node's name came that it has not issued, and that is hardly of an earlier incarnation: a second node has the name. */
-  | { readonly kind: 'namesake'; readonly rumor: Rumor; readonly from: Peer }
+  | { readonly kind: 'name-conflict'; readonly rumor: Rumor; readonly from: Peer }
   /** An origin has signed two rumors where there can only be one: it has forked, or another node has its key. Told once. */
   | { readonly kind: 'forked'; readonly rumor: Rumor; readonly from: Peer }
   /** `rumor`: the one that was refused for its signature. */
@@ -121,11 +121,11 @@ export const EVENT_KINDS: readonly EventKind[] = [
   'download-failed',
   'found',
   'search-finished',
-  'search-over',
-  'peer-learnt',
+  'search-ended',
+  'peer-discovered',
   'peer-removed',
   'collision',
-  'namesake',
+  'name-conflict',
   'forked',
   'dropped',
 ];

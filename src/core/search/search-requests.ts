@@ -31,10 +31,10 @@ export class SearchRequestHandler {
   /** Returns why the request changes nothing, or why the answer was not sent. */
   receive(request: SearchRequest, from: Peer): DropReason | undefined {
     const { name, now } = this.context;
-    if (request.origin === name) return 'copy';
+    if (request.origin === name) return 'duplicate';
     // Before it is noted as taken: the same request may come by a neighbor that asks less.
     if (keywordBytes(request) > LIMITS.searchKeywordBytes || !this.rateLimiter.tryAcquire(from, now)) return 'busy';
-    if (this.recentRequests.isRepeated(request, now)) return 'copy';
+    if (this.recentRequests.isRepeated(request, now)) return 'duplicate';
     this.flood.send(
       limitBudget(request, this.peers.isStranger(from) ? LIMITS.unvalidatedSearchBudget : LIMITS.searchBudget),
       from,

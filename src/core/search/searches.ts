@@ -1,7 +1,7 @@
 import { HASH_BYTES, toHex } from '../hashing/hash.js';
 import type { Context } from '../protocol/context.js';
 import { PeersterError } from '../protocol/errors.js';
-import type { DropReason, Match, SearchVerdict } from '../protocol/events.js';
+import type { DropReason, Match, SearchEndReason } from '../protocol/events.js';
 import { LIMITS } from '../protocol/limits.js';
 import { type SearchReply, type SearchResult, searchRequest } from '../protocol/packet.js';
 import type { Settings } from '../protocol/settings.js';
@@ -44,7 +44,7 @@ export class Searches implements Timer {
 
   /** Searches for a file by its metahash, unless that goes on or there are too many searches. An answer shows the way to its sender too. */
   seek(metahash: string): void {
-    const running = this.searches.filter(({ verdict }) => verdict === undefined);
+    const running = this.searches.filter(({ endReason }) => endReason === undefined);
     if (running.length < LIMITS.searches && !running.some(({ keywords }) => keywords.includes(metahash)))
       this.start([metahash], 0);
   }
@@ -56,7 +56,7 @@ export class Searches implements Timer {
   /** Ends a search: nothing is asked any more, and nothing told of it. Returns whether it was still going on. */
   cancel(id: number): boolean {
     const search = this.find(id);
-    if (search === undefined || search.verdict !== undefined) return false;
+    if (search === undefined || search.endReason !== undefined) return false;
     this.end(search, 'canceled');
     this.rearm();
     return true;
@@ -64,7 +64,7 @@ export class Searches implements Timer {
 
   /** Returns why the reply changes nothing, if so. */
   receive({ origin, results, trees }: SearchReply): DropReason | undefined {
-    if (this.searches.length === 0) return 'unasked';
+    if (this.searches.length === 0) return 'unsolicited';
     const changed = new Set<Search>();
     for (const result of trees.length === 0 ? results : [...results, ...trees]) {
       const match = readMatch(result, origin);
@@ -77,7 +77,7 @@ export class Searches implements Timer {
 
   fire(now: number): void {
     for (const search of this.searches) {
-      if (search.verdict !== undefined || search.dueAt > now) continue;
+      if (search.endReason !== undefined || search.dueAt > now) continue;
       if (search.nextBudget > 0) this.sendRound(search);
       else this.end(search, 'exhausted');
     }
@@ -110,9 +110,9 @@ export class Searches implements Timer {
    * matches; and of the last one of all where none does, for others may match by rules of their own.
    */
   private searchesFor({ fileName, metahash }: Match): readonly Search[] {
-    const notCanceled = this.searches.filter(({ verdict }) => verdict !== 'canceled');
+    const notCanceled = this.searches.filter(({ endReason }) => endReason !== 'canceled');
     const matching = notCanceled.filter(({ keywords }) => isSoughtBy(keywords, fileName, metahash));
-    const running = matching.filter(({ verdict }) => verdict === undefined);
+    const running = matching.filter(({ endReason }) => endReason === undefined);
     return running.length > 0 ? running : (matching.length > 0 ? matching : notCanceled).slice(-1);
   }
 
@@ -122,14 +122,14 @@ export class Searches implements Timer {
     search.isFinished = true;
     if (this.context.outbox.wants('search-finished'))
       this.context.outbox.emit({ kind: 'search-finished', search: search.id });
-    if (search.verdict === undefined) this.end(search, 'found');
+    if (search.endReason === undefined) this.end(search, 'found');
   }
 
-  private end(search: Search, verdict: SearchVerdict): void {
-    search.verdict = verdict;
+  private end(search: Search, endReason: SearchEndReason): void {
+    search.endReason = endReason;
     search.dueAt = Number.POSITIVE_INFINITY;
-    if (this.context.outbox.wants('search-over'))
-      this.context.outbox.emit({ kind: 'search-over', search: search.id, verdict });
+    if (this.context.outbox.wants('search-ended'))
+      this.context.outbox.emit({ kind: 'search-ended', search: search.id, reason: endReason });
   }
 
   private rearm(): void {
@@ -155,7 +155,7 @@ export class Searches implements Timer {
 
   /** Forgets the oldest search that is over. Returns false where there is none. */
   private forgetOldest(): boolean {
-    const oldest = this.searches.find(({ verdict }) => verdict !== undefined);
+    const oldest = this.searches.find(({ endReason }) => endReason !== undefined);
     if (oldest !== undefined) this.searches = this.searches.filter((search) => search !== oldest);
     return oldest !== undefined;
   }
@@ -179,7 +179,7 @@ function checkQuery(keywords: readonly string[], budget: number): void {
 /** A search of this node, with its matches so far. */
 export class Search {
   /** Undefined while it goes on. */
-  verdict: SearchVerdict | undefined = undefined;
+  endReason: SearchEndReason | undefined = undefined;
   /** Enough full matches have been told of, be it after the search was over. */
   isFinished = false;
   /** Of the next round; 0 when there is none. */

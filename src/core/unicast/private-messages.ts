@@ -41,7 +41,7 @@ export class PrivateMessages {
   receive(message: PrivateMessage, from: Peer): DropReason | undefined {
     const { outbox, name } = this.context;
     this.duplicates ??= new DuplicateFilter();
-    if (this.duplicates.isDuplicate(message)) return 'copy';
+    if (this.duplicates.isDuplicate(message)) return 'duplicate';
     if (outbox.wants('private')) outbox.emit({ kind: 'private', message, from });
     this.record(message.origin, message.text, name, from);
     return undefined;

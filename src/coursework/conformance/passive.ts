@@ -84,7 +84,7 @@ export function wireViolations(bytes: Uint8Array): readonly (readonly [Requireme
   // Packets of another year of the course, or of a student's project.
   if (fields.some(({ number }) => number === 9 || number === 10)) return [['W4', 'no field 9 or 10']];
   if (disposition.dropped && disposition.reason === 'unknown-kind') return [];
-  if (disposition.dropped && disposition.reason === 'not-one-message') return [['W2', disposition.message]];
+  if (disposition.dropped && disposition.reason === 'bad-message-count') return [['W2', disposition.message]];
   const order = outOfOrder(fields);
   if (order !== undefined) return [['W5', `fields in ascending order; ${order}`]];
   const absent = fields.flatMap(missingFields)[0];

@@ -5,7 +5,7 @@ import type { Search } from '../../core/search/searches.js';
 import type { ChangeNotifier } from './change-notifier.js';
 import type { NodeClock, NodeControl } from './node-control.js';
 
-const SEARCH_EVENTS: ReadonlySet<EventKind> = new Set<EventKind>(['found', 'search-over']);
+const SEARCH_EVENTS: ReadonlySet<EventKind> = new Set<EventKind>(['found', 'search-ended']);
 
 /** The matches of a search, until it is over or `signal` is aborted. Throws CLOSED. */
 export async function* followSearch(
@@ -21,7 +21,7 @@ export async function* followSearch(
     for (let yielded = 0; signal?.aborted !== true; await waiter.wait()) {
       notifier.checkOpen();
       for (; yielded < search.matches.length; yielded++) yield search.matches[yielded] as Match;
-      if (search.verdict !== undefined) return;
+      if (search.endReason !== undefined) return;
     }
   } finally {
     endWait();

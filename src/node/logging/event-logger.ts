@@ -6,25 +6,25 @@ import type { Logger } from './logger.js';
 
 /** The kinds of events that are logged at the logger's level. Of the packet path only what is dropped: a forged rumor is worth a warning. */
 export function loggedKinds(logger: Logger): ReadonlySet<EventKind> {
-  const kinds: EventKind[] = ['collision', 'namesake', 'forked', 'download-failed', 'dropped'];
-  if (logger.isEnabled('info')) kinds.push('peer-learnt', 'peer-removed');
+  const kinds: EventKind[] = ['collision', 'name-conflict', 'forked', 'download-failed', 'dropped'];
+  if (logger.isEnabled('info')) kinds.push('peer-discovered', 'peer-removed');
   return new Set(kinds);
 }
 
 /** Returns the listener that logs these events. */
 export function createEventLogger(logger: Logger, now = (): number => performance.now()): (event: NodeEvent) => void {
-  const counts = { collision: 0, namesake: 0 };
+  const counts = { collision: 0, 'name-conflict': 0 };
   const refusals = new RefusalWarnings(logger, now);
   return (event) => {
-    if (event.kind === 'peer-learnt') logger.log('info', 'learned a peer', { peer: formatAddress(event.peer) });
+    if (event.kind === 'peer-discovered') logger.log('info', 'learned a peer', { peer: formatAddress(event.peer) });
     else if (event.kind === 'peer-removed') logger.log('info', 'forgot a peer', { peer: formatAddress(event.peer) });
     else if (event.kind === 'dropped') {
       refusals.add(event);
       if (logger.isEnabled('debug')) logger.log('debug', 'dropped a datagram', dropFacts(event));
     } else if (event.kind === 'forked') logger.log('warn', forkWarning(event), { peer: formatAddress(event.from) });
-    else if (event.kind === 'download-failed') logger.log('warn', event.why, { metahash: event.metahash });
+    else if (event.kind === 'download-failed') logger.log('warn', event.message, { metahash: event.metahash });
     // The 1st, 2nd, 4th, 8th, …: their sender must not be able to fill the log.
-    else if ((event.kind === 'collision' || event.kind === 'namesake') && isPowerOfTwo(++counts[event.kind]))
+    else if ((event.kind === 'collision' || event.kind === 'name-conflict') && isPowerOfTwo(++counts[event.kind]))
       logger.log('warn', WARNINGS[event.kind], rumorFacts(event, counts[event.kind]));
   };
 }
@@ -59,7 +59,7 @@ function refusalWarning(origin: string): string {
 
 const WARNINGS = {
   collision: 'another text came for a rumor already held; the first is kept',
-  namesake:
+  'name-conflict':
     'another node publishes under the name of this one, or messages of an earlier run come only now: give each node a name of its own (-name)',
 };
 
@@ -67,7 +67,7 @@ function forkWarning({ rumor: { origin, id } }: NodeEvent & { kind: 'forked' }):
   return `"${shownName(origin)}" has signed two messages with the id ${id}: it says different things to different nodes, or its key is in other hands; the first is kept`;
 }
 
-function rumorFacts({ rumor, from }: NodeEvent & { kind: 'collision' | 'namesake' }, count: number): LogFacts {
+function rumorFacts({ rumor, from }: NodeEvent & { kind: 'collision' | 'name-conflict' }, count: number): LogFacts {
   return { origin: rumor.origin, id: rumor.id, peer: formatAddress(from), count };
 }
 

@@ -308,7 +308,7 @@ function originOf({ origin, event }: HistoryEntry): string | undefined {
   if (event === undefined) return origin;
   return 'rumor' in event
     ? event.rumor.origin
-    : 'message' in event
+    : event.kind === 'private' || event.kind === 'simple'
       ? 'origin' in event.message
         ? event.message.origin
         : event.message.originalName

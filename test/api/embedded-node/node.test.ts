@@ -118,7 +118,7 @@ describe('the library', () => {
   it('ends a search that is given up, and refuses one for nothing', async () => {
     const node = await startNode('A');
     const ends: string[] = [];
-    node.onEvent(['search-over'], (event) => ends.push(event.kind === 'search-over' ? event.verdict : ''));
+    node.onEvent(['search-ended'], (event) => ends.push(event.kind === 'search-ended' ? event.reason : ''));
     const caller = new AbortController();
     const first = node.search(['f'], { signal: caller.signal }).next();
     caller.abort();

@@ -105,7 +105,7 @@ describe('a download', () => {
     const { harness, metahash, download } = begun(seededBytes(1));
     harness.takeRequests();
     expect(harness.reply(bytesOfHash(metahash), seededBytes(32))).toBe('bad-data');
-    expect(harness.reply(nativeSha256(seededBytes(5)), seededBytes(5))).toBe('unasked');
+    expect(harness.reply(nativeSha256(seededBytes(5)), seededBytes(5))).toBe('unsolicited');
     expect([harness.disk.lengthOf(metahash), download.chunkCount]).toEqual([-1, undefined]);
   });
 
@@ -121,7 +121,7 @@ describe('a download', () => {
     transferAll(harness, bob);
     expect(harness.takeEvents('reconstructed')).toHaveLength(1);
     const last = seededBytes(2 * CHUNK).subarray(CHUNK);
-    expect(harness.reply(nativeSha256(last), last)).toBe('unasked');
+    expect(harness.reply(nativeSha256(last), last)).toBe('unsolicited');
     expect([download.state, harness.takeEvents('reconstructed')]).toEqual(['done', []]);
   });
 

@@ -13,7 +13,7 @@ describe('a node that is asked for blocks', () => {
     const harness = new NodeHarness({ peers: [ann, bob] }).receive(bob, rumor('Bob', 1, 'hello')).skip();
     harness.receive(bob, dataRequest('Bob', 'Me', 5, nativeSha256(seededBytes(1))));
     harness.receive(bob, dataReply('Bob', 'Me', 5, nativeSha256(seededBytes(1)), seededBytes(1)));
-    expect(dropsOf(harness)).toEqual(['not-held', 'unasked']);
+    expect(dropsOf(harness)).toEqual(['not-found', 'unsolicited']);
     expect(harness.takeSent()).toEqual([]);
   });
 
@@ -43,7 +43,7 @@ describe('a node that is asked for blocks', () => {
   it('says nothing to a request for what it does not have, or for what is no hash', () => {
     const harness = new FilesHarness();
     harness.share('film', seededBytes(1));
-    expect(harness.request(nativeSha256(seededBytes(5)))).toBe('not-held');
+    expect(harness.request(nativeSha256(seededBytes(5)))).toBe('not-found');
     for (const length of [0, 3, 31, 33]) expect(harness.request(seededBytes(length))).toBe('bad-hash');
     expect(harness.takeReplies()).toEqual([]);
   });
@@ -56,7 +56,7 @@ describe('a node that is asked for blocks', () => {
     );
     const [first, second] = hashes as [Uint8Array, Uint8Array];
     expect(harness.receive(dataRequest('Bob', 'Me', 5, first, [nativeSha256(seededBytes(5)), second]))).toBe(
-      'not-held',
+      'not-found',
     );
     expect(harness.takeReplies().map(({ hashValue }) => hashValue)).toEqual([first, second]);
     expect(harness.receive(dataRequest('Bob', 'Me', 5, first, hashes.slice(1)))).toBeUndefined();

@@ -127,7 +127,7 @@ test('a packet without an id or an address is dropped, and in no list; a whole o
   await expect.poll(() => chatsOf(node)).toEqual(['hi']);
   expect(node.routes.get('a')).toBe('127.0.0.1:5');
   expect(node.socket.received).toHaveLength(1);
-  expect(node.core.counters.drops['not-one-message']).toBe(5);
+  expect(node.core.counters.drops['bad-message-count']).toBe(5);
 });
 
 test('a search that fits more files than a datagram holds finds all of them', async () => {

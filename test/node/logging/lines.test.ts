@@ -58,7 +58,7 @@ const CASES: readonly (readonly [string, NodeEvent, string])[] = [
     `FOUND match a b.txt at bob metafile=${'a1'.repeat(32)} chunks=1,2,4\n`,
   ],
   ['enough full matches', { kind: 'search-finished', search: 1 }, 'SEARCH FINISHED\n'],
-  ['the end of a search, not at all', { kind: 'search-over', search: 1, verdict: 'exhausted' }, ''],
+  ['the end of a search, not at all', { kind: 'search-ended', search: 1, reason: 'exhausted' }, ''],
   [
     'a private message',
     { kind: 'private', message: privateMessage('alice', 0, 'hi', 'bob', 3), from: A },
@@ -79,7 +79,7 @@ const CASES: readonly (readonly [string, NodeEvent, string])[] = [
   ['heads with nobody left', { kind: 'coin', heads: true, rumor: rumor('a', 1, 'x'), to: undefined }, ''],
   ['tails', { kind: 'coin', heads: false, rumor: rumor('a', 1, 'x'), to: undefined }, ''],
   ['being in sync', { kind: 'in-sync', with: B }, 'IN SYNC WITH [::1]:5001\n'],
-  ['a learned peer', { kind: 'peer-learnt', peer: A }, ''],
+  ['a learned peer', { kind: 'peer-discovered', peer: A }, ''],
   ['a drop', { kind: 'dropped', reason: 'malformed', from: A, bytes: 3 }, ''],
 ];
 
@@ -91,7 +91,8 @@ describe('the lines that a node prints', () => {
   test('are asked for exactly where there are any', () => {
     const printed = CASES.filter(([, event, text]) => text !== '' && !PRINTED_KINDS.has(event.kind));
     expect(printed).toEqual([]);
-    for (const kind of ['peer-learnt', 'dropped', 'collision'] as const) expect(PRINTED_KINDS.has(kind)).toBe(false);
+    for (const kind of ['peer-discovered', 'dropped', 'collision'] as const)
+      expect(PRINTED_KINDS.has(kind)).toBe(false);
   });
 
   test('name the peers of the moment, whatever changed them', () => {

@@ -47,7 +47,9 @@ describe('the log of a node', () => {
 
   test('warns of collisions ever more rarely, so that nobody can fill it', async () => {
     const lines = await logged('warn', 'json', (logger) => {
-      expect(loggedKinds(logger)).toEqual(new Set(['collision', 'namesake', 'forked', 'download-failed', 'dropped']));
+      expect(loggedKinds(logger)).toEqual(
+        new Set(['collision', 'name-conflict', 'forked', 'download-failed', 'dropped']),
+      );
       const listener = createEventLogger(logger);
       const from = { host: '127.0.0.1', port: 5000 };
       for (let i = 0; i < 1_000; i++) listener({ kind: 'collision', rumor: rumor('bob', 3, 'secret'), from });
@@ -66,7 +68,7 @@ describe('the log of a node', () => {
   test('says what to do about a second node of the same name', async () => {
     const [line] = await logged('warn', 'pretty', (logger) =>
       createEventLogger(logger)({
-        kind: 'namesake',
+        kind: 'name-conflict',
         rumor: rumor('alice', 3, 'secret'),
         from: { host: '127.0.0.1', port: 5000 },
       }),
@@ -98,10 +100,18 @@ describe('the log of a node', () => {
     const from = { host: '::1', port: 5000 };
     const lines = await logged('debug', 'pretty', (logger) => {
       expect(loggedKinds(logger)).toEqual(
-        new Set(['collision', 'namesake', 'forked', 'download-failed', 'peer-learnt', 'peer-removed', 'dropped']),
+        new Set([
+          'collision',
+          'name-conflict',
+          'forked',
+          'download-failed',
+          'peer-discovered',
+          'peer-removed',
+          'dropped',
+        ]),
       );
       const listener = createEventLogger(logger);
-      listener({ kind: 'peer-learnt', peer: from });
+      listener({ kind: 'peer-discovered', peer: from });
       listener({ kind: 'peer-removed', peer: from });
       listener({ kind: 'dropped', reason: 'malformed', from, bytes: 3 });
     });

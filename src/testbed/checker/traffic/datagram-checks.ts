@@ -12,7 +12,7 @@ import { outOfOrder } from './field-order.js';
 /** Requirements by the reason for which a datagram cannot be read. A kind that is not known here may be that of a later course. */
 const VIOLATIONS: Partial<Record<DropReason, readonly [TrafficRequirement, what: string]>> = {
   malformed: ['W12', 'sent a datagram that ends too early or holds what cannot be'],
-  'not-one-message': ['W2', 'sent a datagram with no message or with several'],
+  'bad-message-count': ['W2', 'sent a datagram with no message or with several'],
   oversize: ['W17', 'sent a datagram longer than UDP allows'],
   'bad-status': ['X9', 'sent a Status that is a list and a range'],
 };

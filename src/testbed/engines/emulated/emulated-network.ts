@@ -291,7 +291,7 @@ export class EmulatedNetwork extends Simulator implements Engine, VirtualNodeHos
   }
 
   /** Where the strategies of two nodes had let one another go, they have no link any more. */
-  protected onPeerLearnt(index: number, peer: Peer): void {
+  protected onPeerDiscovered(index: number, peer: Peer): void {
     const other = this.nodeOf(peer);
     if (other !== undefined && !this.areLinked(index, other)) this.addLink(index, other);
   }

@@ -85,7 +85,7 @@ export abstract class Simulator implements Outbox {
   abstract shutDown(node: number): void;
 
   /** A node has learned a peer from a datagram. */
-  protected abstract onPeerLearnt(node: number, peer: Peer): void;
+  protected abstract onPeerDiscovered(node: number, peer: Peer): void;
 
   get names(): readonly string[] {
     return this.nodes.names;
@@ -309,7 +309,7 @@ export abstract class Simulator implements Outbox {
   }
 
   wants(kind: EventKind): boolean {
-    if (this.digest !== undefined || kind === 'peer-learnt' || this.observers.wants(kind)) return true;
+    if (this.digest !== undefined || kind === 'peer-discovered' || this.observers.wants(kind)) return true;
     return (
       (kind === 'client' && this.invariants !== undefined) || this.nodes.at(this.current).control?.wants(kind) === true
     );
@@ -321,7 +321,7 @@ export abstract class Simulator implements Outbox {
     const { counters, control } = this.nodes.at(current);
     this.digest?.event(now, current, event);
     if (event.kind === 'dropped') counters?.countDrop(event.reason);
-    if (event.kind === 'peer-learnt') this.onPeerLearnt(current, event.peer);
+    if (event.kind === 'peer-discovered') this.onPeerDiscovered(current, event.peer);
     if (event.kind === 'client')
       this.invariants?.onPublish(this.nodes.names[current] as string, event.text, event.destination);
     if (observers.wants(event.kind)) observers.onEvent(now, current, event);

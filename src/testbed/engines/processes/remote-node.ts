@@ -4,7 +4,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import type { Connection } from '../../../../clients/typescript/src/connect.js';
 import { fromTimestamp } from '../../../../clients/typescript/src/durations.js';
 import { watch } from '../../../../clients/typescript/src/watch.js';
-import { API_KINDS, toVerdict } from '../../../api/messages/event-messages.js';
+import { API_KINDS, toSearchEndReason } from '../../../api/messages/event-messages.js';
 import { PeersterError } from '../../../core/protocol/errors.js';
 import {
   type DropReason,
@@ -140,7 +140,9 @@ const SUBSCRIBE_TIMEOUT = 2_000;
 
 const BY_API_KIND = new Map<ApiKind, EventKind>(EVENT_KINDS.map((kind) => [API_KINDS[kind], kind]));
 
-const VERDICTS = new Map((['found', 'exhausted', 'canceled'] as const).map((verdict) => [toVerdict(verdict), verdict]));
+const END_REASONS = new Map(
+  (['found', 'exhausted', 'canceled'] as const).map((reason) => [toSearchEndReason(reason), reason]),
+);
 
 const matchOf = ({ chunkCount, ...match }: SearchMatch): Match => ({ ...match, chunkCount: Number(chunkCount) });
 
@@ -187,19 +189,19 @@ const CONVERT: { readonly [K in EventKind]: (event: TraceEvent, peer: Peer) => E
     file,
     metahash,
     code: reason,
-    why: text,
+    message: text,
   }),
   found: ({ found }) => ({ kind: 'found', match: matchOf(found ?? SearchMatch.fromPartial({})) }),
   'search-finished': ({ searchId }) => ({ kind: 'search-finished', search: searchId }),
-  'search-over': ({ searchId, searchEndReason: verdict }) => ({
-    kind: 'search-over',
+  'search-ended': ({ searchId, searchEndReason: reason }) => ({
+    kind: 'search-ended',
     search: searchId,
-    verdict: VERDICTS.get(verdict) ?? 'exhausted',
+    reason: END_REASONS.get(reason) ?? 'exhausted',
   }),
-  'peer-learnt': (_event, peer) => ({ kind: 'peer-learnt', peer }),
+  'peer-discovered': (_event, peer) => ({ kind: 'peer-discovered', peer }),
   'peer-removed': (_event, peer) => ({ kind: 'peer-removed', peer }),
   collision: (event, from) => ({ kind: 'collision', rumor: rumorOf(event), from }),
-  namesake: (event, from) => ({ kind: 'namesake', rumor: rumorOf(event), from }),
+  'name-conflict': (event, from) => ({ kind: 'name-conflict', rumor: rumorOf(event), from }),
   forked: (event, from) => ({ kind: 'forked', rumor: rumorOf(event), from }),
   dropped: ({ reason, bytes }, from) => ({ kind: 'dropped', reason: reason as DropReason, from, bytes }),
 };

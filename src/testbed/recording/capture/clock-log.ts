@@ -136,7 +136,7 @@ const DESCRIPTIONS: { readonly [Kind in EventKind]?: Describe<Kind> } = {
   coin: ({ heads, rumor: { origin, id } }) => `flips ${heads ? 'heads' : 'tails'} for ${origin} ${id}`,
   collision: ({ rumor: { origin, id } }) => `finds another text under ${origin} ${id}`,
   forked: ({ rumor: { origin, id } }) => `finds that ${origin} has forked at ${id}`,
-  namesake: ({ rumor: { id } }) => `finds that another node has its name, by ${id}`,
+  'name-conflict': ({ rumor: { id } }) => `finds that another node has its name, by ${id}`,
   dropped: ({ reason }) => `drops it: ${reason}`,
 };
 

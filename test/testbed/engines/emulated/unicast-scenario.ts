@@ -140,7 +140,7 @@ function checkWithoutFaults(simulator: Simulator, checker: UnicastChecker, rando
   if (search.matches.length + dropped < reachable.size)
     checker.faults.push(`a flood found ${search.matches.length} of ${reachable.size}`);
   simulator.run(8_000);
-  if (search.verdict === undefined) checker.faults.push('a search does not end');
+  if (search.endReason === undefined) checker.faults.push('a search does not end');
 }
 
 function allNodes(simulator: Simulator): readonly number[] {

@@ -11,7 +11,7 @@ Errors are canonical gRPC codes, each with one google.rpc.ErrorInfo (domain "pee
 - OUT_OF_RANGE: POSITION_GONE (metadata: oldest)
 - RESOURCE_EXHAUSTED: TOO_MANY_PEERS, IDS_EXHAUSTED, TOO_MANY_FILES, TOO_MANY_SEARCHES
 - FAILED_PRECONDITION: UNREADABLE_FILE, WRONG_STATE, TOO_FEW_PEERS (metadata: peers), DISK_FAILED, PROGRAM_FAILED (the node is an external program)
-- ABORTED: FILE_CHANGED, DOWNLOAD_CANCELLED
+- ABORTED: FILE_CHANGED, DOWNLOAD_CANCELED
 - DATA_LOSS: CORRUPT_FILE
 - DEADLINE_EXCEEDED: TIMED_OUT (metadata: missing, missingOrigins; of SendMessage: copies, id), SOURCES_SILENT
 - UNIMPLEMENTED: UNSUPPORTED
@@ -136,7 +136,7 @@ class _SearchEndReasonEnumTypeWrapper(google.protobuf.internal.enum_type_wrapper
     """There are 2 full matches."""
     SEARCH_END_REASON_EXHAUSTED: _SearchEndReason.ValueType  # 2
     """Nobody answers any more, and there are not."""
-    SEARCH_END_REASON_CANCELLED: _SearchEndReason.ValueType  # 3
+    SEARCH_END_REASON_CANCELED: _SearchEndReason.ValueType  # 3
     """CancelSearch ended it."""
 
 class SearchEndReason(_SearchEndReason, metaclass=_SearchEndReasonEnumTypeWrapper):
@@ -148,7 +148,7 @@ SEARCH_END_REASON_FOUND: SearchEndReason.ValueType  # 1
 """There are 2 full matches."""
 SEARCH_END_REASON_EXHAUSTED: SearchEndReason.ValueType  # 2
 """Nobody answers any more, and there are not."""
-SEARCH_END_REASON_CANCELLED: SearchEndReason.ValueType  # 3
+SEARCH_END_REASON_CANCELED: SearchEndReason.ValueType  # 3
 """CancelSearch ended it."""
 global___SearchEndReason = SearchEndReason
 
@@ -174,7 +174,7 @@ class _EventKindEnumTypeWrapper(google.protobuf.internal.enum_type_wrapper._Enum
     """The coin was flipped."""
     EVENT_KIND_IN_SYNC: _EventKind.ValueType  # 7
     """A peer holds what this node holds."""
-    EVENT_KIND_PEER_LEARNT: _EventKind.ValueType  # 8
+    EVENT_KIND_PEER_DISCOVERED: _EventKind.ValueType  # 8
     """A peer was learned."""
     EVENT_KIND_PEER_REMOVED: _EventKind.ValueType  # 9
     """A peer was removed or fell out."""
@@ -198,9 +198,9 @@ class _EventKindEnumTypeWrapper(google.protobuf.internal.enum_type_wrapper._Enum
     """A search found a file at a node, or other chunks of it."""
     EVENT_KIND_SEARCH_FINISHED: _EventKind.ValueType  # 19
     """A search has 2 full matches."""
-    EVENT_KIND_SEARCH_OVER: _EventKind.ValueType  # 20
+    EVENT_KIND_SEARCH_ENDED: _EventKind.ValueType  # 20
     """A search asks no more."""
-    EVENT_KIND_NAMESAKE: _EventKind.ValueType  # 21
+    EVENT_KIND_NAME_CONFLICT: _EventKind.ValueType  # 21
     """A rumor of the node's own name came that it has not issued: another node has that name too."""
     EVENT_KIND_FORKED: _EventKind.ValueType  # 22
     """An origin has signed two messages where there can only be one. It is told once of an origin; the first message is kept."""
@@ -224,7 +224,7 @@ EVENT_KIND_COIN: EventKind.ValueType  # 6
 """The coin was flipped."""
 EVENT_KIND_IN_SYNC: EventKind.ValueType  # 7
 """A peer holds what this node holds."""
-EVENT_KIND_PEER_LEARNT: EventKind.ValueType  # 8
+EVENT_KIND_PEER_DISCOVERED: EventKind.ValueType  # 8
 """A peer was learned."""
 EVENT_KIND_PEER_REMOVED: EventKind.ValueType  # 9
 """A peer was removed or fell out."""
@@ -248,9 +248,9 @@ EVENT_KIND_FOUND: EventKind.ValueType  # 18
 """A search found a file at a node, or other chunks of it."""
 EVENT_KIND_SEARCH_FINISHED: EventKind.ValueType  # 19
 """A search has 2 full matches."""
-EVENT_KIND_SEARCH_OVER: EventKind.ValueType  # 20
+EVENT_KIND_SEARCH_ENDED: EventKind.ValueType  # 20
 """A search asks no more."""
-EVENT_KIND_NAMESAKE: EventKind.ValueType  # 21
+EVENT_KIND_NAME_CONFLICT: EventKind.ValueType  # 21
 """A rumor of the node's own name came that it has not issued: another node has that name too."""
 EVENT_KIND_FORKED: EventKind.ValueType  # 22
 """An origin has signed two messages where there can only be one. It is told once of an origin; the first message is kept."""
@@ -512,7 +512,7 @@ class Node(google.protobuf.message.Message):
     GOSSIP_ADDRESS_FIELD_NUMBER: builtins.int
     UI_ADDRESS_FIELD_NUMBER: builtins.int
     VERSION_FIELD_NUMBER: builtins.int
-    SPREADING_FIELD_NUMBER: builtins.int
+    STRATEGY_FIELD_NUMBER: builtins.int
     SETTINGS_FIELD_NUMBER: builtins.int
     START_TIME_FIELD_NUMBER: builtins.int
     COUNTERS_FIELD_NUMBER: builtins.int
@@ -530,8 +530,8 @@ class Node(google.protobuf.message.Message):
     """ip:port on which it serves this API."""
     version: builtins.str
     """Of the program."""
-    spreading: builtins.str
-    """How it spreads texts: `tree`, `mongering`, `simple`, or the path of a rule of its user's own. Empty: by a function of the program that it is part of."""
+    strategy: builtins.str
+    """How it spreads texts: `tree`, `mongering`, `simple`, or the path of a strategy of its user's own. Empty: by a function of the program that it is part of."""
     next: builtins.str
     """After the last message of its log: WatchRumors goes on from here."""
     oldest_number: builtins.int
@@ -564,7 +564,7 @@ class Node(google.protobuf.message.Message):
         gossip_address: builtins.str = ...,
         ui_address: builtins.str = ...,
         version: builtins.str = ...,
-        spreading: builtins.str = ...,
+        strategy: builtins.str = ...,
         settings: collections.abc.Iterable[global___Setting] | None = ...,
         start_time: google.protobuf.timestamp_pb2.Timestamp | None = ...,
         counters: global___Counters | None = ...,
@@ -574,7 +574,7 @@ class Node(google.protobuf.message.Message):
         signing: global___Signing | None = ...,
     ) -> None: ...
     def HasField(self, field_name: typing.Literal["counters", b"counters", "signing", b"signing", "start_time", b"start_time", "storage", b"storage"]) -> builtins.bool: ...
-    def ClearField(self, field_name: typing.Literal["counters", b"counters", "gossip_address", b"gossip_address", "incarnation", b"incarnation", "name", b"name", "next", b"next", "oldest_number", b"oldest_number", "settings", b"settings", "signing", b"signing", "spreading", b"spreading", "start_time", b"start_time", "storage", b"storage", "ui_address", b"ui_address", "version", b"version"]) -> None: ...
+    def ClearField(self, field_name: typing.Literal["counters", b"counters", "gossip_address", b"gossip_address", "incarnation", b"incarnation", "name", b"name", "next", b"next", "oldest_number", b"oldest_number", "settings", b"settings", "signing", b"signing", "start_time", b"start_time", "storage", b"storage", "strategy", b"strategy", "ui_address", b"ui_address", "version", b"version"]) -> None: ...
 
 global___Node = Node
 
@@ -1853,9 +1853,9 @@ class TraceEvent(google.protobuf.message.Message):
     chunk: builtins.int
     """EVENT_KIND_DOWNLOADING: from 1; 0 is the metafile. `origin` is the node that is asked."""
     search_id: builtins.int
-    """EVENT_KIND_SEARCH_FINISHED, EVENT_KIND_SEARCH_OVER: which search."""
+    """EVENT_KIND_SEARCH_FINISHED, EVENT_KIND_SEARCH_ENDED: which search."""
     search_end_reason: global___SearchEndReason.ValueType
-    """EVENT_KIND_SEARCH_OVER: why it ended."""
+    """EVENT_KIND_SEARCH_ENDED: why it ended."""
     @property
     def time(self) -> google.protobuf.timestamp_pb2.Timestamp:
         """When."""
