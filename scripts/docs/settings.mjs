@@ -1,18 +1,18 @@
-// docs/settings.md, from src/core/protocol/settings.ts and the comments of src/core/protocol/limits.ts.
+// Generates docs/settings.md from src/core/protocol/settings.ts and the comments in src/core/protocol/limits.ts.
 import { readFileSync } from 'node:fs';
 import { load } from './load.mjs';
 
-const grouped = (number) =>
+const formatNumber = (number) =>
   Number.isInteger(number) ? String(number).replace(/\B(?=(\d{3})+$)/g, ',') : String(number);
 
 /** @param {[string, import('../../src/core/protocol/settings.js').SettingDefinition]} entry */
 function settingRow([name, { unit, description, default: value, min, max, strategy }]) {
-  const restriction = strategy === undefined ? '' : `; only with \`strategy: ${strategy}\``;
-  return `| \`${name}\` | ${grouped(value)} | ${unit} | ${grouped(min)} to ${grouped(max)} | ${description}${restriction} |`;
+  const note = strategy === undefined ? '' : ` Applies only with \`strategy: ${strategy}\`.`;
+  return `| \`${name}\` | ${formatNumber(value)} | ${unit} | ${formatNumber(min)} to ${formatNumber(max)} | ${description}${note} |`;
 }
 
-/** Name and comment of each bound; one without a comment shares that of the bound above it. */
-function boundComments(source) {
+/** Returns the doc comment of each limit in `source`, by name. */
+function readLimitComments(source) {
   const comments = new Map();
   let comment = '';
   for (const match of source.matchAll(/\/\*\*([\s\S]*?)\*\/|^ {2}(\w+): /gm)) {
@@ -22,86 +22,88 @@ function boundComments(source) {
   return comments;
 }
 
-/** A constant of a source file: a whole number, or a product of some. */
-function constantOf(file, name) {
+/** Reads a private constant from a source file. The value must be an integer or a product of integers. */
+function readConstant(file, name) {
   const [, value] = new RegExp(`^const ${name} = ([\\d_ *]+);`, 'm').exec(readFileSync(`src/${file}`, 'utf8')) ?? [];
-  if (value === undefined)
-    throw new Error(`src/${file} has no constant ${name}: bring scripts/docs/settings.mjs along`);
+  if (value === undefined) throw new Error(`src/${file} has no constant ${name}; update scripts/docs/settings.mjs`);
   return value
     .replaceAll('_', '')
     .split('*')
     .reduce((product, factor) => product * Number(factor), 1);
 }
 
-/** What a node keeps of what others send: the things, how many there are at most, and about the bytes of each. Those of messages and origins rest on measurements, the others are estimates. */
-function memoryRows(bounds) {
+/**
+ * Returns a row for each data structure whose size other nodes can influence: description, source file, maximum count
+ * and approximate bytes per item. The sizes of messages and origins are measured. The other sizes are estimates.
+ */
+function memoryRows(limits) {
   const behind =
-    constantOf('core/dissemination/replicator.ts', 'MANY_SESSIONS') *
-    constantOf('core/dissemination/replicator.ts', 'MAX_BEHIND');
+    readConstant('core/dissemination/replicator.ts', 'MANY_SESSIONS') *
+    readConstant('core/dissemination/replicator.ts', 'MAX_BEHIND');
   const missing =
-    constantOf('core/dissemination/tree-updates.ts', 'MOST_ORIGINS') *
-    constantOf('core/dissemination/tree-updates.ts', 'MOST_HOLDERS');
+    readConstant('core/dissemination/tree-updates.ts', 'MOST_ORIGINS') *
+    readConstant('core/dissemination/tree-updates.ts', 'MOST_HOLDERS');
   return [
-    ['messages of the log, with long names', 'core/rumors/log.ts', bounds.logEntries, 550],
-    ['their texts, two bytes a character, and signatures', 'core/rumors/log.ts', bounds.logBytes, 2],
-    ['origins, with their routes, keys and places in trees', 'core/rumors/rumors.ts', bounds.origins, 2_200],
-    ['rumors before their turn', 'core/rumors/rumors.ts', bounds.bufferedRumors, 1_000],
-    ['their texts', 'core/rumors/rumors.ts', bounds.bufferedRumorBytes, 2],
-    ['learned peers, with their sessions', 'core/peers/peers.ts', bounds.discoveredPeers, 16_000],
-    ['origins on which peers are behind', 'core/dissemination/replicator.ts', behind, 150],
+    ['Log entries, with long origin names', 'core/rumors/log.ts', limits.logEntries, 550],
+    ['Log payloads and signatures (two bytes per character)', 'core/rumors/log.ts', limits.logBytes, 2],
+    ['Origins, with their routes, keys and tree state', 'core/rumors/rumors.ts', limits.origins, 2_200],
+    ['Buffered out-of-order rumors', 'core/rumors/rumors.ts', limits.bufferedRumors, 1_000],
+    ['Payloads of buffered rumors', 'core/rumors/rumors.ts', limits.bufferedRumorBytes, 2],
+    ['Discovered peers, with their sessions', 'core/peers/peers.ts', limits.discoveredPeers, 16_000],
+    ['Progress records for origins on which a peer is behind', 'core/dissemination/replicator.ts', behind, 150],
     [
-      'wishes of neighbors in trees',
+      'Forwarding preferences of tree neighbors',
       'core/dissemination/tree.ts',
-      constantOf('core/dissemination/tree.ts', 'MOST_WISHES'),
+      readConstant('core/dissemination/tree.ts', 'MOST_WISHES'),
       8,
     ],
-    ['holders of missing rumors', 'core/dissemination/tree-updates.ts', missing, 60],
+    ['Announcements of missing rumors', 'core/dissemination/tree-updates.ts', missing, 60],
+    ['Return routes and duplicate detection entries', 'core/unicast, core/search', 3 * limits.returnRoutes, 400],
+    ['Chunk numbers in search results', 'core/search/searches.ts', 3 * limits.searchResultChunks, 8],
+    ['Pending block reads', 'core/files/files.ts', limits.pendingBlockReads, 9_000],
     [
-      'ways back, and requests and messages that may come again',
-      'core/unicast, core/search',
-      3 * bounds.returnRoutes,
-      400,
-    ],
-    ['chunk numbers that searches found', 'core/search/searches.ts', 3 * bounds.searchResultChunks, 8],
-    ['blocks that are being read', 'core/files/files.ts', bounds.pendingBlockReads, 9_000],
-    [
-      'bytes that wait to be sent',
+      'Bytes in the send queue',
       'node/udp/udp-socket.ts',
-      constantOf('node/udp/udp-socket.ts', 'MAX_PENDING_BYTES'),
+      readConstant('node/udp/udp-socket.ts', 'MAX_PENDING_BYTES'),
       1,
     ],
     [
-      'datagrams that wait to be sent',
+      'Datagrams in the send queue',
       'node/udp/udp-socket.ts',
-      constantOf('node/udp/udp-socket.ts', 'MAX_PENDING_SENDS'),
+      readConstant('node/udp/udp-socket.ts', 'MAX_PENDING_SENDS'),
       500,
     ],
     [
-      'addresses',
+      'Cached addresses',
       'node/udp/addresses/address-book.ts',
-      2 * constantOf('node/udp/addresses/address-book.ts', 'GENERATION_SIZE'),
+      2 * readConstant('node/udp/addresses/address-book.ts', 'GENERATION_SIZE'),
       300,
     ],
-    ['public keys', 'node/ed25519.ts', constantOf('node/ed25519.ts', 'MOST_KEYS'), 2_000],
-    ['the program itself', '', 1, 30_000_000],
+    ['Cached public keys', 'node/ed25519.ts', readConstant('node/ed25519.ts', 'MOST_KEYS'), 2_000],
+    ['Runtime and program code', '', 1, 30_000_000],
   ];
 }
 
-function memoryTable(full, small) {
-  const rows = memoryRows(full).map(([what, place, count, bytes], at) => ({
-    what,
-    place,
+/** Formats the rows of the memory table for the default limits and for the reduced limits of a small process. */
+function memoryTable(defaultLimits, reducedLimits) {
+  const reducedRows = memoryRows(reducedLimits);
+  const rows = memoryRows(defaultLimits).map(([description, file, count, itemBytes], index) => ({
+    description,
+    file,
     count,
-    bytes,
-    most: count * bytes,
-    less: memoryRows(small)[at][2] * bytes,
+    itemBytes,
+    maxBytes: count * itemBytes,
+    reducedBytes: reducedRows[index][2] * itemBytes,
   }));
-  const sum = (column) => Math.ceil(rows.reduce((total, row) => total + row[column], 0) / 1e6);
-  const line = ({ what, place, count, bytes, most, less }) =>
-    `| ${what} | ${place && `\`${place}\``} | ${grouped(count)} | ${grouped(bytes)} | ${grouped(Math.ceil(most / 1e6))} | ${grouped(Math.ceil(less / 1e6))} |`;
-  return `${rows.map(line).join('\n')}\n| sum | | | | ${grouped(sum('most'))} | ${grouped(sum('less'))} |`;
+  const megabytes = (bytes) => formatNumber(Math.ceil(bytes / 1e6));
+  const total = (column) => megabytes(rows.reduce((sum, row) => sum + row[column], 0));
+  const formatRow = ({ description, file, count, itemBytes, maxBytes, reducedBytes }) =>
+    `| ${description} | ${file && `\`${file}\``} | ${formatNumber(count)} | ${formatNumber(itemBytes)} | ${megabytes(maxBytes)} | ${megabytes(reducedBytes)} |`;
+  // bench/fuzz.ts parses the last row.
+  return `${rows.map(formatRow).join('\n')}\n| Total | | | | ${total('maxBytes')} | ${total('reducedBytes')} |`;
 }
 
+/** Returns the contents of docs/settings.md. */
 export async function settingsReference() {
   /** @type {typeof import('../../src/core/protocol/settings.js')} */
   const { SETTING_DEFINITIONS } = await load('src/core/protocol/settings.ts');
@@ -109,37 +111,42 @@ export async function settingsReference() {
   const { LIMITS } = await load('src/core/protocol/limits.ts');
   /** @type {typeof import('../../src/core/protocol/memory-limits.js')} */
   const { memoryLimits } = await load('src/core/protocol/memory-limits.ts');
-  const comments = boundComments(readFileSync('src/core/protocol/limits.ts', 'utf8').replace(/^[\s\S]*?= \{/, ''));
-  return `<!-- Made by \`make docs\` from src/core/protocol/settings.ts and src/core/protocol/limits.ts. Edit these. -->
-# Settings and bounds
+  const comments = readLimitComments(readFileSync('src/core/protocol/limits.ts', 'utf8').replace(/^[\s\S]*?= \{/, ''));
+  return `<!-- Generated by \`make docs\` from src/core/protocol/settings.ts and src/core/protocol/limits.ts. Do not edit. -->
+# Settings and limits
 
 ## Settings
 
-Every constant of the protocol. GetNode tells those in force.
-Settings in ms or bytes also accept a [unit](units.md), for example \`ackTimeout=1.5s\` or \`maxBundleBytes=8KiB\`.
+Settings are the protocol parameters that you can change, with \`peerster node -set=NAME=VALUE\` or under \`settings\` in a
+network file. The GetNode RPC returns the values that a node uses. Durations and sizes also accept a [unit](units.md),
+for example \`ackTimeout=1.5s\` or \`maxBundleBytes=8KiB\`.
 
-| name | default | unit | bounds | |
+| Name | Default | Unit | Range | Description |
 | --- | --: | --- | --- | --- |
 ${Object.entries(SETTING_DEFINITIONS).map(settingRow).join('\n')}
 
-## Bounds
+## Limits
 
-What keeps a node's memory and its answers finite, whatever others send. They are not settings: a change is a change of the source.
+Limits cap a node's memory use and response sizes, regardless of what peers and clients send. To change a limit, edit
+\`src/core/protocol/limits.ts\` and rebuild.
 
-| name | value | |
+| Name | Value | Description |
 | --- | --: | --- |
 ${Object.entries(LIMITS)
-  .map(([name, value]) => `| \`${name}\` | ${grouped(value)} | ${comments.get(name) ?? ''} |`)
+  .map(([name, value]) => `| \`${name}\` | ${formatNumber(value)} | ${comments.get(name) ?? ''} |`)
   .join('\n')}
 
 ## Memory
 
-What a node keeps at most of all that others send it, in MB. A process that may take less than 2 GiB keeps fewer messages and origins: the last column is for 1 GiB
-(\`--max-old-space-size=1024\`). \`make verify CHECK=fuzz\` compares it with nodes under attack. What the node's own user asks for, by the API, comes on top.
-The bytes of messages and origins rest on measurements, the others are estimates. Left out is what waits for a quarter of a second at most: entries on new rumors for
-neighbors in trees, for each neighbor as many as there may be origins.
+The following table shows the worst-case memory use that traffic from other nodes can cause. A process with less than
+2 GiB of memory retains fewer messages and origins. The last column applies to a process with 1 GiB
+(\`--max-old-space-size=1024\`). \`make verify CHECK=fuzz\` compares that total with the memory use of nodes under attack.
 
-| what | \`src/\` | most | bytes each | MB | with 1 GiB |
+The sizes of messages and origins are measured, and the other sizes are estimates. The table excludes memory for API
+calls. It also excludes the queued announcements of the \`tree\` strategy, which hold up to one entry per origin for each
+neighbor and are sent within \`treeUpdateInterval\`.
+
+| Data | Source in \`src/\` | Maximum count | Bytes each | MB | MB with 1 GiB |
 | --- | --- | --: | --: | --: | --: |
 ${memoryTable(LIMITS, { ...LIMITS, ...memoryLimits(2 ** 30) })}
 `;

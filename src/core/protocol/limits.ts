@@ -1,104 +1,208 @@
-/** Every bound that keeps a node's memory and answers finite, whatever others send. A number here has a unit and a reason. */
+/**
+ * Fixed limits on a node's memory use and response sizes, which hold regardless of what peers and clients send. Unlike
+ * settings, limits are not configurable. `memoryLimits` lowers some limits for processes with little memory.
+ */
 export const LIMITS = {
-  /** Bytes. UDP's own limit over IPv4: no datagram can be larger. */
+  // scripts/docs/settings.mjs copies the comment on each limit to docs/settings.md.
+
+  /** Maximum size of a datagram, in bytes. This is the largest UDP payload over IPv4. */
   datagramBytes: 65_507,
-  /** UTF-8 bytes of a node's name. Names travel in every Status; 255 keeps one entry within a few hundred bytes. */
+  /**
+   * Maximum length of a node name or a file name, in UTF-8 bytes. Every Status carries node names, so this limit keeps
+   * each entry of the version vector within a few hundred bytes.
+   */
   nameBytes: 255,
-  /** UTF-8 bytes of a text that a client may send. A course node reads into a buffer that holds an 8 KiB chunk. */
+  /**
+   * Maximum size of a message that a client sends, in UTF-8 bytes. Nodes of the EPFL course (CS-438) size their receive
+   * buffers for an 8 KiB chunk.
+   */
   messageBytes: 8_192,
-  /** Origins a node keeps a row for: about 300 bytes each. */
+  /** Maximum number of origins that a node tracks. The limit is lower if the process has little memory. */
   origins: 131_072,
-  /** Those of them that learned peers may bring, where a user has named peers: anybody can be a learned peer and invent names. */
+  /**
+   * Maximum number of origins that discovered peers may introduce, if the node has configured peers. The limit is lower
+   * than `origins` because anyone can become a discovered peer and forge names.
+   */
   discoveredPeerOrigins: 16_384,
-  /** Rumors buffered because earlier ones are missing, over all origins; the oldest goes first. */
+  /**
+   * Maximum number of out-of-order rumors that a node buffers, across all origins. The oldest rumor is evicted first.
+   */
   bufferedRumors: 4_096,
-  /** About the bytes of their texts: a text of a datagram's length is none of ours, but lawful. */
+  /**
+   * Approximate maximum size of all buffered out-of-order rumors, in bytes. A separate limit is needed because other
+   * implementations may send rumors as large as a datagram.
+   */
   bufferedRumorBytes: 8_388_608,
-  /** Bytes of a message between dissemination strategies of users: it fits every link, and a notice to many neighbors stays cheap. */
+  /**
+   * Maximum size of a message between custom strategies, in bytes. A message of this size needs no fragmentation on
+   * common links and is cheap to send to many neighbors.
+   */
   strategyMessageBytes: 1_024,
-  /** Such messages that wait until a peer has shown whether it has the same strategy, for each peer. */
+  /** Maximum number of strategy messages that are queued for a peer until the peer announces its strategy. */
   pendingStrategyMessages: 16,
   /**
-   * Ids in store that a signature may show to be those of route rumors, and that are then sent one by one to peers which check none. Each signed rumor brings
-   * 8 more: so many route rumors have its size.
+   * Budget for route rumors that a node never received, but whose IDs a later signature implies. The node sends such
+   * route rumors one by one to peers that do not verify signatures, so the budget limits amplification. Each signed
+   * rumor refills the budget by 8, because 8 route rumors are about as large as one signed rumor.
    */
   impliedRouteRumors: 4_096,
-  /** Of a route rumor's own bytes: a larger one is kept without them. Signatures take up to 450. */
+  /**
+   * Maximum size of the original encoding that a node stores with a route rumor, in bytes. A larger route rumor is
+   * stored without its encoding. A signature takes up to 450 bytes.
+   */
   routeRumorBytes: 1_024,
-  /** How far above the next id a rumor may be and still be buffered. */
+  /**
+   * Maximum distance between the ID of an out-of-order rumor and the next expected ID of its origin. Rumors that are
+   * further ahead are dropped.
+   */
   reorderWindow: 1_024,
-  /** Peers that a user may configure. */
+  /** Maximum number of configured peers. */
   configuredPeers: 65_536,
-  /** Peers learned from datagrams; the longest silent goes first. Configured peers are not counted. */
+  /**
+   * Maximum number of discovered peers. The peer that has been idle the longest is evicted first. Configured peers do
+   * not count toward this limit.
+   */
   discoveredPeers: 1_024,
-  /** Blocks a second that go to all addresses together which have acknowledged nothing yet, beyond what `amplificationLimit` allows them. */
+  /**
+   * Maximum number of file blocks per second that a node sends to all unvalidated peers together, beyond what
+   * `amplificationLimit` allows.
+   */
   unvalidatedBlockRate: 64,
-  /** Greetings a second, of 100 bytes at most, to all addresses together of which a dissemination strategy was only told. */
+  /**
+   * Maximum number of first packets per second, of up to 100 bytes each, that a custom strategy may send to addresses
+   * that it has only learned from other nodes.
+   */
   unvalidatedGreetingRate: 64,
-  /** Nodes that a search of such an address reaches from here: the last round of one of ours. */
+  /**
+   * Maximum budget with which a node forwards a search request from an unvalidated peer. The value equals the default
+   * of `maxSearchBudget`.
+   */
   unvalidatedSearchBudget: 32,
-  /** The same of any other peer. A request that goes round a large ring is a new one each time, until its budget is used up. */
+  /**
+   * Maximum budget with which a node forwards a search request from any other peer. A request that circles a large ring
+   * returns too late to be detected as a duplicate, so only its budget stops the request.
+   */
   searchBudget: 1_024,
-  /** Learned peers that a node in simple mode sends to: nothing is acknowledged there, and so no address can be validated. */
+  /**
+   * Maximum number of discovered peers to which a node in simple mode sends messages. Simple mode has no
+   * acknowledgments, so the node cannot validate addresses.
+   */
   simpleModeDiscoveredPeers: 32,
-  /** The largest id ever issued or accepted: ids are uint32 and a Status speaks of id + 1. */
+  /**
+   * Largest rumor ID that a node assigns or accepts. IDs are uint32 values, and a Status carries the last ID plus 1.
+   */
   maxRumorId: 2 ** 32 - 2,
-  /** That a packet of another node still goes on from here, unless `hopLimit` is higher. Forged routes may lead round a loop. */
+  /**
+   * Maximum hop limit with which a node forwards a packet, unless the `hopLimit` setting is higher. This limit stops
+   * packets in routing loops, which forged routes can create.
+   */
   hops: 255,
-  /** Ids of private messages remembered, to tell copies that the network made; about 40 bytes each. The oldest goes first. */
+  /**
+   * Maximum number of private message IDs that a node stores to detect duplicates. Each ID takes about 40 bytes. The
+   * oldest ID is evicted first.
+   */
   privateMessageIds: 4_096,
-  /** Nodes without a rumor to which the way back is remembered; about 100 bytes each. The oldest goes first. */
+  /**
+   * Maximum number of return routes, which lead to nodes that have published no rumor. Each route takes about 100
+   * bytes. The oldest route is evicted first.
+   */
   returnRoutes: 4_096,
-  /** Searches of a node that go on or are remembered for replies that come late. */
+  /** Maximum number of searches that a node keeps, including ended searches that still accept late replies. */
   searches: 64,
-  /** Matches that one search keeps, and results that one request is answered with; about 300 bytes each. */
+  /**
+   * Maximum number of matches that one search stores, and of results that a node returns for one request. Each match
+   * takes about 300 bytes.
+   */
   searchMatches: 4_096,
-  /** Keywords of a search of others that are looked for, each in the name of every file: the first ones. */
+  /**
+   * Maximum number of keywords of an incoming search request that a node matches against its file names. Further
+   * keywords are ignored.
+   */
   searchKeywords: 64,
-  /** UTF-8 bytes of the keywords of one search. */
+  /** Maximum total length of the keywords of one search, in UTF-8 bytes. */
   searchKeywordBytes: 8_192,
-  /** Search requests of others that are remembered, to tell repetitions; about 50 bytes each. */
+  /**
+   * Maximum number of incoming search requests that a node stores to detect duplicates. Each request takes about 50
+   * bytes.
+   */
   recentSearchRequests: 4_096,
-  /** Entries of a chunk map that is taken in: 256 chunks of 8 KiB, or 512 parts of 2 MiB of a file of 1 GiB, and room to spare. */
+  /**
+   * Maximum number of entries in the chunk map of a search result. Valid chunk maps are much smaller: 256 chunks of 8
+   * KiB, or 512 parts of 2 MiB for a file of 1 GiB.
+   */
   chunkMapEntries: 4_096,
-  /** Chunk numbers remembered of what searches found, and of what one found: 8 MB. A match counts as 64 more. */
+  /**
+   * Maximum number of chunk numbers (about 8 MB) that one search stores, and that the index of all search results
+   * stores. Each match counts as 64 additional chunk numbers.
+   */
   searchResultChunks: 1_048_576,
-  /** Neighbors whose requests are counted, to limit the answers. */
+  /** Maximum number of peers that each rate limiter tracks. The oldest entry is evicted first. */
   rateLimitedPeers: 256,
-  /** Request ids remembered to answer a repeated SendMessage; the oldest goes first. */
+  /**
+   * Maximum number of request IDs that a node stores to make SendMessage idempotent. The oldest ID is evicted first.
+   */
   requestIds: 4_096,
-  /** UTF-16 units of a request id: a UUID is 36; the remembered ones take under a megabyte. */
+  /**
+   * Maximum length of a request ID, in UTF-16 code units. A UUID has 36. This limit keeps the stored request IDs within
+   * about 1 MB.
+   */
   requestIdLength: 128,
-  /** Messages of one page of ListMessages, and about its bytes: gRPC clients refuse messages over 4 MiB. */
+  /** Maximum number of messages in one page of ListMessages. */
   pageMessages: 1_000,
+  /**
+   * Approximate maximum size of one page of ListMessages, in bytes. By default, gRPC clients reject responses larger
+   * than 4 MiB.
+   */
   pageBytes: 1_048_576,
-  /** Messages of one response of a watch that catches up, and about its bytes: some 16 such responses wait in the stream. */
+  /** Maximum number of messages in one WatchRumors response while the watch catches up. */
   batchMessages: 128,
+  /** Approximate maximum size of one WatchRumors response, in bytes. Each stream buffers about 16 responses. */
   batchBytes: 32_768,
-  /** Events that wait for a slow WatchEvents, and about the bytes that they keep; more are counted as missed. */
+  /**
+   * Maximum number of events that are queued for a slow WatchEvents client. Further events are dropped and reported as
+   * missed.
+   */
   queuedEvents: 1_024,
+  /** Approximate maximum size of the events that are queued for a slow WatchEvents client, in bytes. */
   queuedEventBytes: 1_048_576,
-  /** Connections to the API that are open at a time: a process may often have only 1,024 files open. */
+  /** Maximum number of open API connections. Many systems limit a process to 1,024 file descriptors. */
   apiConnections: 256,
-  /** Calls of one connection that go on at a time; a client keeps further ones back. */
+  /** Maximum number of concurrent calls on one API connection. Clients queue further calls. */
   callsPerConnection: 4_096,
-  /** Bytes of a file. Its hash tree and its place in searches are made for so much. */
+  /**
+   * Maximum size of a shared file, in bytes. The hash tree and the chunk maps in search results are designed for this
+   * size.
+   */
   fileBytes: 1_073_741_824,
-  /** Files of a node that others can find; about 300 bytes each, and a bit for each chunk of an unfinished one. */
+  /**
+   * Maximum number of files that a node shares. Each file takes about 300 bytes, plus one bit per chunk while the file
+   * is incomplete.
+   */
   sharedFiles: 65_536,
-  /** Downloads that run at a time: about 100 KiB each. */
+  /** Maximum number of concurrent downloads. Each download takes about 100 KiB. */
   concurrentDownloads: 64,
-  /** Blocks that one request asks for: 1,100 bytes fit every link. */
+  /**
+   * Maximum number of blocks in one data request. A full request has about 1,100 bytes and needs no fragmentation on
+   * common links.
+   */
   blocksPerRequest: 32,
-  /** Blocks that one answer brings: an eighth does not fit a datagram. */
+  /** Maximum number of blocks in one data reply. An eighth block would not fit in a datagram. */
   blocksPerReply: 7,
-  /** Blocks that are being read from the store for others; further requests are dropped. */
+  /**
+   * Maximum number of blocks that a node reads from storage for other nodes at one time. Further requests are dropped.
+   */
   pendingBlockReads: 1_024,
-  /** Entries of the log that stay readable; older ones are OUT_OF_RANGE and are no longer sent to peers that lack them. */
+  /**
+   * Maximum number of log entries that a node retains. Reading an older entry fails with OUT_OF_RANGE, and the node no
+   * longer sends that entry to peers. The limit is lower if the process has less than 2 GiB of memory.
+   */
   logEntries: 1_048_576,
-  /** About the bytes of their texts, of which the oldest go likewise. Less where the process has less than 2 GiB: `memoryLimits`. */
+  /**
+   * Approximate maximum size of the payloads in the log, in bytes. The oldest entry is evicted first. The limit is
+   * lower if the process has less than 2 GiB of memory.
+   */
   logBytes: 268_435_456,
 } as const;
 
-/** Bytes of an IPv4 and a UDP header. */
+/** Combined size of an IPv4 header and a UDP header, in bytes. */
 export const HEADER_BYTES = 28;

@@ -1,26 +1,31 @@
 import { LIMITS } from './limits.js';
 
-/** The bounds of what a node keeps of rumors. They are lower where there is little memory. */
+/** The limits on stored rumors and origins that scale with the available memory. */
 export type MemoryLimits = Readonly<Record<'logEntries' | 'logBytes' | 'bufferedRumorBytes' | 'origins', number>>;
 
-const FULL: MemoryLimits = LIMITS;
+const DEFAULT_LIMITS: MemoryLimits = LIMITS;
 
 /**
- * `memory`: bytes that the node may take; undefined where it need not care. The log may take a quarter of them, the origins an eighth: the rest
- * is for the datagrams in work, for the API's callers and for the program itself.
+ * Returns the limits for a node with the given amount of memory. The log may use a quarter of the memory, and the
+ * origins an eighth. The rest is left for buffered rumors, datagrams in transit, API calls and the program itself.
+ *
+ * @param memory - Memory available to the node, in bytes. If undefined, the values of `LIMITS` apply unchanged.
  */
 export function memoryLimits(memory: number | undefined): MemoryLimits {
-  if (memory === undefined) return FULL;
+  if (memory === undefined) return DEFAULT_LIMITS;
   return {
-    logEntries: Math.min(FULL.logEntries, Math.ceil(memory / 8 / ENTRY_BYTES)),
-    logBytes: Math.min(FULL.logBytes, memory / 8),
-    bufferedRumorBytes: Math.min(FULL.bufferedRumorBytes, memory / 32),
-    origins: Math.min(FULL.origins, Math.ceil(memory / 8 / ORIGIN_BYTES)),
+    logEntries: Math.min(DEFAULT_LIMITS.logEntries, Math.ceil(memory / 8 / ENTRY_BYTES)),
+    logBytes: Math.min(DEFAULT_LIMITS.logBytes, memory / 8),
+    bufferedRumorBytes: Math.min(DEFAULT_LIMITS.bufferedRumorBytes, memory / 32),
+    origins: Math.min(DEFAULT_LIMITS.origins, Math.ceil(memory / 8 / ORIGIN_BYTES)),
   };
 }
 
-/** Of an entry of the log beside its text, with the rumor that it is of. */
+/** Approximate memory use of a log entry and its rumor, excluding the payload, in bytes. */
 const ENTRY_BYTES = 256;
 
-/** Of an origin with a long name and a signed rumor without a text, its places in vector, trees and chains included. */
+/**
+ * Approximate memory use of an origin, in bytes. The estimate includes a long name, a signed route rumor, and the
+ * entries in the version vector, the broadcast trees and the signature chains.
+ */
 const ORIGIN_BYTES = 1_600;

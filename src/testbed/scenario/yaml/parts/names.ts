@@ -61,8 +61,8 @@ export const nodeSettings: Shape<Partial<Settings>> = record(
 
 function fieldOf(name: SettingName): Field<number> {
   const { unit, description, default: value, strategy }: SettingDefinition = SETTING_DEFINITIONS[name];
-  const more = strategy === undefined ? '' : `; with strategy: ${strategy}`;
-  return { shape: settingValue(name), about: `${description} (${unit}; default ${value}${more})` };
+  const more = strategy === undefined ? '' : ` Applies only with strategy: ${strategy}.`;
+  return { shape: settingValue(name), about: `${description} Unit: ${unit}. Default: ${value}.${more}` };
 }
 
 const PROFILE_NAMES = Object.keys(YEARS) as `${CourseYear}`[];
