@@ -8,28 +8,28 @@ tests:
     input_series:
       - { series: 'up{job="peerster",instance="a"}', values: 1x60 }
       - { series: 'peerster_ready{job="peerster",instance="a"}', values: 1x60 }
-      - { series: 'peerster_rumors_held{job="peerster",instance="a"}', values: 0+100x60 }
-      - { series: 'peerster_rumors_held{job="peerster",instance="b"}', values: 0+100x60 }
-      - { series: 'peerster_last_heard_timestamp_seconds{job="peerster",instance="a"}', values: 0+30x60 }
-      - { series: 'peerster_peers{job="peerster",instance="a",kind="configured",state="heard"}', values: 1x60 }
-      - { series: 'peerster_peers{job="peerster",instance="a",kind="configured",state="silent"}', values: 0x60 }
+      - { series: 'peerster_version_vector_rumors{job="peerster",instance="a"}', values: 0+100x60 }
+      - { series: 'peerster_version_vector_rumors{job="peerster",instance="b"}', values: 0+100x60 }
+      - { series: 'peerster_last_receive_timestamp_seconds{job="peerster",instance="a"}', values: 0+30x60 }
+      - { series: 'peerster_peers{job="peerster",instance="a",kind="configured",state="active"}', values: 1x60 }
+      - { series: 'peerster_peers{job="peerster",instance="a",kind="configured",state="unresponsive"}', values: 0x60 }
     alert_rule_test:
       - { eval_time: 25m, alertname: PeersterDown }
       - { eval_time: 25m, alertname: PeersterNotReady }
-      - { eval_time: 25m, alertname: PeersterHearsNobody }
-      - { eval_time: 25m, alertname: PeersterBehind }
-      - { eval_time: 25m, alertname: PeersterPeerSilent }
+      - { eval_time: 25m, alertname: PeersterNodeIsolated }
+      - { eval_time: 25m, alertname: PeersterNodeLagging }
+      - { eval_time: 25m, alertname: PeersterPeerUnresponsive }
 
   - name: a node that is cut off is behind and hears nobody
     interval: 30s
     input_series:
-      - { series: 'peerster_rumors_held{job="peerster",instance="a"}', values: 0+100x60 }
-      - { series: 'peerster_rumors_held{job="peerster",instance="b"}', values: 0+100x10 1000x50 }
-      - { series: 'peerster_last_heard_timestamp_seconds{job="peerster",instance="b"}', values: 0+30x10 300x50 }
-      - { series: 'peerster_peers{job="peerster",instance="b",kind="configured",state="heard"}', values: 1x60 }
+      - { series: 'peerster_version_vector_rumors{job="peerster",instance="a"}', values: 0+100x60 }
+      - { series: 'peerster_version_vector_rumors{job="peerster",instance="b"}', values: 0+100x10 1000x50 }
+      - { series: 'peerster_last_receive_timestamp_seconds{job="peerster",instance="b"}', values: 0+30x10 300x50 }
+      - { series: 'peerster_peers{job="peerster",instance="b",kind="configured",state="active"}', values: 1x60 }
     alert_rule_test:
       - eval_time: 20m
-        alertname: PeersterBehind
+        alertname: PeersterNodeLagging
         exp_alerts:
           - exp_labels: { severity: page, job: peerster, instance: b }
             exp_annotations:
@@ -38,7 +38,7 @@ tests:
                 Gossip should close such gaps within seconds. Look for silent peers, for losses in receive buffers (net.core.rmem_max), and for a log
                 that is full at the others, which then no longer have what is missing.
       - eval_time: 20m
-        alertname: PeersterHearsNobody
+        alertname: PeersterNodeIsolated
         exp_alerts:
           - exp_labels: { severity: page, job: peerster, instance: b }
             exp_annotations:

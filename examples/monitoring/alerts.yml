@@ -18,16 +18,16 @@ groups:
           summary: "{{ $labels.instance }} may not issue ids"
           description: It waits for a peer that knows which ids it has used before. Check its -peers, and whether UDP reaches them.
 
-      - alert: PeersterHearsNobody
-        expr: time() - peerster_last_heard_timestamp_seconds > 60 and on (instance, job) sum by (instance, job) (peerster_peers) > 0
+      - alert: PeersterNodeIsolated
+        expr: time() - peerster_last_receive_timestamp_seconds > 60 and on (instance, job) sum by (instance, job) (peerster_peers) > 0
         for: 1m
         labels: { severity: page }
         annotations:
           summary: "{{ $labels.instance }} has heard no peer for a minute"
           description: "The node is cut off: a firewall, a wrong -advertise, or all its peers are down."
 
-      - alert: PeersterBehind
-        expr: peerster_rumors_held < on (job) group_left () max by (job) (peerster_rumors_held offset 1m)
+      - alert: PeersterNodeLagging
+        expr: peerster_version_vector_rumors < on (job) group_left () max by (job) (peerster_version_vector_rumors offset 1m)
         for: 5m
         labels: { severity: page }
         annotations:
@@ -36,30 +36,30 @@ groups:
             Gossip should close such gaps within seconds. Look for silent peers, for losses in receive buffers (net.core.rmem_max), and for a log
             that is full at the others, which then no longer have what is missing.
 
-      - alert: PeersterPeerSilent
-        expr: peerster_peers{kind="configured",state="silent"} > 0
+      - alert: PeersterPeerUnresponsive
+        expr: peerster_peers{kind="configured",state="unresponsive"} > 0
         for: 15m
         labels: { severity: ticket }
         annotations:
           summary: "{{ $labels.instance }} does not hear {{ $value }} of its configured peers"
           description: They are down or cut off, or the list is old. `peerster peers` names them.
 
-      - alert: PeersterNameUsedTwice
-        expr: increase(peerster_drops_total{reason="collision"}[10m]) > 0
+      - alert: PeersterRumorCollision
+        expr: increase(peerster_packets_dropped_total{reason="collision"}[10m]) > 0
         labels: { severity: page }
         annotations:
           summary: "{{ $labels.instance }} got two texts under one id"
           description: Two nodes publish under one name, or somebody forges rumors. The log of the node names the origin.
 
-      - alert: PeersterLosesDatagrams
-        expr: rate(peerster_machine_receive_buffer_errors_total[5m]) > 10
+      - alert: PeersterReceiveBufferErrors
+        expr: rate(peerster_host_receive_buffer_errors_total[5m]) > 10
         for: 10m
         labels: { severity: ticket }
         annotations:
           summary: The machine of {{ $labels.instance }} loses datagrams
           description: "Receive buffers are full: raise net.core.rmem_max to 4194304, or give the node more processor."
 
-      - alert: PeersterApiFails
+      - alert: PeersterApiErrors
         expr: sum by (instance, grpc_method) (rate(grpc_server_handled_total{grpc_code=~"INTERNAL|UNKNOWN|DATA_LOSS"}[5m])) > 0
         for: 5m
         labels: { severity: ticket }
@@ -75,7 +75,7 @@ groups:
           summary: The disk of {{ $labels.instance }} takes {{ $value | humanizeDuration }} for a sync
           description: "Each answer to SendMessage waits for one: move -data to a faster disk, or see what else writes there."
 
-      - alert: PeersterBusy
+      - alert: PeersterEventLoopLag
         expr: nodejs_eventloop_lag_p99_seconds > 0.5
         for: 10m
         labels: { severity: ticket }

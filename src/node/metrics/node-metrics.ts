@@ -47,7 +47,7 @@ function addTraffic(metrics: MetricRegistry, control: NodeControl): void {
   for (const [name, help, column] of TRAFFIC)
     metrics.counter({ name: `peerster_${name}`, help, labelNames: ['kind'] }, () => byKind(counters, column));
   const drops = {
-    name: 'peerster_drops_total',
+    name: 'peerster_packets_dropped_total',
     help: 'Datagrams and packets that changed nothing, by the reason.',
     labelNames: ['reason'],
   };
@@ -58,7 +58,7 @@ function addTraffic(metrics: MetricRegistry, control: NodeControl): void {
   );
   metrics.counter(
     {
-      name: 'peerster_machine_receive_buffer_errors_total',
+      name: 'peerster_host_receive_buffer_errors_total',
       help: 'Datagrams that this machine lost since the node started because a receive buffer was full, over all its sockets.',
     },
     () => control.receiveBufferErrors() ?? [],
@@ -108,7 +108,7 @@ function addNeighborhood(metrics: MetricRegistry, control: NodeControl): void {
   );
   metrics.gauge(
     {
-      name: 'peerster_last_heard_timestamp_seconds',
+      name: 'peerster_last_receive_timestamp_seconds',
       help: 'When the last datagram of any peer came, in seconds since 1970; 0: none has.',
     },
     () =>
@@ -129,44 +129,44 @@ function addNeighborhood(metrics: MetricRegistry, control: NodeControl): void {
 
 function countPeers(control: NodeControl): readonly Sample[] {
   const peers = control.query((node) => node.listPeers());
-  const silentSince = control.clock.now() - silenceLimit(control, peers.length);
-  return ['configured', 'learned'].flatMap((kind) => {
+  const activeSince = control.clock.now() - unresponsiveTimeout(control, peers.length);
+  return ['configured', 'discovered'].flatMap((kind) => {
     const ofKind = peers.filter(({ configured }) => configured === (kind === 'configured'));
-    const heard = ofKind.filter(({ heardAt = Number.NEGATIVE_INFINITY }) => heardAt >= silentSince).length;
+    const active = ofKind.filter(({ heardAt = Number.NEGATIVE_INFINITY }) => heardAt >= activeSince).length;
     return [
-      { labels: { kind, state: 'heard' }, value: heard },
-      { labels: { kind, state: 'silent' }, value: ofKind.length - heard },
+      { labels: { kind, state: 'active' }, value: active },
+      { labels: { kind, state: 'unresponsive' }, value: ofKind.length - active },
     ];
   });
 }
 
 /** Ms: a machine may be busy for a while. */
-const LEAST_SILENCE = 30_000;
+const MIN_UNRESPONSIVE_TIMEOUT_MS = 30_000;
 
 /**
  * Ms of silence after which a peer counts as silent. A peer with as many neighbors as this node sends it a Status once in so many periods of
  * anti-entropy on average; of 22,000 such peers one is silent for ten times as long.
  */
-function silenceLimit(control: NodeControl, peers: number): number {
+function unresponsiveTimeout(control: NodeControl, peers: number): number {
   const { antiEntropy } = control.query(({ settings }) => settings);
-  return Math.max(LEAST_SILENCE, 10 * (antiEntropy || 1_000) * peers);
+  return Math.max(MIN_UNRESPONSIVE_TIMEOUT_MS, 10 * (antiEntropy || 1_000) * peers);
 }
 
 function addLog(metrics: MetricRegistry, control: NodeControl): void {
   const log = control.query((node) => node.log);
   metrics.gauge(
     {
-      name: 'peerster_rumors_held',
+      name: 'peerster_version_vector_rumors',
       help: 'Rumors up to which the vector of the node reaches, over all origins. A node with less than others lacks something.',
     },
     () => control.query((node) => node.vector().reduce((sum, { nextId }) => sum + nextId - 1, 0)),
   );
   metrics.gauge(
-    { name: 'peerster_log_next_number', help: 'Number that the next message will have in the log.' },
+    { name: 'peerster_log_next_offset', help: 'Number that the next message will have in the log.' },
     () => log.end + 1,
   );
   metrics.gauge(
-    { name: 'peerster_log_oldest_number', help: 'Number of the oldest message that can still be read.' },
+    { name: 'peerster_log_oldest_offset', help: 'Number of the oldest message that can still be read.' },
     () => log.oldest + 1,
   );
   metrics.gauge(

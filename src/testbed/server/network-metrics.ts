@@ -23,7 +23,7 @@ const NOTHING: Progress = { seconds: 0, datagrams: 0, lost: 0, deliveries: 0 };
 /** The metrics that only grow: the name, what it counts, and its part of the progress. */
 const COUNTERS = [
   ['network_time_seconds_total', 'Time that has passed in networks: virtual time in emulated ones.', 'seconds'],
-  ['network_datagrams_total', 'Datagrams that nodes of networks have sent.', 'datagrams'],
+  ['network_datagrams_sent_total', 'Datagrams that nodes of networks have sent.', 'datagrams'],
   ['network_datagrams_lost_total', 'Datagrams that links of networks have lost.', 'lost'],
   ['network_deliveries_total', 'Rumors that nodes of networks have accepted from other nodes.', 'deliveries'],
 ] as const;

@@ -59,13 +59,13 @@ describe('the metrics of a node', () => {
     expect(valueOf(there, 'peerster_messages_accepted_total', { kind: 'rumor', source: 'peer' })).toBe(3);
     expect(valueOf(there, 'peerster_messages_accepted_total', { kind: 'private', source: 'peer' })).toBe(0);
     expect(valueOf(there, 'peerster_rumors_received_total')).toBeGreaterThanOrEqual(3);
-    expect(valueOf(there, 'peerster_rumors_held')).toBe(3);
-    expect(valueOf(there, 'peerster_log_next_number')).toBe(4);
-    expect(valueOf(there, 'peerster_log_oldest_number')).toBe(1);
+    expect(valueOf(there, 'peerster_version_vector_rumors')).toBe(3);
+    expect(valueOf(there, 'peerster_log_next_offset')).toBe(4);
+    expect(valueOf(there, 'peerster_log_oldest_offset')).toBe(1);
     expect(valueOf(there, 'peerster_log_memory_bytes')).toBe('onetwothree'.length);
     expect(valueOf(there, 'peerster_routes')).toBe(1);
-    expect(valueOf(there, 'peerster_peers', { kind: 'learned', state: 'heard' })).toBe(1);
-    expect(valueOf(here, 'peerster_peers', { kind: 'configured', state: 'heard' })).toBe(1);
+    expect(valueOf(there, 'peerster_peers', { kind: 'discovered', state: 'active' })).toBe(1);
+    expect(valueOf(here, 'peerster_peers', { kind: 'configured', state: 'active' })).toBe(1);
     const { packetsOut, bytesOut } = ann.node.counters.byKind.status;
     expect(valueOf(await ann.scrape(), 'peerster_datagrams_sent_total', { kind: 'status' })).toBeGreaterThanOrEqual(
       packetsOut,
@@ -73,7 +73,7 @@ describe('the metrics of a node', () => {
     expect(valueOf(await ann.scrape(), 'peerster_sent_bytes_total', { kind: 'status' })).toBeGreaterThanOrEqual(
       bytesOut,
     );
-    expect((valueOf(there, 'peerster_last_heard_timestamp_seconds') ?? 0) * 1_000).toBeGreaterThan(
+    expect((valueOf(there, 'peerster_last_receive_timestamp_seconds') ?? 0) * 1_000).toBeGreaterThan(
       ann.node.info.startTime,
     );
     expect(valueOf(there, 'peerster_node_info', { name: 'ann', incarnation: ann.node.info.incarnation })).toBe(1);

@@ -216,7 +216,7 @@ test('the metrics of a server of networks add up all its networks, also those th
   expect(valueOf(running, 'peerster_network_nodes', { ...EMULATED, state: 'up' })).toBe(5);
   expect(valueOf(running, 'peerster_network_links', EMULATED)).toBe(5);
   expect(valueOf(running, 'peerster_network_deliveries_total', EMULATED)).toBe(4);
-  const datagrams = valueOf(running, 'peerster_network_datagrams_total', EMULATED) as number;
+  const datagrams = valueOf(running, 'peerster_network_datagrams_sent_total', EMULATED) as number;
   const seconds = valueOf(running, 'peerster_network_time_seconds_total', EMULATED) as number;
   expect([datagrams > 10, seconds >= 5]).toEqual([true, true]);
 
@@ -226,7 +226,7 @@ test('the metrics of a server of networks add up all its networks, also those th
   const later = await scrape();
   expect(valueOf(later, 'peerster_network_nodes', { ...EMULATED, state: 'up' })).toBe(2);
   expect(valueOf(later, 'peerster_network_time_seconds_total', EMULATED)).toBeGreaterThanOrEqual(seconds + 5);
-  expect(valueOf(later, 'peerster_network_datagrams_total', EMULATED)).toBeGreaterThan(datagrams);
+  expect(valueOf(later, 'peerster_network_datagrams_sent_total', EMULATED)).toBeGreaterThan(datagrams);
   expect(valueOf(later, 'grpc_server_handled_total', { grpc_method: 'CreateNetwork', grpc_code: 'OK' })).toBe(2);
   expect(valueOf(later, 'grpc_server_handled_total', { grpc_method: 'SendMessage', grpc_code: 'OK' })).toBe(1);
 });
@@ -237,7 +237,7 @@ test('a metric that counts does not fall when the warm-up of a network ends', as
   const counts: number[] = [];
   for (const ms of [900, 101]) {
     await networks.advance({ duration: toDuration(ms) });
-    counts.push(valueOf(await scrape(), 'peerster_network_datagrams_total', EMULATED) as number);
+    counts.push(valueOf(await scrape(), 'peerster_network_datagrams_sent_total', EMULATED) as number);
   }
   expect(counts[0]).toBeGreaterThan(0);
   expect(counts[1]).toBeGreaterThanOrEqual(counts[0] as number);
