@@ -1,9 +1,9 @@
-# promtool test rules alerts.test.yml
+# Unit tests for alerts.yml. Run them with: promtool test rules alerts.test.yml
 rule_files: [alerts.yml]
 evaluation_interval: 30s
 
 tests:
-  - name: three nodes that are well raise no alert
+  - name: healthy nodes raise no alerts
     interval: 30s
     input_series:
       - { series: 'up{job="peerster",instance="a"}', values: 1x60 }
@@ -20,7 +20,7 @@ tests:
       - { eval_time: 25m, alertname: PeersterNodeLagging }
       - { eval_time: 25m, alertname: PeersterPeerUnresponsive }
 
-  - name: a node that is cut off is behind and hears nobody
+  - name: a partitioned node raises the lagging and isolated alerts
     interval: 30s
     input_series:
       - { series: 'peerster_version_vector_rumors{job="peerster",instance="a"}', values: 0+100x60 }
@@ -33,14 +33,16 @@ tests:
         exp_alerts:
           - exp_labels: { severity: page, job: peerster, instance: b }
             exp_annotations:
-              summary: b lacks rumors that others have held for a minute
+              summary: "b is missing rumors that other nodes had a minute ago"
               description: >-
-                Gossip should close such gaps within seconds. Look for silent peers, for losses in receive buffers (net.core.rmem_max), and for a log
-                that is full at the others, which then no longer have what is missing.
+                Gossip normally repairs gaps within seconds. Check for unresponsive peers and receive buffer errors
+                (net.core.rmem_max). Also check whether the other nodes have already evicted the missing rumors from
+                their logs.
       - eval_time: 20m
         alertname: PeersterNodeIsolated
         exp_alerts:
           - exp_labels: { severity: page, job: peerster, instance: b }
             exp_annotations:
-              summary: b has heard no peer for a minute
-              description: "The node is cut off: a firewall, a wrong -advertise, or all its peers are down."
+              summary: "b has received nothing from its peers for over a minute"
+              description: >-
+                Check for a firewall that blocks UDP, an incorrect -advertise address, or an outage of all peers.

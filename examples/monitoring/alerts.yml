@@ -1,4 +1,5 @@
-# Alerts for gossip nodes. `severity: page` is for what loses messages or stops a node, `ticket` for what can wait until morning.
+# Prometheus alerting rules for Peerster nodes. Alerts with `severity: page` indicate message loss or an unavailable
+# node. Alerts with `severity: ticket` are not urgent.
 groups:
   - name: peerster
     rules:
@@ -7,78 +8,92 @@ groups:
         for: 1m
         labels: { severity: page }
         annotations:
-          summary: "{{ $labels.instance }} does not answer"
-          description: The process has ended, or its machine is gone. Its last log lines say why it ended.
+          summary: "{{ $labels.instance }} is down"
+          description: >-
+            Prometheus cannot scrape the node. Check that the host is reachable and the process is running. If the
+            process exited, its last log lines show the reason.
 
       - alert: PeersterNotReady
         expr: peerster_ready == 0
         for: 2m
         labels: { severity: page }
         annotations:
-          summary: "{{ $labels.instance }} may not issue ids"
-          description: It waits for a peer that knows which ids it has used before. Check its -peers, and whether UDP reaches them.
+          summary: "{{ $labels.instance }} is not ready to publish messages"
+          description: >-
+            The node is waiting for a peer to report which rumor IDs the node has already used. Check the -peers flag,
+            and check that UDP traffic reaches those peers.
 
       - alert: PeersterNodeIsolated
         expr: time() - peerster_last_receive_timestamp_seconds > 60 and on (instance, job) sum by (instance, job) (peerster_peers) > 0
         for: 1m
         labels: { severity: page }
         annotations:
-          summary: "{{ $labels.instance }} has heard no peer for a minute"
-          description: "The node is cut off: a firewall, a wrong -advertise, or all its peers are down."
+          summary: "{{ $labels.instance }} has received nothing from its peers for over a minute"
+          description: >-
+            Check for a firewall that blocks UDP, an incorrect -advertise address, or an outage of all peers.
 
       - alert: PeersterNodeLagging
         expr: peerster_version_vector_rumors < on (job) group_left () max by (job) (peerster_version_vector_rumors offset 1m)
         for: 5m
         labels: { severity: page }
         annotations:
-          summary: "{{ $labels.instance }} lacks rumors that others have held for a minute"
+          summary: "{{ $labels.instance }} is missing rumors that other nodes had a minute ago"
           description: >-
-            Gossip should close such gaps within seconds. Look for silent peers, for losses in receive buffers (net.core.rmem_max), and for a log
-            that is full at the others, which then no longer have what is missing.
+            Gossip normally repairs gaps within seconds. Check for unresponsive peers and receive buffer errors
+            (net.core.rmem_max). Also check whether the other nodes have already evicted the missing rumors from their
+            logs.
 
       - alert: PeersterPeerUnresponsive
         expr: peerster_peers{kind="configured",state="unresponsive"} > 0
         for: 15m
         labels: { severity: ticket }
         annotations:
-          summary: "{{ $labels.instance }} does not hear {{ $value }} of its configured peers"
-          description: They are down or cut off, or the list is old. `peerster peers` names them.
+          summary: "{{ $labels.instance }} has {{ $value }} unresponsive configured peers"
+          description: >-
+            The peers are down or unreachable, or the peer list is out of date. Run `peerster peers` to list them.
 
       - alert: PeersterRumorCollision
         expr: increase(peerster_packets_dropped_total{reason="collision"}[10m]) > 0
         labels: { severity: page }
         annotations:
-          summary: "{{ $labels.instance }} got two texts under one id"
-          description: Two nodes publish under one name, or somebody forges rumors. The log of the node names the origin.
+          summary: "{{ $labels.instance }} received different rumors with the same origin and ID"
+          description: >-
+            Two nodes are publishing under the same name, or rumors are being forged. The log output of the node shows
+            the origin.
 
       - alert: PeersterReceiveBufferErrors
         expr: rate(peerster_host_receive_buffer_errors_total[5m]) > 10
         for: 10m
         labels: { severity: ticket }
         annotations:
-          summary: The machine of {{ $labels.instance }} loses datagrams
-          description: "Receive buffers are full: raise net.core.rmem_max to 4194304, or give the node more processor."
+          summary: "The host of {{ $labels.instance }} is dropping UDP datagrams"
+          description: >-
+            Receive buffers are overflowing. Raise net.core.rmem_max to 4194304, or give the node more CPU.
 
       - alert: PeersterApiErrors
         expr: sum by (instance, grpc_method) (rate(grpc_server_handled_total{grpc_code=~"INTERNAL|UNKNOWN|DATA_LOSS"}[5m])) > 0
         for: 5m
         labels: { severity: ticket }
         annotations:
-          summary: "{{ $labels.grpc_method }} of {{ $labels.instance }} fails by a fault of the program"
-          description: The log of the node has the details.
+          summary: "{{ $labels.grpc_method }} on {{ $labels.instance }} is failing with server errors"
+          description: >-
+            Calls are failing with INTERNAL, UNKNOWN or DATA_LOSS. See the log output of the node for details.
 
       - alert: PeersterSlowDisk
         expr: histogram_quantile(0.99, sum by (le, instance) (rate(peerster_log_sync_duration_seconds_bucket[5m]))) > 0.5
         for: 10m
         labels: { severity: ticket }
         annotations:
-          summary: The disk of {{ $labels.instance }} takes {{ $value | humanizeDuration }} for a sync
-          description: "Each answer to SendMessage waits for one: move -data to a faster disk, or see what else writes there."
+          summary: "The p99 log sync latency of {{ $labels.instance }} is {{ $value | humanizeDuration }}"
+          description: >-
+            By default, SendMessage waits for a sync. Move the data directory (-data) to a faster disk, or check for
+            other processes that write to the disk.
 
       - alert: PeersterEventLoopLag
         expr: nodejs_eventloop_lag_p99_seconds > 0.5
         for: 10m
         labels: { severity: ticket }
         annotations:
-          summary: "{{ $labels.instance }} does not answer for {{ $value | humanizeDuration }} at a time"
-          description: It has too little processor for its load, or swaps.
+          summary: "The p99 event loop lag of {{ $labels.instance }} is {{ $value | humanizeDuration }}"
+          description: >-
+            The node has too little CPU for its load, or the host is swapping.

@@ -1,5 +1,5 @@
-# Prometheus for three nodes on this machine: peerster node -metrics=9101 …, 9102 and 9103.
-# prometheus --config.file=prometheus.yml, then http://127.0.0.1:9090
+# Prometheus configuration for three local nodes, started with -metrics=9101, -metrics=9102 and -metrics=9103.
+# Run `prometheus --config.file=prometheus.yml`, then open http://127.0.0.1:9090.
 global:
   scrape_interval: 10s
   evaluation_interval: 10s

@@ -22,15 +22,15 @@ if (spawnSync('prometheus', ['--version']).status !== 0) {
 }
 
 const PANELS = [
-  'Rumors that a node lacks',
+  'Missing rumors',
   'Messages accepted per second',
-  'Seconds since a peer was heard',
+  'Time since last datagram',
   'Datagrams sent per second, by kind',
-  'Copies of each rumor that come',
-  'Lost and repeated datagrams per second',
-  'Duration of calls, 99 of 100',
+  'Rumor redundancy',
+  'Retransmissions and errors per second',
+  'RPC latency (p99)',
   'Memory',
-  'Processor',
+  'CPU',
 ];
 /** Seconds: before the cut, of the cut, and after it. Rates need a few seconds of data first. */
 const PHASES = { start: 15, before: 40, cut: 40, after: 60 };

@@ -20,13 +20,15 @@ export class CallMetrics implements CallObserver {
       help,
       labelNames,
     });
-    this.countStarted = metrics.events(describe('started_total', 'Calls of the API that have begun.', METHOD_LABELS));
+    this.countStarted = metrics.events(
+      describe('started_total', 'Total number of RPCs started on the server.', METHOD_LABELS),
+    );
     this.countHandled = metrics.events(
-      describe('handled_total', 'Calls of the API that have ended, by their status.', CODE_LABELS),
+      describe('handled_total', 'Total number of RPCs completed on the server, by status code.', CODE_LABELS),
     );
     const duration = describe(
       'handling_seconds',
-      'Duration of calls of the API; a stream lasts as long as its caller reads it.',
+      'Duration of RPCs, in seconds. For a streaming RPC, this is the lifetime of the stream.',
       METHOD_LABELS,
     );
     this.noteDuration = metrics.durations({ ...duration, buckets: BUCKETS });

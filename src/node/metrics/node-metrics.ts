@@ -24,22 +24,26 @@ function addIdentity(metrics: MetricRegistry, control: NodeControl): void {
   metrics.gauge(
     {
       name: 'peerster_node_info',
-      help: 'Always 1; the labels have the name of the node and its incarnation, within which numbers of messages hold.',
+      help: 'A constant 1, labeled with the node name and the incarnation that identifies the log.',
       labelNames: ['name', 'incarnation'],
     },
     () => [{ labels: { name, incarnation }, value: 1 }],
   );
-  metrics.gauge({ name: 'peerster_ready', help: 'Whether the node may issue ids of its own: 1 or 0.' }, () =>
-    control.query(({ isSettled }) => (isSettled && !control.closing.aborted ? 1 : 0)),
+  metrics.gauge(
+    {
+      name: 'peerster_ready',
+      help: 'Whether the node is ready to publish messages (1) or is still recovering its rumor IDs or shutting down (0).',
+    },
+    () => control.query(({ isSettled }) => (isSettled && !control.closing.aborted ? 1 : 0)),
   );
 }
 
 /** Metrics by kind: the name, what it counts, and its column of the counters. */
 const TRAFFIC = [
-  ['datagrams_received_total', 'Datagrams that came and could be read, by what they carried.', 'packetsIn'],
-  ['datagrams_sent_total', 'Datagrams sent, by what they carried.', 'packetsOut'],
-  ['received_bytes_total', 'Bytes of datagrams that came, without headers, by what they carried.', 'bytesIn'],
-  ['sent_bytes_total', 'Bytes of datagrams sent, without headers, by what they carried.', 'bytesOut'],
+  ['datagrams_received_total', 'Total number of datagrams received and decoded, by packet kind.', 'packetsIn'],
+  ['datagrams_sent_total', 'Total number of datagrams sent, by packet kind.', 'packetsOut'],
+  ['received_bytes_total', 'Total bytes received, excluding IP and UDP headers, by packet kind.', 'bytesIn'],
+  ['sent_bytes_total', 'Total bytes sent, excluding IP and UDP headers, by packet kind.', 'bytesOut'],
 ] as const;
 
 function addTraffic(metrics: MetricRegistry, control: NodeControl): void {
@@ -48,23 +52,26 @@ function addTraffic(metrics: MetricRegistry, control: NodeControl): void {
     metrics.counter({ name: `peerster_${name}`, help, labelNames: ['kind'] }, () => byKind(counters, column));
   const drops = {
     name: 'peerster_packets_dropped_total',
-    help: 'Datagrams and packets that changed nothing, by the reason.',
+    help: 'Total number of incoming datagrams and packets that the node dropped, by reason.',
     labelNames: ['reason'],
   };
   metrics.counter(drops, () => DROP_REASONS.map((reason) => ({ labels: { reason }, value: counters.drops[reason] })));
   metrics.counter(
-    { name: 'peerster_send_errors_total', help: 'Datagrams that the system refused to send.' },
+    { name: 'peerster_send_errors_total', help: 'Total number of datagrams that the operating system failed to send.' },
     () => control.sendErrors,
   );
   metrics.counter(
     {
       name: 'peerster_host_receive_buffer_errors_total',
-      help: 'Datagrams that this machine lost since the node started because a receive buffer was full, over all its sockets.',
+      help: 'Total number of UDP datagrams dropped since the node started because a receive buffer was full, across all sockets of the host. Linux only.',
     },
     () => control.receiveBufferErrors() ?? [],
   );
   metrics.counter(
-    { name: 'peerster_retransmissions_total', help: 'Rumors sent to a peer again before it had acknowledged them.' },
+    {
+      name: 'peerster_retransmissions_total',
+      help: 'Total number of rumors retransmitted because a peer had not acknowledged them.',
+    },
     () => control.query(({ retransmissionCount }) => retransmissionCount),
   );
 }
@@ -78,7 +85,7 @@ const ENTRY_KINDS: readonly EntryKind[] = ['rumor', 'simple', 'private'];
 function addMessages(metrics: MetricRegistry, control: NodeControl): void {
   const countAccepted = metrics.events({
     name: 'peerster_messages_accepted_total',
-    help: 'Messages that the node accepted, by kind and source: "client" for those published here, "peer" for those that came.',
+    help: 'Total number of messages appended to the log, by kind and source ("client" if published on this node, otherwise "peer").',
     labelNames: ['kind', 'source'],
   });
   for (const kind of ENTRY_KINDS) for (const source of ['client', 'peer']) countAccepted({ kind, source }, 0);
@@ -92,7 +99,7 @@ function addMessages(metrics: MetricRegistry, control: NodeControl): void {
   });
   const countReceived = metrics.events({
     name: 'peerster_rumors_received_total',
-    help: 'Rumors with a text that came, also those that the node held already.',
+    help: 'Total number of rumors received, including duplicates and excluding route rumors.',
   });
   control.onEvent(new Set(['rumor']), (event) => event.kind === 'rumor' && event.rumor.text !== '' && countReceived());
 }
@@ -101,7 +108,7 @@ function addNeighborhood(metrics: MetricRegistry, control: NodeControl): void {
   metrics.gauge(
     {
       name: 'peerster_peers',
-      help: 'Peers: configured or learned ones, heard recently or silent for far longer than anti-entropy explains.',
+      help: 'Number of peers, by kind (configured or discovered) and state (active, or unresponsive if no datagram has arrived recently).',
       labelNames: ['kind', 'state'],
     },
     () => countPeers(control),
@@ -109,7 +116,7 @@ function addNeighborhood(metrics: MetricRegistry, control: NodeControl): void {
   metrics.gauge(
     {
       name: 'peerster_last_receive_timestamp_seconds',
-      help: 'When the last datagram of any peer came, in seconds since 1970; 0: none has.',
+      help: 'Unix time of the last datagram received from any current peer, or 0 if there was none.',
     },
     () =>
       Math.max(
@@ -119,10 +126,10 @@ function addNeighborhood(metrics: MetricRegistry, control: NodeControl): void {
           .map(({ heardAt }) => (heardAt === undefined ? 0 : control.wallTime(heardAt))),
       ) / 1_000,
   );
-  metrics.gauge({ name: 'peerster_routes', help: 'Nodes that this one knows the way to.' }, () =>
+  metrics.gauge({ name: 'peerster_routes', help: 'Number of destinations in the routing table.' }, () =>
     control.query(({ routes }) => routes.list().length),
   );
-  metrics.gauge({ name: 'peerster_origins', help: 'Nodes of which this one holds rumors.' }, () =>
+  metrics.gauge({ name: 'peerster_origins', help: 'Number of origins in the version vector.' }, () =>
     control.query((node) => node.vector().length),
   );
 }
@@ -157,28 +164,31 @@ function addLog(metrics: MetricRegistry, control: NodeControl): void {
   metrics.gauge(
     {
       name: 'peerster_version_vector_rumors',
-      help: 'Rumors up to which the vector of the node reaches, over all origins. A node with less than others lacks something.',
+      help: 'Number of rumors that the version vector covers, summed over all origins. A node with a lower value than other nodes is missing rumors.',
     },
     () => control.query((node) => node.vector().reduce((sum, { nextId }) => sum + nextId - 1, 0)),
   );
   metrics.gauge(
-    { name: 'peerster_log_next_offset', help: 'Number that the next message will have in the log.' },
+    { name: 'peerster_log_next_offset', help: 'Offset that the next message in the log will have.' },
     () => log.end + 1,
   );
   metrics.gauge(
-    { name: 'peerster_log_oldest_offset', help: 'Number of the oldest message that can still be read.' },
+    { name: 'peerster_log_oldest_offset', help: 'Offset of the oldest message that the log retains.' },
     () => log.oldest + 1,
   );
   metrics.gauge(
-    { name: 'peerster_log_memory_bytes', help: 'Size of the texts of the log in memory.' },
+    {
+      name: 'peerster_log_memory_bytes',
+      help: 'Approximate size of the message payloads that the log keeps in memory, in bytes.',
+    },
     () => log.bytes,
   );
   const { storage, logDisk } = control;
   if (storage === undefined || logDisk === undefined) return;
-  metrics.gauge({ name: 'peerster_log_disk_bytes', help: 'Size of the log on disk.' }, () => storage.bytes);
+  metrics.gauge({ name: 'peerster_log_disk_bytes', help: 'Size of the log on disk, in bytes.' }, () => storage.bytes);
   const noteSync = metrics.durations({
     name: 'peerster_log_sync_duration_seconds',
-    help: 'Duration of the syncs of the log to disk. Who sends a message waits for one.',
+    help: 'Latency of syncing the log to disk, in seconds. By default, SendMessage waits for a sync.',
     buckets: SYNC_BUCKETS,
   });
   logDisk.onSync = (ms) => noteSync(ms / 1_000);
@@ -196,7 +206,7 @@ export function addProcessMetrics(metrics: MetricRegistry): void {
   for (const name of MISNAMED) metrics.registry.removeSingleMetric(name);
   const description = {
     name: 'peerster_build_info',
-    help: 'Always 1; the label has the version of the program.',
+    help: 'A constant 1, labeled with the Peerster version.',
     labelNames: ['version'],
   };
   metrics.gauge(description, () => [{ labels: { version: VERSION }, value: 1 }]);

@@ -22,10 +22,18 @@ const NOTHING: Progress = { seconds: 0, datagrams: 0, lost: 0, deliveries: 0 };
 
 /** The metrics that only grow: the name, what it counts, and its part of the progress. */
 const COUNTERS = [
-  ['network_time_seconds_total', 'Time that has passed in networks: virtual time in emulated ones.', 'seconds'],
-  ['network_datagrams_sent_total', 'Datagrams that nodes of networks have sent.', 'datagrams'],
-  ['network_datagrams_lost_total', 'Datagrams that links of networks have lost.', 'lost'],
-  ['network_deliveries_total', 'Rumors that nodes of networks have accepted from other nodes.', 'deliveries'],
+  [
+    'network_time_seconds_total',
+    'Total time elapsed in all networks, in seconds. Emulated networks count virtual time.',
+    'seconds',
+  ],
+  ['network_datagrams_sent_total', 'Total number of datagrams sent by the nodes of all networks.', 'datagrams'],
+  ['network_datagrams_lost_total', 'Total number of datagrams lost on the links of all networks.', 'lost'],
+  [
+    'network_deliveries_total',
+    'Total number of rumors delivered to nodes other than their origin, in all networks.',
+    'deliveries',
+  ],
 ] as const;
 
 /**
@@ -43,15 +51,19 @@ class NetworkMetrics {
       help,
       labelNames: ['engine', ...labelNames],
     });
-    metrics.gauge(describe('networks', 'Networks of the server.'), () => this.sum(() => 1));
+    metrics.gauge(describe('networks', 'Number of networks on the server.'), () => this.sum(() => 1));
     metrics.gauge(
-      describe('network_nodes', 'Nodes of all networks that are not gone, by whether they are up.', 'state'),
+      describe(
+        'network_nodes',
+        'Number of nodes in all networks, excluding removed nodes, by state (up or down).',
+        'state',
+      ),
       () => [
         ...this.sum(({ engine }) => countNetwork(engine).up, { state: 'up' }),
         ...this.sum(({ engine }) => countNetwork(engine).nodes - countNetwork(engine).up, { state: 'down' }),
       ],
     );
-    metrics.gauge(describe('network_links', 'Links of all networks.'), () =>
+    metrics.gauge(describe('network_links', 'Number of links in all networks.'), () =>
       this.sum(({ engine }) => countNetwork(engine).links),
     );
     for (const [name, help, part] of COUNTERS) metrics.counter(describe(name, help), () => this.count(part));
