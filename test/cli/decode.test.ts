@@ -38,7 +38,7 @@ const bytesOf = (hex: string) => new Uint8Array(Buffer.from(hex, 'hex'));
 describe('peerster decode with hex', () => {
   test('explains every argument, in order', async () => {
     const explained = await runJson([RUMOR, '0x1A 02:12 00', '']);
-    expect(explained.map((one) => one['verdict'])).toEqual([
+    expect(explained.map((one) => one['disposition'])).toEqual([
       { dropped: false, kind: 'rumor' },
       { dropped: false, kind: 'status' },
       { dropped: true, reason: 'bad-message-count', why: 'it is empty' },

@@ -229,7 +229,7 @@ describe('the flags of a node', () => {
     expect(() => read(argument)).toThrow(message);
   });
 
-  test.each(['tls', 'token-file', 'data', 'sign-key', 'keys', 'shared', 'downloads'])(
+  test.each(['tls', 'token-file', 'data', 'sign-key', 'trusted-keys', 'shared', 'downloads'])(
     '-%s is refused where its value got lost',
     (flag) => {
       expect(() => read(`-${flag}=`)).toThrow(

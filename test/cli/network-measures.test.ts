@@ -141,7 +141,7 @@ describe('what a dissemination strategy records', () => {
   test.each([
     [
       "'view size', 3",
-      '"view size" cannot be a column: take up to 32 names of a letter and then letters, digits and _, and none of seed, engine, strategy, ms, node',
+      '"view size" cannot be a column: take up to 32 names of a letter and then letters, digits and _, and none of seed, engine, strategy, time_ms, node',
     ],
     ["'node', 3", '"node" cannot be a column'],
     ["'estimate', 0 / 0", 'node.record takes a finite number; estimate is NaN'],

@@ -58,7 +58,7 @@ export const COURSEWORK = [
   [
     'late-submission-is-graded-again-and-again',
     'grader/grading-queue.ts',
-    'const { isLate: _, ...alone } = hasFailedSince',
+    'const { isTimedOut: _, ...alone } = hasFailedSince',
     'const alone = hasFailedSince',
   ],
   [

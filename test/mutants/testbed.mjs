@@ -121,7 +121,7 @@ export const TESTBED = [
   [
     'run-that-ends-early-has-lost-its-deliveries',
     'report/results.ts',
-    'Math.min(shares.length, Math.floor(ms / step + 1e-9))',
+    'Math.min(fractions.length, Math.floor(ms / step + 1e-9))',
     'Math.floor(ms / step + 1e-9)',
   ],
   [
@@ -261,8 +261,8 @@ export const TESTBED = [
   [
     'second-process-of-a-sweep-overwrites-the-first',
     'runner/sweep/sweep-directory.ts',
-    'readPart(this.path, this.header, this.runs);\n    writePart',
-    'writePart',
+    'readShard(this.path, this.header, this.runs);\n    writeShard',
+    'writeShard',
   ],
   [
     'what-was-never-reached-took-no-time',

@@ -91,7 +91,7 @@ async function play(name: string, ...changes: readonly string[]): Promise<Played
     '-',
     ...options,
   );
-  const { numbers, measures } = JSON.parse(lines.join('\n')).summary;
+  const { metrics: numbers, customMetrics: measures } = JSON.parse(lines.join('\n')).summary;
   const means = Object.entries(numbers as Record<string, { mean: number }>).map(([key, { mean }]) => [key, mean]);
   return { numbers: Object.fromEntries(means), measures };
 }

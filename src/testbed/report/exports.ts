@@ -37,7 +37,7 @@ export function comparisonToJson(
 /** A module is among the files, with its hash. */
 function resultsOf({ scenario, passRate, summary, runs }: StrategyRuns) {
   const { path, parameters } = parseStrategyReference(strategyOf(scenario));
-  return { strategy: { module: path, parameters }, outcome: outcomeOf(passRate), rate: passRate, summary, runs };
+  return { strategy: { module: path, parameters }, outcome: outcomeOf(passRate), passRate, summary, runs };
 }
 
 function format(report: object): string {
@@ -125,7 +125,7 @@ export function formatCsvNumber(value: number): string {
   return value === Number.POSITIVE_INFINITY ? 'inf' : String(value);
 }
 
-/** A test case of JUnit XML; without `broken` and `skipped` it passed. */
+/** A test case of JUnit XML; without `failure` and `skipped` it passed. */
 export interface JunitCase {
   readonly name: string;
   readonly failure?: { readonly message: string; readonly details: string } | undefined;
@@ -206,7 +206,7 @@ function casesOf({ assertionResults, result: { checkCounts, violations, machine 
   return [
     ...assertionResults.map(({ assertion, passed, measured }) => ({
       name: assertion,
-      broken: passed ? undefined : { message: `measured: ${measured}`, details: machineSays },
+      failure: passed ? undefined : { message: `measured: ${measured}`, details: machineSays },
     })),
     ...requirements.map((requirement) => {
       const found = violations.filter((one) => one.requirement === requirement);
@@ -216,7 +216,7 @@ function casesOf({ assertionResults, result: { checkCounts, violations, machine 
         .join('\n');
       return {
         name: `${requirement}: ${TRAFFIC_REQUIREMENTS[requirement]}`,
-        broken: found.length === 0 ? undefined : { message, details },
+        failure: found.length === 0 ? undefined : { message, details },
       };
     }),
   ];

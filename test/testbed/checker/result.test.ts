@@ -25,7 +25,7 @@ const PRINTED = [
 const FINDING = describeViolation(DETECTED, (node) => `n${node}`, PRINTED);
 
 function seen(violations: readonly Violation[], unfit: readonly string[]) {
-  const machine = { ...UNFIT, unfit };
+  const machine = { ...UNFIT, overloadReasons: unfit };
   return { violations, checked: [['G5', 3]] as const, machine, overloads: [] };
 }
 

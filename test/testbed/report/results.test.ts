@@ -37,7 +37,7 @@ const strategy = {
   scenario: EMPTY_SCENARIO,
   engine: 'processes',
   runs: [run],
-  rate: passRateOf(['FAIL']),
+  passRate: passRateOf(['FAIL']),
 } as unknown as StrategyRuns;
 
 test('a failure is shown in whatever words', () => {

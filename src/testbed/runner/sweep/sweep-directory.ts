@@ -111,7 +111,7 @@ const NOT_VARIED: Readonly<Record<string, string>> = {
   seed: 'every run has its own: say --runs and --seed',
   engine: 'say --engine',
   name: 'it changes no run',
-  about: 'it changes no run',
+  description: 'it changes no run',
   pcap: 'a sweep writes no captures',
 };
 

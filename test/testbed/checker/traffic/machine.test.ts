@@ -36,7 +36,7 @@ describe('what the system says of itself', () => {
   });
 
   test('ticks of the processors, with those that other machines took', () => {
-    expect(readCpuTicks('cpu  10 1 5 80 2 0 1 1 9 9\ncpu0 1 1 1 1 1 1 1 1 1 1\n')).toEqual({ total: 100, cpuSteal: 1 });
+    expect(readCpuTicks('cpu  10 1 5 80 2 0 1 1 9 9\ncpu0 1 1 1 1 1 1 1 1 1 1\n')).toEqual({ total: 100, stolen: 1 });
     expect(readCpuTicks('')).toBeUndefined();
   });
 
@@ -189,7 +189,7 @@ describe('who had the processors', () => {
   });
 
   test('is not known before two rounds', () => {
-    expect(new ProcessorWatch().report()).toEqual({ cpuStarvation: 0, busyProcesses: [] });
+    expect(new ProcessorWatch().report()).toEqual({ starved: 0, restless: [] });
   });
 });
 
