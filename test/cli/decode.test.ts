@@ -41,7 +41,7 @@ describe('peerster decode with hex', () => {
     expect(explained.map((one) => one['disposition'])).toEqual([
       { dropped: false, kind: 'rumor' },
       { dropped: false, kind: 'status' },
-      { dropped: true, reason: 'bad-message-count', why: 'it is empty' },
+      { dropped: true, reason: 'bad-message-count', message: 'it is empty' },
     ]);
   });
 

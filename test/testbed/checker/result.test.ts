@@ -51,7 +51,9 @@ test('an assertion about what is not known is INVALID, and excuses nothing else'
 test('the reasons name the requirement, the node, the time and what was seen, with the datagrams', () => {
   const { reasons, violations, checkCounts } = resultOf([BROKEN], seen([FINDING], []));
   expect(reasons).toEqual(['G5: n1 answered nothing (1.500 s)', 'none lost: 90 %']);
-  expect(violations[0]?.evidence).toEqual([{ at: 1_400, from: 'n0', to: 'n1', summary: 'status {}', bytes: '1a00' }]);
+  expect(violations[0]?.evidence).toEqual([
+    { at: 1_400, from: 'n0', to: 'n1', summary: 'status {}', payloadHex: '1a00' },
+  ]);
   expect(checkCounts).toEqual({ G5: 3 });
 });
 
