@@ -103,9 +103,9 @@ describe('an external program', () => {
     ['a client with a hole of the node', { client: 'client -msg={text} -rtimer={rtimer}' }, /client: .*\{rtimer\}/],
     ['a quote without end', { node: `Peerster ${NODE} "` }, /node: a quote has no end/],
     ['a pattern that is none', { readyPattern: '(' }, /readyPattern is no regular expression/],
-    ['a path from nowhere', { node: `./Peerster ${NODE}` }, /"\.\/Peerster" .* say which directory that is: directory/],
+    ['a path from nowhere', { node: `./Peerster ${NODE}` }, /"\.\/Peerster" .* name the directory of the program with the key "directory"/],
     ['a client from nowhere', { client: 'client/client -msg={text}' }, /"client\/client" .* directory/],
-    ['something to build nowhere', { build: ['go build'] }, /something is to be built, so say which directory/],
+    ['something to build nowhere', { build: ['go build'] }, /something is to be built, so name the directory/],
   ])('cannot have %s', (_what, changes, complaint) => {
     expect(complaintAbout(changes)).toMatch(complaint);
   });
