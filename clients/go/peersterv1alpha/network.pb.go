@@ -378,8 +378,8 @@ const (
 	ProgramInterface_PROGRAM_INTERFACE_UNSPECIFIED ProgramInterface = 0
 	// They gossip over UDP, on the engine PROCESSES.
 	ProgramInterface_PROGRAM_INTERFACE_SOCKETS ProgramInterface = 1
-	// They answer events by lines of JSON (docs/lines.md), in virtual time, on the engine EMULATED.
-	ProgramInterface_PROGRAM_INTERFACE_LINES ProgramInterface = 2
+	// They answer events over stdio (docs/stdio-nodes.md), in virtual time, on the engine EMULATED.
+	ProgramInterface_PROGRAM_INTERFACE_STDIO ProgramInterface = 2
 	// They speak Maelstrom's protocol (docs/maelstrom.md), on the engine PROCESSES. All nodes of the network do, or none.
 	ProgramInterface_PROGRAM_INTERFACE_MAELSTROM ProgramInterface = 3
 )
@@ -389,13 +389,13 @@ var (
 	ProgramInterface_name = map[int32]string{
 		0: "PROGRAM_INTERFACE_UNSPECIFIED",
 		1: "PROGRAM_INTERFACE_SOCKETS",
-		2: "PROGRAM_INTERFACE_LINES",
+		2: "PROGRAM_INTERFACE_STDIO",
 		3: "PROGRAM_INTERFACE_MAELSTROM",
 	}
 	ProgramInterface_value = map[string]int32{
 		"PROGRAM_INTERFACE_UNSPECIFIED": 0,
 		"PROGRAM_INTERFACE_SOCKETS":     1,
-		"PROGRAM_INTERFACE_LINES":       2,
+		"PROGRAM_INTERFACE_STDIO":       2,
 		"PROGRAM_INTERFACE_MAELSTROM":   3,
 	}
 )
@@ -588,8 +588,8 @@ type Network struct {
 	Speed float64 `protobuf:"fixed64,11,opt,name=speed,proto3" json:"speed,omitempty"`
 	// In words: the first thing planned, by a timeline or a file, that could not be done; empty: all could.
 	Failure string `protobuf:"bytes,12,opt,name=failure,proto3" json:"failure,omitempty"`
-	// How nodes spread rumors that have no rule of their own: `tree`, `mongering`, `simple`, or the path of a user's rule.
-	Spreading     string `protobuf:"bytes,13,opt,name=spreading,proto3" json:"spreading,omitempty"`
+	// How nodes spread rumors that have no strategy of their own: `tree`, `mongering`, `simple`, or the path of a user's strategy.
+	Strategy      string `protobuf:"bytes,13,opt,name=strategy,proto3" json:"strategy,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -708,9 +708,9 @@ func (x *Network) GetFailure() string {
 	return ""
 }
 
-func (x *Network) GetSpreading() string {
+func (x *Network) GetStrategy() string {
 	if x != nil {
-		return x.Spreading
+		return x.Strategy
 	}
 	return ""
 }
@@ -1746,7 +1746,7 @@ type ProgramLimits struct {
 	OpenFiles uint32 `protobuf:"varint,6,opt,name=open_files,json=openFiles,proto3" json:"open_files,omitempty"`
 	// Processes and threads of a node and all that it has started; 128. A node that has more is killed.
 	Processes uint32 `protobuf:"varint,7,opt,name=processes,proto3" json:"processes,omitempty"`
-	// That the folder of a node may take on the disk; 1 GiB. A node that fills more is killed.
+	// That the directory of a node may take on the disk; 1 GiB. A node that fills more is killed.
 	DiskBytes     uint64 `protobuf:"varint,8,opt,name=disk_bytes,json=diskBytes,proto3" json:"disk_bytes,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -1849,7 +1849,7 @@ type ExternalProgram struct {
 	Client string `protobuf:"bytes,2,opt,name=client,proto3" json:"client,omitempty"`
 	// Shell commands that build the program, run once before any node starts.
 	Build []string `protobuf:"bytes,3,rep,name=build,proto3" json:"build,omitempty"`
-	// The folder with the program, absolute. The build has a copy of it, and each node a copy of that. Empty: nodes begin in empty folders.
+	// The directory with the program, absolute. The build has a copy of it, and each node a copy of that. Empty: nodes begin in empty directories.
 	Directory string `protobuf:"bytes,4,opt,name=directory,proto3" json:"directory,omitempty"`
 	// Builds and nodes run in the directory itself, without copies.
 	InPlace bool `protobuf:"varint,5,opt,name=in_place,json=inPlace,proto3" json:"in_place,omitempty"`
@@ -1976,8 +1976,8 @@ type NewNode struct {
 	Name string `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
 	// Protocol constants over the network's, by the names of docs/settings.md.
 	Settings map[string]float64 `protobuf:"bytes,2,rep,name=settings,proto3" json:"settings,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"fixed64,2,opt,name=value"`
-	// How it spreads rumors, as CreateNetworkRequest.spreading. Empty: as its network.
-	Spreading string `protobuf:"bytes,3,opt,name=spreading,proto3" json:"spreading,omitempty"`
+	// How it spreads rumors, as CreateNetworkRequest.strategy. Empty: as its network.
+	Strategy string `protobuf:"bytes,3,opt,name=strategy,proto3" json:"strategy,omitempty"`
 	// Names of its neighbors, of the same request also.
 	Neighbors []string `protobuf:"bytes,4,rep,name=neighbors,proto3" json:"neighbors,omitempty"`
 	// An external program in place of Peerster's own, on the engine of its interface. UNIMPLEMENTED unless the server was told to start such programs
@@ -2031,9 +2031,9 @@ func (x *NewNode) GetSettings() map[string]float64 {
 	return nil
 }
 
-func (x *NewNode) GetSpreading() string {
+func (x *NewNode) GetStrategy() string {
 	if x != nil {
-		return x.Spreading
+		return x.Strategy
 	}
 	return ""
 }
@@ -2230,13 +2230,13 @@ type CreateNetworkRequest struct {
 	Names []string `protobuf:"bytes,8,rep,name=names,proto3" json:"names,omitempty"`
 	// Nodes in addition, or settings of their own for nodes of the graph that have these names.
 	Nodes []*NewNode `protobuf:"bytes,9,rep,name=nodes,proto3" json:"nodes,omitempty"`
-	// Protocol constants of all nodes, by the names of docs/settings.md. INVALID_SETTING: one that only another spreading rule has, such as
-	// `coin`, where `spreading` is empty: it would do nothing.
+	// Protocol constants of all nodes, by the names of docs/settings.md. INVALID_SETTING: one that only another dissemination strategy has, such as
+	// `coin`, where `strategy` is empty: it would do nothing.
 	Settings map[string]float64 `protobuf:"bytes,10,rep,name=settings,proto3" json:"settings,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"fixed64,2,opt,name=value"`
-	// How nodes spread rumors (docs/rules.md): `tree`, `mongering` or `simple`. Empty: `tree`, by which messages arrive soonest; `mongering` beside
-	// external programs, as in the course; with a file, as that says, and else it outranks the file. INVALID_REQUEST: there is no such rule.
-	// UNIMPLEMENTED: the path of a rule of your own, which is code, and the server was not told to run such code (`--rules`).
-	Spreading string `protobuf:"bytes,11,opt,name=spreading,proto3" json:"spreading,omitempty"`
+	// How nodes spread rumors (docs/strategies.md): `tree`, `mongering` or `simple`. Empty: `tree`, by which messages arrive soonest; `mongering` beside
+	// external programs, as in the course; with a file, as that says, and else it outranks the file. INVALID_REQUEST: there is no such strategy.
+	// UNIMPLEMENTED: the path of a strategy of your own, which is code, and the server was not told to run such code (`--allow-strategies`).
+	Strategy string `protobuf:"bytes,11,opt,name=strategy,proto3" json:"strategy,omitempty"`
 	// What the links do.
 	Links *LinkSettings `protobuf:"bytes,12,opt,name=links,proto3" json:"links,omitempty"`
 	// So many of the last lines of each node are kept for ListLines, from the beginning on; fewer where that would be more than 100,000 over
@@ -2379,9 +2379,9 @@ func (x *CreateNetworkRequest) GetSettings() map[string]float64 {
 	return nil
 }
 
-func (x *CreateNetworkRequest) GetSpreading() string {
+func (x *CreateNetworkRequest) GetStrategy() string {
 	if x != nil {
-		return x.Spreading
+		return x.Strategy
 	}
 	return ""
 }
@@ -2469,8 +2469,8 @@ type CreateNetworkRequest_Graphml struct {
 }
 
 type CreateNetworkRequest_File struct {
-	// The text of a network file, in place of everything but name, engine, seed and spreading, which outrank it. What it plans begins after
-	// its warm-up, as time passes. UNIMPLEMENTED: it has a rule of its own, and the server was not told to run such code (`--rules`).
+	// The text of a network file, in place of everything but name, engine, seed and strategy, which outrank it. What it plans begins after
+	// its warm-up, as time passes. UNIMPLEMENTED: it has a strategy of its own, and the server was not told to run such code (`--allow-strategies`).
 	File string `protobuf:"bytes,7,opt,name=file,proto3,oneof"`
 }
 
@@ -2491,7 +2491,7 @@ type AttachedNode struct {
 	ApiAddress string `protobuf:"bytes,2,opt,name=api_address,json=apiAddress,proto3" json:"api_address,omitempty"`
 	// Where the other nodes reach it, host:port.
 	GossipAddress string `protobuf:"bytes,3,opt,name=gossip_address,json=gossipAddress,proto3" json:"gossip_address,omitempty"`
-	// For an API that speaks TLS: the folder of certificates, absolute, on the server's machine. Empty: plain text.
+	// For an API that speaks TLS: the directory of certificates, absolute, on the server's machine. Empty: plain text.
 	Tls string `protobuf:"bytes,4,opt,name=tls,proto3" json:"tls,omitempty"`
 	// The file with a token for the API, absolute, on the server's machine. Empty: none.
 	TokenFile     string `protobuf:"bytes,5,opt,name=token_file,json=tokenFile,proto3" json:"token_file,omitempty"`
@@ -8278,7 +8278,7 @@ var File_peerster_v1alpha_network_proto protoreflect.FileDescriptor
 
 const file_peerster_v1alpha_network_proto_rawDesc = "" +
 	"\n" +
-	"\x1epeerster/v1alpha/network.proto\x12\x10peerster.v1alpha\x1a\x1egoogle/protobuf/duration.proto\x1a\x1fgoogle/protobuf/timestamp.proto\x1a\x16peerster/v1/node.proto\"\x9d\x03\n" +
+	"\x1epeerster/v1alpha/network.proto\x12\x10peerster.v1alpha\x1a\x1egoogle/protobuf/duration.proto\x1a\x1fgoogle/protobuf/timestamp.proto\x1a\x16peerster/v1/node.proto\"\x9b\x03\n" +
 	"\aNetwork\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x127\n" +
 	"\x06engine\x18\x02 \x01(\x0e2\x1f.peerster.v1alpha.NetworkEngineR\x06engine\x12\x12\n" +
@@ -8293,8 +8293,8 @@ const file_peerster_v1alpha_network_proto_rawDesc = "" +
 	"\aplanned\x18\n" +
 	" \x01(\rR\aplanned\x12\x14\n" +
 	"\x05speed\x18\v \x01(\x01R\x05speed\x12\x18\n" +
-	"\afailure\x18\f \x01(\tR\afailure\x12\x1c\n" +
-	"\tspreading\x18\r \x01(\tR\tspreading\"\xb0\x01\n" +
+	"\afailure\x18\f \x01(\tR\afailure\x12\x1a\n" +
+	"\bstrategy\x18\r \x01(\tR\bstrategy\"\xb0\x01\n" +
 	"\vNetworkNode\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x121\n" +
 	"\x05state\x18\x02 \x01(\x0e2\x1b.peerster.v1alpha.NodeStateR\x05state\x12%\n" +
@@ -8390,11 +8390,11 @@ const file_peerster_v1alpha_network_proto_rawDesc = "" +
 	"\x11program_interface\x18\b \x01(\x0e2\".peerster.v1alpha.ProgramInterfaceR\x10programInterface\x12\x1c\n" +
 	"\tsandboxed\x18\t \x01(\bR\tsandboxed\x12)\n" +
 	"\x10delivery_pattern\x18\n" +
-	" \x01(\tR\x0fdeliveryPattern\"\x98\x02\n" +
+	" \x01(\tR\x0fdeliveryPattern\"\x96\x02\n" +
 	"\aNewNode\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12C\n" +
-	"\bsettings\x18\x02 \x03(\v2'.peerster.v1alpha.NewNode.SettingsEntryR\bsettings\x12\x1c\n" +
-	"\tspreading\x18\x03 \x01(\tR\tspreading\x12\x1c\n" +
+	"\bsettings\x18\x02 \x03(\v2'.peerster.v1alpha.NewNode.SettingsEntryR\bsettings\x12\x1a\n" +
+	"\bstrategy\x18\x03 \x01(\tR\bstrategy\x12\x1c\n" +
 	"\tneighbors\x18\x04 \x03(\tR\tneighbors\x12;\n" +
 	"\aprogram\x18\x05 \x01(\v2!.peerster.v1alpha.ExternalProgramR\aprogram\x1a;\n" +
 	"\rSettingsEntry\x12\x10\n" +
@@ -8407,7 +8407,7 @@ const file_peerster_v1alpha_network_proto_rawDesc = "" +
 	"\x05links\x18\x01 \x03(\v2\x1d.peerster.v1alpha.NetworkLinkR\x05links\"V\n" +
 	"\fLinkSettings\x122\n" +
 	"\x05delay\x18\x01 \x01(\v2\x1c.peerster.v1alpha.DelayFaultR\x05delay\x12\x12\n" +
-	"\x04loss\x18\x02 \x01(\x01R\x04loss\"\xe8\a\n" +
+	"\x04loss\x18\x02 \x01(\x01R\x04loss\"\xe6\a\n" +
 	"\x14CreateNetworkRequest\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x127\n" +
 	"\x06engine\x18\x02 \x01(\x0e2\x1f.peerster.v1alpha.NetworkEngineR\x06engine\x12\x17\n" +
@@ -8419,8 +8419,8 @@ const file_peerster_v1alpha_network_proto_rawDesc = "" +
 	"\x05names\x18\b \x03(\tR\x05names\x12/\n" +
 	"\x05nodes\x18\t \x03(\v2\x19.peerster.v1alpha.NewNodeR\x05nodes\x12P\n" +
 	"\bsettings\x18\n" +
-	" \x03(\v24.peerster.v1alpha.CreateNetworkRequest.SettingsEntryR\bsettings\x12\x1c\n" +
-	"\tspreading\x18\v \x01(\tR\tspreading\x124\n" +
+	" \x03(\v24.peerster.v1alpha.CreateNetworkRequest.SettingsEntryR\bsettings\x12\x1a\n" +
+	"\bstrategy\x18\v \x01(\tR\bstrategy\x124\n" +
 	"\x05links\x18\f \x01(\v2\x1e.peerster.v1alpha.LinkSettingsR\x05links\x12\x1d\n" +
 	"\n" +
 	"keep_lines\x18\r \x01(\rR\tkeepLines\x12;\n" +
@@ -8854,7 +8854,7 @@ const file_peerster_v1alpha_network_proto_rawDesc = "" +
 	"\x10ProgramInterface\x12!\n" +
 	"\x1dPROGRAM_INTERFACE_UNSPECIFIED\x10\x00\x12\x1d\n" +
 	"\x19PROGRAM_INTERFACE_SOCKETS\x10\x01\x12\x1b\n" +
-	"\x17PROGRAM_INTERFACE_LINES\x10\x02\x12\x1f\n" +
+	"\x17PROGRAM_INTERFACE_STDIO\x10\x02\x12\x1f\n" +
 	"\x1bPROGRAM_INTERFACE_MAELSTROM\x10\x03*\x8a\x02\n" +
 	"\fObstacleKind\x12\x1d\n" +
 	"\x19OBSTACLE_KIND_UNSPECIFIED\x10\x00\x12\x1b\n" +

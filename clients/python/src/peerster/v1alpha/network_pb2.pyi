@@ -232,8 +232,8 @@ class _ProgramInterfaceEnumTypeWrapper(google.protobuf.internal.enum_type_wrappe
     """Unset."""
     PROGRAM_INTERFACE_SOCKETS: _ProgramInterface.ValueType  # 1
     """They gossip over UDP, on the engine PROCESSES."""
-    PROGRAM_INTERFACE_LINES: _ProgramInterface.ValueType  # 2
-    """They answer events by lines of JSON (docs/lines.md), in virtual time, on the engine EMULATED."""
+    PROGRAM_INTERFACE_STDIO: _ProgramInterface.ValueType  # 2
+    """They answer events over stdio (docs/stdio-nodes.md), in virtual time, on the engine EMULATED."""
     PROGRAM_INTERFACE_MAELSTROM: _ProgramInterface.ValueType  # 3
     """They speak Maelstrom's protocol (docs/maelstrom.md), on the engine PROCESSES. All nodes of the network do, or none."""
 
@@ -244,8 +244,8 @@ PROGRAM_INTERFACE_UNSPECIFIED: ProgramInterface.ValueType  # 0
 """Unset."""
 PROGRAM_INTERFACE_SOCKETS: ProgramInterface.ValueType  # 1
 """They gossip over UDP, on the engine PROCESSES."""
-PROGRAM_INTERFACE_LINES: ProgramInterface.ValueType  # 2
-"""They answer events by lines of JSON (docs/lines.md), in virtual time, on the engine EMULATED."""
+PROGRAM_INTERFACE_STDIO: ProgramInterface.ValueType  # 2
+"""They answer events over stdio (docs/stdio-nodes.md), in virtual time, on the engine EMULATED."""
 PROGRAM_INTERFACE_MAELSTROM: ProgramInterface.ValueType  # 3
 """They speak Maelstrom's protocol (docs/maelstrom.md), on the engine PROCESSES. All nodes of the network do, or none."""
 global___ProgramInterface = ProgramInterface
@@ -344,7 +344,7 @@ class Network(google.protobuf.message.Message):
     PLANNED_FIELD_NUMBER: builtins.int
     SPEED_FIELD_NUMBER: builtins.int
     FAILURE_FIELD_NUMBER: builtins.int
-    SPREADING_FIELD_NUMBER: builtins.int
+    STRATEGY_FIELD_NUMBER: builtins.int
     name: builtins.str
     """Unique on its server."""
     engine: global___NetworkEngine.ValueType
@@ -365,8 +365,8 @@ class Network(google.protobuf.message.Message):
     """How many times as fast as real time its virtual time passes; 0: as fast as it can, while a call waits. 1 for real time."""
     failure: builtins.str
     """In words: the first thing planned, by a timeline or a file, that could not be done; empty: all could."""
-    spreading: builtins.str
-    """How nodes spread rumors that have no rule of their own: `tree`, `mongering`, `simple`, or the path of a user's rule."""
+    strategy: builtins.str
+    """How nodes spread rumors that have no strategy of their own: `tree`, `mongering`, `simple`, or the path of a user's strategy."""
     @property
     def time(self) -> google.protobuf.duration_pb2.Duration:
         """Since its creation."""
@@ -390,10 +390,10 @@ class Network(google.protobuf.message.Message):
         planned: builtins.int = ...,
         speed: builtins.float = ...,
         failure: builtins.str = ...,
-        spreading: builtins.str = ...,
+        strategy: builtins.str = ...,
     ) -> None: ...
     def HasField(self, field_name: typing.Literal["create_time", b"create_time", "time", b"time"]) -> builtins.bool: ...
-    def ClearField(self, field_name: typing.Literal["create_time", b"create_time", "engine", b"engine", "failure", b"failure", "faults", b"faults", "links", b"links", "name", b"name", "nodes", b"nodes", "nodes_up", b"nodes_up", "planned", b"planned", "seed", b"seed", "speed", b"speed", "spreading", b"spreading", "time", b"time"]) -> None: ...
+    def ClearField(self, field_name: typing.Literal["create_time", b"create_time", "engine", b"engine", "failure", b"failure", "faults", b"faults", "links", b"links", "name", b"name", "nodes", b"nodes", "nodes_up", b"nodes_up", "planned", b"planned", "seed", b"seed", "speed", b"speed", "strategy", b"strategy", "time", b"time"]) -> None: ...
 
 global___Network = Network
 
@@ -846,7 +846,7 @@ class ProgramLimits(google.protobuf.message.Message):
     processes: builtins.int
     """Processes and threads of a node and all that it has started; 128. A node that has more is killed."""
     disk_bytes: builtins.int
-    """That the folder of a node may take on the disk; 1 GiB. A node that fills more is killed."""
+    """That the directory of a node may take on the disk; 1 GiB. A node that fills more is killed."""
     @property
     def build(self) -> google.protobuf.duration_pb2.Duration:
         """For each build command; 2 min."""
@@ -900,7 +900,7 @@ class ExternalProgram(google.protobuf.message.Message):
     client: builtins.str
     """Sends a command to a node, e.g. `./client/client -UIPort={ui} -msg={text} -dest={dest}`. Empty: nodes take no commands."""
     directory: builtins.str
-    """The folder with the program, absolute. The build has a copy of it, and each node a copy of that. Empty: nodes begin in empty folders."""
+    """The directory with the program, absolute. The build has a copy of it, and each node a copy of that. Empty: nodes begin in empty directories."""
     in_place: builtins.bool
     """Builds and nodes run in the directory itself, without copies."""
     ready_pattern: builtins.str
@@ -966,13 +966,13 @@ class NewNode(google.protobuf.message.Message):
 
     NAME_FIELD_NUMBER: builtins.int
     SETTINGS_FIELD_NUMBER: builtins.int
-    SPREADING_FIELD_NUMBER: builtins.int
+    STRATEGY_FIELD_NUMBER: builtins.int
     NEIGHBORS_FIELD_NUMBER: builtins.int
     PROGRAM_FIELD_NUMBER: builtins.int
     name: builtins.str
     """Unique in the network for ever; empty: n and its number from 1."""
-    spreading: builtins.str
-    """How it spreads rumors, as CreateNetworkRequest.spreading. Empty: as its network."""
+    strategy: builtins.str
+    """How it spreads rumors, as CreateNetworkRequest.strategy. Empty: as its network."""
     @property
     def settings(self) -> google.protobuf.internal.containers.ScalarMap[builtins.str, builtins.float]:
         """Protocol constants over the network's, by the names of docs/settings.md."""
@@ -992,12 +992,12 @@ class NewNode(google.protobuf.message.Message):
         *,
         name: builtins.str = ...,
         settings: collections.abc.Mapping[builtins.str, builtins.float] | None = ...,
-        spreading: builtins.str = ...,
+        strategy: builtins.str = ...,
         neighbors: collections.abc.Iterable[builtins.str] | None = ...,
         program: global___ExternalProgram | None = ...,
     ) -> None: ...
     def HasField(self, field_name: typing.Literal["program", b"program"]) -> builtins.bool: ...
-    def ClearField(self, field_name: typing.Literal["name", b"name", "neighbors", b"neighbors", "program", b"program", "settings", b"settings", "spreading", b"spreading"]) -> None: ...
+    def ClearField(self, field_name: typing.Literal["name", b"name", "neighbors", b"neighbors", "program", b"program", "settings", b"settings", "strategy", b"strategy"]) -> None: ...
 
 global___NewNode = NewNode
 
@@ -1116,7 +1116,7 @@ class CreateNetworkRequest(google.protobuf.message.Message):
     NAMES_FIELD_NUMBER: builtins.int
     NODES_FIELD_NUMBER: builtins.int
     SETTINGS_FIELD_NUMBER: builtins.int
-    SPREADING_FIELD_NUMBER: builtins.int
+    STRATEGY_FIELD_NUMBER: builtins.int
     LINKS_FIELD_NUMBER: builtins.int
     KEEP_LINES_FIELD_NUMBER: builtins.int
     PROGRAM_FIELD_NUMBER: builtins.int
@@ -1135,13 +1135,13 @@ class CreateNetworkRequest(google.protobuf.message.Message):
     graphml: builtins.str
     """A graph in GraphML. Its nodes are called by their labels, or by their ids; its links have the delays and bandwidths that it says."""
     file: builtins.str
-    """The text of a network file, in place of everything but name, engine, seed and spreading, which outrank it. What it plans begins after
-    its warm-up, as time passes. UNIMPLEMENTED: it has a rule of its own, and the server was not told to run such code (`--rules`).
+    """The text of a network file, in place of everything but name, engine, seed and strategy, which outrank it. What it plans begins after
+    its warm-up, as time passes. UNIMPLEMENTED: it has a strategy of its own, and the server was not told to run such code (`--allow-strategies`).
     """
-    spreading: builtins.str
-    """How nodes spread rumors (docs/rules.md): `tree`, `mongering` or `simple`. Empty: `tree`, by which messages arrive soonest; `mongering` beside
-    external programs, as in the course; with a file, as that says, and else it outranks the file. INVALID_REQUEST: there is no such rule.
-    UNIMPLEMENTED: the path of a rule of your own, which is code, and the server was not told to run such code (`--rules`).
+    strategy: builtins.str
+    """How nodes spread rumors (docs/strategies.md): `tree`, `mongering` or `simple`. Empty: `tree`, by which messages arrive soonest; `mongering` beside
+    external programs, as in the course; with a file, as that says, and else it outranks the file. INVALID_REQUEST: there is no such strategy.
+    UNIMPLEMENTED: the path of a strategy of your own, which is code, and the server was not told to run such code (`--allow-strategies`).
     """
     keep_lines: builtins.int
     """So many of the last lines of each node are kept for ListLines, from the beginning on; fewer where that would be more than 100,000 over
@@ -1179,8 +1179,8 @@ class CreateNetworkRequest(google.protobuf.message.Message):
 
     @property
     def settings(self) -> google.protobuf.internal.containers.ScalarMap[builtins.str, builtins.float]:
-        """Protocol constants of all nodes, by the names of docs/settings.md. INVALID_SETTING: one that only another spreading rule has, such as
-        `coin`, where `spreading` is empty: it would do nothing.
+        """Protocol constants of all nodes, by the names of docs/settings.md. INVALID_SETTING: one that only another dissemination strategy has, such as
+        `coin`, where `strategy` is empty: it would do nothing.
         """
 
     @property
@@ -1214,7 +1214,7 @@ class CreateNetworkRequest(google.protobuf.message.Message):
         names: collections.abc.Iterable[builtins.str] | None = ...,
         nodes: collections.abc.Iterable[global___NewNode] | None = ...,
         settings: collections.abc.Mapping[builtins.str, builtins.float] | None = ...,
-        spreading: builtins.str = ...,
+        strategy: builtins.str = ...,
         links: global___LinkSettings | None = ...,
         keep_lines: builtins.int = ...,
         program: global___ExternalProgram | None = ...,
@@ -1226,7 +1226,7 @@ class CreateNetworkRequest(google.protobuf.message.Message):
         temporary: builtins.bool = ...,
     ) -> None: ...
     def HasField(self, field_name: typing.Literal["_seed", b"_seed", "edges", b"edges", "file", b"file", "graphml", b"graphml", "links", b"links", "program", b"program", "seed", b"seed", "shape", b"shape", "topology", b"topology"]) -> builtins.bool: ...
-    def ClearField(self, field_name: typing.Literal["_seed", b"_seed", "attached", b"attached", "digest", b"digest", "edges", b"edges", "engine", b"engine", "file", b"file", "files", b"files", "graphml", b"graphml", "keep_lines", b"keep_lines", "links", b"links", "name", b"name", "names", b"names", "nodes", b"nodes", "open_existing", b"open_existing", "program", b"program", "seed", b"seed", "settings", b"settings", "shape", b"shape", "spreading", b"spreading", "storage", b"storage", "temporary", b"temporary", "topology", b"topology"]) -> None: ...
+    def ClearField(self, field_name: typing.Literal["_seed", b"_seed", "attached", b"attached", "digest", b"digest", "edges", b"edges", "engine", b"engine", "file", b"file", "files", b"files", "graphml", b"graphml", "keep_lines", b"keep_lines", "links", b"links", "name", b"name", "names", b"names", "nodes", b"nodes", "open_existing", b"open_existing", "program", b"program", "seed", b"seed", "settings", b"settings", "shape", b"shape", "storage", b"storage", "strategy", b"strategy", "temporary", b"temporary", "topology", b"topology"]) -> None: ...
     @typing.overload
     def WhichOneof(self, oneof_group: typing.Literal["_seed", b"_seed"]) -> typing.Literal["seed"] | None: ...
     @typing.overload
@@ -1252,7 +1252,7 @@ class AttachedNode(google.protobuf.message.Message):
     gossip_address: builtins.str
     """Where the other nodes reach it, host:port."""
     tls: builtins.str
-    """For an API that speaks TLS: the folder of certificates, absolute, on the server's machine. Empty: plain text."""
+    """For an API that speaks TLS: the directory of certificates, absolute, on the server's machine. Empty: plain text."""
     token_file: builtins.str
     """The file with a token for the API, absolute, on the server's machine. Empty: none."""
     def __init__(
