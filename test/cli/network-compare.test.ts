@@ -18,7 +18,7 @@ assert: [noneLost]
 `;
 
 interface StrategyJson {
-  readonly strategy: { readonly strategy: string };
+  readonly strategy: { readonly module: string };
   readonly outcome: string;
   readonly summary: { readonly numbers: Record<string, { median: number }> };
   readonly runs: readonly {
@@ -71,7 +71,7 @@ describe('peerster network run --compare', () => {
       outcome: string;
       strategies: [StrategyJson, StrategyJson];
     };
-    expect([outcome, ...strategies.map(({ strategy: { strategy } }) => strategy)]).toEqual([
+    expect([outcome, ...strategies.map(({ strategy }) => strategy.module)]).toEqual([
       'PASS',
       'mongering',
       'tree',

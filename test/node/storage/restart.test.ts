@@ -80,7 +80,7 @@ test('a repeated request gets the answer of the run before, and publishes nothin
 test('GetNode shows where the log is, and when a message counts as saved', async () => {
   const { client } = await startTestServer(await start({ sync: 'interval' }));
   expect((await client.getNode({})).node?.storage).toEqual({
-    directory: join(directory, 'data'),
+    dataDirectory: join(directory, 'data'),
     sync: SyncMode.SYNC_MODE_INTERVAL,
   });
   expect((await (await startTestServer(await startBob())).client.getNode({})).node?.storage).toBeUndefined();

@@ -365,7 +365,7 @@ test('a dissemination strategy is a name or a module, which may have parameters'
   expect(written('tree')).toBe('tree');
   expect(written('./my-strategy.ts')).toBe('./my-strategy.ts');
   expect(written('{ module: ./my-strategy.ts }')).toBe('./my-strategy.ts');
-  expect(written("{ strategy: './my-strategy.ts?fanOut=1&eager=true', parameters: { fanOut: 3 } }")).toBe(
+  expect(written("{ module: './my-strategy.ts?fanOut=1&eager=true', parameters: { fanOut: 3 } }")).toBe(
     './my-strategy.ts?fanOut=3&eager=true',
   );
   expect(written('{ module: ./my-strategy.ts, parameters: { fanOut: 3, eager: true, label: a b } }')).toBe(
