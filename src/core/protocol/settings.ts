@@ -17,7 +17,7 @@ export const SETTING_DEFINITIONS = {
   ackTimeout: {
     unit: 'ms',
     description:
-      'Time to wait for a Status that acknowledges a rumor. After this time the node gives up on the peer and, with ' +
+      'Time to wait for a Status that acknowledges a rumor. After this time the node stops waiting and, with ' +
       'rumor mongering, flips the coin. The value also caps the retransmission timeout. Lower values bypass failed ' +
       'peers sooner, but the value should stay well above the round-trip time.',
     default: 1_000,
