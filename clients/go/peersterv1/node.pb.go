@@ -1175,8 +1175,8 @@ func (x *Signing) GetForkedOrigins() []string {
 // The log of a node on disk.
 type NodeStorage struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// The node's data folder.
-	Folder string `protobuf:"bytes,1,opt,name=folder,proto3" json:"folder,omitempty"`
+	// The node's data directory.
+	DataDirectory string `protobuf:"bytes,1,opt,name=data_directory,json=dataDirectory,proto3" json:"data_directory,omitempty"`
 	// When SendMessage is answered, and when readers see a message.
 	Sync          SyncMode `protobuf:"varint,2,opt,name=sync,proto3,enum=peerster.v1.SyncMode" json:"sync,omitempty"`
 	unknownFields protoimpl.UnknownFields
@@ -1213,9 +1213,9 @@ func (*NodeStorage) Descriptor() ([]byte, []int) {
 	return file_peerster_v1_node_proto_rawDescGZIP(), []int{10}
 }
 
-func (x *NodeStorage) GetFolder() string {
+func (x *NodeStorage) GetDataDirectory() string {
 	if x != nil {
-		return x.Folder
+		return x.DataDirectory
 	}
 	return ""
 }
@@ -3044,7 +3044,7 @@ type isShareFileRequest_Content interface {
 }
 
 type ShareFileRequest_Path struct {
-	// Of a file under the node's shared folder, relative to it.
+	// Of a file under the node's shared directory, relative to it.
 	Path string `protobuf:"bytes,1,opt,name=path,proto3,oneof"`
 }
 
@@ -3460,7 +3460,7 @@ type DownloadFileResponse_Progress struct {
 }
 
 type DownloadFileResponse_File struct {
-	// It is done: the file is in the downloads folder.
+	// It is done: the file is in the downloads directory.
 	File *NodeFile `protobuf:"bytes,3,opt,name=file,proto3,oneof"`
 }
 
@@ -4524,9 +4524,9 @@ const file_peerster_v1_node_proto_rawDesc = "" +
 	"\asigning\x18\r \x01(\v2\x14.peerster.v1.SigningR\asigning\"B\n" +
 	"\aSigning\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12%\n" +
-	"\x0eforked_origins\x18\x02 \x03(\tR\rforkedOrigins\"P\n" +
-	"\vNodeStorage\x12\x16\n" +
-	"\x06folder\x18\x01 \x01(\tR\x06folder\x12)\n" +
+	"\x0eforked_origins\x18\x02 \x03(\tR\rforkedOrigins\"_\n" +
+	"\vNodeStorage\x12%\n" +
+	"\x0edata_directory\x18\x01 \x01(\tR\rdataDirectory\x12)\n" +
 	"\x04sync\x18\x02 \x01(\x0e2\x15.peerster.v1.SyncModeR\x04sync\"\xb6\x01\n" +
 	"\x12SendMessageRequest\x12\x12\n" +
 	"\x04text\x18\x01 \x01(\tR\x04text\x12 \n" +

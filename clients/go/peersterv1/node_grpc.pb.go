@@ -105,13 +105,13 @@ type NodeServiceClient interface {
 	// Issues a rumor without a text, by which all nodes learn a route to this one: for private messages to a node that has published nothing. A node can do
 	// so by itself from time to time (`-rtimer`). FAILED_PRECONDITION: the node is in simple mode.
 	AnnounceRoute(ctx context.Context, in *AnnounceRouteRequest, opts ...grpc.CallOption) (*AnnounceRouteResponse, error)
-	// Shares a file with other nodes: one under the node's shared folder by its path, or bytes that the client streams under a name. The
+	// Shares a file with other nodes: one under the node's shared directory by its path, or bytes that the client streams under a name. The
 	// content is copied into the node's store first: what happens to the file afterward changes nothing. INVALID_ARGUMENT: no such name,
 	// an empty file or one above 1 GiB. NOT_FOUND: no such file. FAILED_PRECONDITION: it cannot be read. ABORTED: it changed meanwhile.
 	ShareFile(ctx context.Context, opts ...grpc.CallOption) (grpc.ClientStreamingClient[ShareFileRequest, ShareFileResponse], error)
 	// A page of what the node has: files that it shares, and those that it downloads or has downloaded, unfinished ones included.
 	ListFiles(ctx context.Context, in *ListFilesRequest, opts ...grpc.CallOption) (*ListFilesResponse, error)
-	// Gets a file and saves it in the node's downloads folder. The first response is `started`; then progress, some four times a second,
+	// Gets a file and saves it in the node's downloads directory. The first response is `started`; then progress, some four times a second,
 	// and `file` at the end. The download is the node's: it goes on when this call ends, and the same call again follows it. NOT_FOUND:
 	// nobody is known to have it. DEADLINE_EXCEEDED: the sources do not answer; the chunks that came are kept, and another call goes on from them.
 	// ABORTED: CancelDownload ended it. DATA_LOSS: what the metahash names is no file. FAILED_PRECONDITION: it runs under another name.
@@ -427,13 +427,13 @@ type NodeServiceServer interface {
 	// Issues a rumor without a text, by which all nodes learn a route to this one: for private messages to a node that has published nothing. A node can do
 	// so by itself from time to time (`-rtimer`). FAILED_PRECONDITION: the node is in simple mode.
 	AnnounceRoute(context.Context, *AnnounceRouteRequest) (*AnnounceRouteResponse, error)
-	// Shares a file with other nodes: one under the node's shared folder by its path, or bytes that the client streams under a name. The
+	// Shares a file with other nodes: one under the node's shared directory by its path, or bytes that the client streams under a name. The
 	// content is copied into the node's store first: what happens to the file afterward changes nothing. INVALID_ARGUMENT: no such name,
 	// an empty file or one above 1 GiB. NOT_FOUND: no such file. FAILED_PRECONDITION: it cannot be read. ABORTED: it changed meanwhile.
 	ShareFile(grpc.ClientStreamingServer[ShareFileRequest, ShareFileResponse]) error
 	// A page of what the node has: files that it shares, and those that it downloads or has downloaded, unfinished ones included.
 	ListFiles(context.Context, *ListFilesRequest) (*ListFilesResponse, error)
-	// Gets a file and saves it in the node's downloads folder. The first response is `started`; then progress, some four times a second,
+	// Gets a file and saves it in the node's downloads directory. The first response is `started`; then progress, some four times a second,
 	// and `file` at the end. The download is the node's: it goes on when this call ends, and the same call again follows it. NOT_FOUND:
 	// nobody is known to have it. DEADLINE_EXCEEDED: the sources do not answer; the chunks that came are kept, and another call goes on from them.
 	// ABORTED: CancelDownload ended it. DATA_LOSS: what the metahash names is no file. FAILED_PRECONDITION: it runs under another name.

@@ -251,8 +251,8 @@ export enum EventKind {
   EVENT_KIND_COIN = 6,
   /** EVENT_KIND_IN_SYNC - A peer holds what this node holds. */
   EVENT_KIND_IN_SYNC = 7,
-  /** EVENT_KIND_PEER_LEARNT - A peer was learned. */
-  EVENT_KIND_PEER_LEARNT = 8,
+  /** EVENT_KIND_PEER_DISCOVERED - A peer was learned. */
+  EVENT_KIND_PEER_DISCOVERED = 8,
   /** EVENT_KIND_PEER_REMOVED - A peer was removed or fell out. */
   EVENT_KIND_PEER_REMOVED = 9,
   /** EVENT_KIND_COLLISION - An (origin, id) came again with another text. */
@@ -275,10 +275,10 @@ export enum EventKind {
   EVENT_KIND_FOUND = 18,
   /** EVENT_KIND_SEARCH_FINISHED - A search has 2 full matches. */
   EVENT_KIND_SEARCH_FINISHED = 19,
-  /** EVENT_KIND_SEARCH_OVER - A search asks no more. */
-  EVENT_KIND_SEARCH_OVER = 20,
-  /** EVENT_KIND_NAMESAKE - A rumor of the node's own name came that it has not issued: another node has that name too. */
-  EVENT_KIND_NAMESAKE = 21,
+  /** EVENT_KIND_SEARCH_ENDED - A search asks no more. */
+  EVENT_KIND_SEARCH_ENDED = 20,
+  /** EVENT_KIND_NAME_CONFLICT - A rumor of the node's own name came that it has not issued: another node has that name too. */
+  EVENT_KIND_NAME_CONFLICT = 21,
   /** EVENT_KIND_FORKED - An origin has signed two messages where there can only be one. It is told once of an origin; the first message is kept. */
   EVENT_KIND_FORKED = 22,
   UNRECOGNIZED = -1,
@@ -311,8 +311,8 @@ export function eventKindFromJSON(object: any): EventKind {
     case "EVENT_KIND_IN_SYNC":
       return EventKind.EVENT_KIND_IN_SYNC;
     case 8:
-    case "EVENT_KIND_PEER_LEARNT":
-      return EventKind.EVENT_KIND_PEER_LEARNT;
+    case "EVENT_KIND_PEER_DISCOVERED":
+      return EventKind.EVENT_KIND_PEER_DISCOVERED;
     case 9:
     case "EVENT_KIND_PEER_REMOVED":
       return EventKind.EVENT_KIND_PEER_REMOVED;
@@ -347,11 +347,11 @@ export function eventKindFromJSON(object: any): EventKind {
     case "EVENT_KIND_SEARCH_FINISHED":
       return EventKind.EVENT_KIND_SEARCH_FINISHED;
     case 20:
-    case "EVENT_KIND_SEARCH_OVER":
-      return EventKind.EVENT_KIND_SEARCH_OVER;
+    case "EVENT_KIND_SEARCH_ENDED":
+      return EventKind.EVENT_KIND_SEARCH_ENDED;
     case 21:
-    case "EVENT_KIND_NAMESAKE":
-      return EventKind.EVENT_KIND_NAMESAKE;
+    case "EVENT_KIND_NAME_CONFLICT":
+      return EventKind.EVENT_KIND_NAME_CONFLICT;
     case 22:
     case "EVENT_KIND_FORKED":
       return EventKind.EVENT_KIND_FORKED;
@@ -380,8 +380,8 @@ export function eventKindToJSON(object: EventKind): string {
       return "EVENT_KIND_COIN";
     case EventKind.EVENT_KIND_IN_SYNC:
       return "EVENT_KIND_IN_SYNC";
-    case EventKind.EVENT_KIND_PEER_LEARNT:
-      return "EVENT_KIND_PEER_LEARNT";
+    case EventKind.EVENT_KIND_PEER_DISCOVERED:
+      return "EVENT_KIND_PEER_DISCOVERED";
     case EventKind.EVENT_KIND_PEER_REMOVED:
       return "EVENT_KIND_PEER_REMOVED";
     case EventKind.EVENT_KIND_COLLISION:
@@ -404,10 +404,10 @@ export function eventKindToJSON(object: EventKind): string {
       return "EVENT_KIND_FOUND";
     case EventKind.EVENT_KIND_SEARCH_FINISHED:
       return "EVENT_KIND_SEARCH_FINISHED";
-    case EventKind.EVENT_KIND_SEARCH_OVER:
-      return "EVENT_KIND_SEARCH_OVER";
-    case EventKind.EVENT_KIND_NAMESAKE:
-      return "EVENT_KIND_NAMESAKE";
+    case EventKind.EVENT_KIND_SEARCH_ENDED:
+      return "EVENT_KIND_SEARCH_ENDED";
+    case EventKind.EVENT_KIND_NAME_CONFLICT:
+      return "EVENT_KIND_NAME_CONFLICT";
     case EventKind.EVENT_KIND_FORKED:
       return "EVENT_KIND_FORKED";
     case EventKind.UNRECOGNIZED:
@@ -1058,9 +1058,9 @@ export interface TraceEvent {
   found:
     | SearchMatch
     | undefined;
-  /** EVENT_KIND_SEARCH_FINISHED, EVENT_KIND_SEARCH_OVER: which search. */
+  /** EVENT_KIND_SEARCH_FINISHED, EVENT_KIND_SEARCH_ENDED: which search. */
   searchId: number;
-  /** EVENT_KIND_SEARCH_OVER: why it ended. */
+  /** EVENT_KIND_SEARCH_ENDED: why it ended. */
   searchEndReason: SearchEndReason;
 }
 

@@ -608,19 +608,19 @@ class NodeStorage(google.protobuf.message.Message):
 
     DESCRIPTOR: google.protobuf.descriptor.Descriptor
 
-    FOLDER_FIELD_NUMBER: builtins.int
+    DATA_DIRECTORY_FIELD_NUMBER: builtins.int
     SYNC_FIELD_NUMBER: builtins.int
-    folder: builtins.str
-    """The node's data folder."""
+    data_directory: builtins.str
+    """The node's data directory."""
     sync: global___SyncMode.ValueType
     """When SendMessage is answered, and when readers see a message."""
     def __init__(
         self,
         *,
-        folder: builtins.str = ...,
+        data_directory: builtins.str = ...,
         sync: global___SyncMode.ValueType = ...,
     ) -> None: ...
-    def ClearField(self, field_name: typing.Literal["folder", b"folder", "sync", b"sync"]) -> None: ...
+    def ClearField(self, field_name: typing.Literal["data_directory", b"data_directory", "sync", b"sync"]) -> None: ...
 
 global___NodeStorage = NodeStorage
 
@@ -1341,7 +1341,7 @@ class ShareFileRequest(google.protobuf.message.Message):
     NAME_FIELD_NUMBER: builtins.int
     DATA_FIELD_NUMBER: builtins.int
     path: builtins.str
-    """Of a file under the node's shared folder, relative to it."""
+    """Of a file under the node's shared directory, relative to it."""
     name: builtins.str
     """Of the file whose bytes follow: a base name."""
     data: builtins.bytes
@@ -1507,7 +1507,7 @@ class DownloadFileResponse(google.protobuf.message.Message):
 
     @property
     def file(self) -> global___NodeFile:
-        """It is done: the file is in the downloads folder."""
+        """It is done: the file is in the downloads directory."""
 
     def __init__(
         self,

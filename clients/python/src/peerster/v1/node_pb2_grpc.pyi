@@ -131,7 +131,7 @@ class NodeServiceStub:
         peerster.v1.node_pb2.ShareFileRequest,
         peerster.v1.node_pb2.ShareFileResponse,
     ]
-    """Shares a file with other nodes: one under the node's shared folder by its path, or bytes that the client streams under a name. The
+    """Shares a file with other nodes: one under the node's shared directory by its path, or bytes that the client streams under a name. The
     content is copied into the node's store first: what happens to the file afterward changes nothing. INVALID_ARGUMENT: no such name,
     an empty file or one above 1 GiB. NOT_FOUND: no such file. FAILED_PRECONDITION: it cannot be read. ABORTED: it changed meanwhile.
     """
@@ -146,7 +146,7 @@ class NodeServiceStub:
         peerster.v1.node_pb2.DownloadFileRequest,
         peerster.v1.node_pb2.DownloadFileResponse,
     ]
-    """Gets a file and saves it in the node's downloads folder. The first response is `started`; then progress, some four times a second,
+    """Gets a file and saves it in the node's downloads directory. The first response is `started`; then progress, some four times a second,
     and `file` at the end. The download is the node's: it goes on when this call ends, and the same call again follows it. NOT_FOUND:
     nobody is known to have it. DEADLINE_EXCEEDED: the sources do not answer; the chunks that came are kept, and another call goes on from them.
     ABORTED: CancelDownload ended it. DATA_LOSS: what the metahash names is no file. FAILED_PRECONDITION: it runs under another name.
@@ -280,7 +280,7 @@ class NodeServiceAsyncStub:
         peerster.v1.node_pb2.ShareFileRequest,
         peerster.v1.node_pb2.ShareFileResponse,
     ]
-    """Shares a file with other nodes: one under the node's shared folder by its path, or bytes that the client streams under a name. The
+    """Shares a file with other nodes: one under the node's shared directory by its path, or bytes that the client streams under a name. The
     content is copied into the node's store first: what happens to the file afterward changes nothing. INVALID_ARGUMENT: no such name,
     an empty file or one above 1 GiB. NOT_FOUND: no such file. FAILED_PRECONDITION: it cannot be read. ABORTED: it changed meanwhile.
     """
@@ -295,7 +295,7 @@ class NodeServiceAsyncStub:
         peerster.v1.node_pb2.DownloadFileRequest,
         peerster.v1.node_pb2.DownloadFileResponse,
     ]
-    """Gets a file and saves it in the node's downloads folder. The first response is `started`; then progress, some four times a second,
+    """Gets a file and saves it in the node's downloads directory. The first response is `started`; then progress, some four times a second,
     and `file` at the end. The download is the node's: it goes on when this call ends, and the same call again follows it. NOT_FOUND:
     nobody is known to have it. DEADLINE_EXCEEDED: the sources do not answer; the chunks that came are kept, and another call goes on from them.
     ABORTED: CancelDownload ended it. DATA_LOSS: what the metahash names is no file. FAILED_PRECONDITION: it runs under another name.
@@ -453,7 +453,7 @@ class NodeServiceServicer(metaclass=abc.ABCMeta):
         request_iterator: _MaybeAsyncIterator[peerster.v1.node_pb2.ShareFileRequest],
         context: _ServicerContext,
     ) -> typing.Union[peerster.v1.node_pb2.ShareFileResponse, collections.abc.Awaitable[peerster.v1.node_pb2.ShareFileResponse]]:
-        """Shares a file with other nodes: one under the node's shared folder by its path, or bytes that the client streams under a name. The
+        """Shares a file with other nodes: one under the node's shared directory by its path, or bytes that the client streams under a name. The
         content is copied into the node's store first: what happens to the file afterward changes nothing. INVALID_ARGUMENT: no such name,
         an empty file or one above 1 GiB. NOT_FOUND: no such file. FAILED_PRECONDITION: it cannot be read. ABORTED: it changed meanwhile.
         """
@@ -472,7 +472,7 @@ class NodeServiceServicer(metaclass=abc.ABCMeta):
         request: peerster.v1.node_pb2.DownloadFileRequest,
         context: _ServicerContext,
     ) -> typing.Union[collections.abc.Iterator[peerster.v1.node_pb2.DownloadFileResponse], collections.abc.AsyncIterator[peerster.v1.node_pb2.DownloadFileResponse]]:
-        """Gets a file and saves it in the node's downloads folder. The first response is `started`; then progress, some four times a second,
+        """Gets a file and saves it in the node's downloads directory. The first response is `started`; then progress, some four times a second,
         and `file` at the end. The download is the node's: it goes on when this call ends, and the same call again follows it. NOT_FOUND:
         nobody is known to have it. DEADLINE_EXCEEDED: the sources do not answer; the chunks that came are kept, and another call goes on from them.
         ABORTED: CancelDownload ended it. DATA_LOSS: what the metahash names is no file. FAILED_PRECONDITION: it runs under another name.
