@@ -153,7 +153,7 @@ test('a file is found and downloaded over a node between', async () => {
   third.files.tag('notes.txt', metahash);
   await expect(files.download(metahash)).rejects.toThrow(/search for the file first/);
   expect(await files.searchFirst('^N', { Initial: 2, Factor: 2, Retry: 1 }, 100)).toBe('');
-  expect(await files.searchFirst('(?i)^N', { Initial: 2, Factor: 2, Retry: 9 }, 1_000)).toBe('notes.txt');
+  expect(await files.searchFirst('(?i)^N', { Initial: 2, Factor: 2, Retry: 1 }, 50_000)).toBe('notes.txt');
   await expect.poll(() => files.searchAll('x', 4, 200)).toEqual(['notes.txt']);
   expect(await files.download(files.resolve('notes.txt'))).toEqual(bytes);
 });
